@@ -22,8 +22,8 @@ export interface Logger {
   warn(fields: LogFields, message?: string): void;
   error(fields: LogFields, message?: string): void;
   fatal(fields: LogFields, message?: string): void;
-  /** A logger that adds `bindings` to each of its lines. */
-  child(bindings: Readonly<Record<string, unknown>>): Logger;
+  /** A logger that adds `bindings` to each of its lines. The audit log asks for a level of its own. */
+  child(bindings: Readonly<Record<string, unknown>>, options?: { readonly level: LogLevel }): Logger;
 }
 
 export const LOG_LEVELS = ['silent', 'fatal', 'error', 'warn', 'info', 'debug'] as const;

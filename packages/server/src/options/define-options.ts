@@ -2,6 +2,7 @@ import { SERVER_ID_MAX } from '@zkl/consensus';
 import { SEGMENT_BYTES_MIN } from '@zkl/log-store';
 import { z } from 'zod';
 import { PORT_LIMITS } from '../port/port-limits.js';
+import { AUDIT_LEVELS } from '../observability/audit-log.js';
 import { LOG_FORMATS, LOG_LEVELS } from '../observability/logger.js';
 import { boolean, choice, integer, list, optionalInteger, optionalText, parsed, text } from './option-kinds.js';
 import { MEMBERS_MAX, parseMembers, type Members } from './members.js';
@@ -184,6 +185,15 @@ const tlsSchema = z.strictObject({
   ),
 });
 
+/** Who did what. */
+const auditSchema = z.strictObject({
+  level: choice(
+    AUDIT_LEVELS,
+    'refused',
+    'Which calls get an `audit` line in the log, whatever `logLevel` is. refused: those that lack a grant or have wrong credentials. changes: also writes, and changes of the cluster and its policy.',
+  ),
+});
+
 const HOST = /^(?:\*|\.?[^\s./:@*]+(?:\.[^\s./:@*]+)*)$/;
 
 const ORIGIN = /^(?:\*|loopback|https?:\/\/[^/\s]+)$/;
@@ -273,6 +283,7 @@ export const optionsSchema = z.strictObject({
     'json, or pretty for people; auto is pretty on a terminal and json elsewhere.',
   ),
   tls: tlsSchema.prefault({}),
+  audit: auditSchema.prefault({}),
   limits: limitsSchema.prefault({}),
   timing: timingSchema.prefault({}),
 });
