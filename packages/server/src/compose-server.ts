@@ -107,7 +107,7 @@ function putTogether(
   compareStates({ ...shared, logger, events, ring: digested.ring });
   connectState(digested, { keeper, levels, coordination });
   const status = statusReader(options, { node, view, transport, state, digested, coordination, events });
-  const counted = { admission, status, connections: events.connections, coordination };
+  const counted = { admission, status, events, coordination };
   const metrics = options.metrics ? createMetrics(options, counted) : undefined;
   const unary = createUnary({ ...shared, propose: coordination.propose, metrics });
   const shutdown = new AbortController();
@@ -310,7 +310,7 @@ function createUnary(parts: {
 
 function createMetrics(
   options: ServerOptions,
-  parts: { admission: Admission; status: () => ServerStatus; connections: () => number; coordination: Coordination },
+  parts: { admission: Admission; status: () => ServerStatus; events: ServerEvents; coordination: Coordination },
 ): ServerMetrics {
   return new ServerMetrics({
     serverId: options.serverId,
@@ -318,7 +318,8 @@ function createMetrics(
     version: VERSION,
     requestsInFlight: () => parts.admission.requests,
     requestBytesInFlight: () => parts.admission.bytes,
-    connections: parts.connections,
+    connections: parts.events.connections,
+    reloads: parts.events.reloads,
     coordination: () => parts.coordination.counts,
     status: () => {
       const status = parts.status();

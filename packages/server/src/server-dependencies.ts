@@ -51,6 +51,8 @@ export interface ServerDependencies {
    * much data does elsewhere.
    */
   readonly settle?: ((options: ServerOptions) => ServerOptions) | undefined;
+  /** How often watched files are read, in milliseconds. Default: every 10 s. */
+  readonly reloadEveryMs?: number | undefined;
   /** What may wait within the server. Default: as for everybody. */
   readonly bounds?: Partial<ServerBounds> | undefined;
 }

@@ -1,4 +1,5 @@
 import type { BeginAnewOptions } from './begin-anew.js';
+import type { ReloadState } from './files/watched-files.js';
 import type { MemberAddress } from './options/members.js';
 import type { StateMemory } from './state/state-marks.js';
 
@@ -6,6 +7,7 @@ import type { StateMemory } from './state/state-marks.js';
 export interface ServerEvents {
   readonly onFatal: (error: Error) => void;
   readonly connections: () => number;
+  readonly reloads: () => readonly ReloadState[];
   readonly ownAddress: () => MemberAddress;
   /** Ends this run, and begins another one; see `ZklServer.beginAnew`. */
   readonly beginAnew: (options: BeginAnewOptions) => void;

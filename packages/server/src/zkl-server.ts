@@ -5,6 +5,7 @@ import { deferred } from './deferred.js';
 import { DirectPort } from './direct/direct-port.js';
 import { ServerError } from './errors/server-error.js';
 import { toServerError } from './errors/to-server-error.js';
+import { WatchedFiles } from './files/watched-files.js';
 import type { Logger } from './observability/logger.js';
 import { doubtfulOptions } from './options/doubtful-options.js';
 import { formatAddress, isLoopback, type MemberAddress } from './options/members.js';
@@ -42,6 +43,7 @@ export class ZklServer implements AsyncDisposable {
     onFatal: (error) => this.#onFatal(error),
     onServing: () => this.#ready.resolve(),
     connections: () => this.connections,
+    reloads: () => this.#files.states,
     ownAddress: () => this.address,
     beginAnew: (options) => void this.beginAnew(options),
     stateMemory: { verdict: 'unknown' },
@@ -49,6 +51,7 @@ export class ZklServer implements AsyncDisposable {
   /** Set from the start on: nobody has the server before. */
   #run!: ServerRun;
   #port: OnePort | undefined;
+  readonly #files: WatchedFiles;
   readonly #tls: ServerTls | undefined;
   #stopping: Promise<void> | undefined;
   readonly #anew = new AnewTurns((options, onRunEnded) =>
@@ -57,10 +60,11 @@ export class ZklServer implements AsyncDisposable {
   /** Resolves when the first run has started, or has failed to. */
   readonly #started = deferred<void>();
 
-  private constructor(options: ServerOptions, logger: Logger, dependencies: ServerDependencies) {
+  private constructor(options: ServerOptions, logger: Logger, dependencies: ServerDependencies, files: WatchedFiles) {
     this.#options = options;
     this.#logger = logger;
     this.#dependencies = dependencies;
+    this.#files = files;
     this.#tls = options.tls.mode === 'off' ? undefined : new ServerTls(options.tls, logger);
   }
 
@@ -79,10 +83,16 @@ export class ZklServer implements AsyncDisposable {
     for (const { key, doubt } of doubtfulOptions(options)) {
       bound.warn({ event: 'option_doubtful', option: key }, `${key}: ${doubt}`);
     }
-    const server = new ZklServer(options, bound, dependencies);
-    server.#run = await server.#compose();
-    await server.#start();
-    return server;
+    const files = new WatchedFiles(bound, dependencies.reloadEveryMs);
+    try {
+      const server = new ZklServer(options, bound, dependencies, files);
+      server.#run = await server.#compose();
+      await server.#start();
+      return server;
+    } catch (error) {
+      files.stop();
+      throw error;
+    }
   }
 
   /** The address that it listens on, with the real port when 0 was asked for. */
@@ -114,6 +124,15 @@ export class ZklServer implements AsyncDisposable {
   /** Returns the present status of the server. */
   status(): ServerStatus {
     return this.#run.parts.status();
+  }
+
+  /**
+   * Reads certificates, secrets and the policy again now, as the server does every 10 s by itself.
+   * Resolves when what has changed is in force. A file that cannot be used changes nothing: the
+   * event `reload_failed` says why.
+   */
+  reload(): Promise<void> {
+    return this.#files.reload();
   }
 
   /**
@@ -289,6 +308,7 @@ export class ZklServer implements AsyncDisposable {
     await this.#run.end({ graceful, graceMs, endConnections: closePort });
     // A run that had ended before has left the port open.
     await closePort(graceMs);
+    this.#files.stop();
     this.#tls?.stop();
     this.#logger.info({ event: 'stopped' }, 'has stopped');
   }

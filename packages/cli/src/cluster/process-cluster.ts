@@ -190,7 +190,7 @@ export class ProcessCluster implements AsyncDisposable {
 
   /**
    * Sends a signal to a server's process, by default SIGKILL: no warning, no clean-up. Resolves
-   * once the process is gone if the signal ends processes (SIGKILL, SIGTERM, SIGINT, SIGHUP,
+   * once the process is gone if the signal ends processes (SIGKILL, SIGTERM, SIGINT,
    * SIGQUIT), else at once (SIGSTOP, SIGCONT).
    *
    * @throws ClusterError SERVER_NOT_RUNNING, UNKNOWN_SERVER.
@@ -202,7 +202,7 @@ export class ProcessCluster implements AsyncDisposable {
       const hint = `Start it with \`zkl cluster restart ${id}\`; \`zkl cluster status\` shows which run.`;
       throw new ClusterError('SERVER_NOT_RUNNING', `server ${id} does not run`, hint);
     }
-    if (['SIGKILL', 'SIGTERM', 'SIGINT', 'SIGHUP', 'SIGQUIT'].includes(signal)) {
+    if (['SIGKILL', 'SIGTERM', 'SIGINT', 'SIGQUIT'].includes(signal)) {
       await waitUntilGone(process, `server ${id}`, 30_000);
       await this.#forget([id]);
     }

@@ -1,3 +1,4 @@
+import { isatty } from 'node:tty';
 import type { Command } from 'commander';
 import { createProcessLogger, type ProcessLogger } from '../observability/logger.js';
 import type { LoadedOptions } from '../options/load-options.js';
@@ -41,6 +42,7 @@ async function run({ options, unknownVariables, emptyFile }: LoadedOptions): Pro
     },
     () => exit(EXIT_FORCED),
   );
+  onHangUp(log, () => void server?.reload());
   process.on('uncaughtException', (error) => {
     log.logger.fatal({ event: 'defect', error }, 'an error that nobody expected: the process ends');
     exit(1);
@@ -55,6 +57,15 @@ async function run({ options, unknownVariables, emptyFile }: LoadedOptions): Pro
   void server.failed.then((reason) => {
     log.flush();
     exitWith(reason);
+  });
+}
+
+/** SIGHUP reloads the files. On a terminal it says that the terminal is gone, and ends the process. */
+function onHangUp(log: ProcessLogger, reload: () => void): void {
+  if ([0, 1, 2].some((descriptor) => isatty(descriptor))) return;
+  process.on('SIGHUP', () => {
+    log.logger.info({ event: 'reloading' }, 'SIGHUP: reads its files again');
+    reload();
   });
 }
 

@@ -1,6 +1,8 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import type { Zxid } from '@zkl/consensus';
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
+import type { ReloadState } from '../files/watched-files.js';
+import { addFileMetrics } from './file-metrics.js';
 
 /** What the metrics are read from, at the moment they are asked for. */
 export interface MetricsSource {
@@ -11,6 +13,7 @@ export interface MetricsSource {
   readonly requestBytesInFlight: () => number;
   readonly connections: () => number;
   readonly coordination: () => CoordinationCounts;
+  readonly reloads?: () => readonly ReloadState[];
   readonly status: () => MetricsStatus;
 }
 
@@ -81,6 +84,7 @@ export class ServerMetrics {
       registers,
     });
     this.#addGauges();
+    addFileMetrics(this.#registry, () => source.reloads?.() ?? []);
     this.#eventLoopDelay.enable();
   }
 

@@ -1,6 +1,8 @@
 import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TlsOptions, type TLSSocket } from 'node:tls';
+import { factsOf } from './certificate-facts.js';
+import { markSecure } from './socket-security.js';
 import type { TlsMaterial } from './tls-files.js';
 
 /** Whether clients show a certificate: see the option `tls.clientCertificates`. */
@@ -119,6 +121,8 @@ export class TlsDoor {
     const refusal = refusalOf(secure, this.#certificates);
     if (refusal !== undefined) return this.#end(secure, refusal);
     this.#underWay.delete(key);
+    const certificate = secure.authorized ? secure.getPeerX509Certificate() : undefined;
+    markSecure(secure, certificate && factsOf(certificate));
     this.#events.onSecure(secure, handshake.socket);
     return this.#next();
   }
