@@ -1,3 +1,4 @@
+export * from './gen/zkl/v1/auth_pb.js';
 export * from './gen/zkl/v1/cluster_pb.js';
 export * from './gen/zkl/v1/common_pb.js';
 export * from './gen/zkl/v1/history_pb.js';

@@ -38,8 +38,10 @@ export const ERROR_CODES = {
   NO_CHILDREN_FOR_EPHEMERALS: rejected(-108, 'Ephemeral nodes cannot have children: choose another parent.'),
   BAD_ARGUMENTS: rejected(-8, 'An argument is not allowed: check the path and the numbers in the request.'),
   INVALID_ACL: rejected(-114, 'The access control list is empty or malformed: correct it.'),
-  NO_AUTH: rejected(-102, 'The access control list does not permit this: authenticate as someone it names.'),
-  AUTH_FAILED: rejected(-115, 'The credentials were not accepted: correct them.'),
+  NO_AUTH: rejected(-102, 'The caller has no grant for this: see "zkl whoami", and the policy of the servers.'),
+  AUTH_FAILED: rejected(-115, 'This is not the secret of the session: use the one that it was opened with.'),
+  // It ends a call or a stream, and is never the reply to an operation: so it needs no edition.
+  CREDENTIALS_REFUSED: retryable(0, 'The token or certificate was not accepted: "zkl whoami" tells why.'),
   QUOTA_EXCEEDED: rejected(-125, 'A quota on a node above is used up: delete something, or raise the quota.'),
   VALUE_TOO_LARGE: rejected(0, 'The value is larger than the limit: store it elsewhere, and its address here.'),
   TOO_MANY_NODES: rejected(

@@ -16,6 +16,7 @@ export const CONNECT_CODES: Readonly<Record<ErrorCode, Code>> = {
   INVALID_ACL: Code.InvalidArgument,
   NO_AUTH: Code.PermissionDenied,
   AUTH_FAILED: Code.Unauthenticated,
+  CREDENTIALS_REFUSED: Code.Unauthenticated,
   QUOTA_EXCEEDED: Code.ResourceExhausted,
   VALUE_TOO_LARGE: Code.ResourceExhausted,
   TOO_MANY_NODES: Code.FailedPrecondition,
@@ -79,7 +80,7 @@ export function errorDetail(failure: Failure, leaderId: number): ErrorDetail {
     path: failure.path ?? '',
     leaderId,
     zxid: failure.zxid === undefined ? 0n : zxidToBigint(failure.zxid),
-    hint: entry.hint,
+    hint: failure.hint ?? entry.hint,
     ...(failure.history && { history: failure.history }),
   });
 }

@@ -10,6 +10,8 @@ export interface Failure {
   readonly retryable: boolean;
   /** What is special about this case, in a sentence; undefined when the code says all. Holds no path and no client data. */
   readonly message?: string | undefined;
+  /** What to do, where this case knows better than its code. */
+  readonly hint?: string | undefined;
   readonly path?: string | undefined;
   /** Where a failed write was ordered in the log. */
   readonly zxid?: Zxid | undefined;
@@ -20,7 +22,7 @@ export interface Failure {
 /** A failure of which it is certain that it changed nothing, and never will. */
 export function rejected(
   code: ErrorCode,
-  details: Pick<Failure, 'path' | 'history'> & { message?: string; zxid?: Zxid } = {},
+  details: Pick<Failure, 'path' | 'history' | 'hint'> & { message?: string; zxid?: Zxid } = {},
 ): Failure {
   return { code, outcome: 'rejected', retryable: ERROR_CODES[code].retryable, ...details };
 }

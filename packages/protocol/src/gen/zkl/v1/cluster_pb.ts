@@ -14,7 +14,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file zkl/v1/cluster.proto.
  */
 export const file_zkl_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("ChR6a2wvdjEvY2x1c3Rlci5wcm90bxIGemtsLnYxIg8KDVN0YXR1c1JlcXVlc3QirgQKDlN0YXR1c1Jlc3BvbnNlEhIKCmNsdXN0ZXJfaWQYASABKAkSEQoJc2VydmVyX2lkGAIgASgNEhoKBHJvbGUYAyABKA4yDC56a2wudjEuUm9sZRIPCgdzZXJ2aW5nGAQgASgIEg0KBWVwb2NoGAUgASgNEhEKCWxlYWRlcl9pZBgGIAEoDRIYChBsYXN0X2xvZ2dlZF96eGlkGAcgASgEEhYKDmNvbW1pdHRlZF96eGlkGAggASgEEhQKDGFwcGxpZWRfenhpZBgJIAEoBBIOCgZkaWdlc3QYCiABKAkSEwoLZGlnZXN0X3p4aWQYCyABKAQSJAoHZGlnZXN0cxgMIAMoCzITLnprbC52MS5EaWdlc3RQb2ludBIhCgVwZWVycxgNIAMoCzISLnprbC52MS5QZWVyU3RhdHVzEg8KB3ZlcnNpb24YDiABKAkSEQoJdXB0aW1lX21zGA8gASgEEg4KBnpub2RlcxgQIAEoBBIVCg1zbmFwc2hvdF96eGlkGBEgASgEEhEKCWxvZ19ieXRlcxgSIAEoBBIWCg53cml0ZXNfcmVmdXNlZBgTIAEoCRIQCghzZXNzaW9ucxgUIAEoDRIZChFzZXNzaW9uc19hdHRhY2hlZBgVIAEoDRIPCgd3YXRjaGVzGBYgASgNEg8KB2hpc3RvcnkYFyABKAwSFgoOcGFyZW50X2hpc3RvcnkYGCABKAwSEwoLbm90X3NlcnZpbmcYGSABKAkiKwoLRGlnZXN0UG9pbnQSDAoEenhpZBgBIAEoBBIOCgZkaWdlc3QYAiABKAkiawoKUGVlclN0YXR1cxIRCglzZXJ2ZXJfaWQYASABKA0SEQoJY29ubmVjdGVkGAIgASgIEg4KBnN5bmNlZBgDIAEoCBIUCgxkdXJhYmxlX3p4aWQYBCABKAQSEQoJbGFnX2J5dGVzGAUgASgEIhQKEkxpc3RNZW1iZXJzUmVxdWVzdCKoAQoTTGlzdE1lbWJlcnNSZXNwb25zZRISCgpjbHVzdGVyX2lkGAEgASgJEh8KB21lbWJlcnMYAiADKAsyDi56a2wudjEuTWVtYmVyEhEKCWxlYWRlcl9pZBgDIAEoDRINCgVlcG9jaBgEIAEoDRIRCglzZXJ2ZXJfaWQYBSABKA0SDwoHaGlzdG9yeRgGIAEoDBIWCg5wYXJlbnRfaGlzdG9yeRgHIAEoDCIsCgZNZW1iZXISEQoJc2VydmVyX2lkGAEgASgNEg8KB2FkZHJlc3MYAiABKAkirQEKBUxldmVsEg0KBWxldmVsGAEgASgNEhEKCWxldmVsX21heBgCIAEoDRIfCgRwbGFuGAMgASgOMhEuemtsLnYxLkxldmVsUGxhbhIkCgdtZW1iZXJzGAQgAygLMhMuemtsLnYxLkxldmVsTWVtYmVyEhgKC3Jpc2VzX2luX21zGAUgASgESACIAQESEQoJbGVhZGVyX2lkGAYgASgNQg4KDF9yaXNlc19pbl9tcyJvCgtMZXZlbE1lbWJlchIRCglzZXJ2ZXJfaWQYASABKA0SEQoJY29ubmVjdGVkGAIgASgIEg8KB3ZlcnNpb24YAyABKAkSEQoJbGV2ZWxfbWF4GAQgASgNEhYKDmxldmVsX3ByZXBhcmVkGAUgASgNIhEKD0dldExldmVsUmVxdWVzdCJYChBHZXRMZXZlbFJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIcCgVsZXZlbBgCIAEoCzINLnprbC52MS5MZXZlbCIzChBQbGFuTGV2ZWxSZXF1ZXN0Eh8KBHBsYW4YASABKA4yES56a2wudjEuTGV2ZWxQbGFuIlkKEVBsYW5MZXZlbFJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIcCgVsZXZlbBgCIAEoCzINLnprbC52MS5MZXZlbCI+Cg1DbHVzdGVyTGltaXRzEhcKD3ZhbHVlX2J5dGVzX21heBgBIAEoBBIUCgxzZXNzaW9uc19tYXgYAiABKAQiEgoQR2V0TGltaXRzUmVxdWVzdCJiChFHZXRMaW1pdHNSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISJQoGbGltaXRzGAIgASgLMhUuemtsLnYxLkNsdXN0ZXJMaW1pdHMicAoQU2V0TGltaXRzUmVxdWVzdBIcCg92YWx1ZV9ieXRlc19tYXgYASABKARIAIgBARIZCgxzZXNzaW9uc19tYXgYAiABKARIAYgBAUISChBfdmFsdWVfYnl0ZXNfbWF4Qg8KDV9zZXNzaW9uc19tYXgiYgoRU2V0TGltaXRzUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEiUKBmxpbWl0cxgCIAEoCzIVLnprbC52MS5DbHVzdGVyTGltaXRzKlQKBFJvbGUSFAoQUk9MRV9VTlNQRUNJRklFRBAAEhAKDFJPTEVfTE9PS0lORxABEhIKDlJPTEVfRk9MTE9XSU5HEAISEAoMUk9MRV9MRUFESU5HEAMqZQoJTGV2ZWxQbGFuEhoKFkxFVkVMX1BMQU5fVU5TUEVDSUZJRUQQABITCg9MRVZFTF9QTEFOX1dBSVQQARISCg5MRVZFTF9QTEFOX05PVxACEhMKD0xFVkVMX1BMQU5fSE9MRBADMrQDCg5DbHVzdGVyU2VydmljZRI8CgZTdGF0dXMSFS56a2wudjEuU3RhdHVzUmVxdWVzdBoWLnprbC52MS5TdGF0dXNSZXNwb25zZSIDkAIBEksKC0xpc3RNZW1iZXJzEhouemtsLnYxLkxpc3RNZW1iZXJzUmVxdWVzdBobLnprbC52MS5MaXN0TWVtYmVyc1Jlc3BvbnNlIgOQAgESQgoIR2V0TGV2ZWwSFy56a2wudjEuR2V0TGV2ZWxSZXF1ZXN0GhguemtsLnYxLkdldExldmVsUmVzcG9uc2UiA5ACARJFCglQbGFuTGV2ZWwSGC56a2wudjEuUGxhbkxldmVsUmVxdWVzdBoZLnprbC52MS5QbGFuTGV2ZWxSZXNwb25zZSIDkAICEkUKCUdldExpbWl0cxIYLnprbC52MS5HZXRMaW1pdHNSZXF1ZXN0GhkuemtsLnYxLkdldExpbWl0c1Jlc3BvbnNlIgOQAgESRQoJU2V0TGltaXRzEhguemtsLnYxLlNldExpbWl0c1JlcXVlc3QaGS56a2wudjEuU2V0TGltaXRzUmVzcG9uc2UiA5ACAmIGcHJvdG8z", [file_zkl_v1_common]);
+  fileDesc("ChR6a2wvdjEvY2x1c3Rlci5wcm90bxIGemtsLnYxIg8KDVN0YXR1c1JlcXVlc3Qi2AQKDlN0YXR1c1Jlc3BvbnNlEhIKCmNsdXN0ZXJfaWQYASABKAkSEQoJc2VydmVyX2lkGAIgASgNEhoKBHJvbGUYAyABKA4yDC56a2wudjEuUm9sZRIPCgdzZXJ2aW5nGAQgASgIEg0KBWVwb2NoGAUgASgNEhEKCWxlYWRlcl9pZBgGIAEoDRIYChBsYXN0X2xvZ2dlZF96eGlkGAcgASgEEhYKDmNvbW1pdHRlZF96eGlkGAggASgEEhQKDGFwcGxpZWRfenhpZBgJIAEoBBIOCgZkaWdlc3QYCiABKAkSEwoLZGlnZXN0X3p4aWQYCyABKAQSJAoHZGlnZXN0cxgMIAMoCzITLnprbC52MS5EaWdlc3RQb2ludBIhCgVwZWVycxgNIAMoCzISLnprbC52MS5QZWVyU3RhdHVzEg8KB3ZlcnNpb24YDiABKAkSEQoJdXB0aW1lX21zGA8gASgEEg4KBnpub2RlcxgQIAEoBBIVCg1zbmFwc2hvdF96eGlkGBEgASgEEhEKCWxvZ19ieXRlcxgSIAEoBBIWCg53cml0ZXNfcmVmdXNlZBgTIAEoCRIQCghzZXNzaW9ucxgUIAEoDRIZChFzZXNzaW9uc19hdHRhY2hlZBgVIAEoDRIPCgd3YXRjaGVzGBYgASgNEg8KB2hpc3RvcnkYFyABKAwSFgoOcGFyZW50X2hpc3RvcnkYGCABKAwSEwoLbm90X3NlcnZpbmcYGSABKAkSKAoIc2VjdXJpdHkYGiABKAsyFi56a2wudjEuU2VjdXJpdHlTdGF0dXMiogEKDlNlY3VyaXR5U3RhdHVzEhUKDXBvbGljeV9kaWdlc3QYASABKAkSFwoPcG9saWN5X2VuZm9yY2VkGAIgASgIEhkKEW9wZW5fdG9fZXZlcnlib2R5GAMgASgIEhAKCHRsc19tb2RlGAQgASgJEhoKEmNsZWFyX3RleHRfY2xpZW50cxgFIAEoDRIXCg9jbGVhcl90ZXh0X2Zyb20YBiADKAkiKwoLRGlnZXN0UG9pbnQSDAoEenhpZBgBIAEoBBIOCgZkaWdlc3QYAiABKAkiawoKUGVlclN0YXR1cxIRCglzZXJ2ZXJfaWQYASABKA0SEQoJY29ubmVjdGVkGAIgASgIEg4KBnN5bmNlZBgDIAEoCBIUCgxkdXJhYmxlX3p4aWQYBCABKAQSEQoJbGFnX2J5dGVzGAUgASgEIhQKEkxpc3RNZW1iZXJzUmVxdWVzdCKoAQoTTGlzdE1lbWJlcnNSZXNwb25zZRISCgpjbHVzdGVyX2lkGAEgASgJEh8KB21lbWJlcnMYAiADKAsyDi56a2wudjEuTWVtYmVyEhEKCWxlYWRlcl9pZBgDIAEoDRINCgVlcG9jaBgEIAEoDRIRCglzZXJ2ZXJfaWQYBSABKA0SDwoHaGlzdG9yeRgGIAEoDBIWCg5wYXJlbnRfaGlzdG9yeRgHIAEoDCIsCgZNZW1iZXISEQoJc2VydmVyX2lkGAEgASgNEg8KB2FkZHJlc3MYAiABKAkirQEKBUxldmVsEg0KBWxldmVsGAEgASgNEhEKCWxldmVsX21heBgCIAEoDRIfCgRwbGFuGAMgASgOMhEuemtsLnYxLkxldmVsUGxhbhIkCgdtZW1iZXJzGAQgAygLMhMuemtsLnYxLkxldmVsTWVtYmVyEhgKC3Jpc2VzX2luX21zGAUgASgESACIAQESEQoJbGVhZGVyX2lkGAYgASgNQg4KDF9yaXNlc19pbl9tcyJvCgtMZXZlbE1lbWJlchIRCglzZXJ2ZXJfaWQYASABKA0SEQoJY29ubmVjdGVkGAIgASgIEg8KB3ZlcnNpb24YAyABKAkSEQoJbGV2ZWxfbWF4GAQgASgNEhYKDmxldmVsX3ByZXBhcmVkGAUgASgNIhEKD0dldExldmVsUmVxdWVzdCJYChBHZXRMZXZlbFJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIcCgVsZXZlbBgCIAEoCzINLnprbC52MS5MZXZlbCIzChBQbGFuTGV2ZWxSZXF1ZXN0Eh8KBHBsYW4YASABKA4yES56a2wudjEuTGV2ZWxQbGFuIlkKEVBsYW5MZXZlbFJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIcCgVsZXZlbBgCIAEoCzINLnprbC52MS5MZXZlbCI+Cg1DbHVzdGVyTGltaXRzEhcKD3ZhbHVlX2J5dGVzX21heBgBIAEoBBIUCgxzZXNzaW9uc19tYXgYAiABKAQiEgoQR2V0TGltaXRzUmVxdWVzdCJiChFHZXRMaW1pdHNSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISJQoGbGltaXRzGAIgASgLMhUuemtsLnYxLkNsdXN0ZXJMaW1pdHMicAoQU2V0TGltaXRzUmVxdWVzdBIcCg92YWx1ZV9ieXRlc19tYXgYASABKARIAIgBARIZCgxzZXNzaW9uc19tYXgYAiABKARIAYgBAUISChBfdmFsdWVfYnl0ZXNfbWF4Qg8KDV9zZXNzaW9uc19tYXgiYgoRU2V0TGltaXRzUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEiUKBmxpbWl0cxgCIAEoCzIVLnprbC52MS5DbHVzdGVyTGltaXRzKlQKBFJvbGUSFAoQUk9MRV9VTlNQRUNJRklFRBAAEhAKDFJPTEVfTE9PS0lORxABEhIKDlJPTEVfRk9MTE9XSU5HEAISEAoMUk9MRV9MRUFESU5HEAMqZQoJTGV2ZWxQbGFuEhoKFkxFVkVMX1BMQU5fVU5TUEVDSUZJRUQQABITCg9MRVZFTF9QTEFOX1dBSVQQARISCg5MRVZFTF9QTEFOX05PVxACEhMKD0xFVkVMX1BMQU5fSE9MRBADMrQDCg5DbHVzdGVyU2VydmljZRI8CgZTdGF0dXMSFS56a2wudjEuU3RhdHVzUmVxdWVzdBoWLnprbC52MS5TdGF0dXNSZXNwb25zZSIDkAIBEksKC0xpc3RNZW1iZXJzEhouemtsLnYxLkxpc3RNZW1iZXJzUmVxdWVzdBobLnprbC52MS5MaXN0TWVtYmVyc1Jlc3BvbnNlIgOQAgESQgoIR2V0TGV2ZWwSFy56a2wudjEuR2V0TGV2ZWxSZXF1ZXN0GhguemtsLnYxLkdldExldmVsUmVzcG9uc2UiA5ACARJFCglQbGFuTGV2ZWwSGC56a2wudjEuUGxhbkxldmVsUmVxdWVzdBoZLnprbC52MS5QbGFuTGV2ZWxSZXNwb25zZSIDkAICEkUKCUdldExpbWl0cxIYLnprbC52MS5HZXRMaW1pdHNSZXF1ZXN0GhkuemtsLnYxLkdldExpbWl0c1Jlc3BvbnNlIgOQAgESRQoJU2V0TGltaXRzEhguemtsLnYxLlNldExpbWl0c1JlcXVlc3QaGS56a2wudjEuU2V0TGltaXRzUmVzcG9uc2UiA5ACAmIGcHJvdG8z", [file_zkl_v1_common]);
 
 /**
  * @generated from message zkl.v1.StatusRequest
@@ -184,6 +184,13 @@ export type StatusResponse = Message<"zkl.v1.StatusResponse"> & {
    * @generated from field: string not_serving = 25;
    */
   notServing: string;
+
+  /**
+   * Absent from servers that check no rights at all.
+   *
+   * @generated from field: zkl.v1.SecurityStatus security = 26;
+   */
+  security?: SecurityStatus | undefined;
 };
 
 /**
@@ -192,6 +199,58 @@ export type StatusResponse = Message<"zkl.v1.StatusResponse"> & {
  */
 export const StatusResponseSchema: GenMessage<StatusResponse> = /*@__PURE__*/
   messageDesc(file_zkl_v1_cluster, 1);
+
+/**
+ * SecurityStatus tells how open one server is. A cluster is as open as its most open server.
+ *
+ * @generated from message zkl.v1.SecurityStatus
+ */
+export type SecurityStatus = Message<"zkl.v1.SecurityStatus"> & {
+  /**
+   * The first 8 hexadecimal digits of the SHA-256 of the policy in force. Empty without one.
+   *
+   * @generated from field: string policy_digest = 1;
+   */
+  policyDigest: string;
+
+  /**
+   * @generated from field: bool policy_enforced = 2;
+   */
+  policyEnforced: boolean;
+
+  /**
+   * It listens beyond loopback without an enforced policy: who reaches it may do everything.
+   *
+   * @generated from field: bool open_to_everybody = 3;
+   */
+  openToEverybody: boolean;
+
+  /**
+   * The option tls.mode.
+   *
+   * @generated from field: string tls_mode = 4;
+   */
+  tlsMode: string;
+
+  /**
+   * Connections of clients that speak clear text now, and up to 16 of their addresses.
+   *
+   * @generated from field: uint32 clear_text_clients = 5;
+   */
+  clearTextClients: number;
+
+  /**
+   * @generated from field: repeated string clear_text_from = 6;
+   */
+  clearTextFrom: string[];
+};
+
+/**
+ * Describes the message zkl.v1.SecurityStatus.
+ * Use `create(SecurityStatusSchema)` to create a new message.
+ */
+export const SecurityStatusSchema: GenMessage<SecurityStatus> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_cluster, 2);
 
 /**
  * @generated from message zkl.v1.DigestPoint
@@ -213,7 +272,7 @@ export type DigestPoint = Message<"zkl.v1.DigestPoint"> & {
  * Use `create(DigestPointSchema)` to create a new message.
  */
 export const DigestPointSchema: GenMessage<DigestPoint> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_cluster, 2);
+  messageDesc(file_zkl_v1_cluster, 3);
 
 /**
  * @generated from message zkl.v1.PeerStatus
@@ -254,7 +313,7 @@ export type PeerStatus = Message<"zkl.v1.PeerStatus"> & {
  * Use `create(PeerStatusSchema)` to create a new message.
  */
 export const PeerStatusSchema: GenMessage<PeerStatus> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_cluster, 3);
+  messageDesc(file_zkl_v1_cluster, 4);
 
 /**
  * @generated from message zkl.v1.ListMembersRequest
@@ -267,7 +326,7 @@ export type ListMembersRequest = Message<"zkl.v1.ListMembersRequest"> & {
  * Use `create(ListMembersRequestSchema)` to create a new message.
  */
 export const ListMembersRequestSchema: GenMessage<ListMembersRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_cluster, 4);
+  messageDesc(file_zkl_v1_cluster, 5);
 
 /**
  * @generated from message zkl.v1.ListMembersResponse
@@ -318,7 +377,7 @@ export type ListMembersResponse = Message<"zkl.v1.ListMembersResponse"> & {
  * Use `create(ListMembersResponseSchema)` to create a new message.
  */
 export const ListMembersResponseSchema: GenMessage<ListMembersResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_cluster, 5);
+  messageDesc(file_zkl_v1_cluster, 6);
 
 /**
  * @generated from message zkl.v1.Member
@@ -342,7 +401,7 @@ export type Member = Message<"zkl.v1.Member"> & {
  * Use `create(MemberSchema)` to create a new message.
  */
 export const MemberSchema: GenMessage<Member> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_cluster, 6);
+  messageDesc(file_zkl_v1_cluster, 7);
 
 /**
  * Level is what the log of the cluster may hold. It never goes back, and releases that do not know it are refused.
@@ -395,7 +454,7 @@ export type Level = Message<"zkl.v1.Level"> & {
  * Use `create(LevelSchema)` to create a new message.
  */
 export const LevelSchema: GenMessage<Level> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_cluster, 7);
+  messageDesc(file_zkl_v1_cluster, 8);
 
 /**
  * @generated from message zkl.v1.LevelMember
@@ -440,7 +499,7 @@ export type LevelMember = Message<"zkl.v1.LevelMember"> & {
  * Use `create(LevelMemberSchema)` to create a new message.
  */
 export const LevelMemberSchema: GenMessage<LevelMember> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_cluster, 8);
+  messageDesc(file_zkl_v1_cluster, 9);
 
 /**
  * @generated from message zkl.v1.GetLevelRequest
@@ -453,7 +512,7 @@ export type GetLevelRequest = Message<"zkl.v1.GetLevelRequest"> & {
  * Use `create(GetLevelRequestSchema)` to create a new message.
  */
 export const GetLevelRequestSchema: GenMessage<GetLevelRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_cluster, 9);
+  messageDesc(file_zkl_v1_cluster, 10);
 
 /**
  * @generated from message zkl.v1.GetLevelResponse
@@ -475,7 +534,7 @@ export type GetLevelResponse = Message<"zkl.v1.GetLevelResponse"> & {
  * Use `create(GetLevelResponseSchema)` to create a new message.
  */
 export const GetLevelResponseSchema: GenMessage<GetLevelResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_cluster, 10);
+  messageDesc(file_zkl_v1_cluster, 11);
 
 /**
  * @generated from message zkl.v1.PlanLevelRequest
@@ -492,7 +551,7 @@ export type PlanLevelRequest = Message<"zkl.v1.PlanLevelRequest"> & {
  * Use `create(PlanLevelRequestSchema)` to create a new message.
  */
 export const PlanLevelRequestSchema: GenMessage<PlanLevelRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_cluster, 11);
+  messageDesc(file_zkl_v1_cluster, 12);
 
 /**
  * @generated from message zkl.v1.PlanLevelResponse
@@ -514,7 +573,7 @@ export type PlanLevelResponse = Message<"zkl.v1.PlanLevelResponse"> & {
  * Use `create(PlanLevelResponseSchema)` to create a new message.
  */
 export const PlanLevelResponseSchema: GenMessage<PlanLevelResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_cluster, 12);
+  messageDesc(file_zkl_v1_cluster, 13);
 
 /**
  * ClusterLimits are the same on all servers.
@@ -542,7 +601,7 @@ export type ClusterLimits = Message<"zkl.v1.ClusterLimits"> & {
  * Use `create(ClusterLimitsSchema)` to create a new message.
  */
 export const ClusterLimitsSchema: GenMessage<ClusterLimits> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_cluster, 13);
+  messageDesc(file_zkl_v1_cluster, 14);
 
 /**
  * @generated from message zkl.v1.GetLimitsRequest
@@ -555,7 +614,7 @@ export type GetLimitsRequest = Message<"zkl.v1.GetLimitsRequest"> & {
  * Use `create(GetLimitsRequestSchema)` to create a new message.
  */
 export const GetLimitsRequestSchema: GenMessage<GetLimitsRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_cluster, 14);
+  messageDesc(file_zkl_v1_cluster, 15);
 
 /**
  * @generated from message zkl.v1.GetLimitsResponse
@@ -577,7 +636,7 @@ export type GetLimitsResponse = Message<"zkl.v1.GetLimitsResponse"> & {
  * Use `create(GetLimitsResponseSchema)` to create a new message.
  */
 export const GetLimitsResponseSchema: GenMessage<GetLimitsResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_cluster, 15);
+  messageDesc(file_zkl_v1_cluster, 16);
 
 /**
  * @generated from message zkl.v1.SetLimitsRequest
@@ -601,7 +660,7 @@ export type SetLimitsRequest = Message<"zkl.v1.SetLimitsRequest"> & {
  * Use `create(SetLimitsRequestSchema)` to create a new message.
  */
 export const SetLimitsRequestSchema: GenMessage<SetLimitsRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_cluster, 16);
+  messageDesc(file_zkl_v1_cluster, 17);
 
 /**
  * @generated from message zkl.v1.SetLimitsResponse
@@ -625,7 +684,7 @@ export type SetLimitsResponse = Message<"zkl.v1.SetLimitsResponse"> & {
  * Use `create(SetLimitsResponseSchema)` to create a new message.
  */
 export const SetLimitsResponseSchema: GenMessage<SetLimitsResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_cluster, 17);
+  messageDesc(file_zkl_v1_cluster, 18);
 
 /**
  * @generated from enum zkl.v1.Role
