@@ -5,6 +5,8 @@ import { type ConsensusNode, type LogStore, type ServerId, type Zxid } from '@zk
 import type { Result, ZnodeStateMachine } from '@zkl/state-machine';
 import { ResultEncoder } from '@zkl/wire';
 import { SessionService, WatchService, type ResponseHeader } from '@zkl/protocol';
+import type { AdminSource } from './admin/admin-port.js';
+import { whyNotReady } from './admin/readiness.js';
 import { composeReplica } from './compose-replica.js';
 import { Coordination } from './coordination.js';
 import { toConnectError } from './errors/connect-error.js';
@@ -56,6 +58,7 @@ export interface ServerParts {
   /** Sees each HTTP/2 request first; false for what `handleHttp` is to serve. */
   readonly handleStream: (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => boolean;
   readonly status: () => ServerStatus;
+  readonly admin: AdminSource;
   /** Why this server has not served yet, as far as it knows. */
   readonly withoutVotes: () => string | undefined;
   /** The state is recovered: requests may be served from it. */
@@ -138,6 +141,7 @@ function putTogether(
     view,
     coordination,
     status,
+    admin: { whyNotReady: () => whyNotReady(view, node.status.standing), metrics: metrics?.render.bind(metrics) },
     withoutVotes: () => keeper.obstacle,
     handleHttp: (request, response) => {
       // So that nobody sends the next request on a connection that is about to end.

@@ -1,5 +1,6 @@
 import { compareZxid, formatZxid, ZXID_ZERO, type NodeStatus } from '@zkl/consensus';
 import { LogStoreError } from '@zkl/log-store';
+import { AdminPort } from './admin/admin-port.js';
 import { AnewTurns, type BeginAnewOptions } from './begin-anew.js';
 import { deferred } from './deferred.js';
 import { DirectPort } from './direct/direct-port.js';
@@ -8,7 +9,7 @@ import { toServerError } from './errors/to-server-error.js';
 import { WatchedFiles } from './files/watched-files.js';
 import type { Logger } from './observability/logger.js';
 import { doubtfulOptions } from './options/doubtful-options.js';
-import { formatAddress, isLoopback, type MemberAddress } from './options/members.js';
+import { formatAddress, isLoopback, parseAddress, type MemberAddress } from './options/members.js';
 import type { ServerOptions } from './options/resolve-options.js';
 import { listenOnePort, type OnePort } from './port/one-port.js';
 import { waitForAddress } from './port/wait-for-address.js';
@@ -53,6 +54,7 @@ export class ZklServer implements AsyncDisposable {
   #port: OnePort | undefined;
   readonly #files: WatchedFiles;
   readonly #tls: ServerTls | undefined;
+  #admin: AdminPort | undefined;
   #stopping: Promise<void> | undefined;
   readonly #anew = new AnewTurns((options, onRunEnded) =>
     this.#beginAnew(options, onRunEnded).catch((error: unknown) => this.#onFatal(error)),
@@ -98,6 +100,11 @@ export class ZklServer implements AsyncDisposable {
   /** The address that it listens on, with the real port when 0 was asked for. */
   get address(): MemberAddress {
     return this.#port?.address ?? { host: this.#options.host, port: this.#options.port };
+  }
+
+  /** Where health and metrics are served, with the real port; undefined without `adminAddress`. */
+  get adminAddress(): MemberAddress | undefined {
+    return this.#admin?.address;
   }
 
   /** Number of open connections, of clients and of other servers. */
@@ -176,16 +183,9 @@ export class ZklServer implements AsyncDisposable {
 
   async #start(): Promise<void> {
     try {
+      await this.#openAdmin();
       // The port first: a server that cannot be reached must not take part in an election.
-      const listen = (): Promise<OnePort> => this.#listen();
-      this.#port = await (this.#dependencies.waitForAddress === true
-        ? waitForAddress(listen, ({ message }) =>
-            this.#logger.warn(
-              { event: 'waits_for_address', host: this.#options.host },
-              `${message}; it is tried again each second`,
-            ),
-          )
-        : listen());
+      this.#port = await this.#openAt(this.#options.host, () => this.#listen());
       this.#warnIfUnreachable();
       this.#logStarted(await this.#run.start());
       this.#run.announce();
@@ -198,6 +198,22 @@ export class ZklServer implements AsyncDisposable {
       throw reason;
     }
     this.#started.resolve();
+  }
+
+  /** Before all that may take long, so that a probe finds the process alive meanwhile. */
+  async #openAdmin(): Promise<void> {
+    const { adminAddress } = this.#options;
+    if (adminAddress === undefined) return;
+    const address = parseAddress(adminAddress);
+    const admin = (this.#admin = new AdminPort(() => this.#run.parts.admin, this.#logger));
+    await this.#openAt(address.host, () => admin.listen(address));
+  }
+
+  #openAt<T>(host: string, listen: () => Promise<T>): Promise<T> {
+    if (this.#dependencies.waitForAddress !== true) return listen();
+    return waitForAddress(listen, ({ message }) =>
+      this.#logger.warn({ event: 'waits_for_address', host }, `${message}; it is tried again each second`),
+    );
   }
 
   /** What comes in goes to the run that there is at that moment. */
@@ -310,6 +326,7 @@ export class ZklServer implements AsyncDisposable {
     await closePort(graceMs);
     this.#files.stop();
     this.#tls?.stop();
+    await this.#admin?.close();
     this.#logger.info({ event: 'stopped' }, 'has stopped');
   }
 

@@ -5,7 +5,7 @@ import { PORT_LIMITS } from '../port/port-limits.js';
 import { AUDIT_LEVELS } from '../observability/audit-log.js';
 import { LOG_FORMATS, LOG_LEVELS } from '../observability/logger.js';
 import { boolean, choice, integer, list, optionalInteger, optionalText, parsed, text } from './option-kinds.js';
-import { MEMBERS_MAX, parseMembers, type Members } from './members.js';
+import { formatAddress, MEMBERS_MAX, parseAddress, parseMembers, type Members } from './members.js';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -238,7 +238,7 @@ export const optionsSchema = z.strictObject({
     /^[^\s/]{1,253}$/,
     'a host name or an address',
     "this server's own in `members`, else 127.0.0.1",
-    'The host name or address to listen on.',
+    'The host name or address to listen on. `*` is every address of the machine.',
   ),
   port: optionalInteger(
     0,
@@ -246,6 +246,12 @@ export const optionsSchema = z.strictObject({
     "this server's own in `members`, else 7001",
     'The port for clients and other servers. 0 chooses a free one.',
   ),
+  adminAddress: parsed<string, string>((value) => formatAddress(parseAddress(value)), {
+    kind: 'text',
+    allowed: 'host:port, or *:port for every address',
+    doc: 'Serves /livez, /readyz and /metrics there, over plain HTTP and without credentials.',
+    fallback: 'none',
+  }),
   peerSecret: optionalText(
     /^.{16,1024}$/s,
     '16 .. 1,024 characters',

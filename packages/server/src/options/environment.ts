@@ -4,7 +4,17 @@ import { describeOptions, type OptionDescription } from './describe-options.js';
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** ZKL_CONFIG names the file; the others are the command line's. */
-const OTHER_VARIABLES: readonly string[] = ['ZKL_CONFIG', 'ZKL_ENDPOINTS', 'ZKL_HISTORY', 'ZKL_SERVER_PROGRAM'];
+const OTHER_VARIABLES: readonly string[] = [
+  'ZKL_CONFIG',
+  'ZKL_ENDPOINTS',
+  'ZKL_HISTORY',
+  'ZKL_SERVER_PROGRAM',
+  'ZKL_CA_FILE',
+  'ZKL_CERT_FILE',
+  'ZKL_KEY_FILE',
+  'ZKL_TOKEN_FILE',
+  'ZKL_TOKEN',
+];
 
 /**
  * What Kubernetes sets in each pod for each Service, here for one whose name begins with `zkl`, and

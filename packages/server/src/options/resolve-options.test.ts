@@ -114,3 +114,8 @@ describe('resolveOptions', () => {
     );
   });
 });
+
+it('takes a star as host for every address, and tells clients no star', () => {
+  const { host, members } = resolveOptions({ host: '*' });
+  expect([host, members.get(1)?.host]).toEqual(['::', '0.0.0.0']);
+});

@@ -34,9 +34,11 @@ export function resolveOptions(input: ServerOptionsInput, origins: OptionOrigins
 
 function settle(parsed: ParsedOptions): ServerOptions {
   const own = parsed.members?.get(parsed.serverId);
-  const host = parsed.host ?? own?.host ?? DEFAULT_HOST;
+  const given = parsed.host ?? own?.host ?? DEFAULT_HOST;
+  // No star goes further: among the trusted host names it would stand for every name.
+  const [host, told] = given === '*' ? ['::', '0.0.0.0'] : [given, given];
   const port = parsed.port ?? own?.port ?? DEFAULT_PORT;
-  const members: Members = parsed.members ?? new Map([[parsed.serverId, { host, port }]]);
+  const members: Members = parsed.members ?? new Map([[parsed.serverId, { host: told, port }]]);
   return { ...parsed, members, host, port, peerSecret: parsed.peerSecret };
 }
 
