@@ -5,7 +5,7 @@ import { appendReply, ByteWriter, FrameCutter } from '@zkl/wire';
 import fc from 'fast-check';
 import { GarbledReply } from '../../../packages/client-sdk/src/cluster/question.js';
 import type { StreamingChannel, StreamListener } from '../../../packages/client-sdk/src/channel/channel.js';
-import { parseErrorBody } from '../../../packages/client-sdk/src/channel/error-body.js';
+import { parseErrorBody } from '../../../packages/client-sdk/src/channel/connect-protocol.js';
 import { readGrpcStatus } from '../../../packages/client-sdk/src/channel/http2/grpc-status.js';
 import { decodeText } from '../../../packages/client-sdk/src/codec/data.js';
 import { jsonCodec } from '../../../packages/client-sdk/src/typed-znode/codec.js';
@@ -25,7 +25,7 @@ const detail = toBinary(
 
 const errorBody: FuzzTarget = {
   name: 'client-error-body',
-  covers: ['packages/client-sdk/src/channel/error-body.ts'],
+  covers: ['packages/client-sdk/src/channel/connect-protocol.ts'],
   valid: fc
     .constantFrom(
       {

@@ -177,7 +177,10 @@ const talk = fc
 
 const hostileFrames: FuzzTarget = {
   name: 'client-hostile-frames',
-  covers: ['packages/client-sdk/src/channel/direct/direct-call.ts'],
+  covers: [
+    'packages/client-sdk/src/channel/direct/direct-connection.ts',
+    'packages/client-sdk/src/channel/call-results.ts',
+  ],
   valid: fc.tuple(fc.nat(CALLS.length * 2 - 1), talk).map(([call, body]) => new Uint8Array([call, ...body])),
   ...{ inputBytesMax: 4_096, runs: 24, timeMsMax: SETTLES_MS, sharesProcess: true },
   run: async (input) => outcomeOf(await (frames ??= new HostileServer(framesServer).start()), input),

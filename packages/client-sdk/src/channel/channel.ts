@@ -26,9 +26,14 @@ export type UnaryResult<T> =
   /** An answer came that makes no sense: not zkl, damaged, or larger than allowed. */
   | { readonly kind: 'garbled'; readonly reason: string; readonly cause: unknown };
 
+/** Why a request has no answer. */
+export type Failed = Exclude<UnaryResult<never>, { kind: 'answer' }>;
+export type Refusal = Extract<Failed, { kind: 'refused' }>;
+export type Garbled = Extract<Failed, { kind: 'garbled' }>;
+
 /** How a stream ended: as a request does, or the server does not know it. `lost` without a reason of its own is an ordinary end. */
 export type StreamEnd =
-  | Exclude<UnaryResult<never>, { kind: 'answer' }>
+  | Failed
   /**
    * `status`: of HTTP, where it was not said in the words of the protocol, and so perhaps by
    * something that stands before the server.

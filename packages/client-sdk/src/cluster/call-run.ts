@@ -23,6 +23,7 @@ import {
 import { Liveness, type Health } from './liveness.js';
 import { GarbledReply, type Question, type ReplyView } from './question.js';
 import { isTooLate } from './too-late.js';
+import { explained, isUnknownMethod } from '../channel/call-results.js';
 
 /** Answers without sense that one call bears, from whichever servers, before it rejects with `PROTOCOL`. */
 const GARBLED_MAX = 3;
@@ -32,8 +33,6 @@ const FAIR_ATTEMPT_MS = 250;
 const SLOW_SERVER_PENALTY_MS = 1_000;
 /** Refusals of a server that serves, but not this request now: another server would say the same. */
 const WAIT_CODES: ReadonlySet<string> = new Set(['THROTTLED', 'DISK_FULL', 'TOO_MANY_CLIENTS', 'TOO_MANY_REQUESTS']);
-/** Connect codes that come without a zkl error when a server is going away or something stands between. */
-const PASSING_CODES: ReadonlySet<string> = new Set(['unavailable', 'canceled', 'deadline_exceeded', 'aborted']);
 
 /** What all calls of a client share. */
 export interface CallRunOptions {
@@ -157,7 +156,7 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
       () => this.#mayGoOn(endpoint, liveness.look()),
     );
     if (waited.kind === 'result' && waited.value.kind !== 'lost') endpoint.answered();
-    if (waited.kind === 'result') return explained(waited.value, this.#question.isNew === true);
+    if (waited.kind === 'result') return understood(waited.value, this.#question.isNew === true);
     if (waited.kind === 'elapsed' && this.#context.remainingMs > 0) {
       return { kind: 'slow', sent };
     }
@@ -259,15 +258,10 @@ function toldTimeoutMs(remainingMs: number): number {
   return Math.max(1, Math.floor(remainingMs / stepMs) * stepMs);
 }
 
-/** A refusal that zkl did not write is a sign of something else. */
-function explained<T>(result: UnaryResult<T>, isNew: boolean): UnaryResult<T> {
-  if (result.kind !== 'refused' || (result.detail !== undefined && result.detail.code !== '')) return result;
-  if (isNew && result.code === 'unimplemented')
-    return {
-      ...tooOldRefusal(),
-      message: 'The server runs an earlier release, which does not know this call: upgrade it',
-    };
-  const reason = `The server answered ${result.code}: ${result.message}`;
-  if (PASSING_CODES.has(result.code)) return { kind: 'lost', sent: true, reason, cause: undefined };
-  return { kind: 'garbled', reason, cause: undefined };
+/** @param isNew - See {@link Question.isNew}. */
+function understood<T>(result: UnaryResult<T>, isNew: boolean): UnaryResult<T> {
+  if (result.kind === 'answer') return result;
+  if (!isNew || !isUnknownMethod(result)) return explained(result);
+  const message = 'The server runs an earlier release, which does not know this call: upgrade it';
+  return { ...tooOldRefusal(), message };
 }

@@ -17,7 +17,7 @@ import { IdleStream } from './idle-stream.js';
 import type { StreamConnectionEvents, StreamConnectionDependencies } from './pipeline-dependencies.js';
 import type { Origin } from './operation.js';
 import type { SessionStream, SessionStreamEnd, SessionStreamListener } from './session-stream.js';
-import { toFailure } from './stream-failure.js';
+import { explained } from '../channel/call-results.js';
 
 /** Answers without sense in a row, from whichever servers, before waiting operations reject with `PROTOCOL`. */
 const GARBLED_MAX = 3;
@@ -325,7 +325,7 @@ export class StreamConnection {
       return this.#onServerRefused(endpoint, end);
     }
     this.#dependencies.router.failed(endpoint);
-    const failure = toFailure(end);
+    const failure = explained(end);
     this.#note(failure, endpoint.address);
     if (failure.kind === 'garbled') {
       this.#garbled += 1;

@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream';
+import { ErrorDetailSchema } from '@zkl/protocol';
 import {
   CALL_GREETING,
   CALL_MAGIC,
@@ -20,41 +21,21 @@ import {
   writeFrameHead,
   type CallRefusal,
 } from '@zkl/wire';
+import { decodeAnswer, ENDED, garbled, lost } from '../call-results.js';
+import type { Failed } from '../channel.js';
+import type { Call } from '../node/call.js';
+import type { Connection, ConnectionEvents } from '../node/connection.js';
 import { ResetPacer } from '../node/reset-pacer.js';
 
-/** What a direct connection knows of a call that is under way on it. */
-export interface CallOnConnection {
-  onMessage(message: Uint8Array): void;
-  /** The server ended it. */
-  onEnd(refusal: CallRefusal | undefined): void;
-  /** The connection takes bytes again. */
-  onDrain(): void;
-  /** What the server says cannot be. */
-  garble(reason: string): void;
-  /** Ends the call from outside. */
-  fail(reason: string, cause: unknown): void;
-}
-
-/** Whom a connection tells what becomes of it. Calls are told by themselves. */
-export interface DirectConnectionEvents {
-  /** There is a connection. */
-  onConnected(): void;
-  /** The server speaks frames. */
-  onReady(): void;
-  /** It takes no new calls; those under way may finish. */
-  onGoing(): void;
-  /** Something came: the server lives. */
-  onAlive(): void;
-  /** It is over. `isForeign`: somebody answered, or hung up, who does not speak frames. Called once. */
-  onClosed(isForeign: boolean, cause: unknown): void;
-}
+/** Smaller messages are copied, to go with their head in one piece. */
+const COPY_BYTES_MAX = 65_536;
 
 /** Calls of a client as frames on one connection: see docs/direct-connections.md. */
-export class DirectConnection {
+export class DirectConnection implements Connection {
   readonly #socket: Duplex;
-  readonly #events: DirectConnectionEvents;
+  readonly #events: ConnectionEvents;
   readonly #cutter: FrameCutter;
-  readonly #calls = new Map<number, CallOnConnection>();
+  readonly #calls = new Map<number, Call>();
   readonly #pacer = new ResetPacer();
   /** What has come of it. */
   #greeting: Uint8Array = new Uint8Array(0);
@@ -67,7 +48,7 @@ export class DirectConnection {
   #incoming = 0;
 
   /** @param socket - Need not stand yet. */
-  constructor(socket: Duplex, messageBytesMax: number, events: DirectConnectionEvents) {
+  constructor(socket: Duplex, messageBytesMax: number, events: ConnectionEvents) {
     this.#socket = socket;
     this.#events = events;
     this.#cutter = new FrameCutter(messageBytesMax);
@@ -88,40 +69,34 @@ export class DirectConnection {
     if ((this.#socket as { connecting?: boolean }).connecting !== true) this.#onConnect();
   }
 
-  /** Calls that are under way. */
-  get calls(): number {
-    return this.#calls.size;
-  }
-
-  /** Begins a call, and answers with its number. */
-  start(call: CallOnConnection, path: string, timeoutMs: number | undefined): number {
+  start(call: Call): void {
     const id = this.#nextId();
     this.#calls.set(id, call);
     this.#outgoing = id;
-    this.#write(encodeCallStart({ id, timeoutMs, path }));
-    return id;
+    this.#write(encodeCallStart({ id, timeoutMs: call.timeoutMs, path: call.path }));
+    call.begin({ write: (message) => this.#send(id, message), giveUp: () => this.#giveUp(id) });
   }
 
-  /** Sends a message of a call, which must not be changed after. Answers as `sendFrame` does. */
-  send(id: number, message: Uint8Array): number {
-    const head = new Uint8Array(FRAME_HEAD_BYTES);
-    writeFrameHead(head, FRAME_MESSAGE, message.byteLength);
-    this.#socket.cork();
-    this.sendFrame(id, head);
-    this.#write(message);
-    const waiting = this.#waiting;
-    this.#socket.uncork();
-    return waiting;
-  }
-
-  /** Sends a frame of a call, which must not be changed after. Answers with how many bytes wait, if `onDrain` will tell when they are gone; else with 0. */
-  sendFrame(id: number, frame: Uint8Array): number {
+  /** Sends a message of a call, which must not be changed after. Returns how many bytes wait. */
+  #send(id: number, message: Uint8Array): number {
     if (this.#outgoing !== id) {
       this.#outgoing = id;
       this.#write(encodeSelect(id));
     }
+    const isCopied = message.byteLength <= COPY_BYTES_MAX;
+    const frame = new Uint8Array(FRAME_HEAD_BYTES + (isCopied ? message.byteLength : 0));
+    writeFrameHead(frame, FRAME_MESSAGE, message.byteLength);
+    if (isCopied) {
+      frame.set(message, FRAME_HEAD_BYTES);
+      this.#write(frame);
+      return this.#waiting;
+    }
+    this.#socket.cork();
     this.#write(frame);
-    return this.#waiting;
+    this.#write(message);
+    const waiting = this.#waiting;
+    this.#socket.uncork();
+    return waiting;
   }
 
   /** Bytes that have not left, if the socket will tell when they have; else 0. */
@@ -130,7 +105,7 @@ export class DirectConnection {
   }
 
   /** Nobody waits for this call any more. */
-  giveUp(id: number): void {
+  #giveUp(id: number): void {
     if (!this.#calls.delete(id) || this.#isOver) return;
     this.#pacer.reset(() => this.#write(encodeClose(id, true)));
   }
@@ -157,13 +132,6 @@ export class DirectConnection {
     if (this.#isConnected) return;
     this.#isConnected = true;
     this.#events.onConnected();
-  }
-
-  /** Ends the connection, and tells those that are under way on it why, within this call. */
-  close(reason: string): void {
-    this.#giveUpAll();
-    const calls = this.#over();
-    for (const call of calls) call.fail(reason, undefined);
   }
 
   /**
@@ -245,14 +213,14 @@ export class DirectConnection {
     if (end === undefined) return false;
     const call = this.#calls.get(end.id);
     this.#calls.delete(end.id);
-    call?.onEnd(end.refusal);
+    call?.onEnd(end.refusal === undefined ? ENDED : readRefusal(end.refusal));
     return true;
   }
 
   #garbled(reason: string): void {
     const calls = [...this.#calls.values()];
     this.#calls.clear();
-    for (const call of calls) call.garble(reason);
+    for (const call of calls) call.onEnd(garbled(reason));
     this.destroy(new Error(reason));
   }
 
@@ -267,18 +235,20 @@ export class DirectConnection {
 
   #close(isForeign: boolean): void {
     if (this.#isOver) return;
-    const calls = this.#over();
-    this.#events.onClosed(isForeign, this.#cause);
-    for (const call of calls) call.fail('The connection was lost', this.#cause);
-  }
-
-  /** Nothing is told any more. Answers with the calls that were under way. */
-  #over(): CallOnConnection[] {
     this.#isOver = true;
     this.#pacer.close();
     this.#socket.destroy();
-    const calls = [...this.#calls.values()];
-    this.#calls.clear();
-    return calls;
+    this.#events.onClosed(isForeign, this.#cause);
+    for (const call of [...this.#calls.values()]) call.fail('The connection was lost', this.#cause);
   }
+}
+
+/** What a refusal means to the caller. Without a detail it was not zkl's own code that said it. */
+function readRefusal({ code, message, detail }: CallRefusal): Failed {
+  if (detail.byteLength === 0) {
+    if (code === 'unavailable') return lost('The server starts or stops');
+    return { kind: 'refused', code, message, detail: undefined };
+  }
+  const decoded = decodeAnswer(ErrorDetailSchema, detail);
+  return decoded.kind === 'answer' ? { kind: 'refused', code, message, detail: decoded.message } : decoded;
 }

@@ -1,5 +1,4 @@
 import {
-  fromBinary,
   toBinary,
   type DescMessage,
   type DescMethod,
@@ -7,20 +6,21 @@ import {
   type MessageShape,
 } from '@bufbuild/protobuf';
 import { FRAME_HEAD_BYTES, FrameCutter, writeFrameHead } from '@zkl/wire';
-import type { CancelCall, Channel, ChannelTarget, StreamEnd, UnaryMethod, UnaryResult } from '../channel.js';
-import { parseErrorBody, PASSING_CODES, PASSING_STATUS } from '../error-body.js';
+import type { CancelCall, Channel, ChannelTarget, Failed, StreamEnd, UnaryMethod, UnaryResult } from '../channel.js';
+import { decodeAnswer, explained, garbled, isUnknownMethod, lost } from '../call-results.js';
+import {
+  connectHeaders,
+  ERROR_BYTES_MAX,
+  failureOfResponse,
+  parseEndOfStream,
+  UNARY_TYPE,
+} from '../connect-protocol.js';
 import { readBounded, ReplyTooLarge } from './read-bounded.js';
 
-/** Why a request has no answer. */
-type Failed = Exclude<UnaryResult<never>, { kind: 'answer' }>;
-
-/** What a body of the Connect protocol is. */
-const UNARY_TYPE = 'application/proto';
+/** What the body of a stream is. */
 const STREAM_TYPE = 'application/connect+proto';
 /** The last envelope of a stream: how it ended. */
 const END_STREAM = 2;
-/** An error's body above this is not ours. */
-const ERROR_BYTES_MAX = 65_536;
 /**
  * Servers tell a watch every ten seconds how far it has come: who has heard nothing for this long,
  * in milliseconds, hears nothing any more.
@@ -57,17 +57,13 @@ class FetchChannel implements Channel {
     onResult: (result: UnaryResult<MessageShape<O>>) => void,
   ): CancelCall {
     return this.#begin<UnaryResult<MessageShape<O>>>(async ({ signal }) => {
-      const headers: Record<string, string> =
-        timeoutMs === undefined ? {} : { 'connect-timeout-ms': String(Math.ceil(timeoutMs)) };
-      const response = await this.#post(method, UNARY_TYPE, toBinary(method.input, request), signal, headers);
-      if (response.status !== 200) {
-        const refusal = await refusalOf(response);
-        return refusal.kind === 'unimplemented' ? garbled('The server does not know the call') : refusal;
-      }
+      const headers = connectHeaders(UNARY_TYPE, timeoutMs);
+      const response = await this.#post(method, headers, toBinary(method.input, request), signal);
+      if (response.status !== 200) return failureOf(response);
       const type = response.headers.get('content-type');
       const body = await readBounded(response, this.#target.messageBytesMax);
       if (type !== UNARY_TYPE) return garbled(`The reply is not of zkl: content-type ${JSON.stringify(type)}`);
-      return decode(method.output, body);
+      return decodeAnswer(method.output, body);
     }, onResult);
   }
 
@@ -82,8 +78,8 @@ class FetchChannel implements Channel {
     writeFrameHead(body, 0, message.byteLength);
     body.set(message, FRAME_HEAD_BYTES);
     return this.#begin<StreamEnd>(async (controller, settle) => {
-      const response = await this.#post(method, STREAM_TYPE, body, controller.signal, {});
-      if (response.status !== 200) return refusalOf(response);
+      const response = await this.#post(method, connectHeaders(STREAM_TYPE), body, controller.signal);
+      if (response.status !== 200) return toStreamEnd(await failureOf(response));
       const type = response.headers.get('content-type');
       if (type !== STREAM_TYPE || response.body === null) {
         controller.abort();
@@ -92,14 +88,14 @@ class FetchChannel implements Channel {
       const stream: OpenStream = {
         heardAtMs: performance.now(),
         lose: (reason) => {
-          settle(lost(reason, undefined));
+          settle(lost(reason));
           controller.abort();
         },
       };
       this.#streams.add(stream);
       try {
         return await this.#readStream(response.body, stream, async (payload) => {
-          const decoded = decode(method.output, payload);
+          const decoded = decodeAnswer(method.output, payload);
           // Given up meanwhile: nothing is told any more.
           if (decoded.kind === 'answer' && this.#controllers.has(controller)) await onMessage(decoded.message);
           return decoded.kind === 'answer' ? undefined : decoded;
@@ -154,14 +150,13 @@ class FetchChannel implements Channel {
 
   async #post(
     { name, parent }: DescMethod,
-    type: string,
+    headers: Record<string, string>,
     body: Uint8Array,
     signal: AbortSignal,
-    more: Readonly<Record<string, string>>,
   ): Promise<Response> {
     const response = await fetch(`${this.#target.url}/${parent.typeName}/${name}`, {
       method: 'POST',
-      headers: { 'content-type': type, 'connect-protocol-version': '1', ...more },
+      headers,
       body: body as Uint8Array<ArrayBuffer>,
       signal,
     });
@@ -183,7 +178,7 @@ class FetchChannel implements Channel {
     const cutter = new FrameCutter(messageBytesMax);
     for (;;) {
       const { done, value } = await reader.read();
-      if (done) return lost('The answer broke off', undefined);
+      if (done) return lost('The answer broke off');
       this.aliveAtMs = stream.heardAtMs = performance.now();
       cutter.push(value);
       while (cutter.next()) {
@@ -191,7 +186,7 @@ class FetchChannel implements Channel {
         if (kind === END_STREAM) {
           // To the very end, or the browser would not use the connection again.
           void reader.read().catch(() => undefined);
-          return endOf(payload);
+          return toStreamEnd(parseEndOfStream(payload));
         }
         const wrong =
           kind === 0 ? await onPayload(payload) : garbled('The message is compressed, which nobody asked for');
@@ -210,52 +205,12 @@ function giveUp(reader: ReadableStreamDefaultReader, why: StreamEnd): StreamEnd 
   return why;
 }
 
-function decode<O extends DescMessage>(schema: O, bytes: Uint8Array): UnaryResult<MessageShape<O>> {
-  try {
-    return { kind: 'answer', message: fromBinary(schema, bytes) };
-  } catch (cause) {
-    return garbled('The reply cannot be decoded', cause);
-  }
+async function failureOf(response: Response): Promise<Failed> {
+  return failureOfResponse(response.status, await readBounded(response, ERROR_BYTES_MAX));
 }
 
-function lost(reason: string, cause: unknown): Failed {
-  return { kind: 'lost', sent: true, reason, cause };
-}
-
-function garbled(reason: string, cause?: unknown): Failed {
-  return { kind: 'garbled', reason, cause };
-}
-
-/** What a response other than 200 says. */
-async function refusalOf(response: Response): Promise<StreamEnd> {
-  const { status } = response;
-  const refusal = parseErrorBody(await readBounded(response, ERROR_BYTES_MAX));
-  if (refusal !== undefined) return endByRefusal(refusal);
-  const reason = `The server answered with HTTP status ${status}`;
-  return PASSING_STATUS.has(status) ? lost(reason, undefined) : garbled(reason);
-}
-
-/**
- * Without a detail it was not zkl that said it, but what stands before it; or zkl knows no such
- * method.
- */
-function endByRefusal(refusal: Extract<Failed, { kind: 'refused' }>): StreamEnd {
-  if (refusal.detail !== undefined) return refusal;
-  if (refusal.code === 'unimplemented') return { kind: 'unimplemented' };
-  const reason = refusal.message === '' ? `The server answered ${refusal.code}` : refusal.message;
-  return PASSING_CODES.has(refusal.code) ? lost(reason, undefined) : garbled(reason);
-}
-
-function endOf(payload: Uint8Array): StreamEnd {
-  let error: unknown;
-  try {
-    ({ error } = JSON.parse(new TextDecoder().decode(payload)) as { readonly error?: unknown });
-  } catch (cause) {
-    return garbled('The end of the stream cannot be read', cause);
-  }
-  if (error === undefined) return lost('The server ended the stream', undefined);
-  const refusal = parseErrorBody(new TextEncoder().encode(JSON.stringify(error)));
-  return refusal === undefined ? garbled('The end of the stream cannot be read') : endByRefusal(refusal);
+function toStreamEnd(failure: Failed): StreamEnd {
+  return isUnknownMethod(failure) ? { kind: 'unimplemented' } : explained(failure);
 }
 
 /** Makes a channel for browsers. */

@@ -2,9 +2,7 @@ import { fromBinary } from '@bufbuild/protobuf';
 import { base64Decode, BinaryReader, WireType } from '@bufbuild/protobuf/wire';
 import { ErrorDetailSchema, type ErrorDetail } from '@zkl/protocol';
 import type { IncomingHttpHeaders } from 'node:http2';
-import type { UnaryResult } from '../channel.js';
-
-type Refused = Extract<UnaryResult<never>, { kind: 'refused' }>;
+import type { Refusal } from '../channel.js';
 
 /** gRPC's status codes by number, as Connect names them. */
 const CODES = [
@@ -34,7 +32,7 @@ const ANY_TYPE = 1;
 const ANY_VALUE = 2;
 
 /** How a gRPC call ended: well, with an error, or, undefined, without saying. `from`: its trailers, or its headers when those are all there is. */
-export function readGrpcStatus(from: IncomingHttpHeaders): 'ok' | Refused | undefined {
+export function readGrpcStatus(from: IncomingHttpHeaders): 'ok' | Refusal | undefined {
   const status = from['grpc-status'];
   if (typeof status !== 'string' || !/^\d{1,3}$/.test(status)) return undefined;
   if (Number(status) === 0) return 'ok';

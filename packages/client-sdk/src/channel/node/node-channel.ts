@@ -1,29 +1,23 @@
-import {
-  toBinary,
-  type DescMessage,
-  type DescMethod,
-  type DescMethodBiDiStreaming,
-  type MessageShape,
-} from '@bufbuild/protobuf';
+import { toBinary, type DescMessage, type DescMethodBiDiStreaming, type MessageShape } from '@bufbuild/protobuf';
+import { Socket } from 'node:net';
+import { decodeAnswer, ENDED, explained, garbled } from '../call-results.js';
 import type {
   CancelCall,
   Channel,
   ChannelStream,
-  ChannelTarget,
   OpenChannel,
-  StreamingChannel,
+  StreamEnd,
   StreamListener,
   UnaryMethod,
   UnaryResult,
 } from '../channel.js';
-import type { ClientTls } from './client-tls.js';
-import { dialTo, makeSocket, type Dial } from './dial.js';
-import { dialByName } from './dial-by-name.js';
-import { DirectAttach } from '../direct/direct-attach.js';
-import { DirectUnary, type DirectCall } from '../direct/direct-call.js';
 import { DirectConnection } from '../direct/direct-connection.js';
-import { http2Channels } from '../http2/http2-channel.js';
-import { NeededCalls } from './needed-calls.js';
+import { Http2Connection } from '../http2/http2-connection.js';
+import { Call } from './call.js';
+import { ClientTls } from './client-tls.js';
+import type { Connection, ConnectionEvents } from './connection.js';
+import { connectBy, dialTo, makeSocket, type Dial } from './dial.js';
+import { dialByName } from './dial-by-name.js';
 import { Probe } from './probe.js';
 
 /** From the first packet until there is a connection, and from then until the server has greeted, in milliseconds. */
@@ -32,37 +26,32 @@ const GREETING_TIMEOUT_MS = 1_500;
 /** How long HTTP/2 is used with whoever did not speak frames, before that is tried again, in milliseconds. */
 const FOREIGN_FOR_MS = 10_000;
 
-type State =
-  | { readonly kind: 'idle' | 'closed' }
-  | { readonly kind: 'connecting' | 'ready'; readonly connection: DirectConnection };
-
 /**
- * A {@link Channel} over one direct connection: frames on clear-text TCP, which cost half of what HTTP/2 does. Where nobody speaks them (something that only
- * knows HTTP stands before the server, say), and with TLS, it goes by HTTP/2.
+ * A {@link Channel} over one connection at a time, which is made when a call needs it.
  *
- * No request leaves before the server has greeted: whatever goes wrong until then (nobody listens, another protocol, a server that hangs) is known to have
- * had no effect. An idle connection does not keep the process alive.
+ * No request leaves before the server has greeted: whatever goes wrong until then (nobody listens,
+ * another protocol, a server that hangs) is known to have had no effect. An idle connection does
+ * not keep the process alive.
  */
 class NodeChannel implements Channel {
-  readonly #target: ChannelTarget;
-  readonly #dial: Dial;
-  readonly #openHttp2: () => StreamingChannel;
-  #http2: StreamingChannel | undefined;
-  /** Calls that wait for the connection. */
-  readonly #waiting = new Set<DirectCall>();
-  readonly #needed = new NeededCalls<DirectCall>((on) => {
-    if ('connection' in this.#state) this.#state.connection.keepAlive(on);
-  });
+  readonly #makeConnection: (events: ConnectionEvents) => Connection;
+  readonly #fallback: NodeChannel | undefined;
+  /** All that are not over: they wait for a connection, or are on this or an earlier one. */
+  readonly #calls = new Set<Call>();
+  /** Those of them that keep the process alive. */
+  readonly #needed = new Set<Call>();
   readonly #probe = new Probe();
-  #state: State = { kind: 'idle' };
+  /** Where new calls go, once it is ready. */
+  #connection: Connection | undefined;
+  #isReady = false;
+  #isClosed = false;
   #foreignUntilMs = 0;
   #foreignInARow = 0;
 
-  /** @param byName - How to reach a server where the program does not say. */
-  constructor(target: ChannelTarget, dial: Dial | undefined, byName: Dial) {
-    this.#target = target;
-    this.#dial = dial ?? byName;
-    this.#openHttp2 = () => http2Channels(dial)(target) as StreamingChannel;
+  /** @param fallback - Takes the calls where nobody speaks the protocol of this one. */
+  constructor(makeConnection: (events: ConnectionEvents) => Connection, fallback?: NodeChannel) {
+    this.#makeConnection = makeConnection;
+    this.#fallback = fallback;
   }
 
   unary<I extends DescMessage, O extends DescMessage>(
@@ -71,163 +60,144 @@ class NodeChannel implements Channel {
     timeoutMs: number | undefined,
     onResult: (result: UnaryResult<MessageShape<O>>) => void,
   ): CancelCall {
-    const { input, output } = method;
-    const call: DirectUnary<O> = new DirectUnary(
-      { path: pathOf(method), output, request: toBinary(input, request), timeoutMs },
-      (result) => {
-        this.#leave(call);
-        onResult(result);
-      },
-      () => {
-        this.#leave(call);
-        return this.#elsewhere().unary(method, request, timeoutMs, onResult);
-      },
-    );
-    this.#start(call);
-    return () => {
-      const sent = call.cancel();
-      this.#leave(call);
-      return sent;
+    let reply: Uint8Array | undefined;
+    const onEnd = (end: StreamEnd): void => {
+      if (end !== ENDED) onResult(end.kind === 'unimplemented' ? explained(end) : end);
+      else onResult(reply === undefined ? garbled('The reply has no message') : decodeAnswer(method.output, reply));
     };
+    const call = new Call(
+      method,
+      { onMessage: (bytes) => (reply = bytes), onDrain: () => undefined, onEnd },
+      timeoutMs,
+    );
+    call.send(toBinary(method.input, request));
+    call.end();
+    this.#start(call);
+    return () => call.close();
   }
 
   openStream(method: DescMethodBiDiStreaming, listener: StreamListener): ChannelStream {
-    const stream: DirectAttach = new DirectAttach(pathOf(method), listener, {
-      elsewhere: () => this.#elsewhere().openStream(method, listener),
-      onRef: (on) => this.#needed.set(stream, on),
-      onLeave: () => this.#leave(stream),
-    });
-    this.#start(stream);
-    return stream;
+    const call = new Call(method, listener);
+    this.#start(call);
+    return call;
   }
 
   get aliveAtMs(): number {
-    return Math.max(this.#probe.aliveAtMs, this.#http2?.aliveAtMs ?? 0);
+    return Math.max(this.#probe.aliveAtMs, this.#fallback?.aliveAtMs ?? 0);
   }
 
   probe(timeoutMs: number): void {
-    this.#http2?.probe(timeoutMs);
-    const state = this.#state;
-    if (state.kind !== 'ready' || this.#probe.isUnderWay) return;
-    const { connection } = state;
+    this.#fallback?.probe(timeoutMs);
+    const connection = this.#connection;
+    if (connection === undefined || !this.#isReady || this.#probe.isUnderWay) return;
     this.#probe.begin(timeoutMs, () => connection.destroy(new Error('The server does not answer pings')));
     connection.ping();
   }
 
   close(): void {
-    const state = this.#state;
-    this.#state = { kind: 'closed' };
-    this.#http2?.close();
-    const waiting = [...this.#waiting];
-    this.#waiting.clear();
-    for (const call of waiting) call.fail('The client was closed', undefined);
-    if ('connection' in state) state.connection.close('The client was closed');
+    this.#isClosed = true;
+    this.#fallback?.close();
+    this.#connection?.destroy();
+    this.#abandon();
+    for (const call of [...this.#calls]) call.fail('The client was closed');
   }
 
-  #start(call: DirectCall): void {
-    this.#needed.set(call, true);
-    switch (this.#state.kind) {
-      case 'closed':
-        queueMicrotask(() => call.fail('The client was closed', undefined));
-        return;
-      case 'ready':
-        return call.begin(this.#state.connection);
-      case 'idle':
-        if (performance.now() < this.#foreignUntilMs) return call.beginElsewhere();
-        this.#connect();
-        break;
-      case 'connecting':
-    }
-    this.#waiting.add(call);
+  #start(call: Call): void {
+    if (this.#isClosed) return queueMicrotask(() => call.fail('The client was closed'));
+    if (this.#fallback !== undefined && performance.now() < this.#foreignUntilMs) return this.#fallback.#start(call);
+    this.#calls.add(call);
+    call.onChange = () => this.#onChange(call);
+    this.#onChange(call);
+    if (this.#connection === undefined) this.#connect();
+    else if (this.#isReady) this.#connection.start(call);
+  }
+
+  #onChange(call: Call): void {
+    const wasNeeded = this.#needed.size > 0;
+    if (call.isOver) this.#calls.delete(call);
+    if (call.isNeeded) this.#needed.add(call);
+    else this.#needed.delete(call);
+    if (wasNeeded !== this.#needed.size > 0) this.#connection?.keepAlive(!wasNeeded);
   }
 
   #connect(): void {
     const within = (timeoutMs: number, what: string): NodeJS.Timeout =>
       setTimeout(() => connection.destroy(new Error(`No ${what} within ${timeoutMs} ms`)), timeoutMs).unref();
     let timer = within(CONNECT_TIMEOUT_MS, 'connection');
-    const connection: DirectConnection = new DirectConnection(
-      dialTo(this.#dial, new URL(this.#target.url)),
-      this.#target.messageBytesMax,
-      {
-        onConnected: () => {
-          clearTimeout(timer);
-          timer = within(GREETING_TIMEOUT_MS, 'greeting');
-        },
-        onReady: () => {
-          clearTimeout(timer);
-          this.#onReady(connection);
-        },
-        onGoing: () => this.#abandon(connection),
-        onAlive: () => this.#probe.alive(),
-        onClosed: (isForeign, cause) => {
-          clearTimeout(timer);
-          this.#onClosed(connection, isForeign, cause);
-        },
+    const connection: Connection = this.#makeConnection({
+      onConnected: () => {
+        clearTimeout(timer);
+        timer = within(GREETING_TIMEOUT_MS, 'greeting');
       },
-    );
-    this.#state = { kind: 'connecting', connection };
-    connection.open();
+      onReady: () => {
+        clearTimeout(timer);
+        if (this.#connection === connection) this.#onReady(connection);
+      },
+      onGoing: () => {
+        if (this.#connection === connection && this.#isReady) this.#abandon();
+      },
+      onAlive: () => this.#probe.alive(),
+      onClosed: (isForeign, cause) => {
+        clearTimeout(timer);
+        if (this.#connection === connection) this.#onClosed(isForeign, cause);
+      },
+    });
+    this.#connection = connection;
+    connection.open?.();
   }
 
-  #onReady(connection: DirectConnection): void {
-    if (!this.#isPresent(connection)) return;
-    this.#state = { kind: 'ready', connection };
+  #onReady(connection: Connection): void {
+    this.#isReady = true;
     this.#foreignInARow = 0;
-    if (this.#needed.isEmpty) connection.keepAlive(false);
-    const waiting = [...this.#waiting];
-    this.#waiting.clear();
-    for (const call of waiting) call.begin(connection);
+    connection.keepAlive(this.#needed.size > 0);
+    for (const call of this.#waiting()) connection.start(call);
   }
 
-  #onClosed(connection: DirectConnection, isForeign: boolean, cause: unknown): void {
-    if (!this.#isPresent(connection)) return;
-    this.#probe.end();
-    const wasConnecting = this.#state.kind === 'connecting';
-    this.#state = { kind: 'idle' };
-    if (!wasConnecting) return;
-    if (isForeign) this.#noteForeign();
-    const waiting = [...this.#waiting];
-    this.#waiting.clear();
-    for (const call of waiting) {
-      if (isForeign) call.beginElsewhere();
-      else call.fail('No connection could be made', cause);
+  /** Calls on the connection are told by it. Those that wait for it are told here. */
+  #onClosed(isForeign: boolean, cause: unknown): void {
+    this.#abandon();
+    if (!isForeign || this.#fallback === undefined) {
+      for (const call of this.#waiting()) call.fail('No connection could be made', cause);
+      return;
+    }
+    this.#foreignInARow += 1;
+    // The first time it may have been a server that ended at that moment.
+    if (this.#foreignInARow > 1) this.#foreignUntilMs = performance.now() + FOREIGN_FOR_MS;
+    for (const call of this.#waiting()) {
+      this.#calls.delete(call);
+      this.#needed.delete(call);
+      this.#fallback.#start(call);
     }
   }
 
-  /** The first time it may have been a server that ended at that moment. */
-  #noteForeign(): void {
-    this.#foreignInARow += 1;
-    if (this.#foreignInARow > 1) this.#foreignUntilMs = performance.now() + FOREIGN_FOR_MS;
-  }
-
   /** What is under way may finish; new calls take a new connection. */
-  #abandon(connection: DirectConnection): void {
-    if (!this.#isPresent(connection)) return;
+  #abandon(): void {
     this.#probe.end();
-    this.#state = { kind: 'idle' };
+    this.#connection = undefined;
+    this.#isReady = false;
   }
 
-  #isPresent(connection: DirectConnection): boolean {
-    return 'connection' in this.#state && this.#state.connection === connection;
-  }
-
-  #elsewhere(): StreamingChannel {
-    return (this.#http2 ??= this.#openHttp2());
-  }
-
-  #leave(call: DirectCall): void {
-    this.#waiting.delete(call);
-    this.#needed.set(call, false);
+  #waiting(): Call[] {
+    return [...this.#calls].filter((call) => !call.hasBegun);
   }
 }
 
-function pathOf(method: DescMethod): string {
-  return `/${method.parent.typeName}/${method.name}`;
-}
-
-/** Makes channels for Node.js. @param dial - How to reach a server. Default: TCP. */
-export function nodeChannels(dial?: Dial, tls?: ClientTls): OpenChannel {
-  const http2 = http2Channels(dial, tls);
-  const byName = dialByName(makeSocket);
-  return (target) => (target.url.startsWith('https:') ? http2(target) : new NodeChannel(target, dial, byName));
+/**
+ * Makes channels for Node.js. They speak frames on clear-text TCP, which cost half of what HTTP/2
+ * does. Where nobody speaks them (something that only knows HTTP stands before the server, say),
+ * and with TLS, they go by HTTP/2.
+ *
+ * @param dial - How to reach a server. Default: TCP.
+ * @param tls - How servers are proved. Default: as Node.js does.
+ */
+export function nodeChannels(dial?: Dial, tls = new ClientTls({})): OpenChannel {
+  const dialDirect = dial ?? dialByName(makeSocket);
+  const dialHttp2 = dial ?? dialByName(() => new Socket());
+  return (target) => {
+    const url = new URL(target.url);
+    const http2 = new NodeChannel((events) => new Http2Connection(connectBy(dialHttp2, url, tls), target, events));
+    if (url.protocol === 'https:') return http2;
+    const { messageBytesMax } = target;
+    return new NodeChannel((events) => new DirectConnection(dialTo(dialDirect, url), messageBytesMax, events), http2);
+  };
 }

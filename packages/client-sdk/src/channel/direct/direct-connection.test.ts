@@ -1,6 +1,7 @@
+import { SessionService } from '@zkl/protocol';
 import { Duplex } from 'node:stream';
 import { expect, it } from 'vitest';
-import { DirectAttach } from './direct-attach.js';
+import { Call } from '../node/call.js';
 import { DirectConnection } from './direct-connection.js';
 
 const nothing = (): void => undefined;
@@ -15,12 +16,9 @@ it('tells a writer that waits for room when there is some, whatever else was sen
   const connection = new DirectConnection(socket, 1_000, owner);
   connection.open();
   let drained = 0;
-  const stream: DirectAttach = new DirectAttach(
-    '/a/b',
-    { onMessage: nothing, onDrain: () => (drained += 1), onEnd: nothing },
-    { elsewhere: () => stream, onRef: nothing, onLeave: nothing },
-  );
-  stream.begin(connection);
+  const listener = { onMessage: nothing, onDrain: () => (drained += 1), onEnd: nothing };
+  const stream = new Call(SessionService.method.attach, listener);
+  connection.start(stream);
   const large = new Uint8Array(600_000);
   expect(stream.send(large)).toBe(true);
   expect(stream.send(large)).toBe(false);

@@ -1,32 +1,50 @@
 import { fromBinary } from '@bufbuild/protobuf';
 import { base64Decode } from '@bufbuild/protobuf/wire';
 import { ErrorDetailSchema, type ErrorDetail } from '@zkl/protocol';
-import type { UnaryResult } from './channel.js';
+import { ENDED, garbled, lost } from './call-results.js';
+import type { Failed, Refusal } from './channel.js';
 
-type Refused = Extract<UnaryResult<never>, { kind: 'refused' }>;
+/** What the body of a unary call is. */
+export const UNARY_TYPE = 'application/proto';
+/** An error's body above this is not ours. */
+export const ERROR_BYTES_MAX = 65_536;
 
 /** What a proxy answers when the server behind it is away, or has too much to do. */
-export const PASSING_STATUS: ReadonlySet<number> = new Set([408, 429, 502, 503, 504]);
-
-/** And what errors of the protocol call that. */
-export const PASSING_CODES: ReadonlySet<string> = new Set([
-  'unavailable',
-  'deadline_exceeded',
-  'canceled',
-  'resource_exhausted',
-  'aborted',
-]);
+const PASSING_STATUS: ReadonlySet<number> = new Set([408, 429, 502, 503, 504]);
 
 /** Details looked at in one error, at most: ours is the only one, or nearly. */
 const DETAILS_MAX = 16;
+
+/** The headers of a request of the Connect protocol. */
+export function connectHeaders(type: string, timeoutMs?: number): Record<string, string> {
+  return {
+    'content-type': type,
+    'connect-protocol-version': '1',
+    ...(timeoutMs !== undefined && { 'connect-timeout-ms': String(Math.ceil(timeoutMs)) }),
+  };
+}
+
+/** What a response says whose status is not 200. */
+export function failureOfResponse(status: number, body: Uint8Array): Failed {
+  const reason = `The server answered with HTTP status ${status}`;
+  return parseErrorBody(body) ?? (PASSING_STATUS.has(status) ? lost(reason) : garbled(reason));
+}
+
+/** What the last envelope of a stream says of how it ended. */
+export function parseEndOfStream(payload: Uint8Array): Failed {
+  const json = parseJson(payload);
+  const error = isRecord(json) ? json['error'] : null;
+  if (error === undefined) return ENDED;
+  return toRefusal(error) ?? garbled('The end of the stream cannot be read');
+}
 
 /**
  * Reads the body of a failed unary call of the Connect protocol: JSON with a code, a message and typed details.
  *
  * @returns Undefined when it is not such a body.
  */
-export function parseErrorBody(body: Uint8Array): Refused | undefined {
-  return toRefused(parseJson(body));
+export function parseErrorBody(body: Uint8Array): Refusal | undefined {
+  return toRefusal(parseJson(body));
 }
 
 function parseJson(body: Uint8Array): unknown {
@@ -37,7 +55,7 @@ function parseJson(body: Uint8Array): unknown {
   }
 }
 
-function toRefused(json: unknown): Refused | undefined {
+function toRefusal(json: unknown): Refusal | undefined {
   if (!isRecord(json) || typeof json['code'] !== 'string') return undefined;
   const message = typeof json['message'] === 'string' ? json['message'] : '';
   return { kind: 'refused', code: json['code'], message, detail: findDetail(json['details']) };
