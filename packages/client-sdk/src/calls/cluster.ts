@@ -1,16 +1,15 @@
-import { create } from '@bufbuild/protobuf';
-import { ClusterService, ListMembersRequestSchema, StatusRequestSchema } from '@zkl/protocol';
+import { ClusterService } from '@zkl/protocol';
 import { toClusterMembers, toServerStatus } from '../codec/cluster-codec.js';
 import { isZklError } from '../api/zkl-error.js';
 import type { CallOptions } from '../api/call-options.js';
 import { requireServerId, requireTimeout } from '../options/resolve-options.js';
-import { badArguments } from '../options/validate.js';
+import { badArguments, onlyKnown, show, wholeNumber } from '../options/validate.js';
 import { requireEndpoint } from '../cluster/endpoint-address.js';
 import type { Endpoint } from '../cluster/endpoint.js';
 import { checkCallOptions } from './call-arguments.js';
 import type { ClusterApi } from '../api/client.js';
 import type { StatusOptions } from '../api/call-options.js';
-import { readLevel, readLimits, writeLimits, writePlan } from './cluster-level.js';
+import { LEVEL_PLANS, toClusterLevel, toClusterLimits } from '../codec/level-codec.js';
 import type {
   ClusterLevel,
   ClusterLimits,
@@ -19,18 +18,14 @@ import type {
   ServerStatus,
   ServerStatusReport,
 } from '../api/cluster-results.js';
-import type { ClusterAccess, ReadSpec } from '../cluster/cluster-access.js';
+import type { ClusterAccess } from '../cluster/cluster-access.js';
 
 /** The default deadline of `statusAll`, in milliseconds: a server that hangs must not keep the others' answers back for long. */
 const STATUS_ALL_TIMEOUT_MS = 2_000;
 
-const statusSpec: ReadSpec<typeof StatusRequestSchema, typeof ClusterService.method.status.output, ServerStatus> = {
-  method: ClusterService.method.status,
-  route: { kind: 'any' },
-  request: () => create(StatusRequestSchema),
-  view: (reply) => reply,
-  result: toServerStatus,
-};
+const { listMembers, getLevel, planLevel, getLimits, setLimits } = ClusterService.method;
+const STATUS = { method: ClusterService.method.status, result: toServerStatus };
+const LEADER = { kind: 'leader' } as const;
 
 /** {@link ClusterApi} */
 export class Cluster implements ClusterApi {
@@ -47,9 +42,9 @@ export class Cluster implements ClusterApi {
       throw badArguments('cluster.status has both endpoint and serverId', 'Give one of the two');
     }
     if (endpoint !== undefined) return this.#statusAt(endpoint, call);
-    if (serverId === undefined) return this.#clusterAccess.read(statusSpec, call);
+    if (serverId === undefined) return this.#clusterAccess.read(STATUS, call);
     const found = await this.#clusterAccess.find(requireServerId('serverId', serverId), call);
-    return this.#clusterAccess.ask(found, statusSpec, call);
+    return this.#clusterAccess.ask(found, STATUS, call);
   }
 
   async statusAll(options: CallOptions = {}): Promise<readonly ServerStatusReport[]> {
@@ -66,42 +61,49 @@ export class Cluster implements ClusterApi {
 
   async members(options: CallOptions = {}): Promise<ClusterMembers> {
     checkCallOptions('cluster.members', options, []);
-    return this.#clusterAccess.read(
-      {
-        method: ClusterService.method.listMembers,
-        route: { kind: 'any' },
-        request: () => create(ListMembersRequestSchema),
-        view: (reply) => reply,
-        result: toClusterMembers,
-      },
-      options,
-    );
+    return this.#clusterAccess.read({ method: listMembers, result: toClusterMembers }, options);
   }
 
   async level(options: CallOptions = {}): Promise<ClusterLevel> {
-    return readLevel(this.#clusterAccess, options);
+    checkCallOptions('cluster.level', options, []);
+    return this.#clusterAccess.read({ method: getLevel, route: LEADER, result: toClusterLevel }, options);
   }
 
+  /** It may be sent again: the same plan twice is one plan. */
   async planLevel(plan: LevelPlan, options: CallOptions = {}): Promise<ClusterLevel> {
-    return writePlan(this.#clusterAccess, plan, options);
+    checkCallOptions('cluster.planLevel', options, []);
+    if (!Object.hasOwn(LEVEL_PLANS, plan)) throw badArguments(`The plan is ${show(plan)}`, 'Give wait, now or hold');
+    const request = () => ({ plan: LEVEL_PLANS[plan] });
+    return this.#clusterAccess.read({ method: planLevel, route: LEADER, request, result: toClusterLevel }, options);
   }
 
   async limits(options: CallOptions = {}): Promise<ClusterLimits> {
-    return readLimits(this.#clusterAccess, options);
+    checkCallOptions('cluster.limits', options, []);
+    return this.#clusterAccess.read({ method: getLimits, result: toClusterLimits }, options);
   }
 
+  /** It may be sent again: the same limits twice are the same limits. */
   async setLimits(limits: Partial<ClusterLimits>, options: CallOptions = {}): Promise<ClusterLimits> {
-    return writeLimits(this.#clusterAccess, limits, options);
+    checkCallOptions('cluster.setLimits', options, []);
+    onlyKnown('the limits', limits, ['valueBytesMax', 'sessionsMax']);
+    const { valueBytesMax, sessionsMax } = limits;
+    const asked = { valueBytesMax, sessionsMax };
+    for (const [name, limit] of Object.entries(asked)) wholeNumber(name, limit, 1, Number.MAX_SAFE_INTEGER, 1);
+    const request = () => ({
+      ...(valueBytesMax !== undefined && { valueBytesMax: BigInt(valueBytesMax) }),
+      ...(sessionsMax !== undefined && { sessionsMax: BigInt(sessionsMax) }),
+    });
+    return this.#clusterAccess.read({ method: setLimits, route: LEADER, request, result: toClusterLimits }, options);
   }
 
   async #statusAt(text: string, options: CallOptions): Promise<ServerStatus> {
     const where = requireEndpoint(text);
     const { router } = this.#clusterAccess;
     const known = router.endpoints.find((endpoint) => endpoint.url === where.url);
-    if (known !== undefined) return this.#clusterAccess.ask(known, statusSpec, options);
+    if (known !== undefined) return this.#clusterAccess.ask(known, STATUS, options);
     const stranger = router.openEndpoint(where);
     try {
-      return await this.#clusterAccess.ask(stranger, statusSpec, options);
+      return await this.#clusterAccess.ask(stranger, STATUS, options);
     } finally {
       stranger.close();
     }
@@ -131,7 +133,7 @@ export class Cluster implements ClusterApi {
   async #report(endpoint: Endpoint, options: CallOptions): Promise<ServerStatusReport> {
     const { address } = endpoint;
     try {
-      const status = await this.#clusterAccess.ask(endpoint, statusSpec, options);
+      const status = await this.#clusterAccess.ask(endpoint, STATUS, options);
       return { kind: 'ok', address, serverId: status.serverId, status };
     } catch (error) {
       if (!isZklError(error) || error.code === 'ABORTED' || error.code === 'CLIENT_CLOSED') throw error;

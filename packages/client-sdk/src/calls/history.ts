@@ -1,16 +1,8 @@
-import { create } from '@bufbuild/protobuf';
-import {
-  Consistency,
-  GetHistoryRequestSchema,
-  HistoryService,
-  type GetHistoryResponse,
-  type Version,
-} from '@zkl/protocol';
+import { Consistency, HistoryService, type GetHistoryResponse, type Version } from '@zkl/protocol';
 import type { GetOptions, HistoryOptions, ZnodeHistory, ZnodeVersion } from '../api/history.js';
 import type { GetResult } from '../api/results.js';
 import { isZklError, makeError } from '../api/zkl-error.js';
 import type { Caller } from '../client/caller.js';
-import type { ReadSpec } from '../cluster/cluster-access.js';
 import type { Endpoint } from '../cluster/endpoint.js';
 import { GarbledReply, requireHeader } from '../cluster/question.js';
 import { decodeText, ownBytes } from '../codec/data.js';
@@ -28,8 +20,6 @@ const LIMIT_DEFAULT = 100;
 const PAGE_SIZE_MAX = 1_000;
 /** How long another server is waited for that may remember more, in milliseconds. */
 const OTHER_TIMEOUT_MS = 1_000;
-
-type Spec = ReadSpec<typeof GetHistoryRequestSchema, typeof HistoryService.method.getHistory.output, ZnodeHistory>;
 
 /** Which versions are asked for. */
 interface Wanted {
@@ -99,7 +89,7 @@ async function readVersions(
   const { route } = clusterAccess;
   const call = { signal: options.signal, timeoutMs: options.timeoutMs };
   const first = await allPages(wanted, (page) =>
-    clusterAccess.read({ ...specOf(caller, path, page, isLocal, atLeast), route }, call),
+    clusterAccess.read({ ...questionOf(caller, path, page, isLocal, atLeast), route }, call),
   );
   if (isEnough(first) || route.kind === 'server') return first;
   const mayFail = (error: unknown): undefined => {
@@ -113,9 +103,9 @@ async function readVersions(
     ({ serverId }) => serverId !== undefined && serverId !== first.serverId,
   );
   const ask = (endpoint: Endpoint): Promise<ZnodeHistory | undefined> =>
-    allPages(wanted, (page) => clusterAccess.ask(endpoint, specOf(caller, path, page, true, first.zxid), soon)).catch(
-      mayFail,
-    );
+    allPages(wanted, (page) =>
+      clusterAccess.ask(endpoint, questionOf(caller, path, page, true, first.zxid), soon),
+    ).catch(mayFail);
   const told = await Promise.all(others.map(ask));
   return told.reduce<ZnodeHistory>(
     (best, other) => (other !== undefined && other.rememberedAfter < best.rememberedAfter ? other : best),
@@ -140,26 +130,24 @@ async function allPages(wanted: Wanted, ask: (page: Wanted) => Promise<ZnodeHist
   return { ...first, versions, more };
 }
 
-function specOf(caller: Caller, path: string, { until, limit }: Wanted, isLocal: boolean, atLeast: bigint) {
+function questionOf(caller: Caller, path: string, { until, limit }: Wanted, isLocal: boolean, atLeast: bigint) {
   const { histories } = caller.clusterAccess;
   return {
     method: HistoryService.method.getHistory,
     path,
     isNew: true,
-    request: () =>
-      create(GetHistoryRequestSchema, {
-        path: caller.rooted(path),
-        pageSize: Math.min(limit, PAGE_SIZE_MAX),
-        ...(until !== undefined && { untilZxid: until }),
-        read: {
-          consistency: isLocal ? Consistency.LOCAL : Consistency.LINEARIZABLE,
-          atLeastZxid: atLeast,
-          history: histories.id,
-        },
-      }),
-    view: ({ header }) => requireHeader(header),
+    request: () => ({
+      path: caller.rooted(path),
+      pageSize: Math.min(limit, PAGE_SIZE_MAX),
+      ...(until !== undefined && { untilZxid: until }),
+      read: {
+        consistency: isLocal ? Consistency.LOCAL : Consistency.LINEARIZABLE,
+        atLeastZxid: atLeast,
+        history: histories.id,
+      },
+    }),
     result: toHistory,
-  } satisfies Omit<Spec, 'route'>;
+  };
 }
 
 function toHistory({ header, versions, more, rememberedAfterZxid }: GetHistoryResponse): ZnodeHistory {

@@ -1,5 +1,4 @@
-import { create } from '@bufbuild/protobuf';
-import { ClusterService, ListMembersRequestSchema } from '@zkl/protocol';
+import { ClusterService } from '@zkl/protocol';
 import type { OpenChannel } from '../channel/channel.js';
 import { toServerInfo } from '../codec/cluster-codec.js';
 import type { CallOptions } from '../api/call-options.js';
@@ -100,7 +99,7 @@ export class ZklClient extends ZklCalls implements Client {
 
   /** Sessions first: what they own is gone, or somebody else's. */
   #onHistory(change: HistoryChange): void {
-    if (change.kind === 'replaced') this.#clusterAccess.beginAnew();
+    if (change.kind === 'replaced') this.#clusterAccess.seen.beginAnew();
     for (const session of [...this.#sessions]) session.onHistory(change.kind);
     this.caller.onHistory(change.kind);
     this.#asker?.onHistory(change.kind);
@@ -124,16 +123,8 @@ export class ZklClient extends ZklCalls implements Client {
   }
 
   #reach(route: Route, options: CallOptions): Promise<ServerInfo> {
-    return this.#clusterAccess.read(
-      {
-        method: ClusterService.method.listMembers,
-        route,
-        request: () => create(ListMembersRequestSchema),
-        view: (reply) => reply,
-        result: toServerInfo,
-      },
-      options,
-    );
+    const method = ClusterService.method.listMembers;
+    return this.#clusterAccess.read({ method, route, result: toServerInfo }, options);
   }
 
   async #close(): Promise<void> {

@@ -9,11 +9,6 @@ export type Waited<T> = { readonly kind: 'result'; readonly value: T } | { reado
 /** Starts something that can be waited for, and returns how to give it up. */
 export type StartWait<T> = (resolve: (value: T) => void) => () => void;
 
-/** Where a client finds its calls. */
-export interface ActiveCalls {
-  readonly active: Set<CallContext>;
-}
-
 /**
  * The time and the interruptions of one call: its deadline, its caller's signal, and the end of the client. A call waits for one
  * thing at a time, so it needs one timer and one listener, whatever it goes through.
@@ -22,17 +17,14 @@ export class CallContext {
   readonly timeoutMs: number;
   readonly #deadlineAtMs: number;
   readonly #signal: AbortSignal | undefined;
-  readonly #calls: ActiveCalls;
   readonly #leaveSignal: (() => void) | undefined;
   #interrupted: 'aborted' | 'closed' | undefined;
   #onInterrupt: (() => void) | undefined;
 
-  constructor(timeoutMs: number, signal: AbortSignal | undefined, calls: ActiveCalls) {
+  constructor(timeoutMs: number, signal: AbortSignal | undefined) {
     this.timeoutMs = timeoutMs;
     this.#deadlineAtMs = performance.now() + timeoutMs;
-    this.#calls = calls;
     this.#signal = signal;
-    calls.active.add(this);
     if (signal !== undefined) this.#leaveSignal = onAbort(signal, () => this.interrupt('aborted'));
   }
 
@@ -106,7 +98,6 @@ export class CallContext {
 
   /** Ends the context. Must be called once the call has ended. */
   dispose(): void {
-    this.#calls.active.delete(this);
     this.#leaveSignal?.();
   }
 }

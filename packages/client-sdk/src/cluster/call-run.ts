@@ -1,6 +1,6 @@
-import type { DescMessage, MessageShape } from '@bufbuild/protobuf';
+import { create, type DescMessage, type MessageShape } from '@bufbuild/protobuf';
 import { ClusterService } from '@zkl/protocol';
-import type { UnaryResult } from '../channel/channel.js';
+import type { Refusal, UnaryResult } from '../channel/channel.js';
 import type { ZklError } from '../api/zkl-error.js';
 import { backoffMs } from './backoff.js';
 import type { Endpoint } from './endpoint.js';
@@ -10,9 +10,9 @@ import type { CallContext, Ended } from './call-context.js';
 import {
   deadlineError,
   failureError,
-  garbledError,
   interruptedError,
-  leavesOpen,
+  isOfAnyServer,
+  historyOfRead,
   otherHistoryRefusal,
   refusalError,
   isToldAtOnce,
@@ -21,18 +21,13 @@ import {
   type Failure,
 } from '../errors/call-failure.js';
 import { Liveness, type Health } from './liveness.js';
-import { GarbledReply, type Question, type ReplyView } from './question.js';
+import { GarbledReply, viewOf, type Question, type ReplyView } from './question.js';
 import { isTooLate } from './too-late.js';
-import { explained, isUnknownMethod } from '../channel/call-results.js';
+import { explained, garbled, isUnknownMethod } from '../channel/call-results.js';
+import { Rounds } from './rounds.js';
 
-/** Answers without sense that one call bears, from whichever servers, before it rejects with `PROTOCOL`. */
-const GARBLED_MAX = 3;
 /** An attempt that had less time, in milliseconds, before the deadline cannot be held against the server. */
 const FAIR_ATTEMPT_MS = 250;
-/** A server that did not answer in time is left alone for this long, in milliseconds, while others are there. */
-const SLOW_SERVER_PENALTY_MS = 1_000;
-/** Refusals of a server that serves, but not this request now: another server would say the same. */
-const WAIT_CODES: ReadonlySet<string> = new Set(['THROTTLED', 'DISK_FULL', 'TOO_MANY_CLIENTS', 'TOO_MANY_REQUESTS']);
 
 /** What all calls of a client share. */
 export interface CallRunOptions {
@@ -52,24 +47,17 @@ export interface CallRunOptions {
 /**
  * One question about the cluster: asked of one server after another until one answers, the caller
  * has enough, or the deadline passes. What is written and read goes by a session stream.
- *
- * A *round* tries each server once, those that are well first, without a pause in between. The
- * pauses between rounds grow.
  */
 export class CallRun<I extends DescMessage, O extends DescMessage, T> {
   readonly #question: Question<I, O, T>;
   readonly #context: CallContext;
   readonly #options: CallRunOptions;
-  readonly #tried = new Set<Endpoint>();
-  readonly history: CallHistory;
+  readonly #rounds: Rounds;
+  readonly #history: CallHistory;
   #attemptTimeoutMs: number;
   /** One server is asked about itself, whatever it serves. */
   #asksOne = false;
-  #garbled = 0;
   #throttled = 0;
-  #round = 0;
-  /** The round in which a server last said why it cannot serve. */
-  #refusedInRound = -2;
 
   constructor(question: Question<I, O, T>, context: CallContext, options: CallRunOptions) {
     this.#question = question;
@@ -77,34 +65,27 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
     this.#options = options;
     this.#attemptTimeoutMs = options.attemptTimeoutMs;
     const { path, route } = question;
-    const server = route.kind === 'server' ? route.serverId : undefined;
-    const { root } = options;
-    this.history = { kind: 'read', path, server, root, attempts: 0, unsettled: false, last: undefined };
+    const server = route?.kind === 'server' ? route.serverId : undefined;
+    this.#history = { ...historyOfRead(path), server, root: options.root };
+    this.#rounds = new Rounds(options.router);
   }
 
   /** @throws {@link ZklError} */
   async run(): Promise<T> {
+    const rounds = this.#rounds;
     for (;;) {
-      const endpoint = this.#options.router.pick(this.#question.route, this.#tried);
+      const endpoint = this.#options.router.pick(this.#question.route ?? { kind: 'any' }, rounds.tried);
+      const { failure, address = '' } = rounds.problem ?? {};
       if (endpoint === undefined) {
-        const { last } = this.history;
-        if (last !== undefined && isToldAtOnce(last.failure)) {
-          throw refusalError(this.history, last.failure, last.address);
-        }
-        this.#tried.clear();
-        this.#round += 1;
-        await this.#pause(this.#round);
+        if (isToldAtOnce(failure)) throw refusalError(this.#history, failure, address);
+        await this.#pause(rounds.pauseMs());
         continue;
       }
-      if (this.history.last !== undefined && isTooLate(this.#context.remainingMs, this.#context.timeoutMs))
+      if (failure !== undefined && isTooLate(this.#context.remainingMs, this.#context.timeoutMs))
         throw this.#endError('elapsed');
-      const unproven = await this.#proofFailure(endpoint);
-      const result = unproven ?? (await this.#attempt(endpoint));
-      if (result.kind === 'answer') {
-        const answer = this.#accept(endpoint, result.message);
-        if (answer.kind === 'accepted') return answer.value;
-        await this.#recover(endpoint, answer);
-      } else await this.#recover(endpoint, result);
+      const result = (await this.#proofFailure(endpoint)) ?? (await this.#attempt(endpoint));
+      if (result.kind === 'answer') return result.message;
+      await this.#recover(endpoint, result);
     }
   }
 
@@ -113,9 +94,8 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
     this.#attemptTimeoutMs = Number.POSITIVE_INFINITY;
     this.#asksOne = true;
     const result = await this.#attempt(endpoint);
-    const answer = result.kind === 'answer' ? this.#accept(endpoint, result.message) : result;
-    if (answer.kind === 'accepted') return answer.value;
-    throw failureError(this.history, answer, endpoint.address);
+    if (result.kind === 'answer') return result.message;
+    throw failureError(this.#history, result, endpoint.address);
   }
 
   /** Has a server at an address that only the cluster told say what it serves, before it is asked for that. Who asks what it serves asks anybody. */
@@ -135,93 +115,82 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
   }
 
   /** Between one round and the next, and after a refusal of a server that has too much to do. */
-  async #pause(times: number): Promise<void> {
-    const ended = await this.#context.pause(backoffMs(times));
+  async #pause(ms: number): Promise<void> {
+    this.#rounds.tried.clear();
+    const ended = await this.#context.pause(ms);
     if (ended !== 'elapsed' || this.#context.remainingMs === 0) throw this.#endError(ended);
   }
 
-  async #attempt(endpoint: Endpoint): Promise<Failure | (UnaryResult<MessageShape<O>> & { kind: 'answer' })> {
-    const { history } = this;
+  async #attempt(endpoint: Endpoint): Promise<Failure | UnaryResult<T>> {
+    const { method, request } = this.#question;
     const startedAtMs = performance.now();
     const liveness = new Liveness(endpoint, this.#attemptTimeoutMs);
-    let sent = false;
-    history.attempts += 1;
+    const timeoutMs = toldTimeoutMs(this.#context.remainingMs);
+    this.#history.attempts += 1;
     const waited = await this.#context.wait<UnaryResult<MessageShape<O>>>(
       liveness.lookEveryMs,
-      (resolve) => {
-        const { method, request } = this.#question;
-        const cancel = endpoint.channel.unary(method, request(), toldTimeoutMs(this.#context.remainingMs), resolve);
-        return () => (sent = cancel());
-      },
+      (resolve) => endpoint.channel.unary(method, create(method.input, request?.()), timeoutMs, resolve),
       () => this.#mayGoOn(endpoint, liveness.look()),
     );
-    if (waited.kind === 'result' && waited.value.kind !== 'lost') endpoint.answered();
-    if (waited.kind === 'result') return understood(waited.value, this.#question.isNew === true);
-    if (waited.kind === 'elapsed' && this.#context.remainingMs > 0) {
-      return { kind: 'slow', sent };
-    }
-    const failure: Failure = { kind: 'slow', sent };
+    if (waited.kind === 'result') return this.#onResult(endpoint, waited.value);
+    if (waited.kind === 'elapsed' && this.#context.remainingMs > 0) return { kind: 'slow' };
     // An attempt that had no time says nothing: what was met before does.
-    if (history.last === undefined || performance.now() - startedAtMs >= FAIR_ATTEMPT_MS) this.#note(endpoint, failure);
-    else history.unsettled ||= sent;
+    if (this.#rounds.problem === undefined || performance.now() - startedAtMs >= FAIR_ATTEMPT_MS) {
+      this.#rounds.note(endpoint.address, { kind: 'slow' });
+    }
     throw this.#endError(waited.kind);
   }
 
   /** A server that may be frozen is left when the others have another leader. */
   #mayGoOn(endpoint: Endpoint, health: Health): boolean {
-    if (health !== 'suspect' || this.#question.route.kind !== 'leader') return health !== 'dead';
+    if (health !== 'suspect' || this.#question.route?.kind !== 'leader') return health !== 'dead';
     if (this.#options.router.isLedByOtherThan(endpoint)) return false;
     this.#options.askAnother(endpoint);
     return true;
   }
 
-  #accept(
-    endpoint: Endpoint,
-    message: MessageShape<O>,
-  ): { kind: 'accepted'; value: T } | (Failure & { kind: 'garbled' | 'refused' }) {
+  #onResult(endpoint: Endpoint, result: UnaryResult<MessageShape<O>>): UnaryResult<T> {
+    if (result.kind !== 'lost') endpoint.answered();
+    if (result.kind !== 'answer') {
+      if (this.#question.isNew !== true || !isUnknownMethod(result)) return explained(result);
+      const message = 'The server runs an earlier release, which does not know this call: upgrade it';
+      return { ...tooOldRefusal(), message };
+    }
     try {
-      const view = this.#question.view(message);
-      const value = this.#question.result(message, endpoint.address);
-      if (this.#options.onView(endpoint, view)) this.#options.router.succeeded(endpoint);
+      const view = viewOf(this.#question.method.output, result.message);
+      const message = this.#question.result(result.message, endpoint.address);
+      if (this.#options.onView(endpoint, view)) endpoint.succeeded();
       else if (!this.#asksOne) return otherHistoryRefusal();
-      return { kind: 'accepted', value };
+      return { kind: 'answer', message };
     } catch (error) {
       if (!(error instanceof GarbledReply)) throw error;
-      return { kind: 'garbled', reason: error.message, cause: undefined };
+      return garbled(error.message);
     }
   }
 
   /** Prepares the next attempt after a failed one. @throws {@link ZklError} when there must be none. */
   async #recover(endpoint: Endpoint, failure: Failure): Promise<void> {
     if (failure.kind === 'refused') return this.#onRefused(endpoint, failure);
-    this.#note(endpoint, failure);
-    this.#options.router.failed(endpoint, failure.kind === 'slow' ? SLOW_SERVER_PENALTY_MS : undefined);
     if (failure.kind === 'slow') this.#attemptTimeoutMs *= 2;
-    if (failure.kind === 'garbled') {
-      this.#garbled += 1;
-      if (this.#garbled >= GARBLED_MAX) throw garbledError(this.history, failure, endpoint.address);
-    }
-    this.#tried.add(endpoint);
+    if (this.#rounds.failed(endpoint, failure)) throw failureError(this.#history, failure, endpoint.address);
   }
 
-  async #onRefused(endpoint: Endpoint, refusal: Failure & { kind: 'refused' }): Promise<void> {
-    const code = refusal.detail?.code ?? '';
-    if (refusal.detail?.retryable !== true || refusal.detail.code === 'TOO_MANY_SESSIONS') {
-      this.#options.router.succeeded(endpoint);
-      this.#options.onOrdered(refusal.detail?.zxid ?? 0n);
-      throw refusalError(this.history, refusal, endpoint.address);
+  async #onRefused(endpoint: Endpoint, refusal: Refusal): Promise<void> {
+    const { detail } = refusal;
+    if (detail?.retryable !== true) {
+      endpoint.succeeded();
+      this.#options.onOrdered(detail?.zxid ?? 0n);
+      throw refusalError(this.#history, refusal, endpoint.address);
     }
-    this.#note(endpoint, refusal);
-    if (WAIT_CODES.has(code)) {
-      this.#options.router.succeeded(endpoint);
+    this.#rounds.note(endpoint.address, refusal);
+    if (isOfAnyServer(detail.code)) {
+      endpoint.succeeded();
       this.#throttled += 1;
-      await this.#pause(this.#throttled);
-      return this.#tried.clear();
+      return this.#pause(backoffMs(this.#throttled));
     }
-    if (code === 'OTHER_HISTORY') return this.#onOtherHistory(endpoint);
-    this.#options.router.refused(endpoint, refusal.detail.leaderId);
-    this.#tried.add(endpoint);
-    return undefined;
+    if (detail.code === 'OTHER_HISTORY') return this.#onOtherHistory(endpoint);
+    this.#options.router.refused(endpoint, detail.leaderId);
+    this.#rounds.tried.add(endpoint);
   }
 
   /** Goes on where the data are that the client works with, or with those that have taken their place. */
@@ -229,23 +198,15 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
     const { histories } = this.#options;
     const { changes } = histories;
     await this.#until(histories.settle(endpoint));
-    if (histories.changes === changes) this.#tried.add(endpoint);
-    else this.#tried.clear();
-  }
-
-  #note(endpoint: Endpoint, failure: Failure): void {
-    this.history.unsettled ||= leavesOpen(failure);
-    if (failure.kind === 'refused') this.#refusedInRound = this.#round;
-    // What a server says of the cluster (NO_QUORUM) tells more than that another one is not there.
-    else if (failure.kind === 'lost' && this.#refusedInRound >= this.#round - 1) return;
-    this.history.last = { failure, address: endpoint.address };
+    if (histories.changes === changes) this.#rounds.tried.add(endpoint);
+    else this.#rounds.tried.clear();
   }
 
   #endError(ended: Ended): ZklError {
     if (ended === 'elapsed') {
-      return deadlineError(this.history, this.#context, this.history.last);
+      return deadlineError(this.#history, this.#context, this.#rounds.problem);
     }
-    return interruptedError(this.history, this.#context, ended);
+    return interruptedError(this.#history, this.#context, ended);
   }
 }
 
@@ -256,12 +217,4 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
 function toldTimeoutMs(remainingMs: number): number {
   const stepMs = remainingMs > 1_000 ? 100 : 1;
   return Math.max(1, Math.floor(remainingMs / stepMs) * stepMs);
-}
-
-/** @param isNew - See {@link Question.isNew}. */
-function understood<T>(result: UnaryResult<T>, isNew: boolean): UnaryResult<T> {
-  if (result.kind === 'answer') return result;
-  if (!isNew || !isUnknownMethod(result)) return explained(result);
-  const message = 'The server runs an earlier release, which does not know this call: upgrade it';
-  return { ...tooOldRefusal(), message };
 }

@@ -1,11 +1,10 @@
-import type { DescMessage, MessageShape } from '@bufbuild/protobuf';
-import { create } from '@bufbuild/protobuf';
-import { ClusterService, ListMembersRequestSchema, type ListMembersResponseSchema, type Member } from '@zkl/protocol';
-import { CallContext, type ActiveCalls } from './call-context.js';
-import { interruptedError } from '../errors/call-failure.js';
+import type { DescMessage } from '@bufbuild/protobuf';
+import { ClusterService, type Member } from '@zkl/protocol';
+import { CallContext } from './call-context.js';
+import { historyOfRead, interruptedError } from '../errors/call-failure.js';
 import { CallRun, type CallRunOptions } from './call-run.js';
 import type { Question, ReplyView } from './question.js';
-import type { OpenChannel, UnaryMethod } from '../channel/channel.js';
+import type { OpenChannel } from '../channel/channel.js';
 import type { CallOptions } from '../api/call-options.js';
 import { requireTimeout, type ResolvedOptions } from '../options/resolve-options.js';
 import { badArguments } from '../options/validate.js';
@@ -13,26 +12,10 @@ import { Discovery } from './discovery.js';
 import type { Endpoint } from './endpoint.js';
 import { Histories } from './histories.js';
 import { Router, type Route } from './router.js';
-import { toBigint, toZxid } from '../codec/zxid.js';
+import { toZxid } from '../codec/zxid.js';
 import type { PipelineDependencies } from '../stream/pipeline-dependencies.js';
 import type { PipelineSession } from '../stream/pipeline-session.js';
 import { SeenZxid } from '../stream/seen-zxid.js';
-
-/** One kind of request of the surface. */
-interface CallSpec<I extends DescMessage, O extends DescMessage, T> {
-  readonly method: UnaryMethod<I, O>;
-  readonly path?: string;
-  /** See {@link Question.isNew}. */
-  readonly isNew?: boolean;
-  readonly view: (reply: MessageShape<O>) => ReplyView;
-  readonly result: (reply: MessageShape<O>, address: string) => T;
-}
-
-/** A read, for a server that was chosen by `route`. */
-export interface ReadSpec<I extends DescMessage, O extends DescMessage, T> extends CallSpec<I, O, T> {
-  readonly route: Route;
-  readonly request: () => MessageShape<I>;
-}
 
 /**
  * What all pipelines of a client share, and the questions about the cluster itself: these are calls
@@ -43,7 +26,7 @@ export class ClusterAccess {
   readonly router: Router;
   readonly histories: Histories;
   readonly #discovery: Discovery;
-  readonly #calls: ActiveCalls = { active: new Set() };
+  readonly #calls = new Set<CallContext>();
   #pinned: number | undefined;
   readonly seen = new SeenZxid();
   /**
@@ -87,46 +70,32 @@ export class ClusterAccess {
     };
   }
 
-  /** The newest state that this client has seen. */
-  get lastSeenZxid(): bigint {
-    return toBigint(this.seen.zxid);
-  }
-
-  /**
-   * Other data have taken the place of those that were known, and the client has seen nothing of
-   * them.
-   */
-  beginAnew(): void {
-    this.seen.beginAnew();
-  }
-
   /** Has every later call sent to one server, or (undefined) to whichever serves best. */
   pin(serverId: number | undefined): void {
     this.#pinned = serverId;
   }
 
-  async read<I extends DescMessage, O extends DescMessage, T>(
-    spec: ReadSpec<I, O, T>,
-    options: CallOptions,
-  ): Promise<T> {
-    return this.#within(spec.path, options, (context) => this.#run({ ...spec, path: spec.path }, context));
+  /** Asks one server after another, until one answers. */
+  read<I extends DescMessage, O extends DescMessage, T>(question: Question<I, O, T>, options: CallOptions): Promise<T> {
+    return this.#within(question.path, options, async (context) => {
+      const route = this.#routeOf(question.route ?? { kind: 'any' });
+      if (route.kind === 'server' && this.router.byServerId(route.serverId) === undefined) {
+        await this.#find(route.serverId, context);
+      }
+      return new CallRun({ ...question, route }, context, this.#runOptions()).run();
+    });
   }
 
   /** Asks one server, once. */
-  async ask<I extends DescMessage, O extends DescMessage, T>(
+  ask<I extends DescMessage, O extends DescMessage, T>(
     endpoint: Endpoint,
-    spec: Omit<ReadSpec<I, O, T>, 'route'>,
+    question: Omit<Question<I, O, T>, 'route'>,
     options: CallOptions,
   ): Promise<T> {
-    return this.#within(spec.path, options, (context) => {
-      const question = { ...spec, route: { kind: 'any' }, path: spec.path } as const;
-      const runOptions = this.#runOptions();
-      // It may be of another cluster altogether.
-      const foreign = !this.router.endpoints.includes(endpoint);
-      return new CallRun(question, context, foreign ? { ...runOptions, onView: () => true } : runOptions).askOnce(
-        endpoint,
-      );
-    });
+    // It may be of another cluster altogether.
+    const isForeign = !this.router.endpoints.includes(endpoint);
+    const shared = { ...this.#runOptions(), ...(isForeign && { onView: () => true }) };
+    return this.#within(question.path, options, (context) => new CallRun(question, context, shared).askOnce(endpoint));
   }
 
   /** The endpoint of a server, found out by asking others if it is not known. @throws {@link BadArgumentsError} */
@@ -144,7 +113,7 @@ export class ClusterAccess {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
-    for (const context of [...this.#calls.active]) context.interrupt('closed');
+    for (const context of [...this.#calls]) context.interrupt('closed');
     this.histories.close();
     this.#discovery.close();
     this.router.close();
@@ -157,28 +126,18 @@ export class ClusterAccess {
     body: (context: CallContext) => Promise<T>,
   ): Promise<T> {
     const timeoutMs = requireTimeout('timeoutMs', options.timeoutMs, this.options.timeoutMs);
-    const context = new CallContext(timeoutMs, options.signal, this.#calls);
+    const context = new CallContext(timeoutMs, options.signal);
+    this.#calls.add(context);
     try {
       if (this.#closed) context.interrupt('closed');
       if (context.interrupted !== undefined) {
-        const history = { kind: 'read', path, attempts: 0, unsettled: false, last: undefined } as const;
-        throw interruptedError(history, context, context.interrupted);
+        throw interruptedError(historyOfRead(path), context, context.interrupted);
       }
       return await body(context);
     } finally {
+      this.#calls.delete(context);
       context.dispose();
     }
-  }
-
-  async #run<I extends DescMessage, O extends DescMessage, T>(
-    question: Question<I, O, T>,
-    context: CallContext,
-  ): Promise<T> {
-    const route = this.#routeOf(question.route);
-    if (route.kind === 'server' && this.router.byServerId(route.serverId) === undefined) {
-      await this.#find(route.serverId, context);
-    }
-    return new CallRun({ ...question, route }, context, this.#runOptions()).run();
   }
 
   #routeOf(route: Route): Route {
@@ -222,15 +181,8 @@ export class ClusterAccess {
 
   /** Asks whoever answers, also when the client is pinned: the one server may be down. */
   async #listMembers(context: CallContext): Promise<readonly Member[]> {
-    const list: Question<typeof ListMembersRequestSchema, typeof ListMembersResponseSchema, readonly Member[]> = {
-      route: { kind: 'any' },
-      method: ClusterService.method.listMembers,
-      path: undefined,
-      request: () => create(ListMembersRequestSchema),
-      view: (reply) => reply,
-      result: (reply) => reply.members,
-    };
-    const members = await new CallRun(list, context, this.#runOptions()).run();
+    const method = ClusterService.method.listMembers;
+    const members = await new CallRun({ method, result: (reply) => reply.members }, context, this.#runOptions()).run();
     this.router.learnMembers(members);
     return members;
   }

@@ -1,11 +1,7 @@
-import { create } from '@bufbuild/protobuf';
-import { ClusterService, ListMembersRequestSchema } from '@zkl/protocol';
 import type { Endpoint } from './endpoint.js';
 import type { Histories } from './histories.js';
 import type { Router } from './router.js';
 
-/** How long a server may take to list the members, in milliseconds. */
-const LIST_TIMEOUT_MS = 2_000;
 /** Between two attempts to learn the members, at least, in milliseconds. */
 const PAUSE_MS = 250;
 /** How long a server may take to say who leads before another one is asked, in milliseconds. */
@@ -20,9 +16,9 @@ export class Discovery {
   readonly #histories: Histories;
   #known = false;
   #epoch = 0;
-  #running: { cancel: () => void } | undefined;
+  #isListing = false;
   /** Who waits for the answer of {@link Discovery.askAnother}. */
-  #asking: { readonly told: Set<() => void>; readonly cancel: () => void } | undefined;
+  #asking: Set<() => void> | undefined;
   #nextAtMs = 0;
   #closed = false;
 
@@ -36,8 +32,8 @@ export class Discovery {
     const { leaderId, epoch } = this.#router;
     const leaderUnknown = leaderId !== 0 && this.#router.byServerId(leaderId) === undefined;
     if (this.#known && !leaderUnknown && this.#epoch === epoch) return;
-    if (this.#closed || this.#running !== undefined || performance.now() < this.#nextAtMs) return;
-    this.#list(endpoint, epoch);
+    if (this.#closed || this.#isListing || performance.now() < this.#nextAtMs) return;
+    void this.#list(endpoint, epoch);
   }
 
   /**
@@ -47,63 +43,39 @@ export class Discovery {
    */
   askAnother(silent: Endpoint, onTold: () => void): void {
     if (this.#asking !== undefined) {
-      this.#asking.told.add(onTold);
+      this.#asking.add(onTold);
       return;
     }
     const endpoint = this.#router.otherThan(silent);
     if (this.#closed || endpoint === undefined) return;
     const told = new Set([onTold]);
-    const end = (): void => {
-      clearTimeout(timer);
+    this.#asking = told;
+    void this.#histories.ask(endpoint, ASK_TIMEOUT_MS).then((result) => {
       this.#asking = undefined;
-    };
-    const request = create(ListMembersRequestSchema);
-    const cancel = endpoint.channel.unary(ClusterService.method.listMembers, request, ASK_TIMEOUT_MS, (result) => {
-      end();
-      if (result.kind !== 'answer') return;
+      if (this.#closed || result.kind !== 'answer') return;
       endpoint.answered();
       if (!this.#histories.admits(endpoint, result.message)) return;
       this.#router.learn(endpoint, result.message);
       for (const tell of told) tell();
     });
-    this.#asking = {
-      told,
-      cancel: () => {
-        end();
-        cancel();
-      },
-    };
-    const timer = setTimeout(() => this.#asking?.cancel(), ASK_TIMEOUT_MS);
   }
 
   close(): void {
     this.#closed = true;
-    this.#running?.cancel();
-    this.#asking?.cancel();
   }
 
-  #list(endpoint: Endpoint, epoch: number): void {
+  async #list(endpoint: Endpoint, epoch: number): Promise<void> {
     this.#nextAtMs = performance.now() + PAUSE_MS;
-    const timer = setTimeout(() => this.#running?.cancel(), LIST_TIMEOUT_MS);
-    const request = create(ListMembersRequestSchema);
-    const cancel = endpoint.channel.unary(ClusterService.method.listMembers, request, LIST_TIMEOUT_MS, (result) => {
-      clearTimeout(timer);
-      this.#running = undefined;
-      if (result.kind !== 'answer' || !this.#histories.admits(endpoint, result.message)) return;
-      this.#known = true;
-      this.#epoch = epoch;
-      this.#router.learnMembers(result.message.members);
-      this.#router.learn(endpoint, result.message);
-      // The next stream, or call, may go there at once.
-      const leader = this.#router.byServerId(this.#router.leaderId);
-      if (leader !== undefined && !leader.isAvoided) this.#histories.vouchesFor(leader);
-    });
-    this.#running = {
-      cancel: () => {
-        clearTimeout(timer);
-        this.#running = undefined;
-        cancel();
-      },
-    };
+    this.#isListing = true;
+    const result = await this.#histories.ask(endpoint);
+    this.#isListing = false;
+    if (this.#closed || result.kind !== 'answer' || !this.#histories.admits(endpoint, result.message)) return;
+    this.#known = true;
+    this.#epoch = epoch;
+    this.#router.learnMembers(result.message.members);
+    this.#router.learn(endpoint, result.message);
+    // The next stream, or call, may go there at once.
+    const leader = this.#router.byServerId(this.#router.leaderId);
+    if (leader !== undefined && !leader.isAvoided) this.#histories.vouchesFor(leader);
   }
 }

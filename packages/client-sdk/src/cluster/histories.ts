@@ -46,9 +46,8 @@ export type ProofFailure = Failure | { readonly kind: 'other' } | undefined;
 export class Histories {
   /** Called when other data have taken the place of those that were known, before anything is asked of them. */
   onChange: (change: HistoryChange) => void = () => undefined;
-  /** How often that was so; and how often by other data, not by a backup. */
+  /** How often that was so. */
   changes = 0;
-  replacements = 0;
   readonly #router: Router;
   #known: KnownHistory = NOTHING_KNOWN;
   readonly #suspects = new Set<Endpoint>();
@@ -89,7 +88,7 @@ export class Histories {
   prove(endpoint: Endpoint): Promise<ProofFailure> {
     const running = this.#proofs.get(endpoint);
     if (running !== undefined) return running;
-    const proof = this.#ask(endpoint).then((result): ProofFailure => {
+    const proof = this.ask(endpoint).then((result): ProofFailure => {
       this.#proofs.delete(endpoint);
       if (result.kind !== 'answer') {
         this.#router.failed(endpoint);
@@ -138,7 +137,7 @@ export class Histories {
     return new Promise((resolve) => {
       let left = endpoints.length;
       for (const endpoint of endpoints) {
-        void this.#ask(endpoint).then((result) => {
+        void this.ask(endpoint).then((result) => {
           left -= 1;
           if (result.kind === 'answer') {
             const told = result.message;
@@ -157,12 +156,12 @@ export class Histories {
     const before = historyText(this.#known.history);
     this.#known = withTold(NOTHING_KNOWN, told);
     this.changes += 1;
-    if (kind === 'replaced') this.replacements += 1;
     this.#router.beginAnew();
     this.onChange({ kind, before, now: historyText(told.history) });
   }
 
-  #ask(endpoint: Endpoint): Promise<Asked> {
+  /** Asks one server, once, what it serves and who the members are. It ends with the client. */
+  ask(endpoint: Endpoint, timeoutMs = ASK_TIMEOUT_MS): Promise<Asked> {
     return new Promise((resolve) => {
       const end = (result: Asked): void => {
         clearTimeout(timer);
@@ -171,13 +170,13 @@ export class Histories {
       };
       const giveUp = (): void => {
         cancel();
-        end({ kind: 'slow', sent: false });
+        end({ kind: 'slow' });
       };
-      const timer = setTimeout(giveUp, ASK_TIMEOUT_MS);
+      const timer = setTimeout(giveUp, timeoutMs);
       this.#questions.add(giveUp);
       const request = create(ListMembersRequestSchema);
       const { listMembers } = ClusterService.method;
-      const cancel = endpoint.channel.unary(listMembers, request, ASK_TIMEOUT_MS, end);
+      const cancel = endpoint.channel.unary(listMembers, request, timeoutMs, end);
     });
   }
 }

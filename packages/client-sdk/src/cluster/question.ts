@@ -1,8 +1,7 @@
-import type { DescMessage, MessageShape } from '@bufbuild/protobuf';
+import type { DescMessage, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
 import type { ResponseHeader } from '@zkl/protocol';
 import type { UnaryMethod } from '../channel/channel.js';
-import type { Route } from './router.js';
-import type { ClusterView } from './router.js';
+import type { ClusterView, Route } from './router.js';
 import type { ToldHistory } from './told-history.js';
 
 /** A reply that could be decoded, and makes no sense. The caller meets it as `PROTOCOL`. */
@@ -16,16 +15,15 @@ export interface ReplyView extends ClusterView, Omit<ToldHistory, 'serverId'> {
 
 /** One question about the cluster, as routing and retries need to know it. */
 export interface Question<I extends DescMessage, O extends DescMessage, T> {
-  readonly route: Route;
+  /** Default: any server. */
+  readonly route?: Route;
   readonly method: UnaryMethod<I, O>;
   /** Servers of earlier releases do not know it. Default: they do. */
   readonly isNew?: boolean;
   /** For errors. */
-  readonly path: string | undefined;
-  /** Makes the request of an attempt. */
-  readonly request: () => MessageShape<I>;
-  /** What the reply says of the cluster. @throws {@link GarbledReply} */
-  readonly view: (reply: MessageShape<O>) => ReplyView;
+  readonly path?: string;
+  /** Makes the request of an attempt. Default: an empty one. */
+  readonly request?: () => MessageInitShape<I>;
   /** The result for the caller. @throws {@link GarbledReply} */
   readonly result: (reply: MessageShape<O>, address: string) => T;
 }
@@ -34,4 +32,9 @@ export interface Question<I extends DescMessage, O extends DescMessage, T> {
 export function requireHeader(header: ResponseHeader | undefined): ResponseHeader {
   if (header === undefined) throw new GarbledReply('The reply has no header');
   return header;
+}
+
+/** What a reply says of the cluster, in its header if it has one. @throws {@link GarbledReply} */
+export function viewOf(schema: DescMessage, reply: object): ReplyView {
+  return 'header' in schema.field ? requireHeader((reply as { header?: ResponseHeader }).header) : (reply as ReplyView);
 }

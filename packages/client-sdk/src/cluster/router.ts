@@ -27,6 +27,7 @@ export interface RouterOptions extends Pick<ChannelTarget, 'messageBytesMax'> {
  */
 export class Router {
   readonly #options: RouterOptions;
+  /** What is spoken to a member whose address is `host:port`. */
   readonly #protocol: 'http:' | 'https:';
   readonly #seeds: readonly Endpoint[];
   #discovered: readonly Endpoint[] = [];
@@ -60,11 +61,6 @@ export class Router {
 
   get epoch(): number {
     return this.#epoch;
-  }
-
-  /** What is spoken to a member whose address is `host:port`. */
-  get protocol(): 'http:' | 'https:' {
-    return this.#protocol;
   }
 
   /** @param isTold - The cluster has told of it. */
@@ -116,11 +112,6 @@ export class Router {
     return tried.size > 0 ? undefined : this.#leastUnwell();
   }
 
-  /** A server served a request, or refused it for a reason that is the request's. */
-  succeeded(endpoint: Endpoint): void {
-    endpoint.succeeded();
-  }
-
   /** A server told of itself and the cluster. */
   learn(endpoint: Endpoint, view: ClusterView): void {
     if (view.serverId !== 0) endpoint.learnServerId(view.serverId);
@@ -133,15 +124,11 @@ export class Router {
    * A server cannot serve at present, and may know who can.
    *
    * @param leaderId - Whom it holds for the leader; 0 for nobody.
-   * @returns True when that is somebody else, known and well: the request should go there at once.
    */
-  refused(endpoint: Endpoint, leaderId: number): boolean {
+  refused(endpoint: Endpoint, leaderId: number): void {
     this.#distrust(endpoint);
-    if (leaderId === 0 || leaderId === endpoint.serverId) return false;
-    const leader = this.byServerId(leaderId);
-    if (leader?.healthyAt(performance.now()) === false) return false;
-    this.#leaderId = leaderId;
-    return leader !== undefined;
+    if (leaderId === 0 || leaderId === endpoint.serverId) return;
+    if (this.byServerId(leaderId)?.healthyAt(performance.now()) !== false) this.#leaderId = leaderId;
   }
 
   /** A server was not reached, did not answer in time, or answered with garbage. */

@@ -8,7 +8,7 @@ export const LEVEL_PLANS: Readonly<Record<LevelPlan, ProtoPlan>> = {
   hold: ProtoPlan.HOLD,
 };
 
-export function toClusterLevel(level: Level | undefined): ClusterLevel {
+export function toClusterLevel({ level }: { readonly level?: Level | undefined }): ClusterLevel {
   const plans = Object.keys(LEVEL_PLANS) as LevelPlan[];
   return {
     level: level?.level ?? 0,
@@ -26,6 +26,6 @@ export function toClusterLevel(level: Level | undefined): ClusterLevel {
   };
 }
 
-export function toClusterLimits(limits: ProtoLimits | undefined): ClusterLimits {
+export function toClusterLimits({ limits }: { readonly limits?: ProtoLimits | undefined }): ClusterLimits {
   return { valueBytesMax: Number(limits?.valueBytesMax ?? 0n), sessionsMax: Number(limits?.sessionsMax ?? 0n) };
 }

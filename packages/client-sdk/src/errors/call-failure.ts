@@ -1,4 +1,4 @@
-import type { UnaryResult } from '../channel/channel.js';
+import type { Failed, Garbled, Refusal } from '../channel/channel.js';
 import { refusalText } from './refusal-text.js';
 import { makeError, type ZklError } from '../api/zkl-error.js';
 import type { ErrorOutcome } from '../api/error-code.js';
@@ -8,8 +8,7 @@ import { ERROR_CODES } from '@zkl/wire';
 import type { CallContext } from '../cluster/call-context.js';
 
 /** An attempt that did not bring an answer: what the channel told, or that it took too long. */
-export type Failure =
-  Exclude<UnaryResult<never>, { kind: 'answer' }> | { readonly kind: 'slow'; readonly sent: boolean };
+export type Failure = Failed | { readonly kind: 'slow' };
 
 /** What stood in the way of a call, and where. */
 export interface Problem {
@@ -30,7 +29,11 @@ export interface CallHistory {
   attempts: number;
   /** Some attempt may have been applied, or may yet be. */
   unsettled: boolean;
-  last: Problem | undefined;
+}
+
+/** The history of a read that was not sent yet. */
+export function historyOfRead(path: string | undefined): CallHistory {
+  return { kind: 'read', path, attempts: 0, unsettled: false };
 }
 
 /**
@@ -40,21 +43,16 @@ export interface CallHistory {
 const TOLD_AT_ONCE: ReadonlySet<string> = new Set(['TOO_MANY_CONNECTIONS', 'TOO_MANY_SESSIONS', 'UNIMPLEMENTED']);
 
 /** Whether a caller is to hear of it as soon as no other server says something else. */
-export function isToldAtOnce(failure: Failure | undefined): failure is Failure & { kind: 'refused' } {
+export function isToldAtOnce(failure: Failure | undefined): failure is Refusal {
   return failure?.kind === 'refused' && TOLD_AT_ONCE.has(failure.detail?.code ?? '');
 }
 
-/** Whether a failure leaves open what became of a write. */
-export function leavesOpen(failure: Failure): boolean {
-  switch (failure.kind) {
-    case 'slow':
-    case 'lost':
-      return failure.sent;
-    case 'garbled':
-      return true;
-    case 'refused':
-      return failure.detail?.outcome !== Outcome.REJECTED;
-  }
+/** Refusals of a server that serves, but not this now: another server would say the same. */
+const WAIT_CODES: ReadonlySet<string> = new Set(['THROTTLED', 'DISK_FULL', 'TOO_MANY_CLIENTS', 'TOO_MANY_REQUESTS']);
+
+/** Whether another server would refuse it as well: then it is for the same one, later. */
+export function isOfAnyServer(code: string): boolean {
+  return WAIT_CODES.has(code) || code === 'OUT_OF_ORDER';
 }
 
 function outcomeOf(history: CallHistory): ErrorOutcome {
@@ -62,13 +60,13 @@ function outcomeOf(history: CallHistory): ErrorOutcome {
 }
 
 /** A refusal that no retry mends, told by the server. */
-export function refusalError(history: CallHistory, refusal: Failure & { kind: 'refused' }, address: string): ZklError {
+export function refusalError(history: CallHistory, refusal: Refusal, address: string): ZklError {
   const { detail } = refusal;
   const code = detail === undefined || detail.code === '' ? 'PROTOCOL' : detail.code;
   // What was ordered in the log under the write's own number is its first and only answer. Anything else says nothing about an
   // earlier attempt whose answer was lost.
   const ordered = detail !== undefined && detail.zxid !== 0n && detail.outcome === Outcome.REJECTED;
-  const unknown = !ordered && (history.unsettled || leavesOpen(refusal));
+  const unknown = !ordered && (history.unsettled || detail?.outcome !== Outcome.REJECTED);
   const path = detail !== undefined && detail.path !== '' ? withoutRoot(detail.path, history.root) : history.path;
   const isCreate = history.isCreate === true && path === history.path;
   const { message, hint } = refusalText(code, path, {
@@ -108,21 +106,21 @@ export function replacedError(history: CallHistory): ZklError {
 }
 
 /** A server was found to have other data than the client works with. */
-export function otherHistoryRefusal(): Failure & { kind: 'refused' } {
+export function otherHistoryRefusal(): Refusal {
   const { hint, retryable } = ERROR_CODES.OTHER_HISTORY;
   const detail = create(ErrorDetailSchema, { code: 'OTHER_HISTORY', outcome: Outcome.REJECTED, retryable, hint });
   return { kind: 'refused', code: '', message: '', detail };
 }
 
 /** A server does not know the requests of this client. */
-export function tooOldRefusal(): Failure & { kind: 'refused' } {
+export function tooOldRefusal(): Refusal {
   const hint = 'Upgrade the servers before clients and pages';
   const detail = create(ErrorDetailSchema, { code: 'UNIMPLEMENTED', outcome: Outcome.REJECTED, hint });
   return { kind: 'refused', code: '', message: '', detail };
 }
 
 /** Too many answers made no sense. */
-export function garbledError(history: CallHistory, failure: Failure & { kind: 'garbled' }, address: string): ZklError {
+export function garbledError(history: CallHistory, failure: Garbled, address: string): ZklError {
   return makeError({
     code: 'PROTOCOL',
     message: `${address} does not answer as a zkl server: ${lowerFirst(failure.reason)}`,
@@ -134,7 +132,7 @@ export function garbledError(history: CallHistory, failure: Failure & { kind: 'g
   });
 }
 
-/** The only attempt of a call failed. */
+/** The last attempt of a call failed. */
 export function failureError(history: CallHistory, failure: Failure, address: string): ZklError {
   switch (failure.kind) {
     case 'refused':

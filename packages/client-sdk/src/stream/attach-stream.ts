@@ -1,13 +1,7 @@
-import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
-import {
-  AttachHelloSchema,
-  AttachRequestSchema,
-  AttachResponseSchema,
-  SessionService,
-  type AttachHello,
-  type AttachResponse,
-} from '@zkl/protocol';
+import { create, toBinary } from '@bufbuild/protobuf';
+import { AttachRequestSchema, AttachResponseSchema, SessionService } from '@zkl/protocol';
 import { decodeReplies, encodeBytesField, ERROR_CODES_EDITION, onlyBytesField } from '@zkl/wire';
+import { decodeAnswer, garbled } from '../channel/call-results.js';
 import type { ChannelStream, StreamingChannel } from '../channel/channel.js';
 import {
   LAYOUT,
@@ -38,7 +32,7 @@ export class AttachStream implements SessionStream {
       onDrain: () => listener.onDrain(),
       onEnd: (end) => this.#end(end),
     });
-    const first: AttachHello = create(AttachHelloSchema, { ...hello, layout: LAYOUT, codes: ERROR_CODES_EDITION });
+    const first = { ...hello, layout: LAYOUT, codes: ERROR_CODES_EDITION };
     this.#stream.send(toBinary(AttachRequestSchema, create(AttachRequestSchema, { hello: first })));
   }
 
@@ -73,16 +67,11 @@ export class AttachStream implements SessionStream {
     if (this.#ended) return;
     const onlyReplies = this.#welcomed ? onlyBytesField(REPLIES_FIELD, message) : undefined;
     if (onlyReplies !== undefined) return this.#onReplies(onlyReplies);
-    let response: AttachResponse;
-    try {
-      response = fromBinary(AttachResponseSchema, message, { readUnknownFields: false });
-    } catch (error) {
-      this.#garbled('A message of the session stream cannot be decoded', error);
-      return;
-    }
-    const { welcome, leader, events, replies, pong, goodbye } = response;
+    const response = decodeAnswer(AttachResponseSchema, message);
+    if (response.kind !== 'answer') return this.#end(response);
+    const { welcome, leader, events, replies, pong, goodbye } = response.message;
     if (!this.#welcomed && goodbye === undefined) {
-      if (welcome?.layout !== LAYOUT) return this.#garbled('The server does not begin with a welcome in layout 1');
+      if (welcome?.layout !== LAYOUT) return this.#end(garbled('The server does not begin with a welcome in layout 1'));
       this.#welcomed = true;
       this.#listener.onWelcome(welcome);
     }
@@ -90,26 +79,18 @@ export class AttachStream implements SessionStream {
     if (events.length > 0 && !this.#ended) this.#listener.onEvents(events);
     if (replies.length > 0 && !this.#ended) this.#onReplies(replies);
     if (pong > 0n && !this.#ended) this.#listener.onPong(Number(pong));
-    if (goodbye !== undefined) {
-      this.#stream.close();
-      this.#end({ kind: 'goodbye', detail: goodbye });
-    }
+    if (goodbye !== undefined) this.#end({ kind: 'goodbye', detail: goodbye });
   }
 
   #onReplies(replies: Uint8Array): void {
     const decoded = decodeReplies(replies);
-    if (decoded === undefined) return this.#garbled('A reply of the session stream cannot be decoded');
+    if (decoded === undefined) return this.#end(garbled('A reply of the session stream cannot be decoded'));
     return this.#listener.onReplies(decoded);
-  }
-
-  #garbled(reason: string, cause?: unknown): void {
-    this.#stream.close();
-    this.#end({ kind: 'garbled', reason, cause });
   }
 
   #end(end: SessionStreamEnd): void {
     if (this.#ended) return;
-    this.#ended = true;
+    this.close();
     this.#listener.onEnd(end);
   }
 }

@@ -1,4 +1,4 @@
-import { create, fromBinary, toBinary, type DescMethodBiDiStreaming } from '@bufbuild/protobuf';
+import { create, toBinary, type DescMethodBiDiStreaming } from '@bufbuild/protobuf';
 import {
   AttachResponseSchema,
   ExchangeRequestSchema,
@@ -9,6 +9,7 @@ import {
   type ExchangeRequest,
 } from '@zkl/protocol';
 import { decodeReplies, ERROR_CODES_EDITION } from '@zkl/wire';
+import { decodeAnswer, garbled } from '../channel/call-results.js';
 import type { Channel, StreamEnd } from '../channel/channel.js';
 import {
   LAYOUT,
@@ -113,18 +114,13 @@ export class ExchangeStream implements SessionStream {
     this.#isStaying = operations.byteLength > 0 && this.#dependencies.stays();
     const hello = { ...this.#hello, layout: LAYOUT, codes: ERROR_CODES_EDITION };
     const request = create(ExchangeRequestSchema, { hello, operations, stay: this.#isStaying });
-    this.#cancel = this.#send(request, {
-      onResponse: (response) => this.#onResponse(response),
-      onEnd: (end) => this.#onRequestEnd(end),
-    });
+    this.#cancel = this.#send(request);
   }
 
-  #send(
-    request: ExchangeRequest,
-    listener: { readonly onResponse: (response: AttachResponse) => void; readonly onEnd: (end: StreamEnd) => void },
-  ): () => void {
+  #send(request: ExchangeRequest): () => void {
     const { exchange } = SessionService.method;
-    const { onResponse, onEnd } = listener;
+    const onResponse = (response: AttachResponse): void => this.#onResponse(response);
+    const onEnd = (end: StreamEnd): void => this.#onRequestEnd(end);
     if (this.#channel.serverStream !== undefined)
       return this.#channel.serverStream(exchange, request, onResponse, onEnd);
     if (this.#channel.openStream === undefined) {
@@ -134,9 +130,9 @@ export class ExchangeStream implements SessionStream {
     // A stream in both directions, of which one message is sent.
     const stream = this.#channel.openStream(exchange as unknown as DescMethodBiDiStreaming, {
       onMessage: (message) => {
-        const response = decode(message);
-        if (response === undefined) this.#garbled('A message of the server cannot be decoded');
-        else onResponse(response);
+        const response = decodeAnswer(AttachResponseSchema, message);
+        if (response.kind === 'answer') onResponse(response.message);
+        else this.#end(response);
       },
       onDrain: () => undefined,
       onEnd,
@@ -150,7 +146,7 @@ export class ExchangeStream implements SessionStream {
   #onResponse({ welcome, leader, events, replies, goodbye }: AttachResponse): void {
     if (this.#isOver) return;
     if (!this.#isHeard && goodbye === undefined && welcome?.layout !== LAYOUT) {
-      return this.#garbled('The server does not begin with a welcome in layout 1');
+      return this.#end(garbled('The server does not begin with a welcome in layout 1'));
     }
     this.#isHeard = true;
     if (welcome !== undefined) this.#onWelcome(welcome);
@@ -158,7 +154,7 @@ export class ExchangeStream implements SessionStream {
     if (events.length > 0 && !this.#isOver) this.#listener.onEvents(events);
     if (replies.byteLength > 0 && !this.#isOver) {
       const decoded = decodeReplies(replies);
-      if (decoded === undefined) return this.#garbled('A reply of the session stream cannot be decoded');
+      if (decoded === undefined) return this.#end(garbled('A reply of the session stream cannot be decoded'));
       this.#listener.onReplies(decoded);
     }
     if (goodbye !== undefined) this.#end({ kind: 'goodbye', detail: goodbye });
@@ -167,7 +163,7 @@ export class ExchangeStream implements SessionStream {
 
   #onWelcome(welcome: AttachWelcome): void {
     if (!this.#isOpen) this.#welcome = welcome;
-    else if (welcome.header === undefined) this.#garbled('The welcome has no header');
+    else if (welcome.header === undefined) this.#end(garbled('The welcome has no header'));
     else this.#listener.onMet(welcome.header);
   }
 
@@ -183,21 +179,9 @@ export class ExchangeStream implements SessionStream {
     return this.#listener.onWelcome(this.#welcome!);
   }
 
-  #garbled(reason: string): void {
-    this.#end({ kind: 'garbled', reason, cause: undefined });
-  }
-
   #end(end: SessionStreamEnd): void {
     if (this.#isOver) return;
     this.close();
     this.#listener.onEnd(end);
-  }
-}
-
-function decode(message: Uint8Array): AttachResponse | undefined {
-  try {
-    return fromBinary(AttachResponseSchema, message, { readUnknownFields: false });
-  } catch {
-    return undefined;
   }
 }

@@ -6,15 +6,12 @@ import {
   interruptedError,
   overloadedError,
   type CallHistory,
-  type Failure,
   type Problem,
 } from '../errors/call-failure.js';
 import { toBigint } from '../codec/zxid.js';
 import { makeError, type ZklError } from '../api/zkl-error.js';
 import type { Operation } from './operation.js';
-
-/** A server said no. */
-export type Refusal = Failure & { readonly kind: 'refused' };
+import type { Refusal } from '../channel/channel.js';
 
 /**
  * What the operations of a pipeline reject with when no server knows session streams; never shown
@@ -24,13 +21,6 @@ export const UNSUPPORTED = Symbol('session streams are not supported');
 
 /** Refusals that end a session. */
 const SESSION_CODES: ReadonlySet<string> = new Set(['SESSION_EXPIRED', 'SESSION_MOVED']);
-/** Refusals of a server that serves, but not this now: another server would say the same. */
-const WAIT_CODES: ReadonlySet<string> = new Set(['THROTTLED', 'DISK_FULL', 'TOO_MANY_CLIENTS', 'TOO_MANY_REQUESTS']);
-
-/** Whether another server would refuse it as well: then it is for the same one, later. */
-export function isOfAnyServer(code: string): boolean {
-  return WAIT_CODES.has(code) || code === 'OUT_OF_ORDER';
-}
 
 /** Whether it is the end of the session. */
 export function isOfSession(code: string): boolean {
@@ -41,7 +31,7 @@ export function isOfSession(code: string): boolean {
 export function historyOf(operation: Operation): CallHistory {
   const { path, attempts, unsettled, isWrite, body } = operation;
   const isCreate = body.kind === 'write' && body.command.kind === 'create';
-  return { kind: isWrite ? 'write' : 'read', path, isCreate, attempts, unsettled, last: undefined };
+  return { kind: isWrite ? 'write' : 'read', path, isCreate, attempts, unsettled };
 }
 
 /** The pipeline has ended. */
@@ -79,18 +69,6 @@ export function forgottenError(operation: Operation): ZklError {
     path: operation.path,
     hint: 'Read what the write was to change, and repeat it only if it did not take effect',
     attempts: operation.attempts,
-  });
-}
-
-/** What a server sends is none of a zkl server. */
-export function garbledOf(operation: Operation, failure: Failure & { kind: 'garbled' }, address: string): ZklError {
-  return makeError({
-    code: 'PROTOCOL',
-    message: `${address} does not answer as a zkl server: ${failure.reason}`,
-    outcome: operation.isWrite && operation.unsettled ? 'unknown' : 'rejected',
-    path: operation.path,
-    attempts: operation.attempts,
-    cause: failure.cause,
   });
 }
 

@@ -2,7 +2,15 @@
 // does.
 import type { AttachWelcome, ErrorDetail, WatchBatch } from '@zkl/protocol';
 import type { ErrorResult, RefusedReply, Reply, StreamOperation } from '@zkl/wire';
-import { isToldAtOnce, refusalError, replacedError, type Failure, type Problem } from '../errors/call-failure.js';
+import {
+  garbledError,
+  isOfAnyServer,
+  isToldAtOnce,
+  refusalError,
+  replacedError,
+  type Problem,
+} from '../errors/call-failure.js';
+import type { Garbled, Refusal } from '../channel/channel.js';
 import type { CallOptions } from '../api/call-options.js';
 import { requireTimeout } from '../options/resolve-options.js';
 import type { HistoryChange } from '../cluster/histories.js';
@@ -13,13 +21,10 @@ import {
   closedError,
   deadlineOf,
   forgottenError,
-  garbledOf,
   historyOf,
-  isOfAnyServer,
   isOfSession,
   overloaded,
   toRefusal,
-  type Refusal,
   UNSUPPORTED,
 } from './operation-errors.js';
 import { helloOf } from './make-hello.js';
@@ -332,8 +337,8 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.#options.session?.onUnsupported();
   }
 
-  onGarbled(failure: Failure & { kind: 'garbled' }, address: string): void {
-    this.#giveUpWaiting((operation) => garbledOf(operation, failure, address));
+  onGarbled(failure: Garbled, address: string): void {
+    this.#giveUpWaiting((operation) => garbledError(historyOf(operation), failure, address));
   }
 
   isWaiting(): boolean {

@@ -2,8 +2,9 @@ import type { Reply } from '@zkl/wire';
 import { GarbledReply } from '../cluster/question.js';
 import { onAbort } from '../signals/on-abort.js';
 import { Deadlines } from './deadlines.js';
-import { garbledOf } from './operation-errors.js';
+import { historyOf } from './operation-errors.js';
 import type { Operation, Origin } from './operation.js';
+import { garbledError } from '../errors/call-failure.js';
 
 /** Whom the callers of a pipeline tell what happens to them. */
 export interface PendingCallsEvents {
@@ -64,7 +65,7 @@ export class PendingCalls {
     } catch (error) {
       if (!(error instanceof GarbledReply)) return this.reject(operation, error);
       const failure = { kind: 'garbled', reason: error.message, cause: undefined } as const;
-      return this.reject(operation, garbledOf(operation, failure, String(origin.serverId)));
+      return this.reject(operation, garbledError(historyOf(operation), failure, String(origin.serverId)));
     }
     this.#settle(operation);
     operation.resolve(result as never);

@@ -7,8 +7,8 @@ import {
   type Problem,
 } from '../errors/call-failure.js';
 import { Liveness } from '../cluster/liveness.js';
-import { canStream } from '../channel/channel.js';
-import { backoffMs } from '../cluster/backoff.js';
+import { canStream, type Refusal } from '../channel/channel.js';
+import { Rounds } from '../cluster/rounds.js';
 import { Pause } from '../cluster/pause.js';
 import type { Endpoint } from '../cluster/endpoint.js';
 import { AttachStream } from './attach-stream.js';
@@ -19,12 +19,8 @@ import type { Origin } from './operation.js';
 import type { SessionStream, SessionStreamEnd, SessionStreamListener } from './session-stream.js';
 import { explained } from '../channel/call-results.js';
 
-/** Answers without sense in a row, from whichever servers, before waiting operations reject with `PROTOCOL`. */
-const GARBLED_MAX = 3;
 /** After a move to the leader the next one comes no sooner than this, in milliseconds: servers may disagree about who leads. */
 const MOVE_PAUSE_MS = 1_000;
-/** A server that fell silent is left alone for this long, in milliseconds, while others are there. */
-const SLOW_SERVER_PENALTY_MS = 1_000;
 
 /**
  * Keeps one session stream to one server, as long as it is wanted: chooses the server, leaves one that is lost, silent or refuses, and comes
@@ -33,16 +29,11 @@ const SLOW_SERVER_PENALTY_MS = 1_000;
 export class StreamConnection {
   readonly #dependencies: StreamConnectionDependencies;
   readonly #events: StreamConnectionEvents;
-  readonly #tried = new Set<Endpoint>();
+  #rounds: Rounds;
   #state: 'idle' | 'finding' | 'opening' | 'open' | 'pausing' | 'closed' = 'idle';
   #stream: SessionStream | undefined;
   #endpoint: Endpoint | undefined;
-  #problem: Problem | undefined;
-  /** The round, counted by pauses, in which a server last said why it cannot serve. */
-  #refusedInRound = -2;
   #everOpen = false;
-  #failures = 0;
-  #garbled = 0;
   #movedAtMs = Number.NEGATIVE_INFINITY;
   readonly #pausing = new Pause(() => {
     this.#state = 'idle';
@@ -56,6 +47,7 @@ export class StreamConnection {
   constructor(dependencies: StreamConnectionDependencies, events: StreamConnectionEvents) {
     this.#dependencies = dependencies;
     this.#events = events;
+    this.#rounds = new Rounds(dependencies.router);
   }
 
   /** The stream, once it stands. */
@@ -65,8 +57,8 @@ export class StreamConnection {
 
   /** What stood in the way last, or, while a server is waited for, that. */
   get problem(): Problem | undefined {
-    if (this.#problem !== undefined || this.#endpoint === undefined) return this.#problem;
-    return { failure: { kind: 'slow', sent: this.#state === 'open' }, address: this.#endpoint.address };
+    if (this.#rounds.problem !== undefined || this.#endpoint === undefined) return this.#rounds.problem;
+    return { failure: { kind: 'slow' }, address: this.#endpoint.address };
   }
 
   /** Whether the server leads, or nobody better is known. */
@@ -97,13 +89,9 @@ export class StreamConnection {
 
   /** An operation was served: nothing is wrong. */
   served(): void {
-    if (this.#failures === 0 && this.#problem === undefined) return;
-    this.#failures = 0;
-    this.#garbled = 0;
-    this.#problem = undefined;
-    this.#refusedInRound = -2;
-    this.#tried.clear();
-    if (this.#endpoint !== undefined) this.#dependencies.router.succeeded(this.#endpoint);
+    if (this.#rounds.pauses === 0 && this.#rounds.problem === undefined) return;
+    this.#rounds = new Rounds(this.#dependencies.router);
+    this.#endpoint?.succeeded();
   }
 
   /** Goes to the leader, or to where the client is pinned. @param isServed - As of `onDown`. */
@@ -115,7 +103,7 @@ export class StreamConnection {
   }
 
   /** The server cannot serve at present, and may know who can. */
-  leave(refusal: Failure & { kind: 'refused' }): void {
+  leave(refusal: Refusal): void {
     const endpoint = this.#endpoint;
     if (endpoint === undefined) return;
     this.#drop();
@@ -123,10 +111,10 @@ export class StreamConnection {
   }
 
   /** The server serves, but not this now: comes back to it after a pause. */
-  pause(refusal: Failure & { kind: 'refused' }): void {
+  pause(refusal: Refusal): void {
     const address = this.#endpoint?.address ?? '';
     this.#drop(true);
-    this.#note(refusal, address);
+    this.#rounds.note(address, refusal);
     this.#pause();
   }
 
@@ -180,10 +168,10 @@ export class StreamConnection {
     const { router } = this.#dependencies;
     const pinned = this.pinned;
     if (pinned !== undefined && router.byServerId(pinned) === undefined) return this.#find();
-    const endpoint = router.pick(this.#dependencies.route(), this.#tried);
+    const endpoint = router.pick(this.#dependencies.route(), this.#rounds.tried);
     if (endpoint === undefined) {
-      this.#tried.clear();
-      const { failure, address = '' } = this.#problem ?? {};
+      this.#rounds.tried.clear();
+      const { failure, address = '' } = this.#rounds.problem ?? {};
       if (isToldAtOnce(failure) && failure.detail !== undefined) this.#events.onRefused(failure.detail, address);
       this.#pause();
     } else this.#openAt(endpoint);
@@ -224,7 +212,7 @@ export class StreamConnection {
       onMet: (header) => {
         endpoint.answered();
         if (!this.#dependencies.histories.admits(endpoint, header)) {
-          return this.#onOtherHistory(endpoint, otherHistoryRefusal());
+          return this.#onOtherHistory(endpoint);
         }
         const { serverId, leaderId } = header;
         this.origin = { serverId, leaderId };
@@ -233,7 +221,7 @@ export class StreamConnection {
       onLeader: ({ leaderId, epoch, history }) => {
         const { serverId } = this.origin;
         if (!this.#dependencies.histories.admits(endpoint, { history })) {
-          return this.#onOtherHistory(endpoint, otherHistoryRefusal());
+          return this.#onOtherHistory(endpoint);
         }
         this.origin = { serverId, leaderId };
         this.#dependencies.onView(endpoint, { serverId, leaderId, epoch });
@@ -259,13 +247,13 @@ export class StreamConnection {
     const { header } = welcome;
     const { histories } = this.#dependencies;
     if (header === undefined) return this.garbled('The welcome has no header');
-    if (!histories.admits(endpoint, header)) return this.#onOtherHistory(endpoint, otherHistoryRefusal());
+    if (!histories.admits(endpoint, header)) return this.#onOtherHistory(endpoint);
     if (endpoint.isProven) return this.#begin(endpoint, welcome, header);
     const stream = this.#stream;
     void histories.prove(endpoint).then((failure) => {
       if (this.#stream !== stream) return;
       if (failure === undefined) this.#begin(endpoint, welcome, header);
-      else if (failure.kind === 'other') this.#onOtherHistory(endpoint, otherHistoryRefusal());
+      else if (failure.kind === 'other') this.#onOtherHistory(endpoint);
       else this.#onSilent(endpoint);
     });
     return undefined;
@@ -299,9 +287,7 @@ export class StreamConnection {
   #onSilent(endpoint: Endpoint): void {
     this.#drop();
     this.#events.onLost();
-    this.#note({ kind: 'slow', sent: true }, endpoint.address);
-    this.#dependencies.router.failed(endpoint, SLOW_SERVER_PENALTY_MS);
-    this.#elsewhere(endpoint);
+    this.#elsewhere(endpoint, { kind: 'slow' });
   }
 
   #onEnd(endpoint: Endpoint | undefined, end: SessionStreamEnd): void {
@@ -315,73 +301,52 @@ export class StreamConnection {
     }
     if (end.kind === 'unimplemented' && end.status === undefined && this.#dependencies.byRequests) {
       // Another one may be of a newer release. If none is, that is told.
-      this.#note(tooOldRefusal(), endpoint.address);
-      this.#dependencies.router.failed(endpoint);
-      return this.#elsewhere(endpoint);
+      return this.#elsewhere(endpoint, tooOldRefusal());
     }
     if (end.kind === 'unimplemented' && !this.#dependencies.byRequests && !this.#everOpen)
       return this.#events.onUnsupported();
-    if (end.kind === 'refused' && end.detail !== undefined && end.detail.code !== '') {
-      return this.#onServerRefused(endpoint, end);
-    }
-    this.#dependencies.router.failed(endpoint);
     const failure = explained(end);
-    this.#note(failure, endpoint.address);
-    if (failure.kind === 'garbled') {
-      this.#garbled += 1;
-      if (this.#garbled >= GARBLED_MAX) {
-        this.#garbled = 0;
-        this.#events.onGarbled(failure, endpoint.address);
-      }
-    }
-    this.#elsewhere(endpoint);
+    if (failure.kind === 'refused') this.#onServerRefused(endpoint, failure);
+    else this.#elsewhere(endpoint, failure);
   }
 
-  #onServerRefused(endpoint: Endpoint, refusal: Failure & { kind: 'refused' }): void {
+  #onServerRefused(endpoint: Endpoint, refusal: Refusal): void {
     const { detail } = refusal;
     if (detail?.code === 'OTHER_HISTORY') return this.#onOtherHistory(endpoint, refusal);
     if (detail !== undefined && !detail.retryable && this.#events.onRefused(detail, endpoint.address)) return;
-    this.#note(refusal, endpoint.address);
-    const redirected = this.#dependencies.router.refused(endpoint, detail?.leaderId ?? 0);
-    this.#tried.add(endpoint);
-    if (redirected) this.#connectIfWanted();
-    else this.#elsewhere(endpoint);
+    this.#rounds.note(endpoint.address, refusal);
+    this.#dependencies.router.refused(endpoint, detail?.leaderId ?? 0);
+    this.#rounds.tried.add(endpoint);
+    this.#connectIfWanted();
   }
 
   /** Goes where the data are that the client works with, or to those that have taken their place. */
-  #onOtherHistory(endpoint: Endpoint, refusal: Failure & { kind: 'refused' }): void {
+  #onOtherHistory(endpoint: Endpoint, refusal = otherHistoryRefusal()): void {
     const { histories } = this.#dependencies;
     const { changes } = histories;
     this.#drop();
-    this.#note(refusal, endpoint.address);
-    this.#tried.add(endpoint);
+    this.#rounds.note(endpoint.address, refusal);
+    this.#rounds.tried.add(endpoint);
     if (this.#state !== 'idle') return;
     this.#state = 'finding';
     void histories.settle(endpoint).then(() => {
       if (this.#state !== 'finding') return;
-      if (histories.changes !== changes) this.#tried.clear();
+      if (histories.changes !== changes) this.#rounds.tried.clear();
       this.#state = 'idle';
       this.#connectIfWanted();
     });
   }
 
   /** Goes on to the next server: at once for the first time, after a pause when nobody is left. */
-  #elsewhere(endpoint: Endpoint): void {
-    this.#tried.add(endpoint);
+  #elsewhere(endpoint: Endpoint, failure: Failure): void {
+    const isTooOften = this.#rounds.failed(endpoint, failure);
+    if (isTooOften && failure.kind === 'garbled') this.#events.onGarbled(failure, endpoint.address);
     this.#connectIfWanted();
   }
 
-  #note(failure: Failure, address: string): void {
-    if (failure.kind === 'refused') this.#refusedInRound = this.#failures;
-    // What a server says of the cluster (NO_QUORUM) tells more than that another one is not there.
-    else if (failure.kind === 'lost' && this.#refusedInRound >= this.#failures - 1) return;
-    this.#problem = { failure, address };
-  }
-
   #pause(): void {
-    this.#failures += 1;
     this.#state = 'pausing';
-    this.#pausing.begin(backoffMs(this.#failures));
+    this.#pausing.begin(this.#rounds.pauseMs());
   }
 
   #drop(isServed = false): void {

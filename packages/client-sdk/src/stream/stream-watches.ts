@@ -115,7 +115,7 @@ export class StreamWatches {
     const wire = this.#wires.get(id);
     if (wire === undefined) return;
     if (detail.retryable) return this.#put(wire);
-    const history = { kind: 'read', path: undefined, attempts: 1, unsettled: false, last: undefined } as const;
+    const history = { kind: 'read', path: undefined, attempts: 1, unsettled: false } as const;
     this.#end(wire, refusalError(history, { kind: 'refused', code: '', message: '', detail }, 'the server'));
   }
 

@@ -1,4 +1,4 @@
-import { replacedError } from '../errors/call-failure.js';
+import { historyOfRead, replacedError } from '../errors/call-failure.js';
 import type { Caller } from '../client/caller.js';
 import { decodeText } from '../codec/data.js';
 import { onlyKnown } from '../options/validate.js';
@@ -141,11 +141,10 @@ class WatchedMirror implements Mirror {
 
   /** Who waits for a later zxid waits for what the data were that are no more. */
   #giveUpWaiting(zxid: bigint): void {
-    const history = { kind: 'read', path: this.path, attempts: 0, unsettled: false, last: undefined } as const;
     for (const waiting of this.#waiting) {
       if (waiting.zxid <= zxid) continue;
       this.#waiting.delete(waiting);
-      waiting.reject(replacedError(history));
+      waiting.reject(replacedError(historyOfRead(this.path)));
     }
   }
 

@@ -243,7 +243,7 @@ export class ZklWatch implements Watch, WatchSourceEvents, WatchIteratorEvents {
 
   /** Nobody watches yet. One that has a consumer goes on all the same: it bears outages. */
   #onLate(timeoutMs: number): ZklError {
-    const history = { kind: 'read', path: this.#path, attempts: 0, unsettled: false, last: undefined } as const;
+    const history = { kind: 'read', path: this.#path, attempts: 0, unsettled: false } as const;
     const error = deadlineError(history, { timeoutMs }, this.#source?.problem);
     if (!this.#iterated) this.#end(error);
     return error;
