@@ -41,16 +41,18 @@ async function untilPlaces(path: string, count: number): Promise<void> {
 }
 
 /** The same session, with a count of the times that somebody looked at a queue through it. */
-function counted(session: Session): { readonly session: Session; readonly looks: () => number } {
+function counted(session: Session) {
   let looks = 0;
+  let lists = 0;
   const counting = new Proxy(session, {
     get(target, name) {
-      if (name === 'multiRead') looks += 1;
+      if (name === 'multiRead') lists += 1;
+      if (name === 'multiRead' || name === 'exists') looks += 1;
       const value: unknown = Reflect.get(target, name, target);
       return typeof value === 'function' ? (value.bind(target) as unknown) : value;
     },
   });
-  return { session: counting, looks: () => looks };
+  return { session: counting, looks: () => looks, lists: () => lists };
 }
 
 describe('a hand-over', () => {
@@ -66,6 +68,21 @@ describe('a hand-over', () => {
     await gate.release();
     for (const next of held) await (await next).release();
     expect(waiting.map(({ looks }) => looks())).toEqual([1, 1, 1, 1, 1]);
+    expect(waiting.map(({ lists }) => lists())).toEqual([0, 0, 0, 0, 0]);
+  });
+
+  it('waits for the holder when the place with the number before is gone', async () => {
+    const path = '/gap';
+    const first = await new Lock(a, path).acquire();
+    expect(await new Lock(b, path).tryAcquire()).toBeUndefined();
+    const looking = counted(c);
+    let isHeld = false;
+    const third = new Lock(looking.session, path).acquire().finally(() => (isHeld = true));
+    await until(() => looking.lists() === 1);
+    await c.create('/after', null, { ifAbsent: true });
+    expect(isHeld).toBe(false);
+    await first.release();
+    await (await third).release();
   });
 
   it('needs no look of who comes to a free lock', async () => {
@@ -167,6 +184,38 @@ describe('the writes', () => {
       const writes = await writesOf(async () => (await acquire(path)).release());
       expect(writes).toBe(count);
     }
+  });
+});
+
+describe('the folders above a lock', () => {
+  it('are asked for once, and made again when they are gone', async () => {
+    const asking = counted(a);
+    for (const name of ['one', 'other'])
+      await (await new Lock(asking.session, `/above/it/${name}`).acquire()).release();
+    expect(asking.looks()).toBe(2);
+    await client.deleteRecursive('/above');
+    await using _held = await new Lock(asking.session, '/above/it/one').acquire();
+    expect(await placesOf('/above/it/one')).toHaveLength(1);
+  });
+
+  it('do not include the root of the client', async () => {
+    await using rooted = createClient({ endpoints: cluster.endpoints, chroot: '/not-there' });
+    const lock = new Lock(await rooted.session(), '/locks/one');
+    await expect(lock.acquire()).rejects.toMatchObject({ code: 'NO_NODE' });
+  });
+});
+
+describe('a watch that is closed', () => {
+  it('lets forEach resolve, and tells no more', async () => {
+    const events: WatchEvent[] = [];
+    const watch = a.watch('/closed');
+    const over = watch.forEach((event) => void events.push(event));
+    await watch.ready();
+    await a.create('/closed');
+    watch.close();
+    await a.delete('/closed');
+    await over;
+    expect(events.map(({ type }) => type)).toEqual(['created']);
   });
 });
 

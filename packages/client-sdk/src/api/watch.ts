@@ -157,4 +157,9 @@ export interface Watch extends AsyncIterable<WatchEvent> {
   forEach(listener: (event: WatchEvent) => void | PromiseLike<void>): Promise<void>;
   /** Iterates the same by steps, with progress marks. */
   steps(): AsyncIterable<WatchStep>;
+  /**
+   * Ends the watch, without a signal. Its consumer still gets what has arrived. Then a loop ends,
+   * and `forEach` resolves.
+   */
+  close(): void;
 }

@@ -1,20 +1,13 @@
 import { isZklError, makeError } from '../api/zkl-error.js';
 import type { Session } from '../api/session.js';
-import { joinSignals } from '../signals/join-signals.js';
-import type { WatchEvent } from '../api/watch.js';
 import { SessionHolding, type AcquireOptions, type Holding } from './holding.js';
-import { foldersAbove, giveBack, PATIENTLY, Removal, type OwnZnode } from './own-znode.js';
-import { placeOf, PlacesAhead, type Ahead, type Place } from './places.js';
-import { limitIfAny, untilAborted, untilEvent } from './until-aborted.js';
+import { giveBack, PATIENTLY, Removal, type OwnZnode } from './own-znode.js';
+import { PlacesAhead, type Ahead } from './places.js';
+import { takePlace, type OwnPlace, type PlaceTerms } from './take-place.js';
+import { limitIfAny, untilAborted, closedError } from './until-aborted.js';
 
 /** Where to queue, and for whom to wait. */
-export interface QueueTerms {
-  /** The queue: a folder, which is made when it is needed. */
-  readonly folder: string;
-  /** Before the number of the name. */
-  readonly prefix: string;
-  /** What others see of this place. Default: nothing. */
-  readonly data?: Uint8Array | string | undefined;
+export interface QueueTerms extends PlaceTerms {
   /**
    * Whether places with this prefix that are before the own one keep it waiting. Default: all do.
    */
@@ -38,7 +31,8 @@ type End =
  * way, and a place that is free stays so.
  *
  * What it costs: one write to take a place, which makes the folder if there is none and tells
- * whether anybody is before; and one to leave it.
+ * whether anybody is before; and one to leave it. Who has to wait mostly does so for the place with
+ * the number before its own. It watches that at once, and lists the queue only if it is not there.
  *
  * The next one does not look again. Who had to wait, and was first in the end, sets its place in
  * the write that deletes it, so the event of its end has the zxid of that write as `mzxid`. That is
@@ -55,6 +49,8 @@ export class Contender implements OwnZnode {
   readonly path: string;
   /** The zxid that took the place: it grows from each holder of the queue to the next. */
   readonly czxid: bigint;
+  /** How many were in the queue when the place was taken. */
+  readonly #countBefore: number;
   /** A state in which the place was there. */
   #seenAt: bigint;
   /** Nobody is before it, and so nobody ever will be. */
@@ -64,13 +60,14 @@ export class Contender implements OwnZnode {
   /** Since it had to wait. */
   #removal: Removal | undefined;
 
-  private constructor(session: Session, terms: QueueTerms, own: Place & OwnZnode, isFirst: boolean) {
+  private constructor(session: Session, terms: QueueTerms, own: OwnPlace) {
     this.#session = session;
     this.#terms = terms;
     this.path = own.path;
     this.czxid = own.czxid;
     this.#seenAt = own.czxid;
-    this.#isFirst = isFirst;
+    this.#countBefore = own.countBefore;
+    this.#isFirst = own.countBefore === 0;
     this.#ahead = new PlacesAhead(session, terms.folder, own, terms.waitsFor);
   }
 
@@ -80,29 +77,13 @@ export class Contender implements OwnZnode {
    */
   static async join(session: Session, terms: QueueTerms, signal: AbortSignal | undefined): Promise<Contender> {
     signal?.throwIfAborted();
-    const joining = Contender.#join(session, terms);
+    const joining = takePlace(session, terms).then((own) => new Contender(session, terms, own));
     try {
       return await untilAborted(joining, signal);
     } catch (error) {
       joining.then((late) => late.leave()).catch(() => undefined);
       throw error;
     }
-  }
-
-  static async #join(session: Session, terms: QueueTerms): Promise<Contender> {
-    const { folder, prefix, data = null } = terms;
-    const place = `${folder}/${prefix}`;
-    const mode = { mode: 'ephemeralSequential' } as const;
-    const joining = session.transaction().when(folder, { exists: false });
-    for (const above of foldersAbove(folder)) joining.create(above, null, { mode: 'container', ifAbsent: true });
-    joining.create(folder, null, { mode: 'container' }).create(place, data, mode);
-    joining.otherwise().exists(folder).create(place, data, mode);
-    const { branch, results, zxid } = await joining.commit(PATIENTLY);
-    const [found, created] = [results[0], results.at(-1)];
-    const own = created?.kind === 'created' ? placeOf(created.path.slice(folder.length + 1)) : undefined;
-    if (created?.kind !== 'created' || own === undefined) throw new Error(`There is no place in ${folder}`);
-    const isFirst = branch === 'then' || (found?.kind === 'existed' && found.stat?.numChildren === 0);
-    return new Contender(session, terms, { ...own, path: created.path, czxid: zxid }, isFirst);
   }
 
   /** Whether nobody is in the way. Undefined when somebody removed the place. */
@@ -115,14 +96,15 @@ export class Contender implements OwnZnode {
   /** Waits until nobody is in the way. False when somebody removed the place meanwhile. */
   async untilFree(signal: AbortSignal | undefined): Promise<boolean> {
     while (!this.#isFirst) {
+      const guess = this.#hasWaited ? undefined : this.#ahead.guess(this.#countBefore);
       this.#hasWaited = true;
-      const ahead = await untilAborted(this.#look(), signal);
+      const ahead = guess ?? (await untilAborted(this.#look(), signal));
       if (ahead === undefined) return false;
       const { inTheWay, isNext, isSecond } = ahead;
       if (inTheWay === undefined) return true;
       // Before the other watch: of two events the own one is to be heard first.
       this.#removal ??= new Removal(this.#session, this, this.#seenAt);
-      const end = await this.#untilGone(`${this.#terms.folder}/${inTheWay.name}`, ahead.zxid, signal);
+      const end = await this.#untilGone(`${this.#terms.folder}/${inTheWay.name}`, ahead.zxid, ahead === guess, signal);
       this.#session.signal.throwIfAborted();
       if (this.#removal.isKnown) return false;
       if (end === 'isUnknown' || (end === 'isGone' && !isSecond)) continue;
@@ -174,16 +156,22 @@ export class Contender implements OwnZnode {
   }
 
   /** From the state in which it was seen on: its end cannot be missed. */
-  async #untilGone(path: string, from: bigint, signal: AbortSignal | undefined): Promise<End> {
-    using either = joinSignals([signal, this.#session.signal]);
-    const watch = this.#session.watch(path, { types: ['deleted'], from, stat: true, signal: either.signal });
-    let end: End = 'isUnknown';
-    const onEvent = (event: WatchEvent): boolean => {
-      if (event.type !== 'reset') end = event.stat?.mzxid === event.zxid ? 'wasFirst' : 'isGone';
-      return true;
-    };
-    await untilEvent(watch, onEvent, signal, this.#session.signal);
-    return end;
+  async #untilGone(path: string, from: bigint, isGuess: boolean, signal: AbortSignal | undefined): Promise<End> {
+    const events = this.#session.watch(path, { types: ['deleted'], from, stat: true })[Symbol.asyncIterator]();
+    try {
+      if (isGuess && !(await untilAborted(this.#ahead.isThere(path), signal))) return 'isUnknown';
+      const next = await untilAborted(untilAborted(events.next(), this.#session.signal), signal);
+      if (next.done === true) throw closedError();
+      const event = next.value;
+      if (event.type === 'reset') return 'isUnknown';
+      return event.stat?.mzxid === event.zxid ? 'wasFirst' : 'isGone';
+    } catch (error) {
+      signal?.throwIfAborted();
+      this.#session.signal.throwIfAborted();
+      throw error;
+    } finally {
+      void events.return?.();
+    }
   }
 }
 

@@ -1,6 +1,7 @@
 import type { Calls } from '../api/calls.js';
 import { isZklError } from '../api/zkl-error.js';
 import type { CallOptions } from '../api/call-options.js';
+import type { Watch } from '../api/watch.js';
 
 /** Operations that must not be left half known are given all the time that their session has. */
 export const PATIENTLY = { timeoutMs: 3_600_000 } as const;
@@ -69,16 +70,16 @@ export async function giveBack(calls: Pick<Calls, 'transaction'>, own: OwnZnode)
  * goes on who waited for another event of the same message.
  */
 export class Removal {
-  readonly #ignored = new AbortController();
+  readonly #watch: Watch;
+  #isIgnored = false;
   #isKnown = false;
   #callback: (() => void) | undefined;
 
   /** @param from - A state in which it was there. */
   constructor(calls: Pick<Calls, 'watch'>, { path, czxid }: OwnZnode, from: bigint) {
-    const { signal } = this.#ignored;
     const onEnd = (): void => this.#onEnd();
-    calls
-      .watch(path, { types: ['deleted'], from, signal })
+    this.#watch = calls.watch(path, { types: ['deleted'], from });
+    this.#watch
       .forEach((event) => {
         // A snapshot may show another one of its name.
         if (event.type !== 'reset' || event.nodes.every(({ stat }) => stat.czxid !== czxid)) onEnd();
@@ -99,14 +100,15 @@ export class Removal {
 
   ignore(): void {
     this.#callback = undefined;
-    this.#ignored.abort();
+    this.#isIgnored = true;
+    this.#watch.close();
   }
 
   #onEnd(): void {
-    if (this.#isKnown || this.#ignored.signal.aborted) return;
+    if (this.#isIgnored) return;
     this.#isKnown = true;
     const callback = this.#callback;
-    this.#ignored.abort();
+    this.ignore();
     callback?.();
   }
 }

@@ -71,6 +71,27 @@ export class PlacesAhead {
     this.#waitsFor = waitsFor;
   }
 
+  /**
+   * Who is most likely in the way, without a look: the place of the same kind with the number
+   * before the own one. It may be gone, or never have been. Undefined when that kind is in nobody's
+   * way.
+   *
+   * @param count - How many children the folder had before the own place was taken.
+   */
+  guess(count: number): Ahead | undefined {
+    const { prefix, czxid } = this.#own;
+    const number = this.#own.number - 1;
+    const inTheWay = { name: prefix + digits(number), prefix, number };
+    if (number < 0 || !this.#blocks(inTheWay)) return undefined;
+    return { inTheWay, isNext: true, isSecond: count === 1, zxid: czxid };
+  }
+
+  /** Whether a place is there, and has been since before the own one was taken. */
+  async isThere(path: string): Promise<boolean> {
+    const stat = await this.#session.exists(path, this.#options);
+    return stat !== undefined && stat.czxid < this.#own.czxid;
+  }
+
   /** Undefined when the own place was removed. */
   async look(): Promise<Ahead | undefined> {
     const { path, czxid, prefix } = this.#own;

@@ -1,5 +1,5 @@
 import { checkCallOptions } from '../calls/call-arguments.js';
-import { isZklError, makeError } from '../api/zkl-error.js';
+import { isZklError, makeError, type ZklError } from '../api/zkl-error.js';
 import { badArguments, show } from '../options/validate.js';
 import { joinSignals, type JoinedSignal } from '../signals/join-signals.js';
 import { onAbort } from '../signals/on-abort.js';
@@ -31,7 +31,12 @@ export async function untilEvent(
 ): Promise<void> {
   for await (const event of watch) if (await isAwaited(event)) return;
   for (const signal of signals) signal?.throwIfAborted();
-  throw makeError({ code: 'CLIENT_CLOSED', message: 'The client was closed', outcome: 'rejected' });
+  throw closedError();
+}
+
+/** What it means when a watch just ends, and no signal has ended it. */
+export function closedError(): ZklError {
+  return makeError({ code: 'CLIENT_CLOSED', message: 'The client was closed', outcome: 'rejected' });
 }
 
 /**

@@ -18,7 +18,7 @@ it('each waits for a time of its own, and those who come later are told at once'
   await expect(short).rejects.toBe(late);
   standing.reached(7n);
   standing.reached(8n);
-  standing.end(new Error('over'));
+  standing.end(() => new Error('over'));
   expect(await long).toBe(7n);
   expect(await standing.wait(1, () => late)).toBe(7n);
   expect(vi.getTimerCount()).toBe(0);
@@ -27,7 +27,7 @@ it('each waits for a time of its own, and those who come later are told at once'
 it('all are told when the watch ends before it stands', async () => {
   const standing = new Standing();
   const before = standing.wait(1_000, () => undefined);
-  standing.end('over');
+  standing.end(() => 'over');
   await expect(before).rejects.toBe('over');
   await expect(standing.wait(1_000, () => undefined)).rejects.toBe('over');
   expect(vi.getTimerCount()).toBe(0);

@@ -4,7 +4,7 @@ import { withResolvers } from '../signals/with-resolvers.js';
 export class Standing {
   #at: bigint | undefined;
   /** What the watch ended with, if it ended before it stood. */
-  #ended: { readonly error: unknown } | undefined;
+  #ended: (() => unknown) | undefined;
   readonly #waiting = new Set<{ readonly resolve: (at: bigint) => void; readonly reject: (error: unknown) => void }>();
 
   /** Resolves with where the watch stands. Rejects when it ends before, and with what `onLate` gives when that takes too long. */
@@ -14,7 +14,7 @@ export class Standing {
     // Whoever only begins the watch by it does not look at what comes of it.
     promise.catch(() => undefined);
     if (this.#ended !== undefined) {
-      reject(this.#ended.error);
+      reject(this.#ended());
       return promise;
     }
     const timer = setTimeout(() => {
@@ -43,9 +43,9 @@ export class Standing {
     this.#waiting.clear();
   }
 
-  end(error: unknown): void {
-    this.#ended = { error };
-    for (const { reject } of this.#waiting) reject(error);
+  end(why: () => unknown): void {
+    this.#ended = why;
+    for (const { reject } of this.#waiting) reject(why());
     this.#waiting.clear();
   }
 }

@@ -125,9 +125,16 @@ export class ZklWatch implements Watch, WatchSourceEvents, WatchIteratorEvents {
     });
   }
 
+  close(): void {
+    this.#end(undefined);
+  }
+
   /** Why it has ended; undefined while it has not. */
   get endedBy(): ZklError | undefined {
-    return this.#endedBy;
+    if (!this.#ended) return undefined;
+    // An error costs more than the rest of a short watch, and few ask for this one.
+    const left = { code: 'ABORTED', message: 'The watch has ended', outcome: 'rejected', path: this.#path } as const;
+    return (this.#endedBy ??= makeError(left));
   }
 
   #handout<T>(itemsOf: (step: WatchStep) => readonly T[]): WatchIterator<T> {
@@ -252,12 +259,11 @@ export class ZklWatch implements Watch, WatchSourceEvents, WatchIteratorEvents {
   #end(error: ZklError | undefined, isWanted = false): void {
     if (this.#ended) return;
     this.#ended = true;
-    this.#endedBy =
-      error ?? makeError({ code: 'ABORTED', message: 'The watch has ended', outcome: 'rejected', path: this.#path });
+    this.#endedBy = error;
     this.#leaveSignal?.();
     this.#source?.close();
     this.#buffer.end(error, isWanted);
-    this.#standing.end(this.#endedBy);
+    this.#standing.end(() => this.endedBy);
   }
 }
 
