@@ -58,7 +58,7 @@ program
   .description('locks taken and given back, beside redlock, etcd3 and Postgres')
   .option('--rounds <n>', 'in turns', positive, 25)
   .option('--seconds <n>', 'of each turn', Number, 0.2)
-  .option('--beside <commit>', 'measure the client of this commit, too')
+  .option('--beside <commit>', 'measure the client and the servers of this commit, too')
   .option('--no-peers', 'measure zkl alone')
   .option('--no-install', 'leave out what is not installed')
   .action((options: Parameters<typeof benchLocks>[0]) => benchLocks(options, print));

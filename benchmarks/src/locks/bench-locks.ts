@@ -1,6 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { startProcessCluster } from '@zkl/cli/cluster';
 import { ReleaseSource } from '../../../tests/upgrade/release-source.js';
 import { withCluster } from '../bench-cluster.js';
 import { builtSdk } from './built-sdk.js';
@@ -15,7 +16,7 @@ import { zklLocks, type Sdk } from './zkl.js';
 export interface BenchLocksOptions {
   readonly rounds: number;
   readonly seconds: number;
-  /** Measures the client of this commit, too. */
+  /** Measures the client and the servers of this commit, too. */
   readonly beside?: string | undefined;
   readonly peers: boolean;
   readonly install: boolean;
@@ -32,6 +33,8 @@ interface Row {
 
 /** Waits in the queue that is drained. */
 const WAITERS = 64;
+/** A few hundred calls do not make Node.js compile the code that they run through. */
+const WARM_UP_MS = 3_000;
 
 const ROWS: readonly Row[] = [
   { title: 'free locks, 1 caller', rateOf: ({ free }) => repeated(free, 1) },
@@ -58,7 +61,7 @@ export async function benchLocks(options: BenchLocksOptions, print: (line: strin
       const contestants: Contestant[] = [
         { name: 'zkl, two single writes', free: zkl.twoWrites },
         zkl,
-        ...(await besideLocks(options.beside, endpoints, cleanup)),
+        ...(await besideLocks(options.beside, join(folder, 'beside'), cleanup)),
       ];
       if (options.peers) {
         const surroundings: Surroundings = { cleanup, folder, say: print, mayInstall: options.install };
@@ -80,14 +83,17 @@ export async function benchLocks(options: BenchLocksOptions, print: (line: strin
 
 async function besideLocks(
   commit: string | undefined,
-  endpoints: readonly string[],
+  folder: string,
   cleanup: Cleanup,
 ): Promise<readonly Contestant[]> {
   if (commit === undefined) return [];
   const source = await ReleaseSource.of(commit);
   cleanup.defer(() => source.remove());
   const module = await source.module('client-sdk', ['@zkl/client-sdk', '@zkl/client-sdk/recipes/lock']);
-  return [await zklLocks(`zkl, client of ${commit}`, (await import(module)) as Sdk, endpoints, cleanup)];
+  const serverProgram = await source.program('server', 'packages/server/src/bin/zkl-server.ts');
+  const cluster = await startProcessCluster({ folder, size: 3, serverProgram, serverArgs: ['--log-level', 'warn'] });
+  cleanup.defer(() => cluster.destroy());
+  return [await zklLocks(`zkl at ${commit}`, (await import(module)) as Sdk, cluster.endpoints, cleanup)];
 }
 
 async function measure(
@@ -100,11 +106,10 @@ async function measure(
     const rate = rateOf(contestant);
     return rate === undefined ? [] : [{ name: contestant.name, rate, rates: [] as number[] }];
   });
-  // The first round warms up.
-  for (let round = 0; round <= rounds; round += 1) {
+  for (const { rate } of turns) await rate(WARM_UP_MS);
+  for (let round = 1; round <= rounds; round += 1) {
     for (const { rate, rates } of round % 2 === 0 ? turns : turns.toReversed()) {
-      const measured = await rate(seconds * 1_000);
-      if (round > 0) rates.push(measured);
+      rates.push(await rate(seconds * 1_000));
     }
   }
   print(`\n${title.padEnd(34)} min / median / max       ratio to the first`);
