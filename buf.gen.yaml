@@ -9,3 +9,6 @@ plugins:
       - target=ts
       - import_extension=js
       - erasable_syntax=true
+  - local: [tsx, tools/protoc-gen-lean.ts]
+    out: packages/protocol/src/gen
+    strategy: all

@@ -34,6 +34,17 @@ describe.skipIf(chromiumPath === undefined)(`the client in a page of Chromium${m
     expect(told).toEqual({ first: 'one', second: 'two', code: 'BAD_VERSION', outcome: 'rejected', path: '/page' });
   });
 
+  it('reads what a znode held before', async () => {
+    const told = await page.evaluate(async () => {
+      const { zxid } = await client.create('/earlier', 'one');
+      await client.set('/earlier', 'two');
+      const { versions } = await client.history('/earlier', { limit: 2 });
+      const first = await client.get('/earlier', { at: zxid });
+      return { versions: versions.map((version) => version.text()), first: first.text() };
+    });
+    expect(told).toEqual({ versions: ['two', 'one'], first: 'one' });
+  });
+
   it('applies all of a transaction, or nothing', async () => {
     const told = await page.evaluate(async () => {
       await client.transaction().create('/both', '1').create('/both/below', '2').commit();

@@ -2,7 +2,6 @@ import type { Dial } from './channel/node/dial.js';
 import { splitTls, toClientTls, type TlsOptions } from './channel/node/client-tls.js';
 import { nodeChannels } from './channel/node/node-channel.js';
 import type { Client } from './api/client.js';
-import { PAST_READS } from './calls/history.js';
 import { NOT_ON_TCP } from './client/create-client-over.js';
 import { ZklClient } from './client/zkl-client.js';
 import type { ClientOptions } from './api/client-options.js';
@@ -58,7 +57,7 @@ export function createClient(input: string | NodeClientOptions): Client {
       'Write https://, or leave tls away',
     );
   }
-  return new ZklClient({ ...resolved, past: PAST_READS }, nodeChannels(connect, tls));
+  return new ZklClient(resolved, nodeChannels(connect, tls));
 }
 
 /** What is of Node.js alone, and the rest. */

@@ -50,7 +50,7 @@ export interface ZnodeCalls {
    * restarted remembers less, and the others are asked then. An earlier value is put back by an
    * ordinary `set`.
    *
-   * @throws {@link ZklError} `UNIMPLEMENTED` by servers of earlier releases and in browsers,
+   * @throws {@link ZklError} `UNIMPLEMENTED` by servers of earlier releases,
    * `BAD_ARGUMENTS`, and the   errors of every call. A path that never existed has no versions.
    *
    * @example

@@ -1,4 +1,4 @@
-import { ClusterService } from '@zkl/protocol';
+import { ClusterService } from '@zkl/protocol/lean';
 import { toClusterMembers, toServerStatus } from '../codec/cluster-codec.js';
 import { isZklError } from '../api/zkl-error.js';
 import type { CallOptions } from '../api/call-options.js';

@@ -1,4 +1,4 @@
-import { Consistency, HistoryService, type GetHistoryResponse, type Version } from '@zkl/protocol';
+import { Consistency, HistoryService, type GetHistoryResponse, type Version } from '@zkl/protocol/lean';
 import type { GetOptions, HistoryOptions, ZnodeHistory, ZnodeVersion } from '../api/history.js';
 import type { GetResult } from '../api/results.js';
 import { isZklError, makeError } from '../api/zkl-error.js';
@@ -10,7 +10,6 @@ import { toStat } from '../codec/results.js';
 import { toWireStat } from '../codec/wire-stat.js';
 import { requirePath } from '../options/path.js';
 import { badArguments, wholeNumber, zxid } from '../options/validate.js';
-import type { PastReads } from '../options/past-reads.js';
 import { checkCallOptions } from './call-arguments.js';
 import { checkConsistency, READ_OPTION_NAMES } from './read-options.js';
 
@@ -28,7 +27,7 @@ interface Wanted {
 }
 
 /** {@link Calls.history} */
-async function readHistory(caller: Caller, path: string, options: HistoryOptions): Promise<ZnodeHistory> {
+export async function readHistory(caller: Caller, path: string, options: HistoryOptions): Promise<ZnodeHistory> {
   checkCallOptions('history', options, [...READ_OPTION_NAMES, 'until', 'limit']);
   const until = options.until === undefined ? undefined : zxid('until', options.until);
   const limit = wholeNumber('limit', options.limit, 1, LIMIT_MAX, LIMIT_DEFAULT);
@@ -40,7 +39,7 @@ async function readHistory(caller: Caller, path: string, options: HistoryOptions
 }
 
 /** {@link Calls.get} with `at`. */
-async function getZnodeAt(caller: Caller, path: string, options: GetOptions): Promise<GetResult> {
+export async function getZnodeAt(caller: Caller, path: string, options: GetOptions): Promise<GetResult> {
   checkCallOptions('get', options, [...READ_OPTION_NAMES, 'at']);
   const at = zxid('at', options.at);
   const wanted = { until: at, limit: 1 };
@@ -174,6 +173,3 @@ function toVersion({ zxid: at, deleted, stat, data: bytes }: Version): ZnodeVers
 function hex(value: bigint): string {
   return `0x${value.toString(16)}`;
 }
-
-/** What clients in Node.js read earlier values by. */
-export const PAST_READS: PastReads<Caller> = { history: readHistory, getAt: getZnodeAt };

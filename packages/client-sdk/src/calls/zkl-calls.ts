@@ -12,7 +12,7 @@ import { attempt } from './attempt.js';
 import type { Caller } from '../client/caller.js';
 import type { GetOptions, HistoryOptions, ZnodeHistory } from '../api/history.js';
 import { iterateChildren } from './children.js';
-import { pastReadsOf } from './past-reads.js';
+import { readHistory } from './history.js';
 import type { Calls } from '../api/calls.js';
 import type {
   ChildrenOptions,
@@ -52,7 +52,7 @@ export abstract class ZklCalls implements Calls {
   }
 
   history(path: string, options: HistoryOptions = {}): Promise<ZnodeHistory> {
-    return attempt(() => pastReadsOf(this.caller).history(this.caller, path, options));
+    return attempt(() => readHistory(this.caller, path, options));
   }
 
   set(path: string, data: DataInput, options: ConditionalWriteOptions = {}): Promise<SetResult> {

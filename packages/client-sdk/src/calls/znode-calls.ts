@@ -27,7 +27,7 @@ import type {
 } from '../api/call-options.js';
 import { resolveCreateMode } from './create-mode.js';
 import type { GetOptions } from '../api/history.js';
-import { pastReadsOf } from './past-reads.js';
+import { getZnodeAt } from './history.js';
 import { READ_OPTION_NAMES } from './read-options.js';
 import type {
   ChildrenPage,
@@ -85,7 +85,7 @@ export function requireIfAbsent(given: unknown, mode: CreateMode): boolean {
 
 /** {@link Calls.get} */
 export function getZnode(caller: Caller, path: string, options: GetOptions): Promise<GetResult> {
-  if (options?.at !== undefined) return pastReadsOf(caller).getAt(caller, path, options);
+  if (options?.at !== undefined) return getZnodeAt(caller, path, options);
   return readPath(caller, 'get', path, toGetResult, options);
 }
 

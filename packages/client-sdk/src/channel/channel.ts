@@ -5,7 +5,7 @@ import type {
   DescMethodUnary,
   MessageShape,
 } from '@bufbuild/protobuf';
-import type { ErrorDetail } from '@zkl/protocol';
+import type { ErrorDetail } from '@zkl/protocol/lean';
 
 /** A unary method of a generated service. */
 export type UnaryMethod<I extends DescMessage, O extends DescMessage> = DescMethodUnary<I, O>;

@@ -1,6 +1,6 @@
 import { fromBinary } from '@bufbuild/protobuf';
 import { base64Decode } from '@bufbuild/protobuf/wire';
-import { ErrorDetailSchema, type ErrorDetail } from '@zkl/protocol';
+import { ErrorDetailSchema, type ErrorDetail } from '@zkl/protocol/lean';
 import { ENDED, garbled, lost } from './call-results.js';
 import type { Failed, Refusal } from './channel.js';
 

@@ -3,7 +3,6 @@ import type { ClientBounds } from '../options/client-bounds.js';
 import type { ClientOptions } from '../api/client-options.js';
 import { resolveOptions } from '../options/resolve-options.js';
 import type { Client } from '../api/client.js';
-import { PAST_READS } from '../calls/history.js';
 import { ZklClient } from './zkl-client.js';
 
 /** Why a client with connections of another making cannot use `zkl+srv://`. */
@@ -24,5 +23,5 @@ export function createClientOver(
   bounds: Partial<ClientBounds> = {},
 ): Client {
   const resolved = resolveOptions(options, { discover: true, noClusterNames: NOT_ON_TCP });
-  return new ZklClient({ ...resolved, past: PAST_READS, bounds: { ...resolved.bounds, ...bounds } }, open);
+  return new ZklClient({ ...resolved, bounds: { ...resolved.bounds, ...bounds } }, open);
 }

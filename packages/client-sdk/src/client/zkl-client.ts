@@ -1,4 +1,4 @@
-import { ClusterService } from '@zkl/protocol';
+import { ClusterService } from '@zkl/protocol/lean';
 import type { OpenChannel } from '../channel/channel.js';
 import { toServerInfo } from '../codec/cluster-codec.js';
 import type { CallOptions } from '../api/call-options.js';

@@ -1,5 +1,5 @@
 import { create, type DescMessage, type MessageShape } from '@bufbuild/protobuf';
-import { ClusterService } from '@zkl/protocol';
+import { ClusterService } from '@zkl/protocol/lean';
 import type { Refusal, UnaryResult } from '../channel/channel.js';
 import type { ZklError } from '../api/zkl-error.js';
 import { backoffMs } from './backoff.js';

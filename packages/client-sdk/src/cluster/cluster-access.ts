@@ -1,5 +1,5 @@
 import type { DescMessage } from '@bufbuild/protobuf';
-import { ClusterService, type Member } from '@zkl/protocol';
+import { ClusterService, type Member } from '@zkl/protocol/lean';
 import { CallContext } from './call-context.js';
 import { historyOfRead, interruptedError } from '../errors/call-failure.js';
 import { CallRun, type CallRunOptions } from './call-run.js';

@@ -1,5 +1,5 @@
 import { create } from '@bufbuild/protobuf';
-import { ClusterService, ListMembersRequestSchema, type ListMembersResponse } from '@zkl/protocol';
+import { ClusterService, ListMembersRequestSchema, type ListMembersResponse } from '@zkl/protocol/lean';
 import type { Failure } from '../errors/call-failure.js';
 import type { UnaryResult } from '../channel/channel.js';
 import type { Endpoint } from './endpoint.js';

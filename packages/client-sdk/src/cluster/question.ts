@@ -1,5 +1,5 @@
 import type { DescMessage, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
-import type { ResponseHeader } from '@zkl/protocol';
+import type { ResponseHeader } from '@zkl/protocol/lean';
 import type { UnaryMethod } from '../channel/channel.js';
 import type { ClusterView, Route } from './router.js';
 import type { ToldHistory } from './told-history.js';

@@ -1,4 +1,4 @@
-import { Role, type ListMembersResponse, type StatusResponse } from '@zkl/protocol';
+import { Role, type ListMembersResponse, type StatusResponse } from '@zkl/protocol/lean';
 import type { ClusterMembers, ServerInfo, ServerRole, ServerStatus } from '../api/cluster-results.js';
 import { historyText } from '../cluster/told-history.js';
 

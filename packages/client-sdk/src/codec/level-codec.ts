@@ -1,4 +1,4 @@
-import { LevelPlan as ProtoPlan, type ClusterLimits as ProtoLimits, type Level } from '@zkl/protocol';
+import { LevelPlan as ProtoPlan, type ClusterLimits as ProtoLimits, type Level } from '@zkl/protocol/lean';
 import type { ClusterLevel, ClusterLimits, LevelPlan } from '../api/cluster-results.js';
 
 /** The plans, as the wire has them. */

@@ -1,4 +1,4 @@
-import type * as proto from '@zkl/protocol';
+import type * as proto from '@zkl/protocol/lean';
 import type { Stat } from '@zkl/wire';
 import { GarbledReply } from '../cluster/question.js';
 import { toZxid } from './zxid.js';

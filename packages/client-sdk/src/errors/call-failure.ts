@@ -3,7 +3,7 @@ import { refusalText } from './refusal-text.js';
 import { makeError, type ZklError } from '../api/zkl-error.js';
 import type { ErrorOutcome } from '../api/error-code.js';
 import { create } from '@bufbuild/protobuf';
-import { ErrorDetailSchema, Outcome } from '@zkl/protocol';
+import { ErrorDetailSchema, Outcome } from '@zkl/protocol/lean';
 import { ERROR_CODES } from '@zkl/wire';
 import type { CallContext } from '../cluster/call-context.js';
 

@@ -1,6 +1,5 @@
 import { requireEndpoint, type EndpointAddress } from '../cluster/endpoint-address.js';
 import { CLIENT_BOUNDS, type ClientBounds } from './client-bounds.js';
-import type { PastReads } from './past-reads.js';
 import type { ClientOptions } from '../api/client-options.js';
 import { parseConnectionString } from './connection-string.js';
 import { requirePath } from './path.js';
@@ -30,8 +29,6 @@ export interface ResolvedOptions {
   /** Without a slash at its end; `''` for none. */
   readonly chroot: string;
   readonly bounds: ClientBounds;
-  /** How earlier values are read. Undefined in browsers, whose pages are to stay small. */
-  readonly past?: PastReads<never>;
 }
 
 /** The names of all options. */

@@ -1,5 +1,5 @@
 import { create, toBinary } from '@bufbuild/protobuf';
-import { AttachRequestSchema, AttachResponseSchema, SessionService } from '@zkl/protocol';
+import { AttachRequestSchema, AttachResponseSchema, SessionService } from '@zkl/protocol/lean';
 import { decodeReplies, encodeBytesField, ERROR_CODES_EDITION, onlyBytesField } from '@zkl/wire';
 import { decodeAnswer, garbled } from '../channel/call-results.js';
 import type { ChannelStream, StreamingChannel } from '../channel/channel.js';

@@ -7,7 +7,7 @@ import {
   type AttachResponse,
   type AttachWelcome,
   type ExchangeRequest,
-} from '@zkl/protocol';
+} from '@zkl/protocol/lean';
 import { decodeReplies, ERROR_CODES_EDITION } from '@zkl/wire';
 import { decodeAnswer, garbled } from '../channel/call-results.js';
 import type { Channel, StreamEnd } from '../channel/channel.js';

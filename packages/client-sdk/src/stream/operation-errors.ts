@@ -1,5 +1,5 @@
 import { create } from '@bufbuild/protobuf';
-import { ErrorDetailSchema, Outcome } from '@zkl/protocol';
+import { ErrorDetailSchema, Outcome } from '@zkl/protocol/lean';
 import { ERROR_CODES, type ErrorOutcome, type ErrorResult, type RefusedReply } from '@zkl/wire';
 import {
   deadlineError,

@@ -1,6 +1,6 @@
 // over 400 lines: all that happens to an operation from its call to its end; what could stand alone
 // does.
-import type { AttachWelcome, ErrorDetail, WatchBatch } from '@zkl/protocol';
+import type { AttachWelcome, ErrorDetail, WatchBatch } from '@zkl/protocol/lean';
 import type { ErrorResult, RefusedReply, Reply, StreamOperation } from '@zkl/wire';
 import {
   garbledError,

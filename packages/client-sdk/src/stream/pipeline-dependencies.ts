@@ -1,4 +1,4 @@
-import type { AttachWelcome, ErrorDetail, WatchBatch } from '@zkl/protocol';
+import type { AttachWelcome, ErrorDetail, WatchBatch } from '@zkl/protocol/lean';
 import type { Reply } from '@zkl/wire';
 import type { Failure } from '../errors/call-failure.js';
 import type { ResolvedOptions } from '../options/resolve-options.js';

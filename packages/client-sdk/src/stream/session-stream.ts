@@ -6,7 +6,7 @@ import type {
   ErrorDetail,
   ResponseHeader,
   WatchBatch,
-} from '@zkl/protocol';
+} from '@zkl/protocol/lean';
 import type { Reply } from '@zkl/wire';
 import type { StreamEnd } from '../channel/channel.js';
 

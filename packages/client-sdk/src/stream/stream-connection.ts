@@ -1,4 +1,4 @@
-import { Outcome, type AttachWelcome, type ResponseHeader } from '@zkl/protocol';
+import { Outcome, type AttachWelcome, type ResponseHeader } from '@zkl/protocol/lean';
 import {
   isToldAtOnce,
   otherHistoryRefusal,

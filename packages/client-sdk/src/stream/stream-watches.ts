@@ -1,4 +1,4 @@
-import type { ErrorDetail, WatchBatch } from '@zkl/protocol';
+import type { ErrorDetail, WatchBatch } from '@zkl/protocol/lean';
 import type { appendOperation, Reply } from '@zkl/wire';
 import { refusalError } from '../errors/call-failure.js';
 import { toBigint } from '../codec/zxid.js';

@@ -1,4 +1,4 @@
-import type { AttachWelcome } from '@zkl/protocol';
+import type { AttachWelcome } from '@zkl/protocol/lean';
 import { makeError, type ZklError } from '../api/zkl-error.js';
 import type { Operation } from './operation.js';
 

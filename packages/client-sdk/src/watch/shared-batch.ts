@@ -1,4 +1,4 @@
-import type { WatchBatch } from '@zkl/protocol';
+import type { WatchBatch } from '@zkl/protocol/lean';
 import type { WatchStep } from '../api/watch.js';
 
 /**

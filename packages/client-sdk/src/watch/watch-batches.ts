@@ -5,7 +5,7 @@ import {
   type Stat as ProtoStat,
   type WatchBatch,
   type WatchEvent as ProtoEvent,
-} from '@zkl/protocol';
+} from '@zkl/protocol/lean';
 import type { ChangeType } from '@zkl/wire';
 import { ownBytes } from '../codec/data.js';
 import { toStat } from '../codec/results.js';

@@ -1,6 +1,7 @@
 import { build } from 'esbuild';
 import { fileURLToPath } from 'node:url';
 import { runInNewContext } from 'node:vm';
+import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -23,7 +24,7 @@ function bundle(entry: string, format: 'esm' | 'iife' = 'esm') {
 }
 
 describe('the entry for browsers', () => {
-  it('is bundled without any module of Node.js', async () => {
+  it('is bundled without any module of Node.js, into 61 KB with gzip', async () => {
     const { metafile, outputFiles } = await bundle('./index.ts');
     const inputs = Object.keys(metafile.inputs);
     expect(
@@ -31,7 +32,9 @@ describe('the entry for browsers', () => {
     ).toEqual([]);
     const imports = Object.values(metafile.outputs).flatMap((output) => output.imports.map(({ path }) => path));
     expect(imports).toEqual([]);
-    expect(outputFiles[0]!.contents.byteLength).toBeLessThan(210_000);
+    // The client takes its descriptors from @zkl/protocol/lean alone.
+    expect(inputs.filter((input) => input.includes('/gen/zkl/'))).toEqual([]);
+    expect(gzipSync(outputFiles[0]!.contents).byteLength).toBeLessThanOrEqual(61_000);
   });
 
   it('runs where there are the globals of the web only', async () => {

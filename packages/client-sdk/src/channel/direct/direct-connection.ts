@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream';
-import { ErrorDetailSchema } from '@zkl/protocol';
+import { ErrorDetailSchema } from '@zkl/protocol/lean';
 import {
   CALL_GREETING,
   CALL_MAGIC,

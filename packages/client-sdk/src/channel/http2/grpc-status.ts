@@ -1,6 +1,6 @@
 import { fromBinary } from '@bufbuild/protobuf';
 import { base64Decode, BinaryReader, WireType } from '@bufbuild/protobuf/wire';
-import { ErrorDetailSchema, type ErrorDetail } from '@zkl/protocol';
+import { ErrorDetailSchema, type ErrorDetail } from '@zkl/protocol/lean';
 import type { IncomingHttpHeaders } from 'node:http2';
 import type { Refusal } from '../channel.js';
 

@@ -1,0 +1,31 @@
+import type { DescField, DescMessage, DescService } from '@bufbuild/protobuf';
+import { expect, it } from 'vitest';
+import * as lean from './gen/lean.js';
+import * as full from './index.js';
+
+/** All that the library knows of a field, with other types by their names. */
+function fieldFacts(field: DescField): unknown {
+  const plain = Object.entries(field).filter(([, value]) => typeof value !== 'object' && typeof value !== 'function');
+  return {
+    ...Object.fromEntries(plain),
+    message: field.message?.typeName,
+    oneof: field.oneof?.name,
+    enum: field.enum?.values.map(({ parent, name, number }) => [parent.typeName, parent.open, name, number]),
+  };
+}
+
+function facts(exported: object): unknown {
+  if (!('kind' in exported)) return exported;
+  const type = exported as DescMessage | DescService;
+  if (type.kind === 'message') return [type.typeName, type.fields.map(fieldFacts)];
+  return type.methods.map((method) => [
+    method.toString(),
+    method.methodKind,
+    facts(method.input),
+    facts(method.output),
+  ]);
+}
+
+it.each(Object.keys(lean) as (keyof typeof lean)[])('the lean %s says what the usual one says', (name) => {
+  expect(facts(lean[name])).toEqual(facts(full[name]));
+});

@@ -1,0 +1,124 @@
+/**
+ * Descriptors out of a short outline. The usual generated code holds each proto file in base64,
+ * which compresses badly, and needs the library's description of descriptor.proto to read it.
+ * Together they would be an eighth of what a page loads for the client. Here the same
+ * `FileDescriptorProto` is written out, and the library's `createFileRegistry` does the rest.
+ */
+import { createFileRegistry, type Registry } from '@bufbuild/protobuf';
+import type {
+  DescriptorProto,
+  EnumDescriptorProto,
+  FieldDescriptorProto,
+  FileDescriptorProto,
+  ServiceDescriptorProto,
+} from '@bufbuild/protobuf/wkt';
+
+type ByName<T> = Readonly<Record<string, T>>;
+
+/** The type is the number of a scalar, or the name of a message or an enum. */
+export type FieldOutline = readonly [number: number, type: number | string, label?: 'optional' | 'repeated'];
+export type MethodOutline = readonly [input: string, output: string, clientStreams: boolean, serverStreams: boolean];
+
+/** Types of the package `zkl.v1`. Fields and values have the names that they have in TypeScript. */
+export interface Outline {
+  readonly enums: ByName<ByName<number>>;
+  readonly messages: ByName<ByName<FieldOutline>>;
+  readonly services: ByName<ByName<MethodOutline>>;
+}
+
+/** Numbers of descriptor.proto. Its enums are not imported: they would bring all of it along. */
+const LABEL_OPTIONAL = 1;
+const LABEL_REPEATED = 3;
+const TYPE_MESSAGE = 11;
+const TYPE_ENUM = 14;
+
+/** What messages and enums may have, and none of an outline has. */
+const PLAIN = { reservedName: [], reservedRange: [], visibility: 0 };
+
+/** Describes all types of an outline, as if they stood in one file. */
+export function describeOutline({ enums, messages, services }: Outline): Registry {
+  const file: FileDescriptorProto = {
+    $typeName: 'google.protobuf.FileDescriptorProto',
+    name: 'zkl/v1/lean.proto',
+    package: 'zkl.v1',
+    syntax: 'proto3',
+    edition: 0,
+    dependency: [],
+    publicDependency: [],
+    weakDependency: [],
+    optionDependency: [],
+    extension: [],
+    enumType: Object.entries(enums).map(toEnum),
+    messageType: Object.entries(messages).map((message) => toMessage(message, enums)),
+    service: Object.entries(services).map(toService),
+  };
+  return createFileRegistry(file, () => undefined);
+}
+
+function toEnum([name, values]: [string, ByName<number>]): EnumDescriptorProto {
+  return {
+    $typeName: 'google.protobuf.EnumDescriptorProto',
+    ...PLAIN,
+    name,
+    value: Object.entries(values).map(([value, number]) => ({
+      $typeName: 'google.protobuf.EnumValueDescriptorProto',
+      name: `${snakeCase(name).toUpperCase()}_${value}`,
+      number,
+    })),
+  };
+}
+
+function toMessage([name, fields]: [string, ByName<FieldOutline>], enums: Outline['enums']): DescriptorProto {
+  const message: DescriptorProto = {
+    $typeName: 'google.protobuf.DescriptorProto',
+    ...PLAIN,
+    name,
+    field: Object.entries(fields).map((field) => toField(field, enums)),
+    extension: [],
+    extensionRange: [],
+    nestedType: [],
+    enumType: [],
+    oneofDecl: [],
+  };
+  // As descriptor.proto wants it: each optional field is alone in a oneof.
+  for (const field of message.field.filter(({ proto3Optional }) => proto3Optional)) {
+    field.oneofIndex = message.oneofDecl.length;
+    message.oneofDecl.push({ $typeName: 'google.protobuf.OneofDescriptorProto', name: `_${field.name}` });
+  }
+  return message;
+}
+
+function toField([name, [number, type, label]]: [string, FieldOutline], enums: Outline['enums']): FieldDescriptorProto {
+  // In a message of the library, what is not set has its default from the prototype.
+  const unset = { typeName: '', extendee: '', defaultValue: '', oneofIndex: 0 };
+  return Object.assign(Object.create(unset) as typeof unset, {
+    $typeName: 'google.protobuf.FieldDescriptorProto' as const,
+    name: snakeCase(name),
+    jsonName: name,
+    number,
+    label: label === 'repeated' ? LABEL_REPEATED : LABEL_OPTIONAL,
+    proto3Optional: label === 'optional',
+    ...(typeof type === 'string'
+      ? { type: type in enums ? TYPE_ENUM : TYPE_MESSAGE, typeName: `.zkl.v1.${type}` }
+      : { type }),
+  });
+}
+
+function toService([name, methods]: [string, ByName<MethodOutline>]): ServiceDescriptorProto {
+  return {
+    $typeName: 'google.protobuf.ServiceDescriptorProto',
+    name,
+    method: Object.entries(methods).map(([method, [input, output, clientStreaming, serverStreaming]]) => ({
+      $typeName: 'google.protobuf.MethodDescriptorProto',
+      name: method,
+      inputType: `.zkl.v1.${input}`,
+      outputType: `.zkl.v1.${output}`,
+      clientStreaming,
+      serverStreaming,
+    })),
+  };
+}
+
+function snakeCase(name: string): string {
+  return name.replace(/\B[A-Z]/g, '_$&').toLowerCase();
+}
