@@ -77,6 +77,11 @@ export class OperationPipeline implements StreamConnectionEvents {
   #flushing = false;
   #full = false;
   #moving = false;
+  /**
+   * The number of a write that was refused without the log. No write behind it can be applied, so
+   * nothing is sent until their replies are read. `held`: the last one that has to go again.
+   */
+  #gap: { readonly number: number; held?: Operation } | undefined;
   /** What everything rejects with, once the pipeline has ended. */
   #final: ((operation: Operation) => unknown) | undefined;
 
@@ -213,7 +218,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   readonly #flush = (): void => {
     this.#flushing = false;
     let stream = this.#connection.open;
-    while (stream !== undefined && !this.#full && !this.#moving) {
+    while (stream !== undefined && !this.#full && !this.#moving && this.#gap === undefined) {
       const message = this.#writer.next(this.#queue, (operation, error) => this.#callers.reject(operation, error));
       if (message.byteLength === 0) break;
       this.#full = !stream.sendOperations(message);
@@ -281,9 +286,11 @@ export class OperationPipeline implements StreamConnectionEvents {
     const { open, origin } = this.#connection;
     const { seen } = this.#options;
     for (const reply of replies) {
-      const operation = this.#queue.inFlight.first;
+      const held = this.#gap?.held;
+      const operation = held === undefined ? this.#queue.inFlight.first : held.next;
       if (operation === undefined) return this.#connection.garbled('There are more replies than operations');
       seen.note(reply.zxid);
+      if (this.#holdsBack(operation, reply)) continue;
       if (reply.kind === 'refused' || reply.kind === 'error') {
         if (!this.#onFailure(operation, reply)) return;
       } else {
@@ -294,6 +301,10 @@ export class OperationPipeline implements StreamConnectionEvents {
       if (this.#connection.open !== open) return;
     }
     this.#connection.served();
+    if (this.#gap !== undefined && this.#gap.held === this.#queue.inFlight.last) {
+      if (this.#gap.held !== undefined) return this.#connection.move(true);
+      this.#closeGap();
+    }
     if (origin.serverId !== 0) this.#learnEpoch();
     if (this.#moving && this.#queue.inFlight.first === undefined) this.#connection.move();
     else if (this.#queue.waiting.first !== undefined) this.#flushLater();
@@ -320,6 +331,7 @@ export class OperationPipeline implements StreamConnectionEvents {
 
   onDown(isServed: boolean): void {
     this.#queue.onDown();
+    this.#closeGap();
     this.#forgetGivenUp();
     this.#options.session?.onDetached(isServed);
   }
@@ -384,12 +396,31 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.#answered(operation);
     if (!operation.settled) this.#callers.reject(operation, this.#refusalError(operation, refusal.failure));
     if (isOfSession(reply.code) && this.#options.session?.onRefused(reply.code) === true) return false;
-    if (operation.isWrite && reply.kind === 'refused') {
-      // The cluster never saw its number, and so would take none after it.
-      this.#renumber();
-      return false;
+    // If an earlier attempt may have been applied, so may the writes behind it. They keep their
+    // numbers then: under new ones they would be applied twice.
+    if (operation.isWrite && reply.kind === 'refused' && !operation.unsettled) {
+      this.#gap ??= { number: operation.requestId };
     }
     return true;
+  }
+
+  /** Behind a gap, writes go again unless they are forbidden, and so do the reads behind these. */
+  #holdsBack(operation: Operation, reply: Reply): boolean {
+    const gap = this.#gap;
+    if (gap === undefined || operation.body.kind === 'control') return false;
+    if (!operation.isWrite && gap.held === undefined) return false;
+    operation.unsettled = operation.unsettledBefore = false;
+    if (reply.kind === 'refused' && reply.code === 'NO_AUTH') return false;
+    gap.held = operation;
+    return true;
+  }
+
+  /** The id stays, so refused writes take no room in the cluster's table of writers. */
+  #closeGap(): void {
+    if (this.#gap === undefined) return;
+    this.#identity.skipFrom(this.#gap.number);
+    this.#queue.forgetNumbers();
+    this.#gap = undefined;
   }
 
   #onControlRefused(control: StreamOperation, at: Operation, refusal: Refusal): void {

@@ -36,6 +36,16 @@ export class WriteIdentity {
     if (number > this.#answeredThrough) this.#answeredThrough = number;
   }
 
+  /**
+   * Gives up all numbers that were taken, from a write on that was certainly not applied. The next
+   * write says that they are answered, so the cluster takes it, and none of them any more.
+   */
+  skipFrom(number: number): void {
+    // The cluster knows an id from its first write on. Until then a new one costs nothing.
+    if (number === 1) this.renew();
+    else this.#answeredThrough = this.#next - 1;
+  }
+
   writeId(number: number): WriteId {
     return { clientId: this.#clientId, requestId: number, answeredThrough: this.#answeredThrough };
   }
