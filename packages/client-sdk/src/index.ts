@@ -5,6 +5,8 @@ import type { Client } from './api/client.js';
 import { NOT_ON_TCP } from './client/create-client-over.js';
 import { ZklClient } from './client/zkl-client.js';
 import type { ClientOptions } from './api/client-options.js';
+import { splitCredentials, withTokenOfFile } from './credentials/token-file.js';
+import { parseConnectionString } from './options/connection-string.js';
 import { resolveOptions } from './options/resolve-options.js';
 import { badArguments, show } from './options/validate.js';
 
@@ -63,13 +65,14 @@ export function createClient(input: string | NodeClientOptions): Client {
 /** What is of Node.js alone, and the rest. */
 function splitNode(input: unknown) {
   if (typeof input === 'string') {
-    const { rest, tls } = splitTls(input);
-    return { connect: undefined, tls: toClientTls(tls), options: rest };
+    const { rest: withTls, credentials } = splitCredentials(input);
+    const { rest, tls } = splitTls(withTls);
+    return { connect: undefined, tls: toClientTls(tls), options: { ...parseConnectionString(rest), credentials } };
   }
   if (typeof input !== 'object' || input === null) return { connect: undefined, tls: undefined, options: input };
   const { connect, tls, ...options } = input as NodeClientOptions;
   if (connect !== undefined && typeof connect !== 'function') {
     throw badArguments(`connect is ${show(connect)}`, 'Give a function that opens a connection');
   }
-  return { connect, tls: toClientTls(tls), options };
+  return { connect, tls: toClientTls(tls), options: { ...options, credentials: withTokenOfFile(options.credentials) } };
 }

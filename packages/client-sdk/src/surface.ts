@@ -16,6 +16,7 @@ export {
 export type { ZklErrorInit } from './api/zkl-error.js';
 export type { CallOptions, ReadOptions, VersionOptions } from './api/call-options.js';
 export type { ClientOptions } from './api/client-options.js';
+export type { Credentials, Grant, Identity, SecurityStatus } from './api/credentials.js';
 export { bytesCodec, jsonCodec, textCodec, type Codec, type StandardSchema } from './typed-znode/codec.js';
 export { TypedNode, type TypedValue, type UpdateOptions, type UpdateResult } from './typed-znode/typed-node.js';
 export type { TypedEvent } from './typed-znode/typed-watch.js';

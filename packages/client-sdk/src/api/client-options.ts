@@ -1,3 +1,5 @@
+import type { Credentials } from './credentials.js';
+
 /** Options of {@link createClient}. A value that is out of bounds throws `BAD_ARGUMENTS`. */
 export interface ClientOptions {
   /**
@@ -66,4 +68,6 @@ export interface ClientOptions {
    * is `/app/a`. It must exist. The register is not affected. Default: none.
    */
   readonly chroot?: string | undefined;
+  /** The token to show to servers that have a policy. Default: none. */
+  readonly credentials?: Credentials | undefined;
 }

@@ -1,3 +1,4 @@
+import type { Identity } from './credentials.js';
 import type { HistoryChange } from '../cluster/histories.js';
 import type { CallOptions, ConnectOptions, ReadCallOptions, StatusOptions } from './call-options.js';
 import type { Calls } from './calls.js';
@@ -53,6 +54,11 @@ export interface ClusterApi {
    * 2,000 ms.
    */
   statusAll(options?: CallOptions): Promise<readonly ServerStatusReport[]>;
+  /**
+   * Resolves with whom a server takes this client for, and what it may do. It also resolves when
+   * the credentials are refused, and tells why.
+   */
+  whoami(options?: CallOptions): Promise<Identity>;
   /** Resolves with the members of the cluster, as one server knows them. */
   members(options?: CallOptions): Promise<ClusterMembers>;
   /**

@@ -1,3 +1,4 @@
+import type { SecurityStatus } from './credentials.js';
 import type { ZklError } from './zkl-error.js';
 
 /** What a server does in the cluster. `looking`: it takes part in an election. */
@@ -63,6 +64,8 @@ export interface ServerStatus {
   readonly history: string | undefined;
   /** The history that this one is a copy of, when it was restored from a backup. */
   readonly parentHistory: string | undefined;
+  /** Undefined for servers of earlier releases, which check no rights. */
+  readonly security?: SecurityStatus | undefined;
 }
 
 /** What one server answered to `statusAll`, or why it did not. */

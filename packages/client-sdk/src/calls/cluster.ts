@@ -1,5 +1,5 @@
-import { ClusterService } from '@zkl/protocol/lean';
-import { toClusterMembers, toServerStatus } from '../codec/cluster-codec.js';
+import { AuthService, ClusterService } from '@zkl/protocol/lean';
+import { toClusterMembers, toIdentity, toServerStatus } from '../codec/cluster-codec.js';
 import { isZklError } from '../api/zkl-error.js';
 import type { CallOptions } from '../api/call-options.js';
 import { requireServerId, requireTimeout } from '../options/resolve-options.js';
@@ -7,6 +7,7 @@ import { badArguments, onlyKnown, show, wholeNumber } from '../options/validate.
 import { requireEndpoint } from '../cluster/endpoint-address.js';
 import type { Endpoint } from '../cluster/endpoint.js';
 import { checkCallOptions } from './call-arguments.js';
+import type { Identity } from '../api/credentials.js';
 import type { ClusterApi } from '../api/client.js';
 import type { StatusOptions } from '../api/call-options.js';
 import { LEVEL_PLANS, toClusterLevel, toClusterLimits } from '../codec/level-codec.js';
@@ -57,6 +58,14 @@ export class Cluster implements ClusterApi {
       this.#servers().map((endpoint) => this.#report(endpoint, { ...options, timeoutMs: remainingMs })),
     );
     return reports.sort((a, b) => (a.serverId ?? Infinity) - (b.serverId ?? Infinity));
+  }
+
+  async whoami(options: CallOptions = {}): Promise<Identity> {
+    checkCallOptions('cluster.whoami', options, []);
+    const question = { method: AuthService.method.whoAmI, isNew: true, result: toIdentity };
+    const identity = await this.#clusterAccess.read(question, options);
+    if (identity.caller === '') this.#clusterAccess.options.tokens?.onRefused('CREDENTIALS_REFUSED');
+    return identity;
   }
 
   async members(options: CallOptions = {}): Promise<ClusterMembers> {

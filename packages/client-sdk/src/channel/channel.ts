@@ -130,6 +130,8 @@ export interface ChannelTarget {
   readonly url: string;
   /** The largest reply that is read, in bytes. */
   readonly messageBytesMax: number;
+  /** Asked before each call: the token to show, or what the call ends with, unsent. */
+  readonly token?: (() => Promise<string | Failed>) | undefined;
 }
 
 /** Makes channels: HTTP/2 in Node.js, fetch in browsers. Does not connect yet. */

@@ -24,6 +24,11 @@ export function connectHeaders(type: string, timeoutMs?: number): Record<string,
   };
 }
 
+/** The header that shows a token, if there is one. */
+export function tokenHeader(token: string | undefined): Record<string, string> {
+  return token === undefined ? {} : { authorization: `Bearer ${token}` };
+}
+
 /** What a response says whose status is not 200. */
 export function failureOfResponse(status: number, body: Uint8Array): Failed {
   const reason = `The server answered with HTTP status ${status}`;

@@ -2,6 +2,7 @@ import { create, type DescMessage, type MessageShape } from '@bufbuild/protobuf'
 import { ClusterService } from '@zkl/protocol/lean';
 import type { Refusal, UnaryResult } from '../channel/channel.js';
 import type { ZklError } from '../api/zkl-error.js';
+import type { TokenSource } from '../credentials/token-source.js';
 import { backoffMs } from './backoff.js';
 import type { Endpoint } from './endpoint.js';
 import type { Histories } from './histories.js';
@@ -36,6 +37,7 @@ export interface CallRunOptions {
   readonly attemptTimeoutMs: number;
   /** See `CallHistory.root`. */
   readonly root: string;
+  readonly tokens: TokenSource | undefined;
   /** A reply told of the cluster. False: it is of other data than the client works with. */
   readonly onView: (endpoint: Endpoint, view: ReplyView) => boolean;
   /** A refusal told where in the log it is ordered; 0 when it is not. */
@@ -77,7 +79,7 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
       const endpoint = this.#options.router.pick(this.#question.route ?? { kind: 'any' }, rounds.tried);
       const { failure, address = '' } = rounds.problem ?? {};
       if (endpoint === undefined) {
-        if (isToldAtOnce(failure)) throw refusalError(this.#history, failure, address);
+        if (isToldAtOnce(failure, rounds.pauses > 0)) throw refusalError(this.#history, failure, address);
         await this.#pause(rounds.pauseMs());
         continue;
       }
@@ -151,6 +153,7 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
 
   #onResult(endpoint: Endpoint, result: UnaryResult<MessageShape<O>>): UnaryResult<T> {
     if (result.kind !== 'lost') endpoint.answered();
+    if (result.kind === 'refused') this.#options.tokens?.onRefused(result.detail?.code);
     if (result.kind !== 'answer') {
       if (this.#question.isNew !== true || !isUnknownMethod(result)) return explained(result);
       const message = 'The server runs an earlier release, which does not know this call: upgrade it';
@@ -159,7 +162,7 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
     try {
       const view = viewOf(this.#question.method.output, result.message);
       const message = this.#question.result(result.message, endpoint.address);
-      if (this.#options.onView(endpoint, view)) endpoint.succeeded();
+      if (view === undefined || this.#options.onView(endpoint, view)) endpoint.succeeded();
       else if (!this.#asksOne) return otherHistoryRefusal();
       return { kind: 'answer', message };
     } catch (error) {

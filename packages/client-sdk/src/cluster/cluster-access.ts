@@ -38,7 +38,12 @@ export class ClusterAccess {
 
   constructor(options: ResolvedOptions, open: OpenChannel) {
     this.options = options;
-    this.router = new Router({ endpoints: options.endpoints, open, messageBytesMax: options.messageBytesMax });
+    const { endpoints, messageBytesMax, tokens } = options;
+    this.router = new Router({
+      endpoints,
+      messageBytesMax,
+      open: (target) => open({ ...target, token: tokens && (() => tokens.tokenFor(target.url)) }),
+    });
     this.histories = new Histories(this.router);
     this.#discovery = new Discovery(this.router, this.histories);
     this.#pinned = options.server;
@@ -151,6 +156,7 @@ export class ClusterAccess {
       histories: this.histories,
       attemptTimeoutMs: this.options.attemptTimeoutMs,
       root: this.options.chroot,
+      tokens: this.options.tokens,
       onView: (endpoint, view) => this.#onView(endpoint, view),
       onOrdered: (zxid) => this.#onSeen(zxid),
       askAnother: (silent) => this.#discovery.askAnother(silent, () => undefined),

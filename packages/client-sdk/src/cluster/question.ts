@@ -35,6 +35,7 @@ export function requireHeader(header: ResponseHeader | undefined): ResponseHeade
 }
 
 /** What a reply says of the cluster, in its header if it has one. @throws {@link GarbledReply} */
-export function viewOf(schema: DescMessage, reply: object): ReplyView {
-  return 'header' in schema.field ? requireHeader((reply as { header?: ResponseHeader }).header) : (reply as ReplyView);
+export function viewOf(schema: DescMessage, reply: object): ReplyView | undefined {
+  if ('header' in schema.field) return requireHeader((reply as { header?: ResponseHeader }).header);
+  return 'serverId' in reply ? (reply as ReplyView) : undefined;
 }

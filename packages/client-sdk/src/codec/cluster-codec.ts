@@ -1,5 +1,6 @@
-import { Role, type ListMembersResponse, type StatusResponse } from '@zkl/protocol/lean';
+import { Role, type ListMembersResponse, type StatusResponse, type WhoAmIResponse } from '@zkl/protocol/lean';
 import type { ClusterMembers, ServerInfo, ServerRole, ServerStatus } from '../api/cluster-results.js';
+import type { Identity } from '../api/credentials.js';
 import { historyText } from '../cluster/told-history.js';
 
 const ROLES = new Map<Role, ServerRole>([
@@ -39,6 +40,7 @@ export function toServerStatus(reply: StatusResponse, address: string): ServerSt
     notServing: reply.notServing,
     history: historyText(reply.history),
     parentHistory: historyText(reply.parentHistory),
+    security: reply.security && fieldsOf(reply.security),
   };
 }
 
@@ -51,6 +53,14 @@ export function toClusterMembers(reply: ListMembersResponse): ClusterMembers {
     serverId: reply.serverId,
     history: historyText(reply.history),
   };
+}
+
+export function toIdentity(reply: WhoAmIResponse): Identity {
+  return { ...fieldsOf(reply), grants: reply.grants.map(fieldsOf) };
+}
+
+function fieldsOf<T extends { $typeName: string }>({ $typeName: _, ...fields }: T): Omit<T, '$typeName'> {
+  return fields;
 }
 
 export function toServerInfo(reply: ListMembersResponse, address: string): ServerInfo {

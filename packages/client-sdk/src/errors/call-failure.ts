@@ -42,9 +42,14 @@ export function historyOfRead(path: string | undefined): CallHistory {
  */
 const TOLD_AT_ONCE: ReadonlySet<string> = new Set(['TOO_MANY_CONNECTIONS', 'TOO_MANY_SESSIONS', 'UNIMPLEMENTED']);
 
-/** Whether a caller is to hear of it as soon as no other server says something else. */
-export function isToldAtOnce(failure: Failure | undefined): failure is Refusal {
-  return failure?.kind === 'refused' && TOLD_AT_ONCE.has(failure.detail?.code ?? '');
+/**
+ * Whether a caller is to hear of it as soon as no other server says something else.
+ *
+ * @param credentialsToo - Also of refused credentials: a fresh token has had its try.
+ */
+export function isToldAtOnce(failure: Failure | undefined, credentialsToo = false): failure is Refusal {
+  const code = failure?.kind === 'refused' ? failure.detail?.code : undefined;
+  return TOLD_AT_ONCE.has(code ?? '') || (credentialsToo && code === 'CREDENTIALS_REFUSED');
 }
 
 /** Refusals of a server that serves, but not this now: another server would say the same. */
@@ -107,15 +112,17 @@ export function replacedError(history: CallHistory): ZklError {
 
 /** A server was found to have other data than the client works with. */
 export function otherHistoryRefusal(): Refusal {
-  const { hint, retryable } = ERROR_CODES.OTHER_HISTORY;
-  const detail = create(ErrorDetailSchema, { code: 'OTHER_HISTORY', outcome: Outcome.REJECTED, retryable, hint });
-  return { kind: 'refused', code: '', message: '', detail };
+  return ownRefusal('OTHER_HISTORY', ERROR_CODES.OTHER_HISTORY.hint);
 }
 
 /** A server does not know the requests of this client. */
 export function tooOldRefusal(): Refusal {
-  const hint = 'Upgrade the servers before clients and pages';
-  const detail = create(ErrorDetailSchema, { code: 'UNIMPLEMENTED', outcome: Outcome.REJECTED, hint });
+  return ownRefusal('UNIMPLEMENTED', 'Upgrade the servers before clients and pages', false);
+}
+
+/** A refusal that the client finds by itself, in the form of a server's. */
+export function ownRefusal(code: string, hint: string, retryable = true): Refusal {
+  const detail = create(ErrorDetailSchema, { code, outcome: Outcome.REJECTED, retryable, hint });
   return { kind: 'refused', code: '', message: '', detail };
 }
 

@@ -21,7 +21,7 @@ const TEXTS: Readonly<Record<string, (path: string) => readonly [message: string
     `The value for ${path} is larger than the servers' limit`,
     'Store it elsewhere, and its address here',
   ],
-  NO_AUTH: (path) => [`The access control list of ${path} does not permit this`, 'Authenticate as someone it names'],
+  NO_AUTH: (path) => [`The caller has no grant for this at ${path}`, 'See its grants with whoami'],
 };
 
 /**

@@ -20,7 +20,7 @@ const QUERY = new Map<string, Kind>(
     readsQueuedMax: 'number',
     messageBytesMax: 'number',
     stream: 'boolean',
-  } satisfies Record<Exclude<keyof ClientOptions, 'endpoints' | 'chroot'>, Kind>),
+  } satisfies Record<Exclude<keyof ClientOptions, 'endpoints' | 'chroot' | 'credentials'>, Kind>),
 );
 
 /** Begins another server, not the rest of a name within the root. */
@@ -99,4 +99,20 @@ function parseValue(name: string, kind: Kind, value: string): number | boolean {
   if (kind === 'boolean' && (value === 'true' || value === 'false')) return value === 'true';
   const expected = kind === 'number' ? 'a whole number' : 'true or false';
   throw badArguments(`The connection string gives ${name} as ${show(value)}`, `Give ${expected}`);
+}
+
+/** Takes options that only Node.js has out of the query. @throws {@link BadArgumentsError} */
+export function takeFromQuery(
+  text: string,
+  names: readonly string[],
+): { readonly rest: string; readonly taken: Record<string, string> | undefined } {
+  const [before = '', ...query] = text.trim().split('?');
+  const values = new URLSearchParams(query.join('?'));
+  const found = names.filter((name) => values.has(name));
+  if (found.length === 0) return { rest: text, taken: undefined };
+  const twice = found.find((name) => values.getAll(name).length > 1);
+  if (twice !== undefined) throw badArguments(`The connection string has the option ${twice} twice`);
+  const taken = Object.fromEntries(found.map((name) => [name, values.get(name) ?? '']));
+  for (const name of found) values.delete(name);
+  return { rest: values.size === 0 ? before : `${before}?${values.toString()}`, taken };
 }

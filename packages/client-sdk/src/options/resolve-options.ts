@@ -1,4 +1,5 @@
 import { requireEndpoint, type EndpointAddress } from '../cluster/endpoint-address.js';
+import { TokenSource } from '../credentials/token-source.js';
 import { CLIENT_BOUNDS, type ClientBounds } from './client-bounds.js';
 import type { ClientOptions } from '../api/client-options.js';
 import { parseConnectionString } from './connection-string.js';
@@ -28,6 +29,7 @@ export interface ResolvedOptions {
   readonly stream: boolean;
   /** Without a slash at its end; `''` for none. */
   readonly chroot: string;
+  readonly tokens: TokenSource | undefined;
   readonly bounds: ClientBounds;
 }
 
@@ -46,6 +48,7 @@ const NAMES = [
   'messageBytesMax',
   'stream',
   'chroot',
+  'credentials',
 ] as const satisfies readonly (keyof ClientOptions)[];
 
 /** What is not the same wherever clients run. */
@@ -94,6 +97,7 @@ export function resolveOptions(input: unknown, surroundings: ClientSurroundings)
     messageBytesMax: wholeNumber('messageBytesMax', options.messageBytesMax, 65_536, 268_435_456, 16_777_216),
     stream: flag('stream', options.stream, true),
     chroot: resolveChroot(options.chroot),
+    tokens: options.credentials === undefined ? undefined : new TokenSource(options.credentials, endpoints),
     bounds: CLIENT_BOUNDS,
   };
 }

@@ -14,7 +14,7 @@ import { StateFeed } from './state-feed.js';
 import type { SteadyClock } from './steady-clock.js';
 
 /** Refusals that say that there is no such session for this client. */
-const FINAL_CODES: ReadonlySet<string> = new Set(['SESSION_EXPIRED', 'SESSION_MOVED', 'AUTH_FAILED', 'NO_AUTH']);
+const FINAL_CODES: ReadonlySet<string> = new Set(['SESSION_EXPIRED', 'SESSION_MOVED', 'AUTH_FAILED']);
 
 /**
  * How often the clock is looked at, at least, in milliseconds: timers do not count the time in

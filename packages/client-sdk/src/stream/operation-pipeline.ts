@@ -339,7 +339,13 @@ export class OperationPipeline implements StreamConnectionEvents {
   onRefused(detail: ErrorDetail, address: string): boolean {
     if (this.#options.session?.onRefused(detail.code) === true) return true;
     const failure = { kind: 'refused', code: '', message: '', detail } as const;
-    this.#giveUpWaiting((operation) => this.#refusalError(operation, failure, address));
+    const errorOf = (operation: Operation): unknown => this.#refusalError(operation, failure, address);
+    if (detail.code === 'NO_AUTH' || detail.code === 'CREDENTIALS_REFUSED') {
+      // A session waits for the policy to be mended, for as long as it lives.
+      if (this.#options.session !== undefined) return false;
+      this.#watches.end(errorOf(noOperation()));
+    }
+    this.#giveUpWaiting(errorOf);
     return false;
   }
 

@@ -11,6 +11,7 @@ import { canStream, type Refusal } from '../channel/channel.js';
 import { Rounds } from '../cluster/rounds.js';
 import { Pause } from '../cluster/pause.js';
 import type { Endpoint } from '../cluster/endpoint.js';
+import type { TokenAnswer } from '../credentials/token-source.js';
 import { AttachStream } from './attach-stream.js';
 import { ExchangeStream } from './exchange-stream.js';
 import { IdleStream } from './idle-stream.js';
@@ -40,6 +41,9 @@ export class StreamConnection {
     this.#connectIfWanted();
   });
   #silenceTimer: ReturnType<typeof setTimeout> | undefined;
+  /** What the stream was opened with. */
+  #token: TokenAnswer | undefined;
+  #stopRenewal: (() => void) | undefined;
   #idle: IdleStream | undefined;
   /** Of the stream, and of the moment: an election that the stream outlives changes it. */
   origin: Origin = { serverId: 0, leaderId: 0 };
@@ -172,7 +176,9 @@ export class StreamConnection {
     if (endpoint === undefined) {
       this.#rounds.tried.clear();
       const { failure, address = '' } = this.#rounds.problem ?? {};
-      if (isToldAtOnce(failure) && failure.detail !== undefined) this.#events.onRefused(failure.detail, address);
+      // Credentials that have counted before may count again in a moment: those calls wait.
+      const isTold = isToldAtOnce(failure, !this.#everOpen && this.#rounds.pauses > 0);
+      if (isTold && failure.detail !== undefined) this.#events.onRefused(failure.detail, address);
       this.#pause();
     } else this.#openAt(endpoint);
   }
@@ -195,6 +201,7 @@ export class StreamConnection {
     if (!byRequests && !canStream(channel)) return this.#events.onUnsupported();
     this.#state = 'opening';
     this.#endpoint = endpoint;
+    this.#token = this.#dependencies.options.tokens?.tokenFor(endpoint.url);
     const listener = this.#listenTo(endpoint);
     this.#stream =
       byRequests || !canStream(channel)
@@ -265,6 +272,11 @@ export class StreamConnection {
     this.origin = { serverId, leaderId };
     this.#state = 'open';
     this.#everOpen = true;
+    if (this.#token !== undefined && welcome.tokenHoldsMs > 0) {
+      // Another stream on the same connection shows the new token. A session stays `connected`.
+      const { tokens } = this.#dependencies.options;
+      this.#stopRenewal = tokens?.renew(this.#token, welcome.tokenHoldsMs, () => this.move(true));
+    }
     this.#idle = new IdleStream(endpoint, () => this.#events.isWanted());
     this.#dependencies.onView(endpoint, header);
     if (this.#dependencies.route().kind === 'leader' && !this.isWellPlaced) return this.move();
@@ -312,6 +324,7 @@ export class StreamConnection {
 
   #onServerRefused(endpoint: Endpoint, refusal: Refusal): void {
     const { detail } = refusal;
+    this.#dependencies.options.tokens?.onRefused(detail?.code);
     if (detail?.code === 'OTHER_HISTORY') return this.#onOtherHistory(endpoint, refusal);
     if (detail !== undefined && !detail.retryable && this.#events.onRefused(detail, endpoint.address)) return;
     this.#rounds.note(endpoint.address, refusal);
@@ -358,6 +371,7 @@ export class StreamConnection {
     clearTimeout(this.#silenceTimer);
     this.#silenceTimer = undefined;
     this.#idle?.stop();
+    this.#stopRenewal?.();
     this.#events.onDown(isServed);
   }
 }

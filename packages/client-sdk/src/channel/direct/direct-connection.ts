@@ -1,5 +1,6 @@
 import type { Duplex } from 'node:stream';
-import { ErrorDetailSchema } from '@zkl/protocol/lean';
+import { create, toBinary } from '@bufbuild/protobuf';
+import { AuthService, ErrorDetailSchema } from '@zkl/protocol/lean';
 import {
   CALL_GREETING,
   CALL_MAGIC,
@@ -23,7 +24,7 @@ import {
 } from '@zkl/wire';
 import { decodeAnswer, ENDED, garbled, lost } from '../call-results.js';
 import type { Failed } from '../channel.js';
-import type { Call } from '../node/call.js';
+import { Call } from '../node/call.js';
 import type { Connection, ConnectionEvents } from '../node/connection.js';
 import { ResetPacer } from '../node/reset-pacer.js';
 
@@ -43,6 +44,8 @@ export class DirectConnection implements Connection {
   #isConnected = false;
   #isOver = false;
   #cause: unknown;
+  /** The token that the server was shown last, unless it refused it. */
+  #token: string | undefined;
   #ids = 0;
   #outgoing = 0;
   #incoming = 0;
@@ -70,11 +73,28 @@ export class DirectConnection implements Connection {
   }
 
   start(call: Call): void {
+    if (call.token !== undefined && call.token !== this.#token) this.#authenticate(call.token);
     const id = this.#nextId();
     this.#calls.set(id, call);
     this.#outgoing = id;
     this.#write(encodeCallStart({ id, timeoutMs: call.timeoutMs, path: call.path }));
     call.begin({ write: (message) => this.#send(id, message), giveUp: () => this.#giveUp(id) });
+  }
+
+  /** Nobody waits for the answer: the server reads on once it has checked the token. */
+  #authenticate(token: string): void {
+    this.#token = token;
+    const { authenticate } = AuthService.method;
+    const call = new Call(authenticate, {
+      onMessage: () => undefined,
+      onDrain: () => undefined,
+      onEnd: (end) => {
+        // The next call shows it again: the policy may know it by then.
+        if (end.kind === 'refused' && end.detail !== undefined) this.#token = undefined;
+      },
+    });
+    call.send(toBinary(authenticate.input, create(authenticate.input, { token })));
+    this.start(call);
   }
 
   /** Sends a message of a call, which must not be changed after. Returns how many bytes wait. */

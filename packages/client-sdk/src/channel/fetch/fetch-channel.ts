@@ -13,6 +13,7 @@ import {
   ERROR_BYTES_MAX,
   failureOfResponse,
   parseEndOfStream,
+  tokenHeader,
   UNARY_TYPE,
 } from '../connect-protocol.js';
 import { readBounded, ReplyTooLarge } from './read-bounded.js';
@@ -59,6 +60,7 @@ class FetchChannel implements Channel {
     return this.#begin<UnaryResult<MessageShape<O>>>(async ({ signal }) => {
       const headers = connectHeaders(UNARY_TYPE, timeoutMs);
       const response = await this.#post(method, headers, toBinary(method.input, request), signal);
+      if ('kind' in response) return response;
       if (response.status !== 200) return failureOf(response);
       const type = response.headers.get('content-type');
       const body = await readBounded(response, this.#target.messageBytesMax);
@@ -79,6 +81,7 @@ class FetchChannel implements Channel {
     body.set(message, FRAME_HEAD_BYTES);
     return this.#begin<StreamEnd>(async (controller, settle) => {
       const response = await this.#post(method, connectHeaders(STREAM_TYPE), body, controller.signal);
+      if ('kind' in response) return response;
       if (response.status !== 200) return toStreamEnd(await failureOf(response));
       const type = response.headers.get('content-type');
       if (type !== STREAM_TYPE || response.body === null) {
@@ -153,10 +156,12 @@ class FetchChannel implements Channel {
     headers: Record<string, string>,
     body: Uint8Array,
     signal: AbortSignal,
-  ): Promise<Response> {
+  ): Promise<Response | Failed> {
+    const token = this.#target.token && (await this.#target.token());
+    if (typeof token === 'object') return token;
     const response = await fetch(`${this.#target.url}/${parent.typeName}/${name}`, {
       method: 'POST',
-      headers,
+      headers: { ...headers, ...tokenHeader(token) },
       body: body as Uint8Array<ArrayBuffer>,
       signal,
     });

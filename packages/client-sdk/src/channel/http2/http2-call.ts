@@ -7,7 +7,7 @@ import {
   type IncomingHttpStatusHeader,
 } from 'node:http2';
 import { ENDED, garbled, lost } from '../call-results.js';
-import { connectHeaders, ERROR_BYTES_MAX, failureOfResponse, UNARY_TYPE } from '../connect-protocol.js';
+import { connectHeaders, ERROR_BYTES_MAX, failureOfResponse, tokenHeader, UNARY_TYPE } from '../connect-protocol.js';
 import type { Call, CallWriter } from '../node/call.js';
 import type { ResetPacer } from '../node/reset-pacer.js';
 import { readGrpcStatus } from './grpc-status.js';
@@ -41,7 +41,7 @@ export class Http2Call implements CallWriter {
 
   constructor(session: ClientHttp2Session, call: Call, messageBytesMax: number, pacer: ResetPacer) {
     const headers = call.isUnary ? connectHeaders(UNARY_TYPE, call.timeoutMs) : GRPC_HEADERS;
-    const stream = session.request({ ':method': 'POST', ':path': call.path, ...headers });
+    const stream = session.request({ ':method': 'POST', ':path': call.path, ...headers, ...tokenHeader(call.token) });
     this.#call = call;
     this.#stream = stream;
     this.#messageBytesMax = messageBytesMax;

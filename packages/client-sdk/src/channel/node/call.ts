@@ -24,6 +24,8 @@ export class Call implements ChannelStream {
   readonly isUnary: boolean;
   /** What the server is told of the deadline. */
   readonly timeoutMs: number | undefined;
+  /** What it shows; set before it begins. */
+  token: string | undefined;
   /** Whether it keeps the process alive. Never when it is over. */
   isNeeded = true;
   isOver = false;

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { createSecureContext, type ConnectionOptions, type SecureContext } from 'node:tls';
+import { takeFromQuery } from '../../options/connection-string.js';
 import { badArguments, onlyKnown, show } from '../../options/validate.js';
 
 /** How a client proves servers, and itself; the files are PEM. */
@@ -98,13 +99,6 @@ function read(name: string, file: string | undefined): string {
  * browsers, which have none of them.
  */
 export function splitTls(text: string): { readonly rest: string; readonly tls: TlsOptions | undefined } {
-  const [before = '', ...query] = text.split('?');
-  const values = new URLSearchParams(query.join('?'));
-  const found = NAMES.filter((name) => values.has(name));
-  if (found.length === 0) return { rest: text, tls: undefined };
-  const twice = found.find((name) => values.getAll(name).length > 1);
-  if (twice !== undefined) throw badArguments(`The connection string has the option ${twice} twice`);
-  const tls = Object.fromEntries(found.map((name) => [name, values.get(name) ?? '']));
-  for (const name of found) values.delete(name);
-  return { rest: values.size === 0 ? before : `${before}?${values.toString()}`, tls };
+  const { rest, taken } = takeFromQuery(text, NAMES);
+  return { rest, tls: taken };
 }

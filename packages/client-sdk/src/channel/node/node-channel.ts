@@ -5,6 +5,7 @@ import type {
   CancelCall,
   Channel,
   ChannelStream,
+  ChannelTarget,
   OpenChannel,
   StreamEnd,
   StreamListener,
@@ -34,6 +35,7 @@ const FOREIGN_FOR_MS = 10_000;
  * not keep the process alive.
  */
 class NodeChannel implements Channel {
+  readonly #token: ChannelTarget['token'];
   readonly #makeConnection: (events: ConnectionEvents) => Connection;
   readonly #fallback: NodeChannel | undefined;
   /** All that are not over: they wait for a connection, or are on this or an earlier one. */
@@ -49,7 +51,8 @@ class NodeChannel implements Channel {
   #foreignInARow = 0;
 
   /** @param fallback - Takes the calls where nobody speaks the protocol of this one. */
-  constructor(makeConnection: (events: ConnectionEvents) => Connection, fallback?: NodeChannel) {
+  constructor(target: ChannelTarget, makeConnection: (events: ConnectionEvents) => Connection, fallback?: NodeChannel) {
+    this.#token = target.token;
     this.#makeConnection = makeConnection;
     this.#fallback = fallback;
   }
@@ -72,13 +75,13 @@ class NodeChannel implements Channel {
     );
     call.send(toBinary(method.input, request));
     call.end();
-    this.#start(call);
+    this.#startWithToken(call);
     return () => call.close();
   }
 
   openStream(method: DescMethodBiDiStreaming, listener: StreamListener): ChannelStream {
     const call = new Call(method, listener);
-    this.#start(call);
+    this.#startWithToken(call);
     return call;
   }
 
@@ -100,6 +103,15 @@ class NodeChannel implements Channel {
     this.#connection?.destroy();
     this.#abandon();
     for (const call of [...this.#calls]) call.fail('The client was closed');
+  }
+
+  #startWithToken(call: Call): void {
+    if (this.#token === undefined) return this.#start(call);
+    void this.#token().then((token) => {
+      if (typeof token !== 'string') return call.onEnd(token);
+      call.token = token;
+      if (!call.isOver) this.#start(call);
+    });
   }
 
   #start(call: Call): void {
@@ -195,9 +207,16 @@ export function nodeChannels(dial?: Dial, tls = new ClientTls({})): OpenChannel 
   const dialHttp2 = dial ?? dialByName(() => new Socket());
   return (target) => {
     const url = new URL(target.url);
-    const http2 = new NodeChannel((events) => new Http2Connection(connectBy(dialHttp2, url, tls), target, events));
+    const http2 = new NodeChannel(
+      target,
+      (events) => new Http2Connection(connectBy(dialHttp2, url, tls), target, events),
+    );
     if (url.protocol === 'https:') return http2;
     const { messageBytesMax } = target;
-    return new NodeChannel((events) => new DirectConnection(dialTo(dialDirect, url), messageBytesMax, events), http2);
+    return new NodeChannel(
+      target,
+      (events) => new DirectConnection(dialTo(dialDirect, url), messageBytesMax, events),
+      http2,
+    );
   };
 }

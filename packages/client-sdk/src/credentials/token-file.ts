@@ -1,0 +1,39 @@
+import { readFileSync, statSync } from 'node:fs';
+import { takeFromQuery } from '../options/connection-string.js';
+import { badArguments, onlyKnown } from '../options/validate.js';
+import { requireToken } from './token-source.js';
+
+/** Takes `tokenFile` and `clearText` out of a connection string, which never holds a token. */
+export function splitCredentials(text: string): { readonly rest: string; readonly credentials: unknown } {
+  const { rest, taken } = takeFromQuery(text, ['tokenFile', 'clearText']);
+  const word = taken?.['clearText'];
+  const clearText = word === 'true' || word === 'false' ? word === 'true' : word;
+  return { rest, credentials: taken && withTokenOfFile({ ...taken, clearText }) };
+}
+
+/** Puts a `token` in the place of a `tokenFile`. @throws {@link BadArgumentsError} */
+export function withTokenOfFile(credentials: unknown): unknown {
+  if (typeof credentials !== 'object' || credentials === null) return credentials;
+  onlyKnown('credentials', credentials, ['token', 'tokenFile', 'clearText']);
+  const { tokenFile, ...rest } = credentials as { tokenFile?: unknown; token?: unknown };
+  if (tokenFile === undefined) return rest;
+  if (rest.token !== undefined) throw badArguments('credentials has both token and tokenFile', 'Give one of the two');
+  if (typeof tokenFile !== 'string') throw badArguments('credentials.tokenFile is no path', 'Give the path of a file');
+  const first = readToken(tokenFile);
+  // A pipe can be read only once.
+  return { ...rest, token: statSync(tokenFile).isFile() ? () => readToken(tokenFile) : first };
+}
+
+function readToken(file: string): string {
+  let text: string;
+  try {
+    text = readFileSync(file, 'latin1');
+  } catch (error) {
+    throw badArguments(`The token file cannot be read: ${(error as Error).message}`, 'Give the path of a file');
+  }
+  // A token is ASCII, so UTF-16 adds only zeros to it.
+  return requireToken(
+    text.replace(/^(?:\xef\xbb\xbf|\xff\xfe|\xfe\xff)/, '').replaceAll('\0', ''),
+    `The text of ${file}`,
+  );
+}
