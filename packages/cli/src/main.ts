@@ -1,4 +1,5 @@
 import manifest from '../package.json' with { type: 'json' };
+import { accessOf } from './commands/access.js';
 import { commandTable } from './commands/table.js';
 import { Connection, type Settings } from './commands/context.js';
 import { Interruptions } from './commands/interruptions.js';
@@ -39,7 +40,7 @@ export async function main(words: readonly string[], environment: Environment): 
       return EXIT_OK;
     }
     output = output.withJson(parsed.globals.json === true, colors);
-    await using connection = new Connection(toSettings(parsed.globals));
+    await using connection = new Connection(toSettings(parsed.globals, variables));
     using interruptions = new Interruptions();
     const { signal } = interruptions;
     const { spec, args, options, globals } = parsed;
@@ -76,6 +77,7 @@ export async function openShell(
   });
 }
 
-function toSettings({ endpoints, folder, server, timeout }: GlobalOptions): Settings {
-  return { endpoints, folder, server, timeoutMs: timeout ?? 10_000 };
+function toSettings(globals: GlobalOptions, variables: NodeJS.ProcessEnv): Settings {
+  const { endpoints, folder, server, timeout, query = {} } = globals;
+  return { endpoints, folder, server, timeoutMs: timeout ?? 10_000, access: accessOf(globals, query, variables) };
 }

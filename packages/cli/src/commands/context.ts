@@ -1,4 +1,4 @@
-import { type CallOptions, type Client, createClient, type Session } from '@zkl/client-sdk';
+import { type CallOptions, type Client, createClient, type NodeClientOptions, type Session } from '@zkl/client-sdk';
 import { openProcessCluster } from '../cluster/start-process-cluster.js';
 import type { ProcessCluster } from '../cluster/process-cluster.js';
 import { CLUSTER_FOLDER, findClusterFolder } from '../cluster/cluster-file.js';
@@ -6,6 +6,7 @@ import { type Facts, formatFacts, jsonFacts } from '../output/facts.js';
 import type { JsonObject, Output } from '../output/output.js';
 import { CommandError, UsageError } from '../output/explain-error.js';
 import type { Jobs } from '../shell/jobs.js';
+import { clientAccess, type Access } from './access.js';
 import type { Interruptions } from './interruptions.js';
 
 /** The options that every command takes. */
@@ -18,6 +19,7 @@ export interface Settings {
   readonly server?: number | undefined;
   /** The deadline of each call, in ms. Default 10,000. */
   readonly timeoutMs: number;
+  readonly access?: Access | undefined;
 }
 
 /** What the shell lends to the commands that speak of the shell. */
@@ -67,9 +69,9 @@ export class Connection implements AsyncDisposable {
   /** A client of its own, with its own connection; whoever asked for it closes it. @throws UsageError as `client` does. */
   async another(): Promise<Client> {
     const { server, timeoutMs } = this.settings;
-    const endpoints = await this.#endpoints();
-    if (server !== undefined) await requireMember(endpoints, server, timeoutMs);
-    return createClient({ endpoints, server, timeoutMs });
+    const target = await this.#target();
+    if (server !== undefined) await requireMember(target, server, timeoutMs);
+    return createClient({ ...target, server, timeoutMs });
   }
 
   /** The session that is open, or was; undefined when none ever was. */
@@ -126,8 +128,10 @@ export class Connection implements AsyncDisposable {
     await this.reset();
   }
 
-  async #endpoints(): Promise<readonly string[]> {
-    if (this.settings.endpoints) return this.settings.endpoints;
+  /** Where the servers are, and how they are reached. */
+  async #target(): Promise<NodeClientOptions> {
+    const { endpoints, access } = this.settings;
+    if (endpoints) return { endpoints, ...clientAccess(access) };
     const folder = this.settings.folder ?? (await findClusterFolder(process.cwd()));
     if (folder === undefined) {
       const hint =
@@ -144,7 +148,7 @@ export class Connection implements AsyncDisposable {
       const what = `no server of the cluster in ${cluster.folder} runs`;
       throw new CommandError('CONNECTION_LOSS', what, 'Start them: `zkl cluster start`. Their data is there.');
     }
-    return cluster.endpoints;
+    return { endpoints: cluster.endpoints, ...clientAccess(access) };
   }
 }
 
@@ -152,8 +156,8 @@ export class Connection implements AsyncDisposable {
 const MEMBERS_TIMEOUT_MS = 2_000;
 
 /** A client waits for its server, which may be down. For one that is no member it would wait in vain. @throws UsageError */
-async function requireMember(endpoints: readonly string[], server: number, timeoutMs: number): Promise<void> {
-  await using client = createClient({ endpoints, timeoutMs: Math.min(timeoutMs, MEMBERS_TIMEOUT_MS) });
+async function requireMember(target: NodeClientOptions, server: number, timeoutMs: number): Promise<void> {
+  await using client = createClient({ ...target, timeoutMs: Math.min(timeoutMs, MEMBERS_TIMEOUT_MS) });
   const known = await client.cluster.members().catch(() => undefined);
   if (!known || known.members.some(({ serverId }) => serverId === server)) return;
   const ids = known.members.map(({ serverId }) => serverId).join(', ');

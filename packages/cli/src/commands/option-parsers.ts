@@ -48,15 +48,17 @@ export function duration(name: string, maxMs: number): (text: string) => number 
 export const sessionTimeout = duration('--session-timeout', 86_400_000);
 
 /**
- * `host:port,host:port`, also with the `zkl://` of programs before it; or `zkl+srv://name`. The
- * client checks each. @throws UsageError
+ * `host:port,host:port`, also as the `zkl://` or `zkls://` of programs; or `zkl+srv://name`. The
+ * client checks each. What stands behind a `?` is left out. @throws UsageError
  */
 export function endpoints(text: string): string[] {
-  const list = text
-    .replace(/^\s*zkl:\/\/([^/]*)\/?\s*$/i, '$1')
+  const [servers = ''] = text.split('?');
+  const scheme = /^\s*zkls:\/\/[^/]*\/?\s*$/i.test(servers) ? 'https://' : '';
+  const list = servers
+    .replace(/^\s*zkls?:\/\/([^/]*)\/?\s*$/i, '$1')
     .split(',')
     .map((entry) => entry.trim())
     .filter((entry) => entry !== '');
-  if (list.length > 0) return list;
+  if (list.length > 0) return list.map((entry) => scheme + entry);
   throw new UsageError('no endpoint is given', 'Write them as host:port,host:port, or zkl+srv://name.');
 }

@@ -1,6 +1,7 @@
 import { Command, CommanderError, Option } from 'commander';
 import { UsageError } from '../output/explain-error.js';
 import { createStyle } from '../output/style.js';
+import { ACCESS_FILES, accessOfQuery, type Access } from './access.js';
 import type { CommandSpec } from './command.js';
 import { explain } from './help-command.js';
 import * as parsers from './option-parsers.js';
@@ -15,7 +16,9 @@ export interface Invocation {
   readonly globals: GlobalOptions;
 }
 
-export interface GlobalOptions {
+export interface GlobalOptions extends Access {
+  /** What a connection string in `--endpoints` names. */
+  readonly query?: Access;
   readonly json?: boolean;
   readonly endpoints?: readonly string[];
   readonly folder?: string;
@@ -125,9 +128,13 @@ function groupOf(program: Command, groups: Map<string, Command>, name: string): 
 }
 
 /** A variable that is set and empty names no servers, as one that is not set. An empty `--endpoints` is a mistake. */
-function endpointsOption(): Option {
-  const summary = 'servers, as host:port,host:port or zkl+srv://name (default: those of the nearest local cluster)';
-  const option = new Option('--endpoints <list>', summary).argParser(parsers.endpoints);
+function endpointsOption(program: Command): Option {
+  const summary =
+    'servers, as host:port,host:port, zkls://... or zkl+srv://name (default: those of the nearest local cluster)';
+  const option = new Option('--endpoints <list>', summary).argParser((text) => {
+    program.setOptionValue('query', accessOfQuery(text.trim().replace(/^[^?]*/, '')));
+    return parsers.endpoints(text);
+  });
   return process.env.ZKL_ENDPOINTS?.trim() === '' ? option : option.env('ZKL_ENDPOINTS');
 }
 
@@ -150,8 +157,10 @@ function createProgram({ where, version, colors, shellByDefault = true }: ParseO
   if (where === 'shell') return program;
   program
     .version(version, '-V, --version', 'print the version')
-    .addOption(endpointsOption())
+    .addOption(endpointsOption(program))
     .option('--folder <path>', 'the folder of the local cluster (default: the nearest .zkl)');
+  for (const { flag, variable, summary } of ACCESS_FILES)
+    program.option(`${flag} <path>`, `${summary} (env: ${variable})`);
   if (shellByDefault) program.allowExcessArguments(true).action(() => undefined);
   return program;
 }

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { FENCING_TOKEN_VARIABLE } from './held-command.js';
 import { wrap } from '../output/wrap.js';
+import { ACCESS_FILES } from './access.js';
 import { usageOf } from './help-command.js';
 import type { CommandSpec } from './command.js';
 import { commandTable } from './table.js';
@@ -35,14 +36,20 @@ except those marked as of the shell. These options stand before or behind every 
 
 | option | environment | meaning |
 | --- | --- | --- |
-| \`--endpoints <list>\` | \`ZKL_ENDPOINTS\` | the servers, as host:port,host:port, or a name by which DNS tells them: zkl+srv://name; default: those of the nearest local cluster |
+| \`--endpoints <list>\` | \`ZKL_ENDPOINTS\` | the servers, as host:port,host:port, as a connection string such as \`zkls://host:port/?caFile=ca.pem\`, or a name by which DNS tells them: zkl+srv://name; default: those of the nearest local cluster |
 | \`--folder <path>\` | | the folder of the local cluster; default: the nearest \`.zkl\` |
+${ACCESS_FILES.map(({ flag, variable, summary }) => `| \`${flag} <path>\` | \`${variable}\` | ${summary} |`).join('\n')}
+| | \`ZKL_TOKEN\` | the token itself, where no token file is named |
 | \`--server <id>\` | | talk to this server only |
 | \`--timeout <ms>\` | | the deadline of each call; default 10000 |
 | \`--json\` | | every answer is one JSON object a line, errors included; numbers of 64 bits are \`0x...\` |
 
 Each line of a shell also takes \`--server\`, \`--timeout\` and \`--json\`, for itself. The cluster is
 chosen when the shell is opened.
+
+A flag counts before the connection string, and that before a variable. The string may name
+\`caFile\`, \`certFile\`, \`keyFile\`, \`tokenFile\`, \`serverName\` and \`clearText\`. On a local cluster with
+TLS, a command without a token or certificate is the caller \`ops\`.
 
 ## Exit codes
 

@@ -1,4 +1,3 @@
-import { isZklError } from '@zkl/client-sdk';
 import { CommandError } from '../output/explain-error.js';
 import { formatCluster, jsonServer } from '../output/cluster-table.js';
 import type { ServerRow } from '../output/server-row.js';
@@ -73,10 +72,13 @@ async function status(context: Context): Promise<void> {
     if (report.kind === 'ok') return { id, address, status: report.status, absence: undefined };
     return { id, address, status: undefined, absence: report.error.message };
   });
+  const errors = reports.flatMap((report) => (report.kind === 'failed' ? report.error : []));
+  const failures = errors.length === reports.length ? errors : [];
+  // A table would show servers as down that only do not tell this caller.
+  const refusal = failures.find(({ code }) => ['NO_AUTH', 'CREDENTIALS_REFUSED', 'TLS_FAILED'].includes(code));
+  if (refusal) throw refusal;
   showRows(output, 'status', rows);
-  const failed = reports.find((report) => report.kind === 'failed');
-  if (failed?.kind === 'failed' && reports.every(({ kind }) => kind === 'failed') && isZklError(failed.error))
-    throw failed.error;
+  if (failures[0]) throw failures[0];
 }
 
 /** Writes the servers: a table for people, one object for each for programs. */

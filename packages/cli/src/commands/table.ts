@@ -1,3 +1,4 @@
+import { authCommands } from './auth-commands.js';
 import { benchCommand } from './bench-command.js';
 import { clusterCommands } from './cluster-commands.js';
 import { clusterFaultCommands } from './cluster-fault-commands.js';
@@ -32,6 +33,7 @@ export const commandTable: readonly CommandSpec[] = [
   benchCommand,
   ...jobCommands,
   ...sessionCommands.filter(({ name }) => name !== 'exit'),
+  ...authCommands,
   ...levelCommands,
   ...clusterCommands.slice(0, 2),
   ...clusterFaultCommands,

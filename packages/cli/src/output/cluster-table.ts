@@ -3,6 +3,7 @@ import { compareDigests, lagOf } from '../cluster/member-status.js';
 import type { ServerRow } from './server-row.js';
 import { groupByHistory, type HistoryGroup } from './history-groups.js';
 import type { JsonObject } from './output.js';
+import { securityNotes } from './security-notes.js';
 import type { Style } from './style.js';
 import { formatTable } from './table.js';
 import { wrap } from './wrap.js';
@@ -45,7 +46,9 @@ function nameOf({ history, clusterId }: HistoryGroup): string {
 function formatGroup(rows: readonly ServerRow[], members: number, style: Style, columns: number | undefined): string {
   const statuses = statusesOf(rows);
   const table = tableOf(rows, statuses, style, columns);
-  const lines = summary(members, statuses).map(([text, how]) => style[how](wrap(text, columns ?? Infinity)));
+  const lines = [...summary(members, statuses), ...securityNotes(statuses)].map(([text, how]) =>
+    style[how](wrap(text, columns ?? Infinity)),
+  );
   return [table, style.quiet('zxids as epoch:counter'), ...lines].join('\n');
 }
 
@@ -99,6 +102,7 @@ export function jsonServer(row: ServerRow, rows: readonly ServerRow[]): JsonObje
     notServing: status.notServing === '' ? undefined : status.notServing,
     writesRefused: status.writesRefused === '' ? undefined : status.writesRefused,
     version: status.version,
+    security: status.security && { ...status.security },
   };
 }
 
@@ -108,18 +112,7 @@ export function statusesOf(rows: readonly ServerRow[]): ServerStatus[] {
 
 function cells({ id, address, pid, status, absence }: ServerRow, all: readonly ServerStatus[], style: Style): string[] {
   const front = [id === undefined ? '?' : String(id), address];
-  if (!status)
-    return [
-      ...front,
-      '',
-      style.bad(absence === 'stopped' || absence === 'dead' ? absence : 'no answer'),
-      '',
-      '',
-      '',
-      '',
-      '',
-      '',
-    ];
+  if (!status) return [...front, '', style.bad(absenceWord(absence)), '', '', '', '', '', ''];
   const { role, serving, epoch, lastLoggedZxid, committedZxid, appliedZxid } = status;
   const shown = serving ? role : `${role}, not serving`;
   return [
@@ -131,6 +124,11 @@ function cells({ id, address, pid, status, absence }: ServerRow, all: readonly S
   ];
 }
 
+function absenceWord(absence = ''): string {
+  if (absence === 'stopped' || absence === 'dead') return absence;
+  return /^(?:NO_AUTH|CREDENTIALS_REFUSED|TLS_FAILED)\b/.exec(absence)?.[0] ?? 'no answer';
+}
+
 function lag(status: ServerStatus, all: readonly ServerStatus[]): string {
   const behind = lagOf(status, all);
   if ('epochs' in behind) return `${behind.epochs} ${behind.epochs === 1 ? 'epoch' : 'epochs'}`;
@@ -140,6 +138,10 @@ function lag(status: ServerStatus, all: readonly ServerStatus[]): string {
 /** Each line with how it is shown. */
 function summary(members: number, statuses: readonly ServerStatus[]): [text: string, how: keyof Style][] {
   const leader = statuses.find(({ role, serving }) => role === 'leading' && serving);
+  // Through a tunnel only one server answers.
+  const follower = statuses.find(
+    ({ serving, leaderId }) => serving && leaderId !== 0 && statuses.every(({ serverId }) => serverId !== leaderId),
+  );
   const serving = statuses.filter((status) => status.serving).length;
   const needed = Math.floor(members / 2) + 1;
   const lines: [string, keyof Style][] = [
@@ -148,10 +150,15 @@ function summary(members: number, statuses: readonly ServerStatus[]): [text: str
           `server ${leader.serverId} leads in epoch ${leader.epoch}; ${serving} of ${members} serve, ${needed} make a majority`,
           'plain',
         ]
-      : [
-          `no leader: writes and linearizable reads wait; ${statuses.length} of ${members} answer, ${needed} make a majority`,
-          'bad',
-        ],
+      : follower
+        ? [
+            `server ${follower.serverId} follows server ${follower.leaderId}, which gives no status here; ${statuses.length} of ${members} answer`,
+            'warn',
+          ]
+        : [
+            `no leader: writes and linearizable reads wait; ${statuses.length} of ${members} answer, ${needed} make a majority`,
+            'bad',
+          ],
   ];
   const comparison = compareDigests(statuses);
   if (comparison && statuses.length > 1) {

@@ -137,6 +137,11 @@ const hints: Readonly<Record<string, string>> = {
   BAD_VERSION: 'Somebody changed it in between: look with `stat`, then try again with the version that it has now.',
   NOT_EMPTY: 'Delete its children first (`ls` shows them), or everything at once with `delete -R`.',
   SESSION_EXPIRED: 'Its ephemeral znodes and locks are gone. The next command that needs a session opens a new one.',
+  NO_AUTH:
+    'See who you are and what you may do: `whoami`. Be another caller with --token-file, or --cert-file and --key-file.',
+  CREDENTIALS_REFUSED: 'Check --token-file, ZKL_TOKEN and --cert-file. A server reads a changed policy within 10 s.',
+  TLS_FAILED:
+    'The flags for TLS are --ca-file, --cert-file and --key-file; `cert show <file>` tells what a file holds.',
   QUOTA_EXCEEDED: 'See `quota` of the path that is named; `quota set` changes it.',
   TOO_MANY_NODES: 'Delete smaller parts one by one.',
   NO_QUORUM: 'A majority of the servers must be up: `status` shows which are; `cluster restart <id>` starts one again.',

@@ -1,0 +1,102 @@
+import { createHash, randomBytes } from 'node:crypto';
+import { writeFile } from 'node:fs/promises';
+import type { Identity } from '@zkl/client-sdk';
+import { showLines } from '../output/bytes.js';
+import { CommandError, UsageError } from '../output/explain-error.js';
+import type { CommandSpec } from './command.js';
+import { callOptions, type Context } from './context.js';
+
+/** The commands about callers. */
+export const authCommands: readonly CommandSpec[] = [
+  {
+    name: 'whoami',
+    summary: 'show whom a server takes you for, and what you may do',
+    teaches:
+      'A server looks your token or certificate up in its policy; a token counts first. Without ' +
+      'either you are "anyone". It answers everybody, also without a majority. Each server reads ' +
+      'its own policy file: ask a certain one with --server.',
+    examples: ['whoami'],
+    run: whoami,
+  },
+  {
+    name: 'auth token',
+    args: '<caller>',
+    summary: 'make a token, and print its line for the policy',
+    teaches:
+      'No server is asked. The token has 256 random bits, and the policy holds only its SHA-256, ' +
+      'so the policy is no secret. The token counts from when the servers have read its line ' +
+      'until that line is taken out.',
+    options: [
+      { flags: '--out <file>', summary: 'write the token to a new file that only you can read (default: print it)' },
+    ],
+    examples: ['auth token deploy --out deploy.token'],
+    run: makeToken,
+  },
+];
+
+async function whoami(context: Context): Promise<void> {
+  const client = await context.connection.client();
+  const identity = await client.cluster.whoami(callOptions(context));
+  if (identity.caller === '') {
+    const hint = 'Compare with `callers` in the policy. A server reads a changed policy within 10 s.';
+    throw new CommandError('CREDENTIALS_REFUSED', identity.note, hint);
+  }
+  const grants = identity.grants.map((grant) => ({ ...grant }));
+  context.output.answer({ command: 'whoami', ...identity, grants }, () => showLines(describe(identity).join('\n  ')));
+}
+
+function describe(identity: Identity): string[] {
+  const { caller, by, groups, certificateNames, tokenHoldsMs, note } = identity;
+  const lines = [by === 'none' ? caller : `${caller}, by ${by === 'jwt' ? 'signed token' : by}`, ...rightsOf(identity)];
+  if (groups.length > 0) lines.push(`groups: ${groups.join(', ')}`);
+  if (certificateNames.length > 0) lines.push(`the certificate names ${certificateNames.join(', ')}`);
+  if (tokenHoldsMs > 0) lines.push(`the token holds for ${Math.ceil(tokenHoldsMs / 1000)} s more`);
+  return note === '' ? lines : [...lines, note];
+}
+
+function rightsOf({ caller, grants, clusterRights, policyDigest, policyEnforced }: Identity): string[] {
+  if (policyDigest === '') return ['this server has no policy: everybody may do everything'];
+  const lines = grants.map(
+    ({ allow, path, to }) => `${allow.join(' and ')} at ${path}${to === caller ? '' : ` (as ${to})`}`,
+  );
+  if (clusterRights.length > 0) lines.push(`${clusterRights.join(' and ')} the cluster`);
+  if (lines.length === 0) lines.push('no grants');
+  return policyEnforced ? lines : [...lines, 'the policy is not enforced: everybody may do everything'];
+}
+
+async function makeToken(
+  { output }: Context,
+  [caller = '']: readonly string[],
+  options: Readonly<Record<string, unknown>>,
+): Promise<void> {
+  if (!/^[A-Za-z0-9][\w.-]{0,63}$/.test(caller) || caller === 'anyone') {
+    const hint = 'Take up to 64 of A-Z a-z 0-9 . _ - that begin with a letter or digit, and not "anyone".';
+    throw new UsageError(`"${caller}" cannot be the name of a caller`, hint);
+  }
+  const file = options['out'] as string | undefined;
+  // The prefix lets scanners for leaked secrets find it.
+  const token = `zkl_${randomBytes(32).toString('base64url')}`;
+  const hash = `sha256:${createHash('sha256').update(token).digest('hex')}`;
+  // YAML would read these names as something else than text.
+  const key = /^(?:\d.*|true|false|null)$/i.test(caller) ? `"${caller}"` : caller;
+  const line = `${key}: { token: "${hash}" }`;
+  if (file !== undefined) await writeSecret(file, token);
+  const where = file === undefined ? `The token is shown only once:\n  ${token}` : `The token is in ${file}.`;
+  output.answer(
+    { command: 'auth token', caller, hash, line, ...(file === undefined ? { token } : { file }) },
+    () => `${where}\nPut this line under "callers:" in the policy:\n  ${line}`,
+  );
+}
+
+async function writeSecret(file: string, token: string): Promise<void> {
+  try {
+    await writeFile(file, `${token}\n`, { flag: 'wx', mode: 0o600 });
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
+    throw new CommandError(
+      'FILE_EXISTS',
+      `${file} is there already, and may be in use`,
+      'Name another file, or remove it.',
+    );
+  }
+}

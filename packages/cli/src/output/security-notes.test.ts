@@ -1,0 +1,40 @@
+import type { SecurityStatus } from '@zkl/client-sdk';
+import { expect, it } from 'vitest';
+import { securityNotes } from './security-notes.js';
+
+const PLAIN = {
+  policyDigest: '',
+  policyEnforced: false,
+  openToEverybody: false,
+  tlsMode: 'off',
+  clearTextClients: 0,
+  clearTextFrom: [],
+};
+const ENFORCED = { policyDigest: 'aaaaaaaa', policyEnforced: true };
+
+function notes(...all: (Partial<SecurityStatus> | undefined)[]): string {
+  const servers = all.map((own, index) => ({ serverId: index + 1, security: own && { ...PLAIN, ...own } }));
+  return securityNotes(servers)
+    .map(([text]) => text)
+    .join('\n');
+}
+
+it('says nothing of a cluster on loopback without TLS and policy', () => {
+  expect(notes({ clearTextClients: 3 }, undefined)).toBe('');
+});
+
+it('names the servers that are more open than they seem', () => {
+  expect(notes({ openToEverybody: true }, {}, { openToEverybody: true })).toMatch(/^servers 1, 3: open to everybody/);
+  expect(notes(ENFORCED, {}, undefined)).toBe('servers 2, 3: no policy, so no rights are checked there');
+  expect(notes(ENFORCED, { policyDigest: 'bbbbbbbb' })).toMatch(/^server 2: .*not enforced\n.*differ.*2 has bbbbbbbb/);
+  expect(notes(ENFORCED, ENFORCED)).toBe('all that answer enforce the policy aaaaaaaa');
+});
+
+it('shows who still speaks clear text during a change-over', () => {
+  const some = { tlsMode: 'optional', clearTextClients: 2, clearTextFrom: ['192.0.2.1'] };
+  expect(notes({}, some, { tlsMode: 'optional' }, { tlsMode: 'required' }).split('\n')).toEqual([
+    'server 1: no TLS',
+    'server 2: TLS is optional, and 2 clients speak clear text, from 192.0.2.1',
+    'server 3: TLS is optional, and no client speaks clear text',
+  ]);
+});

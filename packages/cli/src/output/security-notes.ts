@@ -1,0 +1,60 @@
+import type { SecurityStatus, ServerStatus } from '@zkl/client-sdk';
+import type { Style } from './style.js';
+
+type Server = Pick<ServerStatus, 'serverId' | 'security'>;
+type Note = [text: string, how: keyof Style];
+
+/** What is open in a cluster, which is as open as its most open server. */
+export function securityNotes(servers: readonly Server[]): Note[] {
+  return [...policyNotes(servers), ...tlsNotes(servers)];
+}
+
+function policyNotes(servers: readonly Server[]): Note[] {
+  const notes = about(
+    servers,
+    'bad',
+    'open to everybody: who reaches the port may do everything',
+    (own) => own?.openToEverybody,
+  );
+  const digests = new Set(servers.flatMap(({ security }) => security?.policyDigest || []));
+  if (digests.size === 0) return notes;
+  notes.push(
+    ...about(servers, 'bad', 'no policy, so no rights are checked there', (own) => !own?.policyDigest),
+    ...about(
+      servers,
+      'warn',
+      'the policy is not enforced',
+      (own) => own && own.policyDigest !== '' && !own.policyEnforced,
+    ),
+  );
+  if (digests.size > 1) {
+    const each = servers.map(({ serverId, security }) => `server ${serverId} has ${security?.policyDigest || 'none'}`);
+    notes.push([`the policies differ: ${each.join(', ')}; if that lasts, look for reload_failed in the logs`, 'bad']);
+  }
+  return notes.length > 0 ? notes : [[`all that answer enforce the policy ${[...digests].join()}`, 'good']];
+}
+
+function tlsNotes(servers: readonly Server[]): Note[] {
+  const hasTls = (own: SecurityStatus | undefined): boolean => own !== undefined && own.tlsMode !== 'off';
+  if (!servers.some(({ security }) => hasTls(security))) return [];
+  const notes = about(servers, 'warn', 'no TLS', (own) => !hasTls(own));
+  for (const { serverId, security } of servers) {
+    if (security?.tlsMode !== 'optional') continue;
+    const { clearTextClients: count, clearTextFrom } = security;
+    const who = count > 1 ? `${count} clients speak` : `${count || 'no'} client speaks`;
+    const from = count === 0 ? '' : `, from ${clearTextFrom.join(', ')}`;
+    notes.push([`server ${serverId}: TLS is optional, and ${who} clear text${from}`, count === 0 ? 'plain' : 'warn']);
+  }
+  return notes;
+}
+
+/** One note for all servers of which it is true. Those of earlier releases tell nothing. */
+function about(
+  servers: readonly Server[],
+  how: keyof Style,
+  text: string,
+  isTrue: (own: SecurityStatus | undefined) => boolean | undefined,
+): Note[] {
+  const ids = servers.filter(({ security }) => isTrue(security)).map(({ serverId }) => serverId);
+  return ids.length === 0 ? [] : [[`${ids.length === 1 ? 'server' : 'servers'} ${ids.join(', ')}: ${text}`, how]];
+}
