@@ -2,6 +2,10 @@ import { defineConfig } from 'tsup';
 import { commandLine, library } from '../../tools/tsup.js';
 
 export default defineConfig([
-  library({ index: 'src/index.ts', 'testing/index': 'src/testing/index.ts' }),
+  library({
+    index: 'src/index.ts',
+    'certificates/index': 'src/certificates/index.ts',
+    'testing/index': 'src/testing/index.ts',
+  }),
   commandLine({ 'bin/zkl-server': 'src/bin/zkl-server.ts' }),
 ]);

@@ -10,6 +10,7 @@ import type { LevelKeeper } from './levels/level-keeper.js';
 import type { Logger } from './observability/logger.js';
 import type { ServerOptions } from './options/resolve-options.js';
 import type { Introductions } from './peer/handshake.js';
+import type { PeerSecurity } from './peer/peer-security.js';
 import { TcpPeerTransport } from './peer/tcp-peer-transport.js';
 import { DigestedState } from './state/digested-state.js';
 import { addressesOf, clockOf, type ServerDependencies } from './server-dependencies.js';
@@ -34,6 +35,7 @@ export function composeReplica(
   around: {
     readonly logStore: LogStore;
     readonly dependencies: ServerDependencies;
+    readonly security: PeerSecurity;
     readonly onFatal: (error: Error) => void;
   },
 ): Replica {
@@ -45,7 +47,7 @@ export function composeReplica(
   const past = composeHistory({ ...own, aroundNaming: dependencies.aroundNaming, onEnd: onFatal });
   const { keeper } = past;
   const levels = composeLevels(own);
-  const transport = createTransport(options, logger, dependencies, withLevels(keeper, levels));
+  const transport = createTransport(options, logger, around, withLevels(keeper, levels));
   past.connect(transport);
   connectLevels(levels, transport);
   digested.beforeRestore = () => levels.recall();
@@ -66,7 +68,7 @@ function stateOf({ limits }: ServerOptions): { readonly history: ChangeHistory; 
 function createTransport(
   options: ServerOptions,
   logger: Logger,
-  dependencies: ServerDependencies,
+  { dependencies, security }: { dependencies: ServerDependencies; security: PeerSecurity },
   introductions: Introductions,
 ): TcpPeerTransport {
   return new TcpPeerTransport({
@@ -74,6 +76,7 @@ function createTransport(
     clusterId: options.clusterId,
     members: addressesOf(dependencies, options.members),
     secret: options.peerSecret,
+    security,
     versions: dependencies.peerVersions,
     limits: dependencies.bounds?.peers,
     logger,

@@ -95,7 +95,7 @@ function putTogether(
 ): ServerParts {
   const { logStore, dependencies } = around;
   const readMaxBytes = messageBytesMax(options.limits);
-  const replica = composeReplica(options, logger, { logStore, dependencies, onFatal: events.onFatal });
+  const replica = composeReplica(options, logger, { ...around, security: events.peers(), onFatal: events.onFatal });
   const { history, state, digested, transport, node, keeper, levels, duties } = replica;
   const view = new ClusterView();
   connectView(view, state, keeper);
@@ -324,6 +324,7 @@ function createMetrics(
     requestBytesInFlight: () => parts.admission.bytes,
     connections: parts.events.connections,
     reloads: parts.events.reloads,
+    tls: parts.events.tlsCounts,
     coordination: () => parts.coordination.counts,
     status: () => {
       const status = parts.status();

@@ -11,12 +11,14 @@ import type { Logger } from './observability/logger.js';
 import { doubtfulOptions } from './options/doubtful-options.js';
 import { formatAddress, isLoopback, parseAddress, type MemberAddress } from './options/members.js';
 import type { ServerOptions } from './options/resolve-options.js';
+import { peerSecurityOf, type PeerSecurity } from './peer/peer-security.js';
 import { listenOnePort, type OnePort } from './port/one-port.js';
 import { waitForAddress } from './port/wait-for-address.js';
 import { ServerRun, type RunEvents } from './server-run.js';
 import type { ServerStatus } from './services/cluster-service.js';
 import { zxidFromBigint } from './services/zxid-codec.js';
-import type { ServerDependencies } from './server-dependencies.js';
+import { openStoreOf, type ServerDependencies } from './server-dependencies.js';
+import { autoAuthorityOf, withAutoCertificates } from './tls/auto-certificates.js';
 import { ServerTls } from './tls/server-tls.js';
 import { VERSION } from './version.js';
 
@@ -45,6 +47,8 @@ export class ZklServer implements AsyncDisposable {
     onServing: () => this.#ready.resolve(),
     connections: () => this.connections,
     reloads: () => this.#files.states,
+    peers: () => this.#peers,
+    tlsCounts: () => ({ ...this.#tls?.material, clearTextTotal: this.#port?.clearText().total ?? 0 }),
     ownAddress: () => this.address,
     beginAnew: (options) => void this.beginAnew(options),
     stateMemory: { verdict: 'unknown' },
@@ -53,6 +57,7 @@ export class ZklServer implements AsyncDisposable {
   #run!: ServerRun;
   #port: OnePort | undefined;
   readonly #files: WatchedFiles;
+  readonly #peers: PeerSecurity;
   readonly #tls: ServerTls | undefined;
   #admin: AdminPort | undefined;
   #stopping: Promise<void> | undefined;
@@ -67,7 +72,8 @@ export class ZklServer implements AsyncDisposable {
     this.#logger = logger;
     this.#dependencies = dependencies;
     this.#files = files;
-    this.#tls = options.tls.mode === 'off' ? undefined : new ServerTls(options.tls, logger);
+    this.#tls = options.tls.mode === 'off' ? undefined : new ServerTls(options.tls, logger, files);
+    this.#peers = peerSecurityOf(options, logger, files, this.#tls);
   }
 
   /**
@@ -87,7 +93,9 @@ export class ZklServer implements AsyncDisposable {
     }
     const files = new WatchedFiles(bound, dependencies.reloadEveryMs);
     try {
-      const server = new ZklServer(options, bound, dependencies, files);
+      const openStore = () => openStoreOf(dependencies, options, bound);
+      const complete = options.tls.mode === 'auto' ? await withAutoCertificates(options, openStore) : options;
+      const server = new ZklServer(complete, bound, dependencies, files);
       server.#run = await server.#compose();
       await server.#start();
       return server;
@@ -271,7 +279,13 @@ export class ZklServer implements AsyncDisposable {
     const fresh = compareZxid(status.lastLogged, ZXID_ZERO) === 0;
     const lastLogged = formatZxid(status.lastLogged);
     const address = formatAddress(this.address);
-    const found = { dataFolder, fresh, lastLogged };
+    const found = {
+      dataFolder,
+      fresh,
+      lastLogged,
+      tls: this.#options.tls.mode,
+      caFile: autoAuthorityOf(this.#options),
+    };
     this.#logger.info(
       { event: 'listening', address, ...found, members: members.size, version: VERSION, pid: process.pid },
       `listening on ${address}`,
@@ -325,7 +339,6 @@ export class ZklServer implements AsyncDisposable {
     // A run that had ended before has left the port open.
     await closePort(graceMs);
     this.#files.stop();
-    this.#tls?.stop();
     await this.#admin?.close();
     this.#logger.info({ event: 'stopped' }, 'has stopped');
   }

@@ -1,8 +1,9 @@
-import { createClient, type Client, type ClientOptions } from '@zkl/client-sdk';
+import { createClient, type Client, type NodeClientOptions, type TlsOptions } from '@zkl/client-sdk';
 import type { ServerId } from '@zkl/consensus';
 import type { CreateServerOptions } from '@zkl/server';
 import { TestClusterError } from './errors.js';
 import { CLIENTS, MemoryNetwork } from './memory-network.js';
+import { makeTestCertificates, type TestCertificates } from './test-certificates.js';
 import { TestServer } from './test-server.js';
 import { waitUntil } from './wait-until.js';
 
@@ -12,6 +13,11 @@ export interface TestClusterOptions {
   readonly servers?: number | undefined;
   /** How long the methods of the cluster wait, in milliseconds. Default: 10,000. */
   readonly timeoutMs?: number | undefined;
+  /**
+   * Servers and clients speak TLS, with certificates in a temporary folder. Clients show one with
+   * the name `zkl:ops`. Default: false.
+   */
+  readonly tls?: boolean | undefined;
   /**
    * Options of the servers, except those that the cluster sets itself (ids, members, folders,
    * ports). Timeouts are shorter than a server's own defaults.
@@ -38,6 +44,8 @@ const TIMING = { tickMs: 5, heartbeatMs: 20, electionTimeoutMs: 250 };
 const LIMITS = { historyChangesMax: 10_000, historyBytesMax: 4 * 1024 * 1024 };
 const SERVERS_MAX = 9;
 
+const hostOf = (id: ServerId): string => `server-${id}.test`;
+
 /**
  * Starts a cluster of real servers in this process: the code that `zkl-server` runs, on a network
  * and disks in memory. It needs no ports and no files, so tests that use it can run side by side.
@@ -59,7 +67,9 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
   if (!Number.isInteger(servers) || servers < 1 || servers > SERVERS_MAX) {
     throw new TestClusterError('BAD_ARGUMENTS', `servers = ${servers}: a whole number, 1 .. ${SERVERS_MAX}`);
   }
-  const cluster = new TestCluster(servers, options);
+  const hosts = Array.from({ length: servers }, (_, index) => hostOf(index + 1));
+  const certificates = options.tls === true ? await makeTestCertificates(hosts) : undefined;
+  const cluster = new TestCluster(servers, options, certificates);
   try {
     await cluster.start();
     return cluster;
@@ -76,12 +86,14 @@ export class TestCluster implements AsyncDisposable {
   readonly #network = new MemoryNetwork();
   readonly #clients = new Set<Client>();
   readonly #timeoutMs: number;
+  readonly #certificates: TestCertificates | undefined;
 
   /** Made by {@link startTestCluster}. */
-  constructor(size: number, options: TestClusterOptions) {
+  constructor(size: number, options: TestClusterOptions, certificates?: TestCertificates) {
+    this.#certificates = certificates;
     this.#timeoutMs = options.timeoutMs ?? 10_000;
     const ids = Array.from({ length: size }, (_, index) => index + 1);
-    const endpointOf = (id: ServerId): string => `server-${id}.test:${7_000 + id}`;
+    const endpointOf = (id: ServerId): string => `${hostOf(id)}:${7_000 + id}`;
     const members = Object.fromEntries(ids.map((id) => [id, endpointOf(id)]));
     this.servers = ids.map((id) => {
       const server: CreateServerOptions = {
@@ -89,6 +101,7 @@ export class TestCluster implements AsyncDisposable {
         initialClusterState: 'always',
         insecurePeers: true,
         ...options.server,
+        ...(certificates && { tls: { mode: 'required', ...certificates.server, ...options.server?.tls } }),
         timing: { ...TIMING, ...options.server?.timing },
         limits: { ...LIMITS, ...options.server?.limits },
         serverId: id,
@@ -103,6 +116,11 @@ export class TestCluster implements AsyncDisposable {
     return this.servers.map(({ endpoint }) => endpoint);
   }
 
+  /** The files that its clients use; undefined without `tls`. `ca.key` stands beside `caFile`. */
+  get tls(): TlsOptions | undefined {
+    return this.#certificates?.client;
+  }
+
   /** Starts every server that is down. Resolves when all running servers serve. */
   async start(): Promise<void> {
     const down = this.servers.filter(({ state }) => state === 'down');
@@ -111,10 +129,13 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /** Makes a client of all servers, or of those in `of`. It is closed with the cluster. */
-  client(options: Omit<ClientOptions, 'endpoints' | 'connect'> & { readonly of?: readonly ServerId[] } = {}): Client {
+  client(
+    options: Omit<NodeClientOptions, 'endpoints' | 'connect'> & { readonly of?: readonly ServerId[] } = {},
+  ): Client {
     const { of, ...rest } = options;
     const endpoints = of === undefined ? this.endpoints : of.map((id) => this.server(id).endpoint);
     const client = createClient({
+      tls: this.tls,
       ...rest,
       endpoints,
       connect: ({ host, port }) => this.#network.connect(CLIENTS, `${host}:${port}`),
@@ -221,5 +242,6 @@ export class TestCluster implements AsyncDisposable {
     await Promise.all([...this.#clients].map((client) => client.close()));
     await Promise.all(this.servers.filter(({ state }) => state !== 'down').map((server) => server.kill()));
     this.#network.close();
+    await this.#certificates?.remove();
   }
 }

@@ -33,6 +33,8 @@ const clusterSchema = z
     createdAt: z.iso.datetime(),
     configFile: z.string().min(1).nullable(),
     folder: folderIdentitySchema.optional(),
+    tls: z.strictObject({ caFile: z.string(), certFile: z.string(), keyFile: z.string() }).optional(),
+    policyFile: z.string().min(1).optional(),
     members: z.array(memberSchema).min(1).max(CLUSTER_SIZE_MAX),
   })
   .refine(
@@ -51,6 +53,8 @@ const clusterSchema = z
  * - `folder`: the folder that the servers were started in, with its device and inode: in a copy of
  *   it the file names processes and addresses that belong to the original. Files of early versions
  *   have none.
+ * - `tls`, `policyFile`: the files of the caller `ops` and the policy, relative to the folder; only
+ *   in a cluster that has them.
  * - `members[]`: `id`, `host` and `port` (one port for clients and servers alike), `dataFolder` and
  *   `logFile` (relative to the folder of the file, so that the folder can be moved), and `process`:
  *   the process id with its start time, null when it was stopped.

@@ -54,7 +54,7 @@ export async function killLeader(cluster: ProcessCluster, options: FailoverOptio
   const { timeoutMs = 30_000, signal } = options;
   const leader = await cluster.leader({ signal, timeoutMs: 5_000 });
   const epochBefore = (await cluster.status()).find(({ id }) => id === leader.id)?.status?.epoch ?? 0;
-  await using client = createClient({ endpoints: cluster.endpoints, timeoutMs });
+  await using client = createClient({ endpoints: cluster.endpoints, tls: cluster.tls, timeoutMs });
   // Connected before, as a client in the middle of its work is.
   await client.connect({ signal });
   const connection = await holdConnection(leader);

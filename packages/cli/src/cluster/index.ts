@@ -1,5 +1,6 @@
 export { CLUSTER_FILE, CLUSTER_FOLDER, CLUSTER_SIZE_MAX, findClusterFolder } from './cluster-file.js';
 export type { Origin } from './cluster-state.js';
+export type { ClusterTls } from './cluster-tls.js';
 export { ClusterError, type ClusterErrorCode } from './errors.js';
 export { compareDigests, type DigestComparison, lagOf, type MemberStatus } from './member-status.js';
 export type { ClusterMember } from './members.js';

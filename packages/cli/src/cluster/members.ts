@@ -1,5 +1,6 @@
 import { join, resolve } from 'node:path';
 import type { ClusterFile, ClusterFileMember } from './cluster-file.js';
+import { tlsArgs } from './cluster-tls.js';
 
 /** One server of a local cluster, as it stands in the cluster file. */
 export interface ClusterMember {
@@ -56,6 +57,7 @@ export function serverArgs(folder: string, cluster: ClusterFile, member: Cluster
     ...['--members', members],
     ...['--data-folder', join(resolve(folder), member.dataFolder)],
     ...['--log-format', 'json'],
+    ...tlsArgs(folder, cluster, member.id),
     ...(isNew ? ['--initial-cluster-state', 'always'] : []),
   ];
 }

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { createClient, type Client } from '@zkl/client-sdk';
 import { CLUSTER_FILE, type ClusterFileMember } from './cluster-file.js';
 import { type ClusterState, type Origin, runningMembers } from './cluster-state.js';
+import { clientTlsOf, TLS_FOLDER, tlsFilesOf, type ClusterTls } from './cluster-tls.js';
 import { ClusterError } from './errors.js';
 import { describeExit, describeWait } from './exit-meaning.js';
 import { readMemberStatus, type MemberStatus } from './member-status.js';
@@ -129,6 +130,18 @@ export class ProcessCluster implements AsyncDisposable {
   /** The addresses of all the servers, for `createClient({ endpoints })`. */
   get endpoints(): readonly string[] {
     return this.#state.file.members.map(addressOf);
+  }
+
+  /** For `createClient({ tls })`, as the caller `ops`; undefined for a cluster in clear text. */
+  get tls(): ClusterTls | undefined {
+    return clientTlsOf(this.folder, this.#state.file);
+  }
+
+  /** For `createClient`. It names the authority, and no credentials. */
+  get connectionString(): string {
+    const servers = this.endpoints.join(',');
+    if (this.tls === undefined) return `zkl://${servers}`;
+    return `zkls://${servers}/?caFile=${encodeURIComponent(this.tls.caFile).replaceAll('%2F', '/')}`;
   }
 
   /** The configuration file that every server is started with, absolute. */
@@ -277,16 +290,17 @@ export class ProcessCluster implements AsyncDisposable {
   }
 
   /**
-   * Stops every server and removes data, logs and the cluster file; the folder too if nothing else
-   * is in it.
+   * Stops every server and removes data, logs, certificates and the cluster file; the folder too if
+   * nothing else is in it.
    */
   async destroy(): Promise<void> {
     await this.stop({ force: true });
     const files = this.members.flatMap(({ dataFolder, logFile }) => [dataFolder, logFile, `${logFile}.1`]);
+    files.push(...tlsFilesOf(this.folder, this.#state.file));
     await Promise.all(
       [...files, join(this.folder, CLUSTER_FILE)].map((path) => rm(path, { recursive: true, force: true })),
     );
-    await rmdir(this.folder).catch(() => undefined);
+    for (const folder of [join(this.folder, TLS_FOLDER), this.folder]) await rmdir(folder).catch(() => undefined);
     await this.close();
   }
 
@@ -350,7 +364,7 @@ export class ProcessCluster implements AsyncDisposable {
   }
 
   #statusOf(member: ClusterFileMember): Promise<MemberStatus> {
-    this.#client ??= createClient({ endpoints: this.endpoints, discover: false });
+    this.#client ??= createClient({ endpoints: this.endpoints, tls: this.tls, discover: false });
     return readMemberStatus(this.#client, member, STATUS_TIMEOUT_MS);
   }
 }

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { CLUSTER_SIZE_MAX, type ClusterFile, type ClusterFileMember } from './cluster-file.js';
 import { ClusterState, type Origin, runningMembers } from './cluster-state.js';
+import { withTls } from './cluster-tls.js';
 import { ClusterError } from './errors.js';
 import { identifyFolder, isSamePlace } from './folder-identity.js';
 import { newMembers } from './members.js';
@@ -26,6 +27,13 @@ export interface ProcessClusterOptions extends WaitingOptions {
    * A configuration file for every server, on top of which come its id, members and data folder.
    */
   readonly configFile?: string | undefined;
+  /**
+   * The servers require TLS, with certificates that are made in the folder: see
+   * {@link ProcessCluster.tls}. A cluster that has TLS keeps it. Default: false.
+   */
+  readonly tls?: boolean | undefined;
+  /** With `tls`: the servers follow `policy.yaml` in the folder, which is made if it is missing. */
+  readonly policy?: boolean | undefined;
   /**
    * Environment variables for the servers. This process's own go to them too, but for those that
    * begin with `ZKL_`.
@@ -60,7 +68,11 @@ const PORT_ATTEMPTS_MAX = 3;
 export async function startProcessCluster(options: ProcessClusterOptions): Promise<ProcessCluster> {
   checkOptions(options);
   for (let attempt = 1; ; attempt += 1) {
-    const state = await ClusterState.create(options.folder, (existing, origin) => plan(options, existing, origin));
+    const state = await ClusterState.create(options.folder, async (existing, origin) => {
+      const file = await plan(options, existing, origin);
+      const hasTls = options.tls === true || existing?.tls !== undefined;
+      return hasTls ? withTls(options.folder, { ...existing, ...file }, options.policy === true) : file;
+    });
     const cluster = new ProcessCluster(state, { ...options, owned: true });
     try {
       await cluster.spawn();

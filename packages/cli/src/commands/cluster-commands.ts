@@ -24,7 +24,7 @@ export const clusterCommands: readonly CommandSpec[] = [
     teaches:
       'Each server keeps its log and snapshots in a folder of its own and listens on one port. They find each other, elect a leader and ' +
       'serve; the command waits for that. They live on when you close the terminal. A stopped cluster is started again with its data.',
-    examples: ['cluster start --size 5', 'cluster start --size 3 --port-base 7001'],
+    examples: ['cluster start --size 5', 'cluster start --size 3 --port-base 7001', 'cluster start --tls'],
     options: [
       {
         flags: '--size <n>',
@@ -37,6 +37,7 @@ export const clusterCommands: readonly CommandSpec[] = [
         parse: integerIn('--port-base', 1, 65_535),
       },
       { flags: '--config <file>', summary: 'a configuration file of zkl-server, for all of them' },
+      { flags: '--tls', summary: 'require TLS: makes certificates and a policy; later commands call as ops' },
     ],
     run: start,
   },
@@ -115,6 +116,7 @@ async function start(
     size: options.size as number | undefined,
     portBase: options.portBase as number | undefined,
     configFile: options.config as string | undefined,
+    tls: options.tls === true,
     signal,
   });
   // The servers are meant to outlive this: let go of them, and do not stop them.
@@ -129,6 +131,7 @@ async function start(
 async function showStarted({ output }: Context, cluster: ProcessCluster, elapsedMs: number): Promise<void> {
   showRows(output, 'cluster start', (await cluster.status()).map(rowOf));
   output.note(`up in ${(elapsedMs / 1000).toFixed(1)} s · data and logs in ${cluster.folder}`);
+  if (cluster.tls) output.note(`programs connect to ${cluster.connectionString}`);
 }
 
 async function logs(

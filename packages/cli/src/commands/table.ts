@@ -1,5 +1,6 @@
 import { authCommands } from './auth-commands.js';
 import { benchCommand } from './bench-command.js';
+import { certCommands } from './cert-commands.js';
 import { clusterCommands } from './cluster-commands.js';
 import { clusterFaultCommands } from './cluster-fault-commands.js';
 import type { CommandSpec } from './command.js';
@@ -38,6 +39,7 @@ export const commandTable: readonly CommandSpec[] = [
   ...clusterCommands.slice(0, 2),
   ...clusterFaultCommands,
   ...clusterCommands.slice(2),
+  ...certCommands,
   helpCommand(() => commandTable),
   ...sessionCommands.filter(({ name }) => name === 'exit'),
 ];

@@ -2,14 +2,13 @@ import type { Socket } from 'node:net';
 import { CALL_GREETING, encodeCallEnd } from '@zkl/wire';
 import { toConnectError } from '../errors/connect-error.js';
 import { refusalOf } from '../rpc/rpc-calls.js';
+import type { LastWords } from '../port/last-words.js';
 import type { ResolvedPortLimits } from '../port/port-limits.js';
 import { rejected } from '../request/failure.js';
 import { DirectConnection, refusalIn, type DirectOptions } from './direct-connection.js';
 
 /** Calls that a client may have waiting for its connection, at most, that are told why there is none. */
 const FIRST_CALLS = 16;
-
-const TLS_NEEDED = 'This server speaks TLS only: write zkls:// in place of zkl://, or https:// before its address.';
 
 /** How often those are told that the server lives who wait for it to read what they sent, in milliseconds. Clients ask others who leads after 600 ms without a word. */
 const ALIVE_MS = 250;
@@ -38,8 +37,8 @@ export class DirectPort {
   }
 
   /** A connection beyond what the port may have: the first calls on it, which clients make as soon as they are greeted, have their answer already. */
-  refuse(socket: Socket, why: 'TOO_MANY_CONNECTIONS' | 'TLS_NEEDED'): void {
-    const failure = why === 'TLS_NEEDED' ? rejected('BAD_ARGUMENTS', { message: TLS_NEEDED }) : rejected(why);
+  refuse(socket: Socket, why: 'TOO_MANY_CONNECTIONS' | LastWords): void {
+    const failure = typeof why === 'string' ? rejected(why) : rejected(why.code, { message: why.message });
     const refused = refusalOf(toConnectError(failure, 0));
     // What is special about this case says more than the code's own words.
     if (refused.detail !== undefined && failure.message !== undefined) refused.detail.hint = failure.message;

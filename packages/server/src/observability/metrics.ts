@@ -3,6 +3,7 @@ import type { Zxid } from '@zkl/consensus';
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import type { ReloadState } from '../files/watched-files.js';
 import { addFileMetrics } from './file-metrics.js';
+import { addTlsMetrics, type TlsCounts } from './tls-metrics.js';
 
 /** What the metrics are read from, at the moment they are asked for. */
 export interface MetricsSource {
@@ -14,6 +15,7 @@ export interface MetricsSource {
   readonly connections: () => number;
   readonly coordination: () => CoordinationCounts;
   readonly reloads?: () => readonly ReloadState[];
+  readonly tls?: () => TlsCounts;
   readonly status: () => MetricsStatus;
 }
 
@@ -84,6 +86,7 @@ export class ServerMetrics {
       registers,
     });
     this.#addGauges();
+    addTlsMetrics(this.#registry, () => source.tls?.());
     addFileMetrics(this.#registry, () => source.reloads?.() ?? []);
     this.#eventLoopDelay.enable();
   }

@@ -4,7 +4,17 @@ import { z } from 'zod';
 import { PORT_LIMITS } from '../port/port-limits.js';
 import { AUDIT_LEVELS } from '../observability/audit-log.js';
 import { LOG_FORMATS, LOG_LEVELS } from '../observability/logger.js';
-import { boolean, choice, integer, list, optionalInteger, optionalText, parsed, text } from './option-kinds.js';
+import {
+  boolean,
+  choice,
+  integer,
+  list,
+  optionalChoice,
+  optionalInteger,
+  optionalText,
+  parsed,
+  text,
+} from './option-kinds.js';
 import { formatAddress, MEMBERS_MAX, parseAddress, parseMembers, type Members } from './members.js';
 
 const KIB = 1024;
@@ -168,19 +178,24 @@ const timingSchema = z.strictObject({
 
 const FILE = /^[^\0]{1,4096}$/;
 
-/** Encryption between clients and servers. */
+/** Encryption for clients, and between servers. */
 const tlsSchema = z.strictObject({
   mode: choice(
-    ['off', 'optional', 'required'],
+    ['off', 'optional', 'required', 'auto'],
     'off',
-    'Whether clients speak TLS. optional: they may, and clear text is served too, for a change-over. required: clear text is refused. Servers speak to each other as before.',
+    'Whether the port speaks TLS. optional: clear text is served too, for a change-over. required: clear text is refused. auto: as required, with certificates that the server makes in its data folder; for one server alone.',
   ),
   certFile: optionalText(FILE, 'a path', 'none', 'The certificate of this server, with its chain; PEM.'),
   keyFile: optionalText(FILE, 'a path', 'none', 'The key of that certificate; PEM.'),
-  caFile: optionalText(FILE, 'a path', 'none', 'The authorities that vouch for certificates of clients; PEM.'),
-  clientCertificates: choice(
+  caFile: optionalText(FILE, 'a path', 'none', 'The authorities that vouch for clients and other servers; PEM.'),
+  peers: optionalChoice(
+    ['off', 'optional', 'required'],
+    'as `tls.mode` with a `caFile`, else off',
+    'TLS between servers. optional: a server is dialled in clear text when TLS fails. required: clear text is neither spoken nor taken.',
+  ),
+  clientCertificates: optionalChoice(
     ['none', 'optional', 'required'],
-    'none',
+    'optional with a `caFile` or the mode auto, else none',
     'Whether a client shows a certificate. One that `caFile` does not vouch for is refused.',
   ),
 });
@@ -258,6 +273,12 @@ export const optionsSchema = z.strictObject({
     'none',
     'The secret by which the servers recognise each other. Required as soon as a member is not on loopback. Give it in the environment or a file rather than as a flag.',
     true,
+  ),
+  peerSecretFile: optionalText(
+    FILE,
+    'a path',
+    'none',
+    'In place of `peerSecret`: a file with up to 8 secrets, one a line, which is read again when it changes. The server proves the first, and accepts all.',
   ),
   insecurePeers: boolean(
     false,

@@ -62,6 +62,13 @@ export const optionalText = (pattern: RegExp, allowed: string, fallback: string,
 export const choice = <const T extends readonly [string, ...string[]]>(values: T, fallback: T[number], doc: string) =>
   described(z.enum(values).default(fallback as never), { kind: 'choice', allowed: values.join(', '), doc });
 
+/** One of `values`, or nothing. */
+export const optionalChoice = <const T extends readonly [string, ...string[]]>(
+  values: T,
+  fallback: string,
+  doc: string,
+) => described(z.enum(values).optional(), { kind: 'choice', allowed: values.join(', '), doc, fallback });
+
 /** Texts that match `pattern`. */
 export const list = (pattern: RegExp, allowed: string, fallback: readonly string[], doc: string) =>
   described(

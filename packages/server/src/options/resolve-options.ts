@@ -4,13 +4,15 @@ import { optionsSchema, type ParsedOptions, type ServerOptionsInput } from './de
 import { describeOptions } from './describe-options.js';
 import { formatAddress, isLoopback, type Members } from './members.js';
 import { OptionError, type OptionProblem } from './option-error.js';
+import { settleTls, tlsContradiction, type TlsOptions } from './tls-options.js';
 
 /** Options that fit together: what a server runs with. */
-export interface ServerOptions extends Omit<ParsedOptions, 'members' | 'host' | 'port' | 'peerSecret'> {
+export interface ServerOptions extends Omit<ParsedOptions, 'members' | 'host' | 'port' | 'peerSecret' | 'tls'> {
   readonly members: Members;
   readonly host: string;
   readonly port: number;
   readonly peerSecret: string | undefined;
+  readonly tls: TlsOptions;
 }
 
 /** Where an option's value came from, by its key. */
@@ -39,7 +41,7 @@ function settle(parsed: ParsedOptions): ServerOptions {
   const [host, told] = given === '*' ? ['::', '0.0.0.0'] : [given, given];
   const port = parsed.port ?? own?.port ?? DEFAULT_PORT;
   const members: Members = parsed.members ?? new Map([[parsed.serverId, { host: told, port }]]);
-  return { ...parsed, members, host, port, peerSecret: parsed.peerSecret };
+  return { ...parsed, members, host, port, peerSecret: parsed.peerSecret, tls: settleTls(parsed.tls) };
 }
 
 function problemsOf(issue: z.core.$ZodIssue, input: unknown, origins: OptionOrigins): OptionProblem[] {
@@ -99,25 +101,18 @@ const RULES: readonly Rule[] = [
         }
       : undefined,
   (options) =>
-    options.peerSecret === undefined && !options.insecurePeers && reachableFromElsewhere(options)
+    (options.peerSecret ?? options.peerSecretFile) === undefined &&
+    !options.insecurePeers &&
+    reachableFromElsewhere(options)
       ? {
           key: 'peerSecret',
           problem: `members off loopback (${offLoopback(options).join(', ')}) need one, the same on every server; or set insecurePeers: true`,
         }
       : undefined,
-  ({ tls }) =>
-    tls.mode !== 'off' && (tls.certFile === undefined || tls.keyFile === undefined)
-      ? {
-          key: tls.certFile === undefined ? 'tls.certFile' : 'tls.keyFile',
-          problem: `with tls.mode ${tls.mode} a server needs a certificate and its key`,
-        }
-      : undefined,
-  ({ tls }) =>
-    tls.clientCertificates !== 'none' && tls.caFile === undefined
-      ? {
-          key: 'tls.caFile',
-          problem: 'it is needed to judge the certificates of clients, which tls.clientCertificates asks for',
-        }
+  ({ tls, members }) => tlsContradiction(tls, members.size),
+  ({ peerSecret, peerSecretFile }) =>
+    peerSecret !== undefined && peerSecretFile !== undefined
+      ? { key: 'peerSecretFile', problem: 'peerSecret is given too: leave one of them out' }
       : undefined,
   ({ timing }) =>
     timing.electionTimeoutMs < 2 * timing.heartbeatMs

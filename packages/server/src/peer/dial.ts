@@ -1,10 +1,12 @@
 import { connect, type Socket } from 'node:net';
+import type { SecureContext } from 'node:tls';
 import type { ServerId } from '@zkl/consensus';
+import { explainTlsError, startTls } from './dial-tls.js';
 import { HANDSHAKE_FRAME_BYTES_MAX } from './frame.js';
 import { FrameSocket } from './frame-socket.js';
 import type { Purpose } from './handshake-codec.js';
 import { dialHandshake, type LocalIdentity, type RemoteIdentity } from './handshake.js';
-import { PeerError, peerErrorOf } from './peer-error.js';
+import { PeerError, peerErrorOf, type PeerErrorCode } from './peer-error.js';
 import type { ResolvedPeerLimits } from './peer-limits.js';
 
 /** Where a server is reached. The name is resolved anew at each connect: identity is the id, never the address. */
@@ -21,6 +23,16 @@ export interface Dialled {
   readonly remote: RemoteIdentity;
 }
 
+interface Dial {
+  readonly peer: ServerId;
+  readonly address: PeerAddress;
+  readonly purpose: Purpose;
+  readonly local: LocalIdentity;
+  readonly limits: ResolvedPeerLimits;
+  readonly signal: AbortSignal;
+  readonly asks: boolean;
+}
+
 /** Connects to a peer and shakes hands. Rejects with a `PeerError`; an abort of `signal` ends it at once, and nothing stays open. `asks`: only for what the peer says of itself. */
 export async function dialPeer(
   peer: ServerId,
@@ -31,7 +43,27 @@ export async function dialPeer(
   signal: AbortSignal,
   asks = false,
 ): Promise<Dialled> {
-  const socket = await connectTo(peer, address, limits.connectTimeoutMs, signal);
+  const dial: Dial = { peer, address, purpose, local, limits, signal, asks };
+  const { tls } = local;
+  if (tls === undefined) return shakeHands(await connectTo(dial), dial);
+  try {
+    return await shakeHands(await connectWithTls(dial, tls.context()), dial);
+  } catch (error) {
+    if (tls.isRequired || !isTlsFailure(error)) throw error;
+    // At once, and not at the next dial: a question or a snapshot has only this one.
+    const dialled = await shakeHands(await connectTo(dial), dial).catch((inClearText: unknown) => {
+      throw isTlsFailure(inClearText) ? error : inClearText;
+    });
+    tls.onClearText(peer, error);
+    return dialled;
+  }
+}
+
+function isTlsFailure(error: unknown): error is PeerError {
+  return error instanceof PeerError && error.code === 'TLS_FAILED';
+}
+
+async function shakeHands(socket: Socket, { peer, purpose, local, limits, signal, asks }: Dial): Promise<Dialled> {
   const frames = new FrameSocket(socket, {
     frameBytesMax: HANDSHAKE_FRAME_BYTES_MAX,
     bufferedBytesMax: limits.bufferedBytesMax,
@@ -60,31 +92,48 @@ export async function dialPeer(
   }
 }
 
-function connectTo(peer: ServerId, address: PeerAddress, timeoutMs: number, signal: AbortSignal): Promise<Socket> {
+function connectTo(dial: Dial): Promise<Socket> {
+  const { address, limits } = dial;
+  const socket = address.connect?.() ?? connect({ host: address.host, port: address.port, noDelay: true });
+  return whenOpen(socket, 'connect', limits.connectTimeoutMs, dial);
+}
+
+async function connectWithTls(dial: Dial, context: SecureContext): Promise<Socket> {
+  const secure = startTls(await connectTo(dial), dial.address.host, context);
+  return whenOpen(secure, 'secureConnect', dial.limits.handshakeTimeoutMs, dial);
+}
+
+function whenOpen(socket: Socket, event: 'connect' | 'secureConnect', timeoutMs: number, dial: Dial): Promise<Socket> {
+  const { peer, address, signal } = dial;
   return new Promise((resolve, reject) => {
     const where = `server ${peer} at ${address.host}:${address.port}`;
-    const socket = address.connect?.() ?? connect({ host: address.host, port: address.port, noDelay: true });
-    const fail = (detail: string, cause?: unknown): void => {
+    const fail = (detail: string, cause?: unknown, code: PeerErrorCode = 'CONNECT_FAILED'): void => {
       finish();
       socket.on('error', () => undefined);
       socket.destroy();
-      reject(new PeerError('CONNECT_FAILED', `cannot reach ${where}: ${detail}`, { cause }));
+      reject(new PeerError(code, `cannot reach ${where}: ${detail}`, { cause }));
     };
     const onConnect = (): void => {
       finish();
       resolve(socket);
     };
-    const onError = (error: NodeJS.ErrnoException): void => fail(error.code ?? error.message, error);
+    const onError = (error: NodeJS.ErrnoException): void =>
+      event === 'connect'
+        ? fail(error.code ?? error.message, error)
+        : fail(`TLS failed: ${explainTlsError(error)}`, error, 'TLS_FAILED');
+    const onClose = (): void => onError(new Error('the connection was closed'));
     const onAbort = (): void => fail('given up');
     const timer = setTimeout(() => fail(`no answer in ${timeoutMs} ms`), timeoutMs);
     const finish = (): void => {
       clearTimeout(timer);
       signal.removeEventListener('abort', onAbort);
-      socket.off('connect', onConnect);
+      socket.off(event, onConnect);
       socket.off('error', onError);
+      socket.off('close', onClose);
     };
-    socket.on('connect', onConnect);
+    socket.on(event, onConnect);
     socket.on('error', onError);
+    if (event === 'secureConnect') socket.on('close', onClose);
     signal.addEventListener('abort', onAbort);
     if (signal.aborted) onAbort();
   });

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
 import { FrameReader } from './frame-reader.js';
 import { FrameWriter } from './frame-writer.js';
 import { encodeRefusal } from './handshake-codec.js';
@@ -16,6 +17,11 @@ export class FrameSocket {
   readonly writer = new FrameWriter();
   /** Where the other side is, for logs. */
   readonly remote: string;
+  /**
+   * Bytes that only the two ends of this TLS connection know; none in clear text. A proof that
+   * covers them is of no use to a man in the middle, whatever certificate he has.
+   */
+  readonly binding: Buffer;
   /** Bytes came in since this was last set to false. */
   heard = false;
   readonly #socket: Socket;
@@ -42,6 +48,7 @@ export class FrameSocket {
     this.#reader = new FrameReader(limits.frameBytesMax);
     this.#bufferedBytesMax = limits.bufferedBytesMax;
     this.remote = `${socket.remoteAddress ?? '?'}:${socket.remotePort ?? 0}`;
+    this.binding = bindingOf(socket);
     if (head !== undefined) this.#reader.push(head);
     socket.setNoDelay(true);
     socket.setKeepAlive(true, 10_000);
@@ -269,6 +276,14 @@ export class FrameSocket {
     this.#onClosed = new Set();
     for (const callback of callbacks) callback(error);
   }
+}
+
+/** The channel binding of RFC 9266. Nothing is proved on a connection that has ended. */
+function bindingOf(socket: Socket): Buffer {
+  const none = Buffer.alloc(0);
+  return socket instanceof TLSSocket && !socket.destroyed
+    ? socket.exportKeyingMaterial(32, 'EXPORTER-Channel-Binding', none)
+    : none;
 }
 
 function isRefusalCode(code: string): code is RefusalCode {

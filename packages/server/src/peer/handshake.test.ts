@@ -191,7 +191,7 @@ describe('a bad start', () => {
   it('that goes no further is ended, at any step', async () => {
     const cluster = await open({ handshakeTimeoutMs: 100, probeTimeoutMs: 50 });
     const [nothing, half, unproved] = await Promise.all([
-      send(cluster, Buffer.alloc(0)),
+      send(cluster, Buffer.alloc(1)),
       send(cluster, helloFrame().subarray(0, 30)),
       send(cluster, helloFrame()),
     ]);
@@ -207,7 +207,7 @@ describe('a bad start', () => {
 
   it('of many at once gives way to those that come later', async () => {
     const cluster = await open({ handshakesMax: 4, handshakeTimeoutMs: 2_000, probeTimeoutMs: 50 });
-    const stuck = Array.from({ length: 20 }, () => send(cluster, Buffer.alloc(0)));
+    const stuck = Array.from({ length: 20 }, () => send(cluster, Buffer.alloc(1)));
     await until(() => cluster.get(1).port.connections >= 20 || cluster.get(1).logger.of('peer_refused').length >= 10);
     await dial(cluster, identity());
     const ended = await Promise.all(stuck);

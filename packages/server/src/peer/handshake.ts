@@ -21,6 +21,7 @@ import {
   type VersionRange,
 } from './handshake-codec.js';
 import { PeerError } from './peer-error.js';
+import type { PeerSecrets, PeerSecurity } from './peer-security.js';
 
 /**
  * The versions of the peer protocol that this server speaks. Version 2 has introductions in the
@@ -29,7 +30,7 @@ import { PeerError } from './peer-error.js';
 export const PEER_PROTOCOL_VERSIONS: VersionRange = { min: 1, max: 2 };
 
 /** Who this server is, towards its peers. */
-export interface LocalIdentity {
+export interface LocalIdentity extends PeerSecurity {
   readonly id: ServerId;
   readonly clusterId: string;
   /** Shared by all servers of the cluster; the empty string is a secret that everyone knows. */
@@ -88,13 +89,14 @@ export async function dialHandshake(
   const challenge = decodeChallenge(cursor);
   if (challenge.server !== to) throw wrongServer(to, challenge.server);
   const version = commonVersion(local.versions, { min: challenge.version, max: challenge.version });
-  const transcript = [hello.frame.subarray(4), cursor.frame];
-  const ownProof = encodeProof('proof', proofOf(local.secret, 'dialler', transcript));
+  const transcript = [hello.frame.subarray(4), cursor.frame, frames.binding];
+  const [secret] = secretsOf(local);
+  const ownProof = encodeProof('proof', proofOf(secret, 'dialler', transcript));
   const remote = { id: to, incarnation: challenge.incarnation.toString('hex'), version };
   let introduction: Introduction | undefined;
   if (version < 2) frames.write([ownProof]);
   else {
-    const key = (role: AboutKey['role']): AboutKey => ({ secret: local.secret, role, transcript });
+    const key = (role: AboutKey['role']): AboutKey => ({ secret, role, transcript });
     frames.write([ownProof, encodeAbout(local.introductions.introduce(to, asks), key('dialler'))]);
     introduction = decodeAbout(expect(await frames.nextFrame(), FRAME.about), key('acceptor'));
     const refusal = local.introductions.onIntroduced(to, introduction, true);
@@ -103,7 +105,7 @@ export async function dialHandshake(
   }
   if (asks) return { ...remote, introduction };
   const proof = decodeProof(expect(await frames.nextFrame(), FRAME.welcome));
-  checkProof(proof, proofOf(local.secret, 'acceptor', transcript), to);
+  if (!timingSafeEqual(proof, proofOf(secret, 'acceptor', transcript))) throw badProof(to, frames);
   return { ...remote, introduction };
 }
 
@@ -133,12 +135,14 @@ export async function acceptHandshake(frames: FrameSocket, local: LocalIdentity)
     nonce: randomBytes(NONCE_BYTES),
   });
   frames.write([challenge]);
-  const transcript = [helloCursor.frame, challenge.subarray(4)];
+  const transcript = [helloCursor.frame, challenge.subarray(4), frames.binding];
   const proof = decodeProof(expect(await frames.nextFrame(), FRAME.proof));
-  checkProof(proof, proofOf(local.secret, 'dialler', transcript), hello.from);
+  // The rest of the handshake goes by the secret that the dialler has proved.
+  const secret = secretsOf(local).find((known) => timingSafeEqual(proof, proofOf(known, 'dialler', transcript)));
+  if (secret === undefined) throw badProof(hello.from, frames);
   let introduction: Introduction | undefined;
   if (version >= 2) {
-    const key = (role: AboutKey['role']): AboutKey => ({ secret: local.secret, role, transcript });
+    const key = (role: AboutKey['role']): AboutKey => ({ secret, role, transcript });
     introduction = decodeAbout(expect(await frames.nextFrame(), FRAME.about), key('dialler'));
     frames.write([encodeAbout(local.introductions.introduce(hello.from, false), key('acceptor'))]);
     const refusal = local.introductions.onIntroduced(hello.from, introduction, false);
@@ -152,7 +156,7 @@ export async function acceptHandshake(frames: FrameSocket, local: LocalIdentity)
     version,
     introduction,
     purpose: hello.purpose,
-    welcome: () => void frames.write([encodeProof('welcome', proofOf(local.secret, 'acceptor', transcript))]),
+    welcome: () => void frames.write([encodeProof('welcome', proofOf(secret, 'acceptor', transcript))]),
   };
 }
 
@@ -213,11 +217,15 @@ function proofOf(secret: string, role: 'dialler' | 'acceptor', transcript: reado
   return hmac.digest();
 }
 
-function checkProof(given: Buffer, right: Buffer, from: ServerId): void {
-  if (timingSafeEqual(given, right)) return;
-  throw new PeerError(
+function secretsOf(local: LocalIdentity): PeerSecrets {
+  return local.secrets?.() ?? [local.secret];
+}
+
+function badProof(from: ServerId, { binding }: FrameSocket): PeerError {
+  const orBetween = binding.byteLength === 0 ? '' : '. Or does something between the servers end TLS?';
+  return new PeerError(
     'BAD_PROOF',
-    `server ${from} does not prove that it knows the cluster's secret: set the same peer secret on every server; a line break or a space at its end counts`,
+    `server ${from} does not prove that it knows the cluster's secret: set the same peer secret on every server; a line break or a space at its end counts${orBetween}`,
   );
 }
 

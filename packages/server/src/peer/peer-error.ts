@@ -15,6 +15,7 @@
  *   do not belong together (see `judge`).
  * - `NOT_PREPARED`: the data folder of one is prepared for a level, and the other's is about to be.
  * - `WAITS_FOR_DATA`: neither of the two has data, and one has seen some that must not be left behind.
+ * - `TLS_FAILED`: a certificate is not trusted, or only one of the two speaks TLS.
  *
  * Seen by one side only: `CONNECT_FAILED`, `HANDSHAKE_TIMEOUT`, `LINK_CLOSED`, `LINK_SILENT` (nothing was heard for too long),
  * `SLOW_PEER` (more bytes wait for it than may be buffered), `NOT_CONNECTED`, `SNAPSHOT_ABORTED` (by its signal), `SNAPSHOT_STALLED` (no progress), `SNAPSHOT_BROKEN` (it did not arrive whole).
@@ -52,6 +53,7 @@ export const REFUSAL_CODES = [
   'LEVEL_UNKNOWN',
   'NOT_PREPARED',
   'WAITS_FOR_DATA',
+  'TLS_FAILED',
 ] as const;
 
 /** A code that is told to the other side. */
@@ -85,6 +87,7 @@ const MISCONFIGURATIONS: ReadonlySet<PeerErrorCode> = new Set<PeerErrorCode>([
   'MEMBERS_DIFFER',
   'LIMITS_DIFFER',
   'LEVEL_UNKNOWN',
+  'TLS_FAILED',
 ]);
 
 /** The error as a `PeerError`: what is none yet becomes the cause of one with this code. */

@@ -39,6 +39,7 @@ function playBack(frames: readonly string[]): { readonly socket: FrameSocket; re
   const left = frames.map((frame) => Buffer.from(frame, 'base64'));
   const said: string[] = [];
   const socket = {
+    binding: Buffer.alloc(0),
     nextFrame: async () => left.shift(),
     write: (pieces: readonly Buffer[]) => said.push((pieces.at(-1) as Buffer).subarray(4).toString('base64')),
   };

@@ -13,6 +13,7 @@ import type { Introduction } from '../history/introduction.js';
 import { PEER_PROTOCOL_VERSIONS, type Introductions, type LocalIdentity, type Newcomer } from './handshake.js';
 import { PeerError } from './peer-error.js';
 import { resolvePeerLimits, type PeerLimits, type ResolvedPeerLimits } from './peer-limits.js';
+import type { PeerSecurity } from './peer-security.js';
 import { PeerSession } from './peer-session.js';
 import { SILENT_INTRODUCTIONS } from './silent-introductions.js';
 import { receiveSnapshot } from './snapshot-receiver.js';
@@ -31,6 +32,7 @@ export interface TcpPeerTransportOptions {
   readonly members: ReadonlyMap<ServerId, PeerAddress>;
   /** Shared by all servers. Without one, everybody who reaches the port may claim to be a member. */
   readonly secret: string | undefined;
+  readonly security?: PeerSecurity | undefined;
   readonly logger: Logger;
   /** See `PEER_LIMITS` for defaults and bounds. */
   readonly limits?: PeerLimits | undefined;
@@ -110,6 +112,7 @@ export class TcpPeerTransport implements PeerTransport {
       id: options.id,
       clusterId: options.clusterId,
       secret: options.secret ?? '',
+      ...options.security,
       versions: { ...(options.versions ?? PEER_PROTOCOL_VERSIONS) },
       incarnation: randomBytes(INCARNATION_BYTES),
       isMember: (id) => options.members.has(id),

@@ -6,6 +6,9 @@ import { closeAll, dial, get1, get2, open, session, until } from './test-port.js
 
 afterEach(closeAll);
 
+/** The byte after the magic tells that no TLS follows. */
+const PEER_START = Buffer.concat([PEER_MAGIC, Buffer.from([0x40])]);
+
 describe('one port for all protocols', () => {
   it('serves HTTP/1.1, HTTP/2 and peers beside each other', async () => {
     const { port, peers } = await open();
@@ -28,17 +31,26 @@ describe('one port for all protocols', () => {
     const text = Buffer.from('GET /slow HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n');
     for (let at = 0; at < text.length; at++) {
       http.socket.write(text.subarray(at, at + 1));
-      if (at < PEER_MAGIC.length) peer.socket.write(PEER_MAGIC.subarray(at, at + 1));
+      if (at < PEER_START.length) peer.socket.write(PEER_START.subarray(at, at + 1));
       await new Promise((resolve) => setTimeout(resolve, 1));
     }
     await until(() => http.closed() && peers.length === 1);
     expect(http.received()).toContain('1.1 /slow');
-    expect(peers[0]?.head).toEqual(PEER_MAGIC);
+    expect(peers[0]?.head).toEqual(PEER_START);
+  });
+
+  it('tells a TLS hello that it speaks no TLS', async () => {
+    const { port, refused } = await open();
+    const client = dial(port);
+    client.socket.write('\x16\x03\x01\x02\x00\x01');
+    await until(() => client.closed());
+    expect(client.received()).toContain('This port speaks no TLS');
+    expect(refused).toEqual(['tls-failed']);
   });
 
   it('closes whatever speaks anything else', async () => {
     const { port, refused } = await open();
-    const garbage = ['\x16\x03\x01\x02\x00\x01', '\x00\x00\x00\x2d', 'ruok', 'GETX / HTTP/1.1\r\n\r\n', '\x89ZKLPEEP'];
+    const garbage = ['\x16\x02\x01\x02\x00\x01', '\x00\x00\x00\x2d', 'ruok', 'GETX / HTTP/1.1\r\n\r\n', '\x89ZKLPEEP'];
     const clients = garbage.map((bytes) => {
       const client = dial(port);
       client.socket.write(Buffer.from(bytes, 'latin1'));
@@ -142,7 +154,7 @@ describe('caps', () => {
     two.socket.write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
     await until(() => two.closed());
     const peer = dial(port);
-    peer.socket.write(PEER_MAGIC);
+    peer.socket.write(PEER_START);
     await until(() => peers.length === 1);
     expect(refused).toEqual(['too-many-connections', 'too-many-connections']);
     expect(kept.some((client) => client.closed())).toBe(false);
@@ -251,7 +263,7 @@ describe('opening and closing', () => {
     one.socket.write('GET / HTTP/1.1\r\nhost: a\r\n\r\n');
     const two = get2(session(port), '/');
     const peer = dial(port);
-    peer.socket.write(PEER_MAGIC);
+    peer.socket.write(PEER_START);
     two.catch(() => undefined);
     await until(() => waiting.length === 2 && peers.length === 1);
     const beganMs = performance.now();

@@ -1,20 +1,23 @@
 import { once } from 'node:events';
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import {
-  createServer as createHttp2Server,
-  type Http2Server,
-  type Http2ServerRequest,
-  type Http2ServerResponse,
-  type IncomingHttpHeaders,
-  type ServerHttp2Stream,
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type {
+  Http2Server,
+  Http2ServerRequest,
+  Http2ServerResponse,
+  IncomingHttpHeaders,
+  ServerHttp2Stream,
 } from 'node:http2';
 import type { AddressInfo, Socket } from 'node:net';
+import { encodeRefusal } from '../peer/handshake-codec.js';
+import type { ServerTls } from '../tls/server-tls.js';
+import { ClearTextClients, type ClearText } from './clear-text-clients.js';
 import { ConnectionCaps } from './connection-caps.js';
 import { Http2Guard } from './http2-guard.js';
+import { createHttp1, createHttp2 } from './http-servers.js';
+import { ALPN_NEEDED, inHttp1, inHttp2, NO_TLS, PEER_TLS_NEEDED, TLS_NEEDED, type LastWords } from './last-words.js';
 import { portErrorOf } from './port-error.js';
-import type { TlsDoor, TlsDoorEvents } from '../tls/tls-door.js';
 import { resolvePortLimits, type PortLimits, type ResolvedPortLimits } from './port-limits.js';
-import { sniffProtocol, type SniffedProtocol } from './protocol-sniffer.js';
+import { PEER_MAGIC, sniffProtocol, type SniffedProtocol } from './protocol-sniffer.js';
 
 /** Why a connection was closed before anything was served on it. */
 export type ConnectionRefusal =
@@ -54,17 +57,9 @@ export interface OnePortOptions {
    * Connections that begin with a TLS hello, and what they may find within. Default: they are
    * closed.
    */
-  readonly tls?: PortTls | undefined;
+  readonly tls?: ServerTls | undefined;
   /** A connection was closed unserved: for counters and logs. */
   readonly onRefused?: ((reason: ConnectionRefusal, remoteAddress: string) => void) | undefined;
-}
-
-/** TLS on the port. */
-export interface PortTls {
-  /** Clients that speak clear text are refused. */
-  readonly isRequired: boolean;
-  /** Makes what takes such connections. */
-  readonly door: (events: TlsDoorEvents) => Pick<TlsDoor, 'accept'>;
 }
 
 /** What serves connections that began with the magic of direct ones. */
@@ -72,7 +67,7 @@ export interface DirectService {
   /** `head` is what was read so far, the magic included; the socket is paused. */
   accept(socket: Socket, head: Buffer): void;
   /** Says why a connection cannot stay. Whoever calls it ends the connection. */
-  refuse(socket: Socket, why: 'TOO_MANY_CONNECTIONS' | 'TLS_NEEDED'): void;
+  refuse(socket: Socket, why: 'TOO_MANY_CONNECTIONS' | LastWords): void;
   /** No connection takes new calls; each ends when those under way have. */
   closeAll(): void;
   /** Stops what it does by itself. */
@@ -92,6 +87,8 @@ export interface OnePort {
   readonly address: { readonly host: string; readonly port: number };
   /** Connections that are open now, of every kind. */
   readonly connections: number;
+  /** The clients that speak no TLS. */
+  clearText(): ClearText;
   /**
    * Stops accepting, tells HTTP clients (GOAWAY, `connection: close`), waits up to `graceMs` for requests under way, then destroys what is left,
    * connections of peers included. Resolves when every socket is closed. May be called again; the first call's grace counts.
@@ -105,7 +102,7 @@ export interface OnePort {
 }
 
 /**
- * Opens one plain-text port for HTTP/1.1, HTTP/2 (with prior knowledge), direct connections and peers, told apart by their first bytes; whatever speaks anything else is
+ * Opens one port for HTTP/1.1, HTTP/2 (with prior knowledge), direct connections and peers, told apart by their first bytes; whatever speaks anything else is
  * closed. Rejects with a `PortError`, or an `OptionRangeError` for a limit out of its range.
  */
 export async function listenOnePort(options: OnePortOptions): Promise<OnePort> {
@@ -127,7 +124,7 @@ class ListeningPort implements OnePort {
   readonly #caps: ConnectionCaps;
   readonly #guard: Http2Guard;
   readonly #direct: DirectService | undefined;
-  readonly #tls: Pick<TlsDoor, 'accept'> | undefined;
+  readonly #clearText = new ClearTextClients();
   readonly #http1: Server;
   readonly #http2: Http2Server;
   /** What node:http itself does with a connection: taken off the server, so that the sniffer comes first. */
@@ -144,10 +141,6 @@ class ListeningPort implements OnePort {
     this.#caps = new ConnectionCaps(limits);
     this.#guard = new Http2Guard(limits);
     this.#direct = options.direct?.(limits);
-    this.#tls = options.tls?.door({
-      onSecure: (secure, raw) => this.#sniff(secure, raw),
-      onFailed: () => options.onRefused?.('tls-failed', ''),
-    });
     // The HTTP/1.1 server owns the port: only a server that listens itself enforces its header and request timeouts.
     this.#http1 = createHttp1(limits);
     this.#serveHttp1 = this.#http1.listeners('connection') as ((socket: Socket) => void)[];
@@ -175,6 +168,10 @@ class ListeningPort implements OnePort {
     return this.#caps.size;
   }
 
+  clearText(): ClearText {
+    return this.#clearText.read();
+  }
+
   async listen(): Promise<void> {
     const { host, port, listen } = this.#options;
     if (listen !== undefined) {
@@ -183,7 +180,8 @@ class ListeningPort implements OnePort {
       return;
     }
     try {
-      this.#http1.listen({ host, port, backlog: 1_024 });
+      // Without a host Node.js takes all addresses, also on a machine that has no IPv6.
+      this.#http1.listen({ host: host === '::' ? undefined : host, port, backlog: 1_024 });
       await once(this.#http1, 'listening');
       const bound = this.#http1.address() as AddressInfo;
       this.#address = { host: bound.address, port: bound.port };
@@ -240,47 +238,73 @@ class ListeningPort implements OnePort {
     }
     socket.setNoDelay(true);
     socket.setKeepAlive(true, 60_000);
-    this.#sniff(socket, socket);
+    this.#sniff(socket, socket, (protocol, head) => this.#route(socket, protocol, head));
   }
 
   /** @param raw - What the port counts: the connection below, if `socket` is encrypted. */
-  #sniff(socket: Socket, raw: Socket): void {
+  #sniff(socket: Socket, raw: Socket, onKnown: (protocol: SniffedProtocol, head: Buffer) => void): void {
     this.#sniffing.add(raw);
     sniffProtocol(socket, this.#limits.sniffTimeoutMs, (result) => {
       this.#sniffing.delete(raw);
-      if (result.head !== undefined) this.#route(socket, result.kind, result.head, raw);
+      if (result.head !== undefined) onKnown(result.kind, result.head);
       else if (result.kind === 'timeout') this.#refuse(socket, 'sniff-timeout');
       else if (result.kind === 'unknown') this.#refuse(socket, 'unknown-protocol');
       else socket.destroy();
     });
   }
 
-  #route(socket: Socket, protocol: SniffedProtocol, head: Buffer, raw: Socket): void {
-    const isClear = socket === raw;
-    if (!isClear && (protocol === 'peer' || protocol === 'tls')) return this.#refuse(socket, 'unknown-protocol');
-    if (protocol === 'peer') {
-      this.#peers.add(socket);
-      this.#options.onPeer(socket, head);
-      return;
-    }
-    const refusal = this.#caps.overClientCaps(raw);
+  #route(socket: Socket, protocol: SniffedProtocol, head: Buffer): void {
+    if (protocol === 'peer' || protocol === 'peer-tls') return this.#routePeer(socket, protocol, head);
+    const refusal = this.#caps.overClientCaps(socket);
     if (refusal !== undefined) {
       if (protocol === 'http1') socket.write(OVERLOADED);
       if (protocol === 'direct') this.#direct?.refuse(socket, 'TOO_MANY_CONNECTIONS');
-      this.#refuse(socket, refusal);
-      return;
+      return this.#refuse(socket, refusal);
     }
-    if (protocol === 'tls') {
-      if (this.#tls === undefined) this.#refuse(socket, 'unknown-protocol');
-      else this.#tls.accept(socket, head);
-      return;
-    }
-    if (isClear && this.#options.tls?.isRequired === true) {
-      if (protocol === 'http1') socket.write(TLS_NEEDED);
-      if (protocol === 'direct') this.#direct?.refuse(socket, 'TLS_NEEDED');
-      this.#refuse(socket, 'tls-needed');
-      return;
-    }
+    if (protocol === 'tls') return this.#secure('client', socket, head);
+    if (this.#options.tls?.isRequiredOf('client') === true) return this.#turnAway(socket, protocol, TLS_NEEDED);
+    this.#clearText.add(socket);
+    this.#serve(socket, protocol, head);
+  }
+
+  #routePeer(socket: Socket, protocol: 'peer' | 'peer-tls', head: Buffer): void {
+    this.#peers.add(socket);
+    if (protocol === 'peer-tls') this.#secure('server', socket, head.subarray(PEER_MAGIC.byteLength));
+    else if (this.#options.tls?.isRequiredOf('server') === true) this.#turnAway(socket, protocol, PEER_TLS_NEEDED);
+    else this.#serve(socket, protocol, head);
+  }
+
+  #secure(visitors: 'client' | 'server', raw: Socket, hello: Buffer): void {
+    const { tls } = this.#options;
+    if (tls === undefined) return this.#turnAway(raw, 'http1', NO_TLS);
+    this.#sniffing.add(raw);
+    tls.accept(visitors, raw, hello, ({ secure, refusal }) => {
+      this.#sniffing.delete(raw);
+      if (secure === undefined) return this.#options.onRefused?.('tls-failed', raw.remoteAddress ?? '');
+      this.#sniff(secure, raw, (protocol, head) => {
+        if (!WITHIN_TLS[visitors].includes(protocol)) this.#refuse(secure, 'unknown-protocol');
+        else if (refusal !== undefined)
+          this.#turnAway(secure, protocol, { code: 'CREDENTIALS_REFUSED', message: refusal });
+        else if (protocol === 'http2' && secure.alpnProtocol !== 'h2') this.#turnAway(secure, protocol, ALPN_NEEDED);
+        else this.#serve(secure, protocol, head);
+      });
+    });
+  }
+
+  /** Says why in the connection's own protocol. Nothing that it sends is served. */
+  #turnAway(socket: Socket, protocol: SniffedProtocol, words: LastWords): void {
+    const reason = words === TLS_NEEDED || words === PEER_TLS_NEEDED ? 'tls-needed' : 'tls-failed';
+    this.#options.onRefused?.(reason, socket.remoteAddress ?? '');
+    if (protocol === 'direct') this.#direct?.refuse(socket, words);
+    else if (protocol === 'peer') socket.write(encodeRefusal({ code: 'TLS_FAILED', detail: words.message }));
+    else socket.write(protocol === 'http2' ? inHttp2(words) : inHttp1(words));
+    // To close over unread bytes would reset the connection, and the words would be lost.
+    socket.end().resume();
+    setTimeout(() => socket.destroy(), LINGER_MS).unref();
+  }
+
+  #serve(socket: Socket, protocol: SniffedProtocol, head: Buffer): void {
+    if (protocol === 'peer') return this.#options.onPeer(socket, head);
     if (protocol === 'direct') {
       if (this.#direct === undefined) this.#refuse(socket, 'unknown-protocol');
       else this.#direct.accept(socket, head);
@@ -304,39 +328,14 @@ class ListeningPort implements OnePort {
   }
 }
 
+/** A client cannot take the places of servers by coming through their door. */
+const WITHIN_TLS: Readonly<Record<'client' | 'server', readonly SniffedProtocol[]>> = {
+  client: ['direct', 'http1', 'http2'],
+  server: ['peer'],
+};
+
 /** An HTTP/1.1 client beyond the caps at least reads why. */
 const OVERLOADED = 'HTTP/1.1 503 Service Unavailable\r\nconnection: close\r\ncontent-length: 0\r\n\r\n';
 
-const TLS_WORDS = 'This port speaks TLS: write https:// here, and zkls:// for a client of zkl.\n';
-const TLS_NEEDED = `HTTP/1.1 400 Bad Request\r\nconnection: close\r\ncontent-type: text/plain\r\ncontent-length: ${TLS_WORDS.length}\r\n\r\n${TLS_WORDS}`;
-
-function createHttp1(limits: ResolvedPortLimits): Server {
-  return createServer({
-    maxHeaderSize: limits.headerBytesMax,
-    // node:http insists that the headers' share is no larger than the whole.
-    headersTimeout: Math.min(limits.headersTimeoutMs, limits.requestTimeoutMs || limits.headersTimeoutMs),
-    requestTimeout: limits.requestTimeoutMs,
-    keepAliveTimeout: limits.keepAliveTimeoutMs,
-    connectionsCheckingInterval: Math.min(1_000, limits.headersTimeoutMs),
-    noDelay: true,
-  });
-}
-
-function createHttp2(limits: ResolvedPortLimits): Http2Server {
-  // nghttp2 ends a connection for resets too, from 33 a second on, and says less well why: the
-  // guard is to come first. Node.js 20 does not know these.
-  const later = { streamResetBurst: 2 * limits.http2ResetBurst, streamResetRate: 2 * limits.http2ResetsPerSecond };
-  return createHttp2Server({
-    ...later,
-    maxSessionMemory: limits.http2SessionMemoryMiB,
-    maxSettings: 32,
-    maxSessionInvalidFrames: limits.http2InvalidFramesMax,
-    maxSessionRejectedStreams: limits.http2InvalidFramesMax,
-    settings: {
-      enablePush: false,
-      initialWindowSize: limits.http2StreamWindowBytes,
-      maxConcurrentStreams: limits.http2StreamsMax,
-      maxHeaderListSize: limits.headerBytesMax,
-    },
-  });
-}
+/** How long a refused connection stays open, so that the other side can read why. */
+const LINGER_MS = 1_000;

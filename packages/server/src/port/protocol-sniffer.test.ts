@@ -4,7 +4,8 @@ import { classifyFirstBytes, PEER_MAGIC } from './protocol-sniffer.js';
 
 describe('classifyFirstBytes', () => {
   const known: [string, Buffer][] = [
-    ['peer', PEER_MAGIC],
+    ['peer', Buffer.concat([PEER_MAGIC, Buffer.from([0x16, 0x01])])],
+    ['peer-tls', Buffer.concat([PEER_MAGIC, Buffer.from([0x16, 0x03])])],
     ['http2', Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n')],
     ['http1', Buffer.from('GET / HTTP/1.1\r\n')],
     ['http1', Buffer.from('POST /zkl HTTP/1.1\r\n')],
@@ -24,7 +25,7 @@ describe('classifyFirstBytes', () => {
     expect(classifyFirstBytes(Buffer.from('\r\nGET / HTTP/1.1\r\n'))).toBe('http1');
     expect(classifyFirstBytes(Buffer.from('\n\nPOST / HTTP/1.1\r\n'))).toBe('http1');
     expect(classifyFirstBytes(Buffer.from('\r\nPRI * HTTP/2.0\r\n'))).toBe('unknown');
-    expect(classifyFirstBytes(Buffer.concat([Buffer.from('\r\n'), PEER_MAGIC]))).toBe('unknown');
+    expect(classifyFirstBytes(Buffer.concat([Buffer.from('\r\n'), PEER_MAGIC, Buffer.alloc(1)]))).toBe('unknown');
     expect(classifyFirstBytes(Buffer.from('\r\n'.repeat(5)))).toBe('unknown');
   });
 

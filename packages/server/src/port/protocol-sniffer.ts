@@ -8,16 +8,20 @@ import { CALL_MAGIC } from '@zkl/wire';
 export const PEER_MAGIC: Buffer = Buffer.from([0x89, 0x5a, 0x4b, 0x4c, 0x50, 0x45, 0x45, 0x52]); // 0x89 "ZKLPEER"
 
 /** What a connection speaks, by its first bytes. */
-export type SniffedProtocol = 'http1' | 'http2' | 'peer' | 'direct' | 'tls';
+export type SniffedProtocol = 'http1' | 'http2' | 'peer' | 'peer-tls' | 'direct' | 'tls';
 
 const METHODS = ['GET', 'HEAD', 'POST', 'PUT', 'DELETE', 'CONNECT', 'OPTIONS', 'TRACE', 'PATCH'];
 
+/** A handshake of any version. No hello of a server has the length that these bytes would mean. */
+const TLS_HELLO = Buffer.from([0x16, 0x03]);
+
+/** One that begins with another one stands before it. */
 const SIGNATURES: readonly { readonly protocol: SniffedProtocol; readonly bytes: Buffer }[] = [
+  { protocol: 'peer-tls', bytes: Buffer.concat([PEER_MAGIC, TLS_HELLO]) },
   { protocol: 'peer', bytes: PEER_MAGIC },
   { protocol: 'direct', bytes: Buffer.from(CALL_MAGIC) },
   { protocol: 'http2', bytes: Buffer.from('PRI ') },
-  // A handshake of any version.
-  { protocol: 'tls', bytes: Buffer.from([0x16, 0x03]) },
+  { protocol: 'tls', bytes: TLS_HELLO },
   ...METHODS.map((method) => ({ protocol: 'http1' as const, bytes: Buffer.from(`${method} `) })),
 ];
 
@@ -39,14 +43,12 @@ export function classifyFirstBytes(head: Uint8Array): SniffedProtocol | 'more' |
 }
 
 function classify(head: Uint8Array): SniffedProtocol | 'more' | 'unknown' {
-  let possible = false;
   for (const { protocol, bytes } of SIGNATURES) {
     const length = Math.min(head.byteLength, bytes.byteLength);
     if (bytes.compare(head, 0, length, 0, length) !== 0) continue;
-    if (length === bytes.byteLength) return protocol;
-    possible = true;
+    return length === bytes.byteLength ? protocol : 'more';
   }
-  return possible ? 'more' : 'unknown';
+  return 'unknown';
 }
 
 /** What a sniffer found; `head` is what was read so far, and is no longer in the socket. */

@@ -1,72 +1,79 @@
-import { Pace } from '../history/pace.js';
+import type { Socket } from 'node:net';
+import type { Watched, WatchedFiles } from '../files/watched-files.js';
 import type { Logger } from '../observability/logger.js';
 import type { ServerOptions } from '../options/resolve-options.js';
-import type { PortTls } from '../port/one-port.js';
-import { TlsDoor } from './tls-door.js';
-import { isSame, readTlsFiles, type TlsMaterial } from './tls-files.js';
+import { CertifiedClients } from './certified-clients.js';
+import { TlsDoor, type DoorRules, type Handshaken } from './tls-door.js';
+import { watchTlsFiles, type TlsMaterial } from './tls-files.js';
 
-/** How often it is looked whether the files have changed, in milliseconds. */
-const LOOK_MS = 10_000;
-
-/** How often the same failure of clients is told, in milliseconds. */
+/** In this time each reason of a failure is logged once, and so many reasons at most. */
 const TELL_AGAIN_MS = 60_000;
+const REASONS_MAX = 32;
+
+type Visitors = DoorRules['visitors'];
 
 /**
- * The TLS of a server's port, with the certificates of its files. Their content is read again and
- * again: what renews certificates puts new files, or links, in their place.
+ * The TLS of a server's port, with the certificates of its files. Other servers have a door of their
+ * own, so they never wait behind clients.
  */
-export class ServerTls implements PortTls {
-  readonly isRequired: boolean;
+export class ServerTls {
   readonly #options: ServerOptions['tls'];
   readonly #logger: Logger;
-  #material: TlsMaterial;
-  #timer: NodeJS.Timeout | undefined;
-  #complaint: string | undefined;
+  readonly #material: Watched<TlsMaterial>;
+  readonly #doors: Readonly<Record<Visitors, TlsDoor>>;
+  readonly #certified = new CertifiedClients(() => this.material.authorities);
+  readonly #told = new Set<string>();
+  #toldSinceMs = 0;
 
   /** @throws {@link ServerError} `CONFIGURATION` when the files cannot be used. */
-  constructor(options: ServerOptions['tls'], logger: Logger) {
-    this.isRequired = options.mode === 'required';
+  constructor(options: ServerOptions['tls'], logger: Logger, files: WatchedFiles) {
     this.#options = options;
     this.#logger = logger;
-    this.#material = readTlsFiles(options);
-  }
-
-  readonly door: PortTls['door'] = (events) => {
-    this.stop();
-    const { clientCertificates } = this.#options;
-    const told = new Pace(TELL_AGAIN_MS);
-    const door = new TlsDoor(this.#material, clientCertificates, {
-      onSecure: (secure, raw) => events.onSecure(secure, raw),
-      onFailed: (reason) => {
-        events.onFailed(reason);
-        if (told.isDue(reason))
-          this.#logger.warn({ event: 'tls_failed', reason }, `a TLS connection failed: ${reason}`);
-      },
+    this.#material = watchTlsFiles(options, files, (renewed) => {
+      for (const door of Object.values(this.#doors)) door.renew(renewed);
     });
-    this.#timer = setInterval(() => this.#look(door), LOOK_MS).unref();
-    return door;
-  };
-
-  stop(): void {
-    clearInterval(this.#timer);
+    const { material } = this;
+    const certificates = options.clientCertificates;
+    this.#doors = {
+      client: new TlsDoor(material, { visitors: 'client', certificates }),
+      server: new TlsDoor(material, {
+        visitors: 'server',
+        certificates: certificates === 'required' ? 'required' : 'none',
+      }),
+    };
+    if (material.untimely !== undefined)
+      logger.error({ event: 'certificate_invalid' }, `${material.untimely}: nobody will trust it`);
   }
 
-  /**
-   * Files that cannot be used change nothing: the certificate and its key come one after the other.
-   */
-  #look(door: TlsDoor): void {
-    try {
-      const material = readTlsFiles(this.#options);
-      this.#complaint = undefined;
-      if (isSame(material, this.#material)) return;
-      door.renew(material);
-      this.#material = material;
-      this.#logger.info({ event: 'certificates_renewed' }, 'new connections get the certificate that is there now');
-    } catch (error) {
-      const message = error instanceof Error ? error.message : String(error);
-      if (message === this.#complaint) return;
-      this.#complaint = message;
-      this.#logger.error({ event: 'certificates_unusable' }, `${message}. The certificate before it stays in use`);
+  /** What is in force. */
+  get material(): TlsMaterial {
+    return this.#material.value;
+  }
+
+  /** Whether clear text of these is refused. */
+  isRequiredOf(visitors: Visitors): boolean {
+    return visitors === 'server' ? this.#options.peers === 'required' : this.#options.mode !== 'optional';
+  }
+
+  /** Makes the handshake, and calls `done` once. `head` is what was read of the hello. */
+  accept(visitors: Visitors, socket: Socket, head: Buffer, done: (result: Handshaken) => void): void {
+    const address = socket.remoteAddress ?? '';
+    this.#doors[visitors].accept(socket, head, (result) => {
+      if (result.refusal !== undefined) this.#tell(result.refusal, address);
+      if (result.secure !== undefined && visitors === 'client')
+        this.#certified.add(result.secure, result.material.authorities);
+      done(result);
+    });
+  }
+
+  #tell(reason: string, address: string): void {
+    const nowMs = performance.now();
+    if (nowMs - this.#toldSinceMs > TELL_AGAIN_MS) {
+      this.#told.clear();
+      this.#toldSinceMs = nowMs;
     }
+    if (this.#told.has(reason) || this.#told.size >= REASONS_MAX) return;
+    this.#told.add(reason);
+    this.#logger.warn({ event: 'tls_failed', reason, address }, `a TLS connection from ${address} failed: ${reason}`);
   }
 }

@@ -1,5 +1,5 @@
 import type { TLSSocket } from 'node:tls';
-import type { CertificateFacts } from './certificate-facts.js';
+import type { CertificateFacts } from '../certificates/certificate-facts.js';
 
 /** What TLS has established about a connection. It never changes. */
 export interface SocketSecurity {

@@ -1,39 +1,37 @@
 import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TlsOptions, type TLSSocket } from 'node:tls';
-import { factsOf } from './certificate-facts.js';
+import { factsOf, hasUse } from '../certificates/certificate-facts.js';
+import { whenFirstRecord } from './first-record.js';
+import { HandshakeQueue } from './handshake-queue.js';
 import { markSecure } from './socket-security.js';
 import type { TlsMaterial } from './tls-files.js';
 
-/** Whether clients show a certificate: see the option `tls.clientCertificates`. */
-export type ClientCertificates = 'none' | 'optional' | 'required';
+/** How long the hello may take, and then the wait for a turn with the handshake; in milliseconds. */
+const HELLO_MS = 5_000;
+const HANDSHAKE_MS = 15_000;
 
-/**
- * Handshakes under way, at most; more connections wait unread. A handshake costs some milliseconds
- * of processor time, and after a change of leader all clients come at once.
- */
-const HANDSHAKES_MAX = 128;
-/**
- * How long a handshake may take, in milliseconds; and how long one may be silent while others wait.
- */
-const HANDSHAKE_MS = 30_000;
-const SILENCE_MS = 2_000;
-const LOOK_MS = 500;
-
-interface Handshake {
-  readonly socket: Socket;
-  bytesRead: number;
-  heardAtMs: number;
-  /** Why it ended, if that is known. */
-  reason: string;
+/** Who comes to a door, and whether they show a certificate. */
+export interface DoorRules {
+  readonly visitors: 'client' | 'server';
+  readonly certificates: 'none' | 'optional' | 'required';
 }
 
-/** Whom a door tells what became of a connection. */
-export interface TlsDoorEvents {
-  /** The handshake is done. @param raw - The connection below. */
-  onSecure(secure: TLSSocket, raw: Socket): void;
-  /** There was none, and the connection is closed. */
-  onFailed(reason: string): void;
+/** What became of a connection. */
+export type Handshaken =
+  | {
+      readonly secure: TLSSocket;
+      /** The files by which its certificate was judged. */
+      readonly material: TlsMaterial;
+      /** Why it may not stay. It is open only to be told so. */
+      readonly refusal: string | undefined;
+    }
+  | { readonly secure: undefined; readonly refusal: string };
+
+interface Handshake {
+  material: TlsMaterial;
+  timer: NodeJS.Timeout;
+  readonly done: (result: Handshaken) => void;
 }
 
 /**
@@ -41,136 +39,130 @@ export interface TlsDoorEvents {
  * hello, and gives back what is within.
  */
 export class TlsDoor {
-  readonly #certificates: ClientCertificates;
-  readonly #events: TlsDoorEvents;
+  readonly #rules: DoorRules;
   readonly #server: Server;
-  /** By `keyOf`: an encrypted socket does not tell which one it is on. */
-  readonly #underWay = new Map<string, Handshake>();
-  readonly #waiting = new Set<{ readonly socket: Socket; readonly head: Buffer }>();
-  #timer: NodeJS.Timeout | undefined;
+  readonly #handshakes = new Map<Socket, Handshake>();
+  readonly #queue = new HandshakeQueue((socket) => this.#begin(socket));
+  #material: TlsMaterial;
 
-  constructor(material: TlsMaterial, certificates: ClientCertificates, events: TlsDoorEvents) {
-    this.#certificates = certificates;
-    this.#events = events;
+  constructor(material: TlsMaterial, rules: DoorRules) {
+    this.#rules = rules;
+    this.#material = material;
     // It never listens: connections are handed to it.
-    this.#server = createServer(optionsOf(material, certificates));
+    this.#server = createServer(optionsOf(material, rules));
     this.#server.on('secureConnection', (secure: TLSSocket) => this.#onSecure(secure));
-    this.#server.on('tlsClientError', (error: Error, secure: TLSSocket) => {
-      this.#end(secure, error.message);
+    this.#server.on('tlsClientError', (error: Error & { reason?: string }, secure: TLSSocket) => {
+      const socket = this.#socketBelow(secure);
+      // Node.js leaves it open.
+      secure.destroy();
+      if (socket !== undefined) this.#fail(socket, error.reason ?? ENDED);
     });
   }
 
   /** Connections from now on get these; those that stand are left alone. */
   renew(material: TlsMaterial): void {
-    this.#server.setSecureContext(optionsOf(material, this.#certificates));
+    this.#server.setSecureContext(optionsOf(material, this.#rules));
+    this.#material = material;
   }
 
-  /** @param head - What was read of it. The socket is paused. */
-  accept(socket: Socket, head: Buffer): void {
-    const waiting = { socket, head };
-    // A socket that is closed does not tell it any more.
-    const key = keyOf(socket);
-    this.#waiting.add(waiting);
-    socket.once('close', () => {
-      this.#waiting.delete(waiting);
-      this.#onClosed(key, socket);
+  /** Calls `done` once. `head` is what was read of the hello; the socket is paused. */
+  accept(socket: Socket, head: Buffer, done: (result: Handshaken) => void): void {
+    // node:http makes sockets that stay when the other side has gone.
+    socket.allowHalfOpen = false;
+    this.#handshakes.set(socket, { material: this.#material, timer: this.#limit(socket, 'hello', HELLO_MS), done });
+    socket.once('close', () => this.#fail(socket, ENDED));
+    whenFirstRecord(socket, head, () => {
+      const handshake = this.#handshakes.get(socket);
+      if (handshake === undefined) return;
+      clearTimeout(handshake.timer);
+      handshake.timer = this.#limit(socket, 'handshake', HANDSHAKE_MS);
+      this.#queue.add(socket);
     });
-    this.#next();
   }
 
-  #next(): void {
-    for (const waiting of this.#waiting) {
-      if (this.#underWay.size >= HANDSHAKES_MAX) break;
-      this.#waiting.delete(waiting);
-      this.#begin(waiting.socket, waiting.head);
-    }
-    if (this.#waiting.size > 0) this.#timer ??= setInterval(() => this.#endSilent(), LOOK_MS).unref();
-    else {
-      clearInterval(this.#timer);
-      this.#timer = undefined;
-    }
+  #limit(socket: Socket, what: string, timeoutMs: number): NodeJS.Timeout {
+    return setTimeout(() => this.#fail(socket, `the ${what} took more than ${timeoutMs} ms`), timeoutMs).unref();
   }
 
-  #begin(socket: Socket, head: Buffer): void {
-    const heardAtMs = performance.now();
-    const reason = 'the connection ended';
-    this.#underWay.set(keyOf(socket), { socket, bytesRead: socket.bytesRead, heardAtMs, reason });
-    socket.unshift(head);
+  #begin(socket: Socket): void {
+    const handshake = this.#handshakes.get(socket);
+    if (handshake === undefined) return;
+    handshake.material = this.#material;
     this.#server.emit('connection', socket);
   }
 
-  /**
-   * Whoever says nothing gives way. The oldest would be the wrong one to end: it may be about to be
-   * done.
-   */
-  #endSilent(): void {
-    const nowMs = performance.now();
-    for (const handshake of this.#underWay.values()) {
-      const { socket, bytesRead, heardAtMs } = handshake;
-      if (socket.bytesRead !== bytesRead) {
-        handshake.bytesRead = socket.bytesRead;
-        handshake.heardAtMs = nowMs;
-      } else if (nowMs - heardAtMs > SILENCE_MS) socket.destroy();
-    }
-  }
-
   #onSecure(secure: TLSSocket): void {
-    const key = keyOf(secure);
-    const handshake = this.#underWay.get(key);
-    if (handshake === undefined) return void secure.destroy();
-    const refusal = refusalOf(secure, this.#certificates);
-    if (refusal !== undefined) return this.#end(secure, refusal);
-    this.#underWay.delete(key);
-    const certificate = secure.authorized ? secure.getPeerX509Certificate() : undefined;
-    markSecure(secure, certificate && factsOf(certificate));
-    this.#events.onSecure(secure, handshake.socket);
-    return this.#next();
+    // A damaged record is an error that Node.js tells, and after which it leaves the socket open.
+    secure.on('error', () => secure.destroy());
+    secure.disableRenegotiation();
+    const socket = this.#socketBelow(secure);
+    const handshake = socket && this.#take(socket);
+    if (handshake === undefined) secure.destroy();
+    else handshake.done({ secure, material: handshake.material, refusal: judge(secure, this.#rules) });
   }
 
-  /** Node.js leaves a socket open whose handshake has failed. */
-  #end(secure: TLSSocket, reason: string): void {
-    const handshake = this.#underWay.get(keyOf(secure));
-    if (handshake !== undefined) handshake.reason = reason;
-    secure.destroy();
-    handshake?.socket.destroy();
+  #fail(socket: Socket, refusal: string): void {
+    this.#take(socket)?.done({ secure: undefined, refusal });
+    socket.destroy();
   }
 
-  #onClosed(key: string, socket: Socket): void {
-    const handshake = this.#underWay.get(key);
-    if (handshake?.socket !== socket) return;
-    this.#underWay.delete(key);
-    this.#events.onFailed(handshake.reason);
-    this.#next();
+  #take(socket: Socket): Handshake | undefined {
+    const handshake = this.#handshakes.get(socket);
+    clearTimeout(handshake?.timer);
+    this.#handshakes.delete(socket);
+    this.#queue.done(socket);
+    return handshake;
+  }
+
+  /**
+   * Node.js has no public way to ask. Its own fields answer also for a socket that has failed, and
+   * for a connection in memory; should they ever go, the addresses tell.
+   */
+  #socketBelow(secure: TLSSocket): Socket | undefined {
+    const { _parent, _handle } = secure as { _parent?: Socket; _handle?: { _parentWrap?: { stream?: Socket } } };
+    const isBelow = (socket: Socket): boolean => ENDS.every((end) => socket[end] === secure[end]);
+    return _handle?._parentWrap?.stream ?? _parent ?? [...this.#handshakes.keys()].find(isBelow);
   }
 }
 
+const ENDS = ['remotePort', 'remoteAddress', 'localAddress'] as const;
+const ENDED = 'the connection ended in the handshake; the other side may not trust this certificate';
+
 /** One place makes them: what is left out at a renewal falls back to the defaults of Node.js. */
-function optionsOf({ cert, key, ca }: TlsMaterial, certificates: ClientCertificates): TlsOptions {
+function optionsOf({ pems }: TlsMaterial, { visitors, certificates }: DoorRules): TlsOptions {
   return {
-    cert,
-    key,
-    ...(ca && { ca }),
+    ...pems,
+    // The key that binds a server's proof to its connection is unique to it in TLS 1.3.
+    minVersion: visitors === 'server' ? 'TLSv1.3' : 'TLSv1.2',
     requestCert: certificates !== 'none',
-    // `refusalOf` decides, and nobody else.
+    // `judge` decides, and nobody else.
     rejectUnauthorized: false,
-    ALPNProtocols: ['h2', 'http/1.1'],
-    handshakeTimeout: HANDSHAKE_MS,
+    ALPNProtocols: ['zkl', 'h2', 'http/1.1'],
     // On Node.js 20 and 22 a client without a certificate counts as authorized when it comes back
     // with a ticket.
     secureOptions: constants.SSL_OP_NO_TICKET,
   };
 }
 
-/** Why this client may not stay; undefined when it may. */
-function refusalOf(secure: TLSSocket, certificates: ClientCertificates): string | undefined {
-  if (certificates === 'none') return undefined;
-  if (secure.getPeerX509Certificate() === undefined) {
-    return certificates === 'required' ? 'the client shows no certificate' : undefined;
+/** Why the other side may not stay. If it may, notes what is known of it for `securityOf`. */
+function judge(secure: TLSSocket, { visitors, certificates }: DoorRules): string | undefined {
+  const certificate = certificates === 'none' ? undefined : secure.getPeerX509Certificate();
+  if (certificate === undefined) {
+    if (certificates === 'required')
+      return `The ${visitors} shows no certificate, and needs one: give certFile and keyFile.`;
+  } else if (!secure.authorized) {
+    const code = String(secure.authorizationError);
+    return `The certificate of the ${visitors} is not trusted (${code}): ${CURES[code] ?? OTHER_AUTHORITY}.`;
+  } else if (visitors === 'server' && !hasUse(certificate, 'server')) {
+    return 'The certificate of the server that dials is one of a client: it needs both uses.';
   }
-  if (secure.authorized) return undefined;
-  return `the certificate of the client is not trusted: ${String(secure.authorizationError)}`;
+  markSecure(secure, certificate && factsOf(certificate));
+  return undefined;
 }
 
-function keyOf({ localAddress = '', remoteAddress = '', remotePort = 0 }: Socket): string {
-  return `${localAddress} ${remoteAddress} ${remotePort}`;
-}
+const OTHER_AUTHORITY = "it must come from an authority in the dialled server's tls.caFile";
+const CURES: Readonly<Record<string, string>> = {
+  CERT_HAS_EXPIRED: 'it has expired; renew it',
+  CERT_NOT_YET_VALID: 'it is not valid yet; compare the clocks',
+  INVALID_PURPOSE: 'it lacks the use "client" (clientAuth)',
+};

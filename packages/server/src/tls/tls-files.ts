@@ -1,62 +1,83 @@
-import { readFileSync } from 'node:fs';
-import { createSecureContext } from 'node:tls';
-import { ServerError } from '../errors/server-error.js';
+import { createPrivateKey, type KeyObject } from 'node:crypto';
+import { createSecureContext, type SecureContext } from 'node:tls';
+import { certificatesIn, factsOf } from '../certificates/certificate-facts.js';
+import type { Watched, WatchedFiles } from '../files/watched-files.js';
 import type { ServerOptions } from '../options/resolve-options.js';
-
-/** The largest file that is read: chains of certificates have some thousand bytes. */
-const FILE_BYTES_MAX = 4 * 1024 * 1024;
 
 /** The certificates of a server, as its files have them. */
 export interface TlsMaterial {
-  readonly cert: Buffer;
-  readonly key: Buffer;
-  /** Who vouches for clients. */
-  readonly ca: Buffer | undefined;
+  readonly pems: { readonly cert: string; readonly key: string; readonly ca: string | undefined };
+  /** All dials to other servers share it. */
+  readonly context: SecureContext;
+  /** The fingerprints of the certificates in `tls.caFile`. */
+  readonly authorities: ReadonlySet<string>;
+  /** When the server's certificate expires, and the first of the authorities; ms since 1970. */
+  readonly expiresAtMs: number;
+  readonly authorityExpiresAtMs: number | undefined;
+  /** Why clients refuse the certificate at this time, if they do. */
+  readonly untimely: string | undefined;
 }
 
 /**
- * Reads the files that `tls` names, all or none.
+ * Reads the files that `tls` names, all or none, now and whenever they change.
  *
  * @throws {@link ServerError} `CONFIGURATION` when one cannot be read, or they do not fit together.
  */
-export function readTlsFiles({ certFile, keyFile, caFile }: ServerOptions['tls']): TlsMaterial {
-  const material = {
-    cert: read('tls.certFile', certFile),
-    key: read('tls.keyFile', keyFile),
-    ca: caFile === undefined ? undefined : read('tls.caFile', caFile),
+export function watchTlsFiles(
+  options: ServerOptions['tls'],
+  files: WatchedFiles,
+  onChange: (material: TlsMaterial, before: TlsMaterial) => void,
+): Watched<TlsMaterial> {
+  let inForce: string | undefined;
+  return files.watch({
+    what: 'tls',
+    files: { 'tls.certFile': options.certFile, 'tls.keyFile': options.keyFile, 'tls.caFile': options.caFile },
+    parse: ({ 'tls.certFile': cert = '', 'tls.keyFile': key = '', 'tls.caFile': ca }) => {
+      const material = materialOf({ cert, key, ca }, options);
+      // At the start there is no better one, and the clock of the machine may not be set yet.
+      if (material.untimely !== undefined && (inForce ?? cert) !== cert) throw new Error(material.untimely);
+      inForce = cert;
+      return material;
+    },
+    onChange,
+  });
+}
+
+function materialOf(pems: TlsMaterial['pems'], options: ServerOptions['tls']): TlsMaterial {
+  const certFile = `tls.certFile ${options.certFile ?? ''}`;
+  const [own] = certificatesIn(pems.cert, certFile);
+  const authorities = pems.ca === undefined ? [] : certificatesIn(pems.ca, `tls.caFile ${options.caFile ?? ''}`);
+  const ends = authorities.map((authority) => factsOf(authority).expiresAtMs);
+  const { expiresAtMs } = factsOf(own);
+  const isValid = Date.parse(own.validFrom) <= Date.now() && Date.now() < expiresAtMs;
+  const keyFile = `tls.keyFile ${options.keyFile ?? ''}`;
+  if (!own.checkPrivateKey(keyOf(pems.key, keyFile)))
+    throw new Error(`the key in ${keyFile} is not the one of ${certFile}`);
+  return {
+    pems,
+    context: contextOf(pems, certFile),
+    authorities: new Set(authorities.map(({ fingerprint256 }) => fingerprint256)),
+    expiresAtMs,
+    authorityExpiresAtMs: ends.length === 0 ? undefined : Math.min(...ends),
+    untimely: isValid ? undefined : `${certFile} is not valid now, but from ${own.validFrom} to ${own.validTo}`,
   };
-  try {
-    createSecureContext(material);
-  } catch (error) {
-    const files = [certFile, keyFile, caFile].filter((file) => file !== undefined).join(', ');
-    throw new ServerError('CONFIGURATION', `${files}: ${whyUnfit(error as NodeJS.ErrnoException)}`, { cause: error });
-  }
-  return material;
 }
 
-/** Whether the files hold something else than before. */
-export function isSame(one: TlsMaterial, other: TlsMaterial): boolean {
-  const parts = ({ cert, key, ca }: TlsMaterial): string[] =>
-    [cert, key, ca ?? Buffer.alloc(0)].map((part) => part.toString('latin1'));
-  const others = parts(other);
-  return parts(one).every((part, at) => part === others[at]);
-}
-
-function read(option: string, file: string | undefined): Buffer {
-  if (file === undefined)
-    throw new ServerError('CONFIGURATION', `${option} is missing: TLS needs a certificate and a key`);
+function keyOf(key: string, file: string): KeyObject {
   try {
-    const bytes = readFileSync(file);
-    if (bytes.byteLength > FILE_BYTES_MAX) throw new Error(`it has more than ${FILE_BYTES_MAX} bytes`);
-    return bytes;
-  } catch (error) {
-    const message = error instanceof Error ? error.message : String(error);
-    throw new ServerError('CONFIGURATION', `${option}: ${file} cannot be read: ${message}`, { cause: error });
+    return createPrivateKey({ key, passphrase: '' });
+  } catch (cause) {
+    const why = key.includes('ENCRYPTED')
+      ? 'has a passphrase: remove it with `openssl pkey`'
+      : 'holds no PEM text of a private key';
+    throw new Error(`${file} ${why}`, { cause });
   }
 }
 
-function whyUnfit({ code = '', message }: NodeJS.ErrnoException): string {
-  if (code === 'ERR_OSSL_X509_KEY_VALUES_MISMATCH') return 'the key is not the one of the certificate';
-  if (code.startsWith('ERR_OSSL_PEM')) return `this is no PEM text of a certificate or a key (${message})`;
-  return `the certificate and the key cannot be used: ${message}`;
+function contextOf(pems: TlsMaterial['pems'], file: string): SecureContext {
+  try {
+    return createSecureContext({ ...pems, minVersion: 'TLSv1.3' });
+  } catch (cause) {
+    throw new Error(`${file} cannot be used: ${(cause as Error).message}`, { cause });
+  }
 }

@@ -1,4 +1,4 @@
-import type { X509Certificate } from 'node:crypto';
+import { X509Certificate } from 'node:crypto';
 
 /** What a certificate says of its owner. */
 export interface CertificateFacts {
@@ -33,4 +33,29 @@ export function factsOf(certificate: X509Certificate): CertificateFacts {
 
 function unquote(value: string): string {
   return value.startsWith('"') ? (JSON.parse(value) as string) : value;
+}
+
+/** The extended key usages that TLS asks for (RFC 5280). */
+export const KEY_USAGES = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2' } as const;
+
+/** A certificate that names no use is good for all. */
+export function hasUse(certificate: X509Certificate, use: keyof typeof KEY_USAGES): boolean {
+  return (certificate.keyUsage as string[] | undefined)?.includes(KEY_USAGES[use]) ?? true;
+}
+
+/**
+ * The certificates of a PEM text. Throws when there is none, or one is damaged: Node.js passes over
+ * that in a list of authorities, and then trusts fewer than it was told to.
+ */
+export function certificatesIn(text: string, file: string): [X509Certificate, ...X509Certificate[]] {
+  const blocks = text.split(/(?=-----BEGIN )/).filter((block) => /^-----BEGIN (?:\w+ )?CERTIFICATE-/.test(block));
+  const [first, ...rest] = blocks.map((block, at) => {
+    try {
+      return new X509Certificate(block);
+    } catch (cause) {
+      throw new Error(`certificate ${at + 1} of ${file} is damaged or cut off`, { cause });
+    }
+  });
+  if (first === undefined) throw new Error(`${file} holds no PEM text of a certificate (BEGIN CERTIFICATE)`);
+  return [first, ...rest];
 }

@@ -1,0 +1,86 @@
+import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { resolve } from 'node:path';
+import { CertificateError, ensureAuthority, ensureCertificate } from '@zkl/server/certificates';
+import type { ClusterFile } from './cluster-file.js';
+import { ClusterError } from './errors.js';
+
+/** What a client of a local cluster needs: the authority, and the certificate of `ops`. */
+export interface ClusterTls {
+  readonly caFile: string;
+  readonly certFile: string;
+  readonly keyFile: string;
+}
+
+/** Paths are relative to the cluster's folder, so that it can be moved. */
+export const TLS_FOLDER = 'tls';
+const CLIENT_FILES: ClusterTls = { caFile: 'tls/ca.pem', certFile: 'tls/ops.pem', keyFile: 'tls/ops.key' };
+const SECRET_FILE = 'tls/peer.secret';
+const POLICY_FILE = 'policy.yaml';
+
+const FIRST_POLICY = `# Who may do what. The servers read this file again within 10 s of a change.
+callers:
+  ops: { certificate: "zkl:ops" }
+grants:
+  - { to: ops, path: /, allow: [admin] }
+  - { to: anyone, path: /, allow: [admin] } # REMOVE THIS LINE when all callers have their grants
+cluster:
+  - { to: ops, allow: [operate] }
+`;
+
+/**
+ * Makes the certificates and the secret that the cluster lacks, renews those that are old, and
+ * answers with the file that notes them.
+ *
+ * @throws ClusterError INVALID_OPTION when they cannot be made.
+ */
+export async function withTls(folder: string, cluster: ClusterFile, wantsPolicy: boolean): Promise<ClusterFile> {
+  await ensureCertificates(resolve(folder, TLS_FOLDER), cluster).catch((cause: unknown) => {
+    throw cause instanceof CertificateError
+      ? new ClusterError('INVALID_OPTION', cause.message, cause.hint, { cause })
+      : cause;
+  });
+  // Without it any user of this machine could pose as a server, whatever the policy says.
+  await writeIfMissing(resolve(folder, SECRET_FILE), `${randomBytes(32).toString('hex')}\n`, 0o600);
+  if (!wantsPolicy) return { ...cluster, tls: CLIENT_FILES };
+  await writeIfMissing(resolve(folder, POLICY_FILE), FIRST_POLICY, 0o644);
+  return { ...cluster, tls: CLIENT_FILES, policyFile: POLICY_FILE };
+}
+
+/** The files of `ops`, absolute; undefined for a cluster in clear text. */
+export function clientTlsOf(folder: string, { tls }: ClusterFile): ClusterTls | undefined {
+  const at = (file: string): string => resolve(folder, file);
+  return tls && { caFile: at(tls.caFile), certFile: at(tls.certFile), keyFile: at(tls.keyFile) };
+}
+
+/** The flags of `zkl-server` that give one member its files. */
+export function tlsArgs(folder: string, { tls, policyFile }: ClusterFile, id: number): string[] {
+  if (tls === undefined) return [];
+  const own = resolve(folder, TLS_FOLDER, `server-${id}`);
+  return [
+    ...['--tls-mode', 'required', '--tls-ca-file', resolve(folder, tls.caFile)],
+    ...['--tls-cert-file', `${own}.pem`, '--tls-key-file', `${own}.key`],
+    ...['--peer-secret-file', resolve(folder, SECRET_FILE)],
+    ...(policyFile === undefined ? [] : ['--auth-policy-file', resolve(folder, policyFile)]),
+  ];
+}
+
+/** The files that `withTls` makes. Others in their folder are somebody's own. */
+export function tlsFilesOf(folder: string, { tls, policyFile, members }: ClusterFile): string[] {
+  if (tls === undefined) return [];
+  const pairs = ['ca', 'ops', ...members.map(({ id }) => `server-${id}`)].map((name) => `${TLS_FOLDER}/${name}`);
+  const files = [...pairs.flatMap((pair) => [`${pair}.pem`, `${pair}.key`]), SECRET_FILE];
+  return [...files, ...(policyFile === POLICY_FILE ? [policyFile] : [])].map((file) => resolve(folder, file));
+}
+
+async function ensureCertificates(folder: string, { members }: ClusterFile): Promise<void> {
+  const authority = await ensureAuthority(folder);
+  for (const { id, host } of members)
+    await ensureCertificate({ folder, authority, use: 'server', names: [host, 'localhost'], fileName: `server-${id}` });
+  await ensureCertificate({ folder, authority, use: 'client', names: ['zkl:ops'], fileName: 'ops' });
+}
+
+async function writeIfMissing(file: string, text: string, mode: number): Promise<void> {
+  if (!existsSync(file)) await writeFile(file, text, { mode, flush: true });
+}

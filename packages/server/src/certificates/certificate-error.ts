@@ -1,0 +1,10 @@
+/** A certificate could not be made or read. `message` says why, and `hint` what to do. */
+export class CertificateError extends Error {
+  override readonly name = 'CertificateError';
+  readonly hint: string;
+
+  constructor(message: string, hint: string, options?: ErrorOptions) {
+    super(message, options);
+    this.hint = hint;
+  }
+}

@@ -1,0 +1,12 @@
+export { CertificateError } from './certificate-error.js';
+export {
+  authorityFilesIn,
+  ensureAuthority,
+  ensureCertificate,
+  writeAuthority,
+  writeCertificate,
+  type CertificateFiles,
+  type CertificateOptions,
+  type WriteOptions,
+} from './certificate-files.js';
+export { describeCertificates, type CertificateDescription } from './describe-certificates.js';

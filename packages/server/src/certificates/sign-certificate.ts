@@ -1,0 +1,72 @@
+import { createPrivateKey, KeyObject, webcrypto } from 'node:crypto';
+import type * as X509 from '@peculiar/x509';
+import type { AltName } from './alt-names.js';
+import { KEY_USAGES } from './certificate-facts.js';
+
+/** A certificate and its key, as PEM. */
+export interface Pems {
+  readonly cert: string;
+  readonly key: string;
+}
+
+/** What a certificate is to say. */
+export interface Subject {
+  readonly use: 'authority' | 'server' | 'client';
+  readonly commonName: string;
+  readonly names: readonly AltName[];
+  readonly expiresAtMs: number;
+}
+
+const P256 = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
+
+/** A new certificate is valid on a machine whose clock is behind by so much. */
+const BACKDATED_MS = 3_600_000;
+
+/** X.509 allows no longer common name. */
+const COMMON_NAME_LENGTH_MAX = 64;
+
+/** Makes a key and its certificate. Without an authority the certificate signs itself. */
+export async function signCertificate(subject: Subject, authority?: Pems): Promise<Pems> {
+  // Loaded only here: most servers never make a certificate. The library needs the polyfill first.
+  await import('reflect-metadata');
+  const x509 = await import('@peculiar/x509');
+  const keys = await webcrypto.subtle.generateKey(P256, true, ['sign', 'verify']);
+  const issuer = authority && new x509.X509Certificate(authority.cert);
+  const name = new x509.Name([{ CN: [subject.commonName.slice(0, COMMON_NAME_LENGTH_MAX)] }]);
+  const issuerKeyId = issuer?.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId;
+  const certificate = await x509.X509CertificateGenerator.create({
+    subject: name,
+    issuer: issuer?.subjectName ?? name,
+    notBefore: new Date(Math.min(Date.now(), subject.expiresAtMs) - BACKDATED_MS),
+    notAfter: new Date(Math.min(subject.expiresAtMs, issuer?.notAfter.getTime() ?? Infinity)),
+    publicKey: keys.publicKey,
+    signingKey: authority && issuer ? await importKey(authority.key, issuer) : keys.privateKey,
+    signingAlgorithm: P256,
+    extensions: [
+      ...extensionsOf(x509, subject),
+      await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
+      ...(issuerKeyId === undefined ? [] : [new x509.AuthorityKeyIdentifierExtension(issuerKeyId)]),
+    ],
+  });
+  const key = KeyObject.from(keys.privateKey).export({ type: 'pkcs8', format: 'pem' });
+  return { cert: `${certificate.toString('pem')}\n`, key: key.toString() };
+}
+
+/** An authority that was made elsewhere may have another kind of key. */
+function importKey(pem: string, { publicKey }: X509.X509Certificate): Promise<webcrypto.CryptoKey> {
+  const der = createPrivateKey(pem).export({ type: 'pkcs8', format: 'der' });
+  return webcrypto.subtle.importKey('pkcs8', der, { ...publicKey.algorithm, hash: 'SHA-256' }, false, ['sign']);
+}
+
+function extensionsOf(x509: typeof X509, { use, names }: Subject): X509.Extension[] {
+  const { keyCertSign, digitalSignature } = x509.KeyUsageFlags;
+  if (use === 'authority')
+    return [new x509.BasicConstraintsExtension(true, 0, true), new x509.KeyUsagesExtension(keyCertSign, true)];
+  return [
+    new x509.BasicConstraintsExtension(false, undefined, true),
+    new x509.KeyUsagesExtension(digitalSignature, true),
+    // A server dials other servers too. A client can pose as no server.
+    new x509.ExtendedKeyUsageExtension(use === 'server' ? Object.values(KEY_USAGES) : [KEY_USAGES.client]),
+    new x509.SubjectAlternativeNameExtension([...names]),
+  ];
+}

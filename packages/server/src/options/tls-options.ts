@@ -1,0 +1,46 @@
+import type { ParsedOptions } from './define-options.js';
+
+type Given = ParsedOptions['tls'];
+
+/** The group `tls`, with the defaults that depend on other options. */
+export interface TlsOptions extends Given {
+  readonly peers: NonNullable<Given['peers']>;
+  readonly clientCertificates: NonNullable<Given['clientCertificates']>;
+}
+
+/** Without a `caFile` a server has nothing to judge the certificates of others by. */
+export function settleTls(tls: Given): TlsOptions {
+  const { mode, caFile } = tls;
+  return {
+    ...tls,
+    peers: tls.peers ?? (caFile === undefined || mode === 'auto' ? 'off' : mode),
+    clientCertificates: tls.clientCertificates ?? (caFile !== undefined || mode === 'auto' ? 'optional' : 'none'),
+  };
+}
+
+const OWN_FILES = ['certFile', 'keyFile'] as const;
+
+type Contradiction = { readonly key: string; readonly problem: string } | undefined;
+
+/** What does not fit together in the group, for a cluster of so many servers. */
+export function tlsContradiction(tls: TlsOptions, servers: number): Contradiction {
+  if (tls.mode === 'auto') return autoContradiction(tls, servers);
+  const missing = OWN_FILES.find((name) => tls[name] === undefined);
+  if (tls.mode !== 'off' && missing !== undefined)
+    return { key: `tls.${missing}`, problem: `with tls.mode ${tls.mode} a server needs a certificate and its key` };
+  if (tls.mode === 'off' && tls.peers !== 'off')
+    return { key: 'tls.peers', problem: 'it needs tls.mode optional or required' };
+  if (tls.clientCertificates === 'none' || tls.caFile !== undefined) return undefined;
+  const problem = 'it is needed to judge the certificates of clients, which tls.clientCertificates asks for';
+  return { key: 'tls.caFile', problem };
+}
+
+function autoContradiction(tls: TlsOptions, servers: number): Contradiction {
+  if (servers > 1) {
+    const problem =
+      'it is for one server alone, since several need one authority: take required, and see `zkl help cert`';
+    return { key: 'tls.mode', problem };
+  }
+  const given = OWN_FILES.find((name) => tls[name] !== undefined);
+  return given && { key: `tls.${given}`, problem: 'with tls.mode auto the server makes its own: take required' };
+}

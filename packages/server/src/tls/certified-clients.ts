@@ -1,0 +1,60 @@
+import type { TLSSocket } from 'node:tls';
+import { securityOf } from './socket-security.js';
+
+const SWEEP_MS = 1_000;
+
+/** All who must go are gone after so many sweeps. Each comes back with a handshake. */
+const SWEEPS_MAX = 40;
+const PER_SWEEP_MIN = 16;
+
+type Authorities = ReadonlySet<string>;
+
+/**
+ * The connections of clients that have shown a certificate. One ends when its certificate expires,
+ * or when an authority has gone that was trusted at its handshake. The client comes back, and
+ * OpenSSL judges it anew: no code here follows chains.
+ */
+export class CertifiedClients {
+  readonly #trusted: () => Authorities;
+  readonly #clients = new Map<TLSSocket, { readonly expiresAtMs: number; readonly authorities: Authorities }>();
+  #timer: NodeJS.Timeout | undefined;
+  #perSweep = PER_SWEEP_MIN;
+
+  /** @param trusted - The authorities that are in force. */
+  constructor(trusted: () => Authorities) {
+    this.#trusted = trusted;
+  }
+
+  add(secure: TLSSocket, authorities: Authorities): void {
+    const { certificate } = securityOf(secure);
+    if (certificate === undefined) return;
+    this.#clients.set(secure, { expiresAtMs: certificate.expiresAtMs, authorities });
+    this.#timer ??= setInterval(() => this.#sweep(), SWEEP_MS).unref();
+    secure.once('close', () => {
+      this.#clients.delete(secure);
+      if (this.#clients.size > 0) return;
+      clearInterval(this.#timer);
+      this.#timer = undefined;
+    });
+  }
+
+  #sweep(): void {
+    const nowMs = Date.now();
+    const trusted = this.#trusted();
+    const stillTrusted = new Map<Authorities, boolean>();
+    const doubtful: TLSSocket[] = [];
+    for (const [secure, { expiresAtMs, authorities }] of this.#clients) {
+      if (!stillTrusted.has(authorities))
+        stillTrusted.set(
+          authorities,
+          [...authorities].every((one) => trusted.has(one)),
+        );
+      if (expiresAtMs < nowMs) secure.destroy();
+      else if (stillTrusted.get(authorities) === false) doubtful.push(secure);
+    }
+    // The pace is that of the whole crowd, and does not fall as the crowd shrinks.
+    const needed = Math.ceil(doubtful.length / SWEEPS_MAX);
+    this.#perSweep = needed === 0 ? PER_SWEEP_MIN : Math.max(this.#perSweep, needed);
+    for (const secure of doubtful.slice(0, this.#perSweep)) secure.destroy();
+  }
+}
