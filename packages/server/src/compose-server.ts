@@ -7,6 +7,8 @@ import { ResultEncoder } from '@zkl/wire';
 import { SessionService, WatchService, type ResponseHeader } from '@zkl/protocol';
 import type { AdminSource } from './admin/admin-port.js';
 import { whyNotReady } from './admin/readiness.js';
+import type { AccessControl } from './auth/access-control.js';
+import { guarded } from './auth/guarded-router.js';
 import { composeReplica } from './compose-replica.js';
 import { Coordination } from './coordination.js';
 import { toConnectError } from './errors/connect-error.js';
@@ -121,17 +123,19 @@ function putTogether(
   const members = (): Members => reachableMembers(options, events.ownAddress());
   const asked = { status, members, view, levels, reflection, sessionTimeouts, memory: { state, history } };
   const services = { options, unary, coordination, shutdownSignal, ...asked };
-  const { grpc, arrivals } = grpcOf(options, readMaxBytes, logger);
+  const accessControl = events.accessControl();
+  const { grpc, arrivals } = grpcOf(options, readMaxBytes, logger, accessControl);
   addStreams(grpc, { unary, coordination, shutdownSignal });
   const serve = createHttpHandler({
     arrivals,
+    accessControl,
     valueBytesMax: valueBytesPossible(options.limits),
     readMaxBytes,
     corsAllowedOrigins,
     hosts: [...options.allowedHosts, options.host, ...[...options.members.values()].map(({ host }) => host)],
     logger,
     metrics: metrics === undefined ? undefined : () => metrics.render(),
-    routes: (router) => addServices(addToBoth(router, grpc), services),
+    routes: (router) => addServices(guarded(addToBoth(router, grpc), accessControl), services),
   });
   dependencies.onCalls?.(grpc);
   return {
@@ -149,7 +153,7 @@ function putTogether(
       serve(request, response);
     },
     handleStream: (stream, headers) => grpc.take(stream, headers),
-    direct: { services: grpc, readMaxBytes, arrivals },
+    direct: { services: grpc, readMaxBytes, arrivals, accessControl },
     open: () => view.open(),
     answered: (timeoutMs) => admission.whenEmpty(timeoutMs),
     shutdown: () => shutdown.abort(toConnectError(rejected('SHUTTING_DOWN'), view.leaderId)),
@@ -193,9 +197,10 @@ function grpcOf(
   { limits }: ServerOptions,
   readMaxBytes: number,
   logger: Logger,
+  accessControl: AccessControl,
 ): { readonly grpc: PlainGrpc; readonly arrivals: ArrivingRequests } {
   const arrivals = new ArrivingRequests({ bytesMax: limits.requestBytesInFlightMax, timeoutMs: REQUEST_ARRIVES_MS });
-  return { grpc: new PlainGrpc({ readMaxBytes, arrivals, logger }), arrivals };
+  return { grpc: new PlainGrpc({ readMaxBytes, arrivals, logger, accessControl }), arrivals };
 }
 
 /** The streams of the hot path, beside Connect. */
@@ -213,9 +218,15 @@ function addStreams(
     },
     writeBytesMax: unary.writeBytesMax,
   };
-  grpc.addStream(`/${SessionService.typeName}/Attach`, (stream) => serveAttach(stream, streams, context));
-  grpc.addStream(`/${SessionService.typeName}/Exchange`, (stream) => serveExchange(stream, streams, context));
-  grpc.addStream(`/${WatchService.typeName}/Watch`, (stream) => serveWatch(stream, unary, hub, shutdownSignal));
+  grpc.addStream(`/${SessionService.typeName}/Attach`, (stream, permit) =>
+    serveAttach(stream, streams, context, permit),
+  );
+  grpc.addStream(`/${SessionService.typeName}/Exchange`, (stream, permit) =>
+    serveExchange(stream, streams, context, permit),
+  );
+  grpc.addStream(`/${WatchService.typeName}/Watch`, (stream, permit) =>
+    serveWatch(stream, unary, hub, shutdownSignal, permit),
+  );
 }
 
 function statusReader(
@@ -249,6 +260,7 @@ function statusReader(
       digest: state.digest,
       digests: digested.ring.points,
       stateVerdict: events.stateMemory.verdict,
+      policy: events.accessControl().status,
       history: view.history(),
       notServing: view.obstacle ?? '',
     };
@@ -325,6 +337,7 @@ function createMetrics(
     connections: parts.events.connections,
     reloads: parts.events.reloads,
     tls: parts.events.tlsCounts,
+    auth: parts.events.accessControl(),
     coordination: () => parts.coordination.counts,
     status: () => {
       const status = parts.status();

@@ -1,3 +1,4 @@
+import type { AccessControl } from './auth/access-control.js';
 import type { BeginAnewOptions } from './begin-anew.js';
 import type { ReloadState } from './files/watched-files.js';
 import type { MemberAddress } from './options/members.js';
@@ -15,5 +16,6 @@ export interface ServerEvents {
   readonly ownAddress: () => MemberAddress;
   /** Ends this run, and begins another one; see `ZklServer.beginAnew`. */
   readonly beginAnew: (options: BeginAnewOptions) => void;
+  readonly accessControl: () => AccessControl;
   readonly stateMemory: StateMemory;
 }

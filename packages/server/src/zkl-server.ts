@@ -1,6 +1,7 @@
 import { compareZxid, formatZxid, ZXID_ZERO, type NodeStatus } from '@zkl/consensus';
 import { LogStoreError } from '@zkl/log-store';
 import { AdminPort } from './admin/admin-port.js';
+import { AccessControl } from './auth/access-control.js';
 import { AnewTurns, type BeginAnewOptions } from './begin-anew.js';
 import { deferred } from './deferred.js';
 import { DirectPort } from './direct/direct-port.js';
@@ -51,6 +52,7 @@ export class ZklServer implements AsyncDisposable {
     tlsCounts: () => ({ ...this.#tls?.material, clearTextTotal: this.#port?.clearText().total ?? 0 }),
     ownAddress: () => this.address,
     beginAnew: (options) => void this.beginAnew(options),
+    accessControl: () => this.#accessControl,
     stateMemory: { verdict: 'unknown' },
   };
   /** Set from the start on: nobody has the server before. */
@@ -58,6 +60,7 @@ export class ZklServer implements AsyncDisposable {
   #port: OnePort | undefined;
   readonly #files: WatchedFiles;
   readonly #peers: PeerSecurity;
+  readonly #accessControl: AccessControl;
   readonly #tls: ServerTls | undefined;
   #admin: AdminPort | undefined;
   #stopping: Promise<void> | undefined;
@@ -74,6 +77,7 @@ export class ZklServer implements AsyncDisposable {
     this.#files = files;
     this.#tls = options.tls.mode === 'off' ? undefined : new ServerTls(options.tls, logger, files);
     this.#peers = peerSecurityOf(options, logger, files, this.#tls);
+    this.#accessControl = new AccessControl(options, logger, files);
   }
 
   /**
@@ -231,6 +235,7 @@ export class ZklServer implements AsyncDisposable {
     const { readMaxBytes } = parts().direct;
     const direct = {
       readMaxBytes,
+      accessControl: this.#accessControl,
       get services() {
         return parts().direct.services;
       },
@@ -339,6 +344,7 @@ export class ZklServer implements AsyncDisposable {
     // A run that had ended before has left the port open.
     await closePort(graceMs);
     this.#files.stop();
+    this.#accessControl.stop();
     await this.#admin?.close();
     this.#logger.info({ event: 'stopped' }, 'has stopped');
   }

@@ -4,6 +4,7 @@ import { VERSION } from '../version.js';
 import { tuneV8 } from './tune-v8.js';
 import { addConfigCommands } from './config-command.js';
 import { addInspectCommand } from './inspect-command.js';
+import { addPolicyCommands } from './policy-command.js';
 import { addRunCommand } from './run-command.js';
 import { exitWith } from './exit.js';
 
@@ -17,6 +18,7 @@ const program = new Command('zkl-server')
 addRunCommand(program);
 addInspectCommand(program);
 addConfigCommands(program);
+addPolicyCommands(program);
 
 try {
   await program.parseAsync();

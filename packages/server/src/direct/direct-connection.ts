@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { toBinary } from '@bufbuild/protobuf';
 import { Code, ConnectError } from '@connectrpc/connect';
-import { ErrorDetailSchema } from '@zkl/protocol';
+import { AuthService, ErrorDetailSchema } from '@zkl/protocol';
 import {
   CALL_GREETING,
   CALL_MAGIC,
@@ -23,6 +23,8 @@ import {
   type CallRefusal,
   type CallStart,
 } from '@zkl/wire';
+import type { AccessControl } from '../auth/access-control.js';
+import type { Permit } from '../auth/permit.js';
 import { toConnectError } from '../errors/connect-error.js';
 import type { Arrival, ArrivingRequests } from '../http/arriving-requests.js';
 import { refusalOf, type CallAnswer, type RpcCalls } from '../rpc/rpc-calls.js';
@@ -32,6 +34,9 @@ import { ControlWindow, ResetBucket } from '../port/flood-limits.js';
 import { rejected } from '../request/failure.js';
 import { onClientGone } from './client-gone.js';
 import { DirectStream, type StreamCarrier } from './direct-stream.js';
+import { UnaryCall, type Served } from './unary-call.js';
+
+const AUTHENTICATE = `/${AuthService.typeName}/Authenticate`;
 
 /** What a connection's socket has not taken, at most, before its streams are not writable. */
 const BUFFERED_BYTES_MAX = 256 * 1024;
@@ -44,19 +49,7 @@ export interface DirectOptions {
   /** Bytes of one message. */
   readonly readMaxBytes: number;
   readonly arrivals: ArrivingRequests;
-}
-
-/** A call that is under way. */
-interface Served {
-  /** A message of the client. */
-  onMessage(message: Uint8Array): void;
-  /** The client says no more. */
-  onSaidAll(): void;
-  /**
-   * Nobody waits for an answer. @param isClientGone - The client's side of the connection has
-   * ended.
-   */
-  onGone(isClientGone?: boolean): void;
+  readonly accessControl: AccessControl;
 }
 
 /**
@@ -67,6 +60,8 @@ export class DirectConnection implements StreamCarrier {
   readonly #socket: Socket;
   readonly #options: DirectOptions;
   readonly #limits: ResolvedPortLimits;
+  readonly #permit: Permit | undefined;
+  readonly #stopListening: (() => void) | undefined;
   readonly #cutter: FrameCutter;
   readonly #calls = new Map<number, Served>();
   /** Made when they are needed: a connection that lives quietly needs neither. */
@@ -98,6 +93,11 @@ export class DirectConnection implements StreamCarrier {
     this.#options = options;
     this.#limits = limits;
     this.#cutter = new FrameCutter(options.readMaxBytes);
+    this.#permit = options.accessControl.ofConnection(socket);
+    this.#stopListening = this.#permit?.onChange(() => {
+      // Its streams say why first.
+      if (this.#permit?.isRevoked === true) queueMicrotask(() => this.goAway());
+    });
     socket.on('data', (chunk: Buffer) => this.#onData(chunk));
     socket.on('drain', () => this.#onDrain());
     // Half a connection is of no use, whatever the socket was made to allow.
@@ -257,13 +257,19 @@ export class DirectConnection implements StreamCarrier {
   }
 
   #serve(services: RpcCalls, start: CallStart): void {
-    const { id, path } = start;
+    const { id, path, timeoutMs } = start;
     const stream = new DirectStream(this, id);
     this.#calls.set(id, stream);
     // A call with a limit in time is none of the streams that the server has: those live for as
     // long as they are wanted.
-    if (services.stream(path, stream)) return;
-    this.#calls.set(id, new UnaryCall(services, start, (answer) => this.#onAnswer(id, answer)));
+    if (services.stream(path, stream, this.#permit)) return;
+    const onAnswer = (answer: CallAnswer): void => this.#onAnswer(id, answer);
+    const begin = (message: Uint8Array): (() => void) => {
+      // What was sent behind a token is read when that is checked.
+      if (path === AUTHENTICATE) this.pause(id);
+      return services.call(path, message, timeoutMs, onAnswer, this.#permit);
+    };
+    this.#calls.set(id, new UnaryCall(begin, onAnswer));
   }
 
   #onCloseFrame(close: { readonly id: number; readonly gaveUp: boolean } | undefined): boolean {
@@ -348,40 +354,11 @@ export class DirectConnection implements StreamCarrier {
   #onClose(): void {
     if (this.#isOver) return;
     this.#isOver = true;
+    this.#stopListening?.();
     this.#arrival?.end();
     const calls = [...this.#calls.values()];
     this.#calls.clear();
     for (const call of calls) call.onGone(this.#isClientGone);
-  }
-}
-
-/** A unary call: the client's message, and then the services. */
-class UnaryCall implements Served {
-  readonly #services: RpcCalls;
-  readonly #start: CallStart;
-  readonly #onAnswer: (answer: CallAnswer) => void;
-  #cancel: (() => void) | undefined;
-
-  constructor(services: RpcCalls, start: CallStart, onAnswer: (answer: CallAnswer) => void) {
-    this.#services = services;
-    this.#start = start;
-    this.#onAnswer = onAnswer;
-  }
-
-  onMessage(message: Uint8Array): void {
-    const { path, timeoutMs } = this.#start;
-    // There is one request, and what comes after it is none of it.
-    this.#cancel ??= this.#services.call(path, message, timeoutMs, this.#onAnswer);
-  }
-
-  onSaidAll(): void {
-    if (this.#cancel !== undefined) return;
-    const answer = refusalOf(new ConnectError('no message', Code.InvalidArgument));
-    this.#onAnswer(answer);
-  }
-
-  onGone(): void {
-    this.#cancel?.();
   }
 }
 

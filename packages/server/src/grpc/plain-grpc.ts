@@ -10,6 +10,9 @@ import {
 } from '@bufbuild/protobuf';
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from '@connectrpc/connect';
 import { parseTimeout } from '@connectrpc/connect/protocol-grpc';
+import type { AccessControl } from '../auth/access-control.js';
+import type { Permit } from '../auth/permit.js';
+import { toConnectError } from '../errors/connect-error.js';
 import type { ArrivingRequests } from '../http/arriving-requests.js';
 import type { Logger } from '../observability/logger.js';
 import { frameOf, readMessage } from './grpc-body.js';
@@ -25,7 +28,10 @@ export interface PlainGrpcOptions {
   readonly readMaxBytes: number;
   readonly arrivals: ArrivingRequests;
   readonly logger: Logger;
+  readonly accessControl: AccessControl;
 }
+
+type OpenStream = (stream: RpcStream, permit: Permit | undefined) => void;
 
 interface UnaryMethod {
   readonly desc: DescMethodUnary;
@@ -50,7 +56,7 @@ const CONTENT_TYPES: ReadonlySet<string | undefined> = new Set(['application/grp
 export class PlainGrpc implements RpcCalls {
   readonly #options: PlainGrpcOptions;
   readonly #methods = new Map<string, UnaryMethod>();
-  readonly #streams = new Map<string, (stream: RpcStream) => void>();
+  readonly #streams = new Map<string, OpenStream>();
 
   constructor(options: PlainGrpcOptions) {
     this.#options = options;
@@ -72,8 +78,13 @@ export class PlainGrpc implements RpcCalls {
    * Takes a streaming method: `open` serves each of its calls, and calls `RpcStream.open`. Calls
    * with a deadline are left to Connect.
    */
-  addStream(path: string, open: (stream: RpcStream) => void): void {
-    this.#streams.set(path, open);
+  addStream(path: string, open: OpenStream): void {
+    this.#streams.set(path, (stream, permit) => {
+      const failure = permit?.checkMethod(path);
+      if (failure === undefined) return open(stream, permit);
+      stream.open({ onMessage: ignore, onEnd: ignore, onWritable: ignore, onClose: ignore });
+      stream.end(toConnectError(failure, 0));
+    });
   }
 
   /** Serves a call that came as a whole message, by whatever way. */
@@ -82,13 +93,14 @@ export class PlainGrpc implements RpcCalls {
     message: Uint8Array,
     timeoutMs: number | undefined,
     done: (answer: CallAnswer) => void,
+    permit = this.#options.accessControl.ofConnection(undefined),
   ): () => void {
     const method = this.#methods.get(path);
     if (method === undefined) {
       queueMicrotask(() => done({ kind: 'unimplemented' }));
       return () => undefined;
     }
-    const call = new RpcCall(method.desc, timeoutMs);
+    const call = new RpcCall(method.desc, timeoutMs, permit, true);
     this.#answer(method, message, call).then(
       (reply) => done({ kind: 'answer', message: reply }),
       (error: unknown) => done(refusalOf(error as ConnectError)),
@@ -97,26 +109,36 @@ export class PlainGrpc implements RpcCalls {
   }
 
   /** Serves a stream of whole messages. */
-  stream(path: string, stream: RpcStream): boolean {
+  stream(path: string, stream: RpcStream, permit = this.#options.accessControl.ofConnection(undefined)): boolean {
     const open = this.#streams.get(path);
-    open?.(stream);
+    open?.(stream, permit);
     return open !== undefined;
   }
 
   /** Takes a request, or answers false and has not touched it. */
   take(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): boolean {
+    if (!isPlain(headers)) return false;
+    const { accessControl } = this.#options;
+    const permit = accessControl.isActive
+      ? accessControl.ofRequest(stream.session?.socket, headers.authorization)
+      : undefined;
+    // Connect waits for the check of a new signature. Later calls find it remembered.
+    return !(permit instanceof Promise) && this.#take(stream, headers, permit);
+  }
+
+  #take(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, permit: Permit | undefined): boolean {
     const open = this.#streams.get(headers[':path'] ?? '');
-    if (open !== undefined && isPlain(headers) && headers['grpc-timeout'] === undefined) {
-      open(new GrpcStream(stream, this.#options));
+    if (open !== undefined && headers['grpc-timeout'] === undefined) {
+      open(new GrpcStream(stream, this.#options), permit);
       return true;
     }
     const method = this.#methods.get(headers[':path'] ?? '');
-    if (method === undefined || !isPlain(headers)) return false;
+    if (method === undefined) return false;
     const timeout = parseTimeout((headers['grpc-timeout'] as string | null) ?? null, TIMEOUT_MS_MAX);
     if (timeout.error !== undefined) return false;
     // A stream that fails ends the call, and nothing else: its caller is gone.
     stream.on('error', ignore);
-    const call = new RpcCall(method.desc, timeout.timeoutMs);
+    const call = new RpcCall(method.desc, timeout.timeoutMs, permit, false);
     // Not `aborted`, which does not come when the caller had sent all it had to send. After the answer nobody listens any more.
     const onClose = (): void => call.signal.abort();
     readMessage(stream, this.#options.readMaxBytes, this.#options.arrivals, onClose, (message, error) => {

@@ -1,5 +1,6 @@
 import { cors } from '@connectrpc/connect';
 import { isLoopback } from '../options/members.js';
+import { securityOf } from '../tls/socket-security.js';
 import type { HttpRequest, HttpResponse } from './http-types.js';
 import type { RequestTarget } from './request-target.js';
 import { TrustedHosts } from './trusted-hosts.js';
@@ -52,11 +53,11 @@ export class BrowserGuard {
     const { origin } = request.headers;
     const host = hostOf(target.authority);
     if (origin === undefined) {
-      if (!isRead || request.method === 'POST' || host === undefined || this.#hosts.has(host)) return 'pass';
-      return refuse(response, foreignHost(host));
+      const problem = isRead && request.method !== 'POST' ? this.#problemOfRead(request, host) : undefined;
+      return problem === undefined ? 'pass' : refuse(response, problem);
     }
     if (!this.#isAllowed(origin)) {
-      const isOwn = host !== undefined && isSameHost(origin, target.authority);
+      const isOwn = host !== undefined && isSameHost(origin, target.authority, securityOf(request.socket).encrypted);
       if (!isOwn) return refuse(response, `pages of ${origin} may not call this server: see corsAllowedOrigins`);
       if (!this.#hosts.has(host)) return refuse(response, foreignHost(host));
     }
@@ -73,6 +74,15 @@ export class BrowserGuard {
     });
     response.end();
     return 'done';
+  }
+
+  /** For an image or a link a browser sends no origin, but it does show the user's certificate. */
+  #problemOfRead(request: HttpRequest, host: string | undefined): string | undefined {
+    const site = request.headers['sec-fetch-site'];
+    if (site === 'cross-site' || site === 'same-site') {
+      return 'a page of another origin has asked without naming it: nothing was read. Use fetch, and see corsAllowedOrigins';
+    }
+    return host === undefined || this.#hosts.has(host) ? undefined : foreignHost(host);
   }
 
   #isAllowed(origin: string): boolean {
@@ -109,11 +119,11 @@ function hostOf(authority: string | undefined): string | undefined {
 }
 
 /**
- * Whether a page came from where it asks now. TLS may end before this server, so that both schemes
- * are its own.
+ * Whether a page came from where it asks now. TLS may end before this server, so in clear text
+ * both schemes are its own.
  */
-function isSameHost(origin: string, authority: string | undefined): boolean {
-  return ['http', 'https'].some((scheme) => {
+function isSameHost(origin: string, authority: string | undefined, isEncrypted: boolean): boolean {
+  return (isEncrypted ? ['https'] : ['http', 'https']).some((scheme) => {
     const own = `${scheme}://${authority}`;
     return URL.canParse(own) && new URL(own).origin === origin;
   });

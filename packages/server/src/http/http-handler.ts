@@ -1,5 +1,8 @@
 import { Code } from '@connectrpc/connect';
 import { compressionBrotli, compressionGzip } from '@connectrpc/connect-node';
+import type { AccessControl } from '../auth/access-control.js';
+import type { Permit } from '../auth/permit.js';
+import type { Failure } from '../request/failure.js';
 import { BrowserGuard, type BrowserGuardOptions } from './browser-guard.js';
 import { compressionDeflate } from './deflate.js';
 import type { HttpRequest, HttpResponse } from './http-types.js';
@@ -10,6 +13,7 @@ import { createRpcHandler, type RpcHandlerOptions } from './rpc-handler.js';
 /** Options of `createHttpHandler`. */
 export interface HttpHandlerOptions
   extends Pick<RpcHandlerOptions, 'routes' | 'logger' | 'arrivals'>, BrowserGuardOptions {
+  readonly accessControl: AccessControl;
   readonly valueBytesMax: number;
   /** Bytes of the largest message that is read. */
   readonly readMaxBytes: number;
@@ -35,6 +39,13 @@ export function createHttpHandler(options: HttpHandlerOptions): (request: HttpRe
     jsonOptions: { ignoreUnknownFields: false },
   });
   const guard = new BrowserGuard(options);
+  const serve = (path: string, request: HttpRequest, response: HttpResponse, permit: Permit | undefined): void => {
+    if (rpc.has(path)) return rpc.serve(path, request, response, permit);
+    if (path !== '/metrics' || options.metrics === undefined) return notFound(request, response);
+    const failure = permit?.checkMethod(path);
+    if (failure === undefined) void answerMetrics(options.metrics, request, response);
+    else refuse(response, failure);
+  };
   return (request, response) => {
     response.on('error', () => undefined);
     response.once('finish', () => discardRest(request));
@@ -42,11 +53,25 @@ export function createHttpHandler(options: HttpHandlerOptions): (request: HttpRe
     const target = targetOf(request);
     const { path } = target;
     if (guard.handle(request, response, target, rpc.has(path)) === 'done') return;
-    if (rpc.has(path)) rpc.serve(path, request, response);
-    else if (path === '/metrics' && options.metrics !== undefined)
-      void answerMetrics(options.metrics, request, response);
-    else notFound(request, response);
+    const { accessControl } = options;
+    if (!accessControl.isActive) return serve(path, request, response, undefined);
+    // No cache may give one caller's answer to another.
+    if (request.method === 'GET') response.setHeader('cache-control', 'no-store');
+    const permit = accessControl.ofRequest(request.socket, request.headers.authorization);
+    if (!(permit instanceof Promise)) return serve(path, request, response, permit);
+    void permit.then((checked) => {
+      // Nothing would end a stream whose client has gone meanwhile.
+      if (!request.socket.destroyed) serve(path, request, response, checked);
+    });
   };
+}
+
+function refuse(response: HttpResponse, { code, message }: Failure): void {
+  const isUnknown = code === 'CREDENTIALS_REFUSED';
+  response.writeHead(isUnknown ? 401 : 403, { 'content-type': 'application/json', 'www-authenticate': 'Bearer' });
+  response.end(
+    JSON.stringify({ code: isUnknown ? 'unauthenticated' : 'permission_denied', message: `${code}: ${message}` }),
+  );
 }
 
 async function answerMetrics(

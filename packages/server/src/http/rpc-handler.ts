@@ -2,11 +2,14 @@ import {
   Code,
   ConnectError,
   createConnectRouter,
+  createContextValues,
   type ConnectRouter,
   type ConnectRouterOptions,
 } from '@connectrpc/connect';
 import { universalRequestFromNodeRequest, universalResponseToNodeResponse } from '@connectrpc/connect-node';
 import type { UniversalHandler } from '@connectrpc/connect/protocol';
+import type { Permit } from '../auth/permit.js';
+import { PERMIT } from '../rpc/rpc-call.js';
 import type { Logger } from '../observability/logger.js';
 import { withTypedError } from './framework-errors.js';
 import { fromGrpcWebText } from './grpc-web-text.js';
@@ -27,7 +30,7 @@ export interface RpcHandlerOptions extends ConnectRouterOptions {
 export interface RpcHandler {
   has(path: string): boolean;
   /** Serves a request for a path that it has. */
-  serve(path: string, request: HttpRequest, response: HttpResponse): void;
+  serve(path: string, request: HttpRequest, response: HttpResponse, permit: Permit | undefined): void;
 }
 
 /**
@@ -41,10 +44,12 @@ export function createRpcHandler({ routes, logger, arrivals, ...options }: RpcHa
   const handlers = new Map(router.handlers.map((handler) => [handler.requestPath, handler]));
   return {
     has: (path) => handlers.has(path),
-    serve: (path, request, response) => {
+    serve: (path, request, response, permit) => {
       const handler = handlers.get(path);
       if (handler === undefined) return;
-      serve(handler, request, response, arrivals).catch((error: unknown) => onFailed(logger, handler, error, response));
+      serve(handler, request, response, arrivals, permit).catch((error: unknown) =>
+        onFailed(logger, handler, error, response),
+      );
     },
   };
 }
@@ -54,10 +59,12 @@ async function serve(
   request: HttpRequest,
   response: HttpResponse,
   arrivals: ArrivingRequests,
+  permit: Permit | undefined,
 ): Promise<void> {
   // HTTP/1.0 need not name a host, and no procedure asks for it.
   request.headers.host ??= 'localhost';
-  const universal = universalRequestFromNodeRequest(request, response, undefined, undefined);
+  const values = permit && createContextValues().set(PERMIT, permit);
+  const universal = universalRequestFromNodeRequest(request, response, undefined, values);
   dropFarDeadline(universal.header);
   const streams = handler.method.methodKind === 'bidi_streaming' || handler.method.methodKind === 'client_streaming';
   universal.body = arriving(bodyOf(request), arrivals, streams);

@@ -2,6 +2,7 @@ import { monitorEventLoopDelay } from 'node:perf_hooks';
 import type { Zxid } from '@zkl/consensus';
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import type { ReloadState } from '../files/watched-files.js';
+import { addAuthMetrics, type AuthMetricsSource } from './auth-metrics.js';
 import { addFileMetrics } from './file-metrics.js';
 import { addTlsMetrics, type TlsCounts } from './tls-metrics.js';
 
@@ -16,6 +17,7 @@ export interface MetricsSource {
   readonly coordination: () => CoordinationCounts;
   readonly reloads?: () => readonly ReloadState[];
   readonly tls?: () => TlsCounts;
+  readonly auth: AuthMetricsSource;
   readonly status: () => MetricsStatus;
 }
 
@@ -87,6 +89,7 @@ export class ServerMetrics {
     });
     this.#addGauges();
     addTlsMetrics(this.#registry, () => source.tls?.());
+    addAuthMetrics(this.#registry, source.auth);
     addFileMetrics(this.#registry, () => source.reloads?.() ?? []);
     this.#eventLoopDelay.enable();
   }

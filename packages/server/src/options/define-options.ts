@@ -200,6 +200,31 @@ const tlsSchema = z.strictObject({
   ),
 });
 
+const CLAIM = /^.{1,1024}$/;
+
+/** Who calls, and what each caller may do. */
+const authSchema = z.strictObject({
+  policyFile: optionalText(
+    FILE,
+    'a path',
+    'none: everybody may do everything',
+    'The callers and their grants; YAML, the same on every server. It is read again when it changes.',
+  ),
+  jwksFile: optionalText(
+    FILE,
+    'a path',
+    'none',
+    'The public keys that sign tokens, as a JSON Web Key Set. It is read again when it changes.',
+  ),
+  jwtIssuer: optionalText(CLAIM, '1 .. 1,024 characters', 'none', 'The issuer (`iss`) that a signed token must name.'),
+  jwtAudience: optionalText(
+    CLAIM,
+    '1 .. 1,024 characters',
+    'none',
+    'The audience (`aud`) that a signed token must name.',
+  ),
+});
+
 /** Who did what. */
 const auditSchema = z.strictObject({
   level: choice(
@@ -309,7 +334,12 @@ export const optionsSchema = z.strictObject({
     'auto',
     'json, or pretty for people; auto is pretty on a terminal and json elsewhere.',
   ),
+  requirePolicy: boolean(
+    false,
+    'Refuses to start beyond loopback without `auth.policyFile`. A policy with `enforce: false` will do.',
+  ),
   tls: tlsSchema.prefault({}),
+  auth: authSchema.prefault({}),
   audit: auditSchema.prefault({}),
   limits: limitsSchema.prefault({}),
   timing: timingSchema.prefault({}),

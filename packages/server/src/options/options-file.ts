@@ -8,7 +8,7 @@ import { fromText } from './option-text.js';
 /** A config file is small; anything larger is something else. */
 const FILE_BYTES_MAX = 1024 * 1024;
 
-const GROUPS: ReadonlySet<string> = new Set(['limits', 'timing', 'tls']);
+const GROUPS: ReadonlySet<string> = new Set(describeOptions().flatMap(({ key }) => key.split('.').slice(0, -1)));
 
 /**
  * The options that a YAML or JSON file gives, by key; those of a group as `limits.valueBytesMax`.

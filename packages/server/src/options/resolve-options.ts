@@ -114,6 +114,24 @@ const RULES: readonly Rule[] = [
     peerSecret !== undefined && peerSecretFile !== undefined
       ? { key: 'peerSecretFile', problem: 'peerSecret is given too: leave one of them out' }
       : undefined,
+  ({ requirePolicy, auth, host }) =>
+    requirePolicy && auth.policyFile === undefined && !isLoopback(host)
+      ? {
+          key: 'requirePolicy',
+          problem: `without a policy anyone who reaches ${host} could do everything: give an auth.policyFile (one with "enforce: false" will do), listen on loopback, or set requirePolicy: false`,
+        }
+      : undefined,
+  ({ auth }) => {
+    const missing = (['jwksFile', 'jwtIssuer', 'jwtAudience', 'policyFile'] as const).find(
+      (key) => auth[key] === undefined,
+    );
+    return missing !== undefined && (auth.jwksFile ?? auth.jwtIssuer ?? auth.jwtAudience) !== undefined
+      ? {
+          key: `auth.${missing}`,
+          problem: 'signed tokens need all of auth.jwksFile, auth.jwtIssuer, auth.jwtAudience and auth.policyFile',
+        }
+      : undefined;
+  },
   ({ timing }) =>
     timing.electionTimeoutMs < 2 * timing.heartbeatMs
       ? {

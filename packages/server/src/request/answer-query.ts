@@ -16,6 +16,8 @@ import {
   type Reply,
   type SingleReply,
 } from '@zkl/wire';
+import { QUERY_NEEDS } from '../auth/needs.js';
+import type { Permit } from '../auth/permit.js';
 import { shownPath } from './failure.js';
 
 /** Reads in one multi-read, at most. */
@@ -49,18 +51,31 @@ export interface Queries extends SingleQuery {
  * Answers a read from the state as it is now. Every protocol asks here, and translates the reply
  * into its own words.
  */
-export function answerQuery(state: ZnodeStateMachine, reader: Queries, leaderId: number): Reply {
+export function answerQuery(
+  state: ZnodeStateMachine,
+  reader: Queries,
+  leaderId: number,
+  permit: Permit | undefined,
+): Reply {
   const zxid = state.appliedZxid;
+  if (reader.query !== QUERY_MULTI && reader.query !== QUERY_REGISTER)
+    return answerOne(state, reader, zxid, leaderId, permit);
+  const failure = permit?.check(QUERY_NEEDS.get(reader.query));
+  if (failure !== undefined) return refusedReply(failure.code, zxid, leaderId, failure.path);
   if (reader.query === QUERY_REGISTER) return { kind: 'register', zxid, ...state.register() };
-  if (reader.query !== QUERY_MULTI) return answerOne(state, reader, zxid, leaderId);
   if (reader.queriesLeft > MULTI_READS_MAX) return refusedReply('BAD_ARGUMENTS', zxid, leaderId);
-  return { kind: 'multi', zxid, answers: answerEach(state, eachOf(reader), leaderId) };
+  return { kind: 'multi', zxid, answers: answerEach(state, eachOf(reader), leaderId, permit) };
 }
 
 /**
  * Answers the questions of a multi-read, all of one state, until they are too much for one message.
  */
-export function answerEach(state: ZnodeStateMachine, queries: Iterable<SingleQuery>, leaderId: number): SingleReply[] {
+export function answerEach(
+  state: ZnodeStateMachine,
+  queries: Iterable<SingleQuery>,
+  leaderId: number,
+  permit: Permit | undefined,
+): SingleReply[] {
   const zxid = state.appliedZxid;
   const walkedBefore = state.nodesWalked;
   const answers: SingleReply[] = [];
@@ -69,7 +84,7 @@ export function answerEach(state: ZnodeStateMachine, queries: Iterable<SingleQue
     const isTooMuch = bytes + WALKED_NODE_BYTES * (state.nodesWalked - walkedBefore) > MULTI_READ_BYTES_MAX;
     const answer = isTooMuch
       ? refusedReply('MESSAGE_TOO_LARGE', zxid, leaderId)
-      : answerOne(state, query, zxid, leaderId);
+      : answerOne(state, query, zxid, leaderId, permit);
     bytes += weigh(answer);
     answers.push(answer);
   }
@@ -81,8 +96,16 @@ function* eachOf(reader: Queries): Generator<SingleQuery, void, undefined> {
 }
 
 /** Answers one question, which is no multi-read. */
-export function answerOne(state: ZnodeStateMachine, reader: SingleQuery, zxid: Zxid, leaderId: number): SingleReply {
+export function answerOne(
+  state: ZnodeStateMachine,
+  reader: SingleQuery,
+  zxid: Zxid,
+  leaderId: number,
+  permit: Permit | undefined,
+): SingleReply {
   const { path } = reader;
+  const failure = permit?.check(QUERY_NEEDS.get(reader.query), path);
+  if (failure !== undefined) return refusedReply(failure.code, zxid, leaderId, failure.path);
   const refuse = (error: ReadError): RefusedReply => {
     const { code, path: at } = error;
     return refusedReply(code, zxid, leaderId, code === 'BAD_ARGUMENTS' ? shownPath(at) : at);

@@ -7,11 +7,12 @@ import {
   type AttachRequest,
   type AttachResponse,
 } from '@zkl/protocol';
+import type { Permit } from '../auth/permit.js';
 import { rejected, type Failure } from '../request/failure.js';
 import { tellExchange, tellStream } from '../services/attach-service.js';
 import { goodbyeMessage, stepMessage, welcomeMessage, type OutboxContext } from '../stream/attach-messages.js';
 import { SessionStream, type SessionStreamDependencies } from '../stream/session-stream.js';
-import type { StreamPort, StreamStep } from '../stream/stream-output.js';
+import type { StreamPort, StreamStep, WelcomeTimes } from '../stream/stream-output.js';
 import { operationsOf, repliesFrame } from './attach-frames.js';
 import { eventsFrame } from './events-frame.js';
 import { frameOf } from '../grpc/grpc-body.js';
@@ -21,8 +22,13 @@ import type { RpcStream } from './rpc-stream.js';
  * Serves a session stream without Connect: the same SessionStream as over Connect, with less
  * between it and the socket.
  */
-export function serveAttach(rpc: RpcStream, dependencies: SessionStreamDependencies, context: OutboxContext): void {
-  const stream = new SessionStream(dependencies, new RpcPort(rpc, context, rpc.tellsClientGone));
+export function serveAttach(
+  rpc: RpcStream,
+  dependencies: SessionStreamDependencies,
+  context: OutboxContext,
+  permit: Permit | undefined,
+): void {
+  const stream = new SessionStream(dependencies, new RpcPort(rpc, context, rpc.tellsClientGone), permit);
   const waiting: AttachRequest[] = [];
   let inputEnded = false;
   // One chunk of the socket may bring several messages: those that come while the stream takes no more wait here.
@@ -55,9 +61,14 @@ export function serveAttach(rpc: RpcStream, dependencies: SessionStreamDependenc
 }
 
 /** Serves, in the same way, a client that says all in one request. */
-export function serveExchange(rpc: RpcStream, dependencies: SessionStreamDependencies, context: OutboxContext): void {
+export function serveExchange(
+  rpc: RpcStream,
+  dependencies: SessionStreamDependencies,
+  context: OutboxContext,
+  permit: Permit | undefined,
+): void {
   // Between two requests there is no stream that could be lost.
-  const stream = new SessionStream(dependencies, new RpcPort(rpc, context, false));
+  const stream = new SessionStream(dependencies, new RpcPort(rpc, context, false), permit);
   rpc.open({
     onMessage: (bytes) => {
       const request = stream.greeted ? undefined : decode(ExchangeRequestSchema, bytes);
@@ -90,8 +101,8 @@ class RpcPort implements StreamPort {
     return this.#rpc.writable;
   }
 
-  welcome(zxid: Zxid, timeoutMs: number, endsWithConnectionMs: number): void {
-    this.#send(welcomeMessage(this.#context, zxid, timeoutMs, endsWithConnectionMs));
+  welcome(zxid: Zxid, times: WelcomeTimes): void {
+    this.#send(welcomeMessage(this.#context, zxid, times));
   }
 
   step(whole: StreamStep): void {

@@ -1,4 +1,13 @@
-import type { HandlerContext } from '@connectrpc/connect';
+import { createContextKey, type HandlerContext } from '@connectrpc/connect';
+import type { Permit } from '../auth/permit.js';
+
+/** Where Connect's context holds the permit. */
+export const PERMIT = createContextKey<Permit | undefined>(undefined);
+
+/** What the caller may do. Undefined on a server that checks and audits nothing. */
+export function permitOf(context: HandlerContext): Permit | undefined {
+  return context instanceof RpcCall ? context.permit : context.values.get(PERMIT);
+}
 
 /** What services use of Connect's context, made without an AbortController: that costs more than all the rest of a call. */
 export type RpcContext = Pick<HandlerContext, 'timeoutMs' | 'method'> & {
@@ -9,10 +18,20 @@ export type RpcContext = Pick<HandlerContext, 'timeoutMs' | 'method'> & {
 export class RpcCall implements RpcContext {
   readonly method: HandlerContext['method'];
   readonly signal: Cancellation = new Cancellation();
+  readonly permit: Permit | undefined;
+  /** It came on a direct connection, whose calls share one permit. */
+  readonly isDirect: boolean;
   readonly #timeoutMs: number | undefined;
 
   /** `timeoutMs`: what the caller gave, undefined for no limit. */
-  constructor(method: HandlerContext['method'], timeoutMs: number | undefined) {
+  constructor(
+    method: HandlerContext['method'],
+    timeoutMs: number | undefined,
+    permit: Permit | undefined,
+    isDirect: boolean,
+  ) {
+    this.permit = permit;
+    this.isDirect = isDirect;
     this.method = method;
     this.#timeoutMs = timeoutMs;
   }

@@ -1,6 +1,7 @@
 import type { ConnectError } from '@connectrpc/connect';
 import { Code } from '@connectrpc/connect';
 import { ErrorDetailSchema, type ErrorDetail } from '@zkl/protocol';
+import type { Permit } from '../auth/permit.js';
 import type { RpcStream } from './rpc-stream.js';
 
 /** What came of a call. `unimplemented`: there is no such method here. */
@@ -23,6 +24,7 @@ export interface RpcCalls {
    * @param path - `/zkl.v1.ZnodeService/Create`
    * @param timeoutMs - What the caller gave; undefined for no limit.
    * @param done - Called once, never from within this call.
+   * @param permit - That of the connection. Without one the caller is `anyone`.
    * @returns To be called when the caller goes away.
    */
   call(
@@ -30,9 +32,10 @@ export interface RpcCalls {
     message: Uint8Array,
     timeoutMs: number | undefined,
     done: (answer: CallAnswer) => void,
+    permit?: Permit,
   ): () => void;
   /** Serves a stream. False: there is none by this path. */
-  stream(path: string, stream: RpcStream): boolean;
+  stream(path: string, stream: RpcStream, permit?: Permit): boolean;
 }
 
 /** An error as its caller is told it. */

@@ -2,6 +2,8 @@ import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import type { Zxid } from '@zkl/consensus';
 import { WatchRequestSchema, WatchResponseSchema, type WatchBatch, type WatchRequest } from '@zkl/protocol';
 import type { ErrorCode } from '@zkl/wire';
+import { NEEDS } from '../auth/needs.js';
+import type { Permit } from '../auth/permit.js';
 import { toConnectError } from '../errors/connect-error.js';
 import { rejected, type Failure } from '../request/failure.js';
 import type { UnaryRequests } from '../services/unary-requests.js';
@@ -23,18 +25,28 @@ const REQUEST_WAIT_MS = 10_000;
  * Serves a watch without Connect: the same hub as over Connect, and the bytes of an event are made
  * once for all its watchers.
  */
-export function serveWatch(rpc: RpcStream, unary: UnaryRequests, hub: WatchHub, shutdown: AbortSignal): void {
+export function serveWatch(
+  rpc: RpcStream,
+  unary: UnaryRequests,
+  hub: WatchHub,
+  shutdown: AbortSignal,
+  permit: Permit | undefined,
+): void {
   const sink = new RpcSink(rpc, unary);
   let watcher: Watcher | undefined;
   const onShutdown = (): void => sink.end(rejected('SHUTTING_DOWN'));
   shutdown.addEventListener('abort', onShutdown, { once: true });
   const timer = setTimeout(() => sink.end(rejected('REQUEST_TIMEOUT')), REQUEST_WAIT_MS);
+  const stopListening = permit?.onChange(() => {
+    const failure = watcher && permit.check(NEEDS.watch, watcher.spec.path);
+    if (failure !== undefined) sink.end(failure);
+  });
   rpc.open({
     onMessage: (bytes) => {
       clearTimeout(timer);
       const request = decode(bytes);
       if (request === undefined || watcher !== undefined) return sink.end(rejected('MARSHALLING_ERROR'));
-      const start = unary.closedTo(request.history) ?? watchStartOf(request);
+      const start = unary.closedTo(request.history) ?? watchStartOf(request, permit);
       if ('code' in start) return sink.end(start);
       watcher = hub.add({ ...start, sink });
       if (watcher === undefined) return sink.end(rejected('TOO_MANY_WATCHES'));
@@ -50,6 +62,7 @@ export function serveWatch(rpc: RpcStream, unary: UnaryRequests, hub: WatchHub, 
     },
     onClose: () => {
       clearTimeout(timer);
+      stopListening?.();
       shutdown.removeEventListener('abort', onShutdown);
       if (watcher !== undefined) hub.remove(watcher);
     },

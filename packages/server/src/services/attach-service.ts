@@ -7,6 +7,7 @@ import {
   type ExchangeRequest,
   type SessionService,
 } from '@zkl/protocol';
+import { permitOf } from '../rpc/rpc-call.js';
 import { rejected } from '../request/failure.js';
 import { turnShare } from '../request/turn-share.js';
 import { AttachOutbox } from '../stream/attach-outbox.js';
@@ -55,7 +56,7 @@ async function* serve(
     valueBytesMax: unary.valueBytesMax,
     writeBytesMax: unary.writeBytesMax,
   });
-  const stream = new SessionStream(dependencies, outbox);
+  const stream = new SessionStream(dependencies, outbox, permitOf(context));
   const onAbort = (): void => stream.end();
   context.signal.addEventListener('abort', onAbort, { once: true });
   tell(stream);

@@ -9,6 +9,7 @@ import {
   type ListMembersResponse,
   type StatusResponse,
 } from '@zkl/protocol';
+import type { PolicyStatus } from '../auth/policy-status.js';
 import { formatAddress, type Members } from '../options/members.js';
 import type { HistoryIds } from '../request/history.js';
 import type { StateVerdict } from '../peer/state-codec.js';
@@ -53,6 +54,7 @@ export interface ServerStatus extends Omit<NodeStatus, 'peers'> {
   readonly notServing: string;
   /** What a leader made of this server's state when it compared it last. */
   readonly stateVerdict: StateVerdict;
+  readonly policy: PolicyStatus;
 }
 
 /** What ClusterService needs of the server. */
@@ -104,6 +106,11 @@ function statusToProto(status: ServerStatus): StatusResponse {
     logBytes: BigInt(status.logBytes),
     writesRefused: status.writesRefused ?? '',
     notServing: status.notServing,
+    security: {
+      policyDigest: status.policy.digest,
+      policyEnforced: status.policy.enforced,
+      openToEverybody: status.policy.openToEverybody,
+    },
     ...historyToProto(status.history),
   });
 }

@@ -8,6 +8,8 @@ import {
   type PastVersion,
   type ZnodeStateMachine,
 } from '@zkl/state-machine';
+import { NEEDS } from '../auth/needs.js';
+import type { Permit } from '../auth/permit.js';
 import { rejected } from '../request/failure.js';
 import { pathFailure } from './request-checks.js';
 import { statToProto } from './stat-codec.js';
@@ -32,7 +34,9 @@ export function historyService(unary: UnaryRequests, { state, history }: Memory)
         pageSize <= PAGE_VERSIONS_MAX
           ? pathFailure(path, false)
           : rejected('BAD_ARGUMENTS', { path, message: `page_size must be in 0 .. ${PAGE_VERSIONS_MAX}.` });
-      const respond = (header: ReturnType<UnaryRequests['header']>) => {
+      const respond = (header: ReturnType<UnaryRequests['header']>, permit: Permit | undefined) => {
+        const failure = permit?.check(NEEDS.history, path);
+        if (failure !== undefined) return failure;
         const present = state.get(path);
         const { versions, more } = pastVersions(history, path, present.kind === 'error' ? undefined : present, {
           until: untilZxid === undefined ? undefined : zxidFromBigint(untilZxid),

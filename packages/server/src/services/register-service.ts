@@ -1,6 +1,8 @@
 import { create } from '@bufbuild/protobuf';
 import type { ServiceImpl } from '@connectrpc/connect';
 import { GuessResponseSchema, ReadResponseSchema, WriteResponseSchema, type RegisterService } from '@zkl/protocol';
+import { QUERY_REGISTER } from '@zkl/wire';
+import { QUERY_NEEDS } from '../auth/needs.js';
 import type { UnaryRequests } from './unary-requests.js';
 import { checked, valueFailure } from './request-checks.js';
 import { zxidToBigint } from './zxid-codec.js';
@@ -34,7 +36,9 @@ export function registerService(unary: UnaryRequests): ServiceImpl<typeof Regist
             : undefined,
       ),
     read: ({ read }, context) =>
-      unary.read(context, read, (header) => {
+      unary.read(context, read, (header, permit) => {
+        const failure = permit?.check(QUERY_NEEDS.get(QUERY_REGISTER));
+        if (failure !== undefined) return failure;
         const register = unary.state.register();
         const reply = create(ReadResponseSchema, {
           header,

@@ -1,5 +1,6 @@
 import type { ConnectRouter } from '@connectrpc/connect';
 import {
+  AuthService,
   ClusterService,
   grpcHealthV1,
   HistoryService,
@@ -17,6 +18,7 @@ import { valueBytesPossible } from '../request/message-sizes.js';
 import type { SessionTimeouts } from '../session/granted-timeout.js';
 import { VERSION } from '../version.js';
 import { attachService } from './attach-service.js';
+import { authService } from './auth-service.js';
 import { clusterService, type ClusterServiceDependencies } from './cluster-service.js';
 import type { UnaryRequests } from './unary-requests.js';
 import { healthService } from './health-service.js';
@@ -56,6 +58,10 @@ export function addServices(router: ConnectRouter, dependencies: RoutesDependenc
   router.service(SessionService, session, { shutdownSignal });
   router.service(WatchService, watchService(unary, hub), { shutdownSignal });
   router.service(ClusterService, { ...clusterService(dependencies), ...levelService(levelCalls(dependencies)) });
+  router.service(
+    AuthService,
+    authService(() => dependencies.status().policy),
+  );
   const health = healthService(view, {
     withQuorum: [ZnodeService.typeName, HistoryService.typeName, RegisterService.typeName, SessionService.typeName],
     withData: [WatchService.typeName],
@@ -70,6 +76,7 @@ export function addServices(router: ConnectRouter, dependencies: RoutesDependenc
       SessionService,
       WatchService,
       ClusterService,
+      AuthService,
       grpcHealthV1.Health,
     ];
     addReflection(router, all, { shutdownSignal });

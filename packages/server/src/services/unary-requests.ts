@@ -18,6 +18,9 @@ import {
   type Result,
   type ZnodeStateMachine,
 } from '@zkl/state-machine';
+import { CommandReader } from '@zkl/wire';
+import { NEEDS } from '../auth/needs.js';
+import type { Permit } from '../auth/permit.js';
 import { toConnectError } from '../errors/connect-error.js';
 import type { LevelGate } from '../levels/level-gate.js';
 import type { Admission } from '../request/admission.js';
@@ -27,6 +30,7 @@ import { rejected, type Failure } from '../request/failure.js';
 import { tooLargeWords } from '../request/message-sizes.js';
 import { awaitRead, type ReadPathDependencies } from '../request/read-path.js';
 import { submitWrite, type WritePathDependencies, type WriteReply, type WriteRequest } from '../request/write-path.js';
+import { permitOf } from '../rpc/rpc-call.js';
 import type { SessionAccess, SessionClaim } from '../session/session-access.js';
 import { readWriteId } from './write-id.js';
 import { zxidFromBigint, zxidToBigint } from './zxid-codec.js';
@@ -53,6 +57,8 @@ const READ_BYTES = 1024;
 
 /** What a write weighs on top of its bytes. */
 const WRITE_BYTES = 512;
+
+const commandReader = new CommandReader();
 
 /** The way from a decoded request of any service to the request path and back: no logic of its own. */
 export class UnaryRequests {
@@ -103,15 +109,13 @@ export class UnaryRequests {
       if (writeId !== undefined && 'code' in writeId) return end(writeId);
       const claim = session === undefined ? undefined : claimOf(session);
       if (claim !== undefined && !isSession(claim.session)) return end(NO_SESSION);
-      const operation = encodeCommand(command, { writeId, session: claim?.session });
-      const early = this.#dependencies.levelGate.refusal(operation[0]);
-      if (early !== undefined) return end(early);
-      if (operation.byteLength > this.writeBytesMax) {
-        return end(rejected('MESSAGE_TOO_LARGE', { message: tooLargeWords(operation.byteLength, this.writeBytesMax) }));
-      }
+      const permit = permitOf(context);
+      const operation = this.#forLog(encodeCommand(command, { writeId, session: claim?.session }), permit);
+      if ('code' in operation) return end(operation);
       const request = { operation, hasWriteId: writeId !== undefined, deadlineMs: this.#deadline(context) };
       return this.#admitted(operation.byteLength + WRITE_BYTES, end, (settle) => {
         const onReply = (reply: WriteReply): void => {
+          permit?.auditWrite(operation, reply.kind === 'failure' ? reply.failure.code : reply.result);
           if (reply.kind === 'failure') settle(reply.failure);
           else if (reply.result.kind === 'error') settle(failureOfResult(reply.result));
           else {
@@ -119,20 +123,44 @@ export class UnaryRequests {
             settle(undefined, respond(reply.result, this.header(zxid)) ?? reusedWriteId(zxid));
           }
         };
-        if (claim === undefined) return submitWrite(this.#dependencies.writePath, request, onReply);
-        return this.#submitFor(claim, request, onReply);
+        const giveUp =
+          claim === undefined
+            ? submitWrite(this.#dependencies.writePath, request, onReply)
+            : this.#submitFor(claim, request, permit, onReply);
+        if (permit === undefined) return giveUp;
+        return (why) => {
+          // Else a caller could write unseen, by not waiting for the answer.
+          if (why === 'cancelled') permit.auditWrite(operation, 'OUTCOME_UNKNOWN');
+          giveUp(why);
+        };
       });
     });
   }
 
+  /** A command as it goes into the log, or why it may not. */
+  #forLog(operation: Uint8Array, permit: Permit | undefined): Uint8Array | Failure {
+    if (permit !== undefined && !commandReader.read(operation, 0, operation.length))
+      return rejected('MARSHALLING_ERROR');
+    const failure = permit?.checkCommand(commandReader) ?? this.#dependencies.levelGate.refusal(operation[0]);
+    if (failure !== undefined) return failure;
+    if (operation.byteLength <= this.writeBytesMax) return operation;
+    return rejected('MESSAGE_TOO_LARGE', { message: tooLargeWords(operation.byteLength, this.writeBytesMax) });
+  }
+
   /** As submitWrite, after the claim was found right. */
-  #submitFor(claim: SessionClaim, request: WriteRequest, done: (reply: WriteReply) => void): GiveUp {
+  #submitFor(
+    claim: SessionClaim,
+    request: WriteRequest,
+    permit: Permit | undefined,
+    done: (reply: WriteReply) => void,
+  ): GiveUp {
     const { access, writePath } = this.#dependencies;
     let giveUp: GiveUp | undefined;
+    const mayBeRetry = (): boolean => request.hasWriteId && permit?.check(NEEDS.writeOfEndedSession) === undefined;
     const stop = access.check(claim, request.deadlineMs, (verdict) => {
       if (verdict.kind === 'refused') done({ kind: 'failure', failure: verdict.failure });
       // A retry of what was applied while the session lived is to get the answer of the first time: only the log knows. Nobody can misuse a session that is no more.
-      else if (verdict.kind === 'granted' || request.hasWriteId) giveUp = submitWrite(writePath, request, done);
+      else if (verdict.kind === 'granted' || mayBeRetry()) giveUp = submitWrite(writePath, request, done);
       else done({ kind: 'failure', failure: rejected('SESSION_EXPIRED') });
     });
     return (why) => (giveUp ?? stop)(why);
@@ -185,11 +213,14 @@ export class UnaryRequests {
     });
   }
 
-  /** Serves a read once this server may. `respond` reads the state, in the very turn in which that was established. */
+  /**
+   * Serves a read once this server may. `respond` asks the permit and reads the state, in the very
+   * turn in which that was established.
+   */
   read<T>(
     context: HandlerContext,
     options: ReadOptions | undefined,
-    respond: (header: ResponseHeader) => T | Failure,
+    respond: (header: ResponseHeader, permit: Permit | undefined) => T | Failure,
     invalid?: Failure,
   ): Promise<T> {
     return this.#call(context, options?.history, (end) => {
@@ -204,7 +235,8 @@ export class UnaryRequests {
             deadlineMs: this.#deadline(context),
           },
           (failure) => {
-            if (failure === undefined) settle(undefined, respond(this.header(this.#dependencies.state.appliedZxid)));
+            if (failure === undefined)
+              settle(undefined, respond(this.header(this.state.appliedZxid), permitOf(context)));
             else settle(failure);
           },
         ),

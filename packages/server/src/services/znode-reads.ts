@@ -18,6 +18,7 @@ import {
   WITH_STAT,
   type SingleReply,
 } from '@zkl/wire';
+import type { Permit } from '../auth/permit.js';
 import { answerEach, answerOne, MULTI_READS_MAX, type SingleQuery } from '../request/answer-query.js';
 import { rejected, type Failure } from '../request/failure.js';
 import type { UnaryRequests } from './unary-requests.js';
@@ -38,8 +39,8 @@ export function znodeReads(unary: UnaryRequests): Pick<ServiceImpl<typeof ZnodeS
   const { state } = unary;
   const answer =
     <T>(query: SingleQuery, toMessage: (reply: SingleReply, header: ResponseHeader) => T | Failure) =>
-    (header: ResponseHeader): T | Failure =>
-      toMessage(answerOne(state, query, state.appliedZxid, unary.leaderId), header);
+    (header: ResponseHeader, permit: Permit | undefined): T | Failure =>
+      toMessage(answerOne(state, query, state.appliedZxid, unary.leaderId, permit), header);
   return {
     get: ({ path, read }, context) =>
       unary.read(context, read, answer(queryOf(QUERY_GET, path), getMessage), pathFailure(path, false)),
@@ -55,8 +56,8 @@ export function znodeReads(unary: UnaryRequests): Pick<ServiceImpl<typeof ZnodeS
       unary.read(
         context,
         read,
-        (header) => {
-          const answers = answerEach(state, reads.map(singleQuery), unary.leaderId);
+        (header, permit) => {
+          const answers = answerEach(state, reads.map(singleQuery), unary.leaderId, permit);
           return create(MultiReadResponseSchema, { header, results: answers.map(resultMessage) });
         },
         reads.length > MULTI_READS_MAX

@@ -5,7 +5,7 @@ import { ERROR_CODES } from '@zkl/wire';
 import { errorDetail } from '../errors/connect-error.js';
 import type { Failure } from '../request/failure.js';
 import { STREAM_LAYOUT } from './stream-attachment.js';
-import type { StreamStep } from './stream-output.js';
+import type { StreamStep, WelcomeTimes } from './stream-output.js';
 
 /** What the messages say of the server. */
 export interface OutboxContext {
@@ -17,16 +17,11 @@ export interface OutboxContext {
 }
 
 /** The first message of a stream. */
-export function welcomeMessage(
-  context: OutboxContext,
-  zxid: Zxid,
-  timeoutMs: number,
-  endsWithConnectionMs: number,
-): AttachResponse {
+export function welcomeMessage(context: OutboxContext, zxid: Zxid, times: WelcomeTimes): AttachResponse {
   const { header, valueBytesMax, writeBytesMax } = context;
-  const bounds = { valueBytesMax, writeBytesMax, endsWithConnectionMs };
+  const bounds = { valueBytesMax, writeBytesMax };
   return create(AttachResponseSchema, {
-    welcome: { header: header(zxid), timeoutMs, layout: STREAM_LAYOUT, ...bounds },
+    welcome: { header: header(zxid), ...times, layout: STREAM_LAYOUT, ...bounds },
   });
 }
 

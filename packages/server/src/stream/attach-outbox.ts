@@ -2,7 +2,7 @@ import type { Zxid } from '@zkl/consensus';
 import type { AttachResponse } from '@zkl/protocol';
 import type { Failure } from '../request/failure.js';
 import { goodbyeMessage, stepMessage, welcomeMessage, type OutboxContext } from './attach-messages.js';
-import type { StreamPort, StreamStep } from './stream-output.js';
+import type { StreamPort, StreamStep, WelcomeTimes } from './stream-output.js';
 
 /** What waits for the transport, at most: beyond it the stream makes no more. */
 const MESSAGES_MAX = 64;
@@ -39,8 +39,8 @@ export class AttachOutbox implements StreamPort {
     return this.#ended && this.#messages.length === 0;
   }
 
-  welcome(zxid: Zxid, timeoutMs: number): void {
-    this.#push(welcomeMessage(this.#context, zxid, timeoutMs, 0), SMALL_BYTES);
+  welcome(zxid: Zxid, times: WelcomeTimes): void {
+    this.#push(welcomeMessage(this.#context, zxid, times), SMALL_BYTES);
   }
 
   step(step: StreamStep): void {

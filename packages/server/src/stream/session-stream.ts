@@ -15,6 +15,8 @@ import {
   OperationReader,
   type Reply,
 } from '@zkl/wire';
+import { CLASS_NEEDS, NEEDS } from '../auth/needs.js';
+import type { Permit } from '../auth/permit.js';
 import type { LevelGate } from '../levels/level-gate.js';
 import type { Admission } from '../request/admission.js';
 import { answerQuery, refusedReply } from '../request/answer-query.js';
@@ -81,6 +83,8 @@ export class SessionStream {
   onWantsMore: () => void = () => undefined;
   readonly #dependencies: SessionStreamDependencies;
   readonly #port: StreamPort;
+  readonly #permit: Permit | undefined;
+  readonly #leavePermit: (() => void) | undefined;
   readonly #attachment: StreamAttachment;
   readonly #output: StreamOutput;
   readonly #pipeline: WritePipeline;
@@ -112,9 +116,11 @@ export class SessionStream {
   #toldEpoch = 0;
   #toldHistory = false;
 
-  constructor(dependencies: SessionStreamDependencies, port: StreamPort) {
+  constructor(dependencies: SessionStreamDependencies, port: StreamPort, permit: Permit | undefined) {
     this.#dependencies = dependencies;
     this.#port = port;
+    this.#permit = permit;
+    this.#leavePermit = permit?.onChange(() => this.#checkAgain(permit));
     this.#output = new StreamOutput(port, dependencies.bounds, {
       onTold: (watcher) => {
         if (watcher.state === 'synced' || watcher.state === 'ended') this.#behind.delete(watcher);
@@ -162,7 +168,8 @@ export class SessionStream {
     clearTimeout(this.#timer);
     const { view } = this.#dependencies;
     // Before anything is waited for: what the client has seen of another history never comes here.
-    const failure = view.closed ?? view.otherThan(hello.history);
+    const refusal = hello.claim === undefined ? this.#permit?.check(NEEDS.streamWithoutSession) : undefined;
+    const failure = refusal ?? view.closed ?? view.otherThan(hello.history);
     return failure === undefined ? this.#attachment.begin(hello) : this.end(failure);
   }
 
@@ -218,15 +225,33 @@ export class SessionStream {
     this.#attachment.end();
     this.#pipeline.end();
     this.#stopListening();
+    this.#leavePermit?.();
     this.#stopWaiting?.();
     clearTimeout(this.#timer);
     clearTimeout(this.#graceTimer);
     const unanswered = this.#operations.slice(this.#head) as StreamOperation[];
-    for (const { ticket } of unanswered) leave(admission, ticket);
+    for (const operation of unanswered) {
+      leave(admission, operation.ticket);
+      if (operation.kind === 'write') operation.audit();
+    }
     this.#operations = [];
     this.#head = 0;
     this.#port.goodbye(failure && ofUnanswered(failure, unanswered));
     this.onWantsMore();
+  }
+
+  /** The policy or the token has changed: what is no longer allowed ends. */
+  #checkAgain(permit: Permit): void {
+    const wrong = permit.check({ method: 'Attach' });
+    if (wrong !== undefined) return this.end(wrong);
+    for (const watcher of this.#watchers.values()) {
+      if (watcher.state === 'ended' || permit.check(NEEDS.watch, watcher.spec.path) === undefined) continue;
+      this.#cancel(watcher);
+      this.#output.fail(watcher, 'NO_AUTH');
+    }
+    if (!this.greeted || this.#attachment.session !== undefined) return;
+    const refusal = permit.check(NEEDS.streamWithoutSession);
+    if (refusal !== undefined) this.end(refusal);
   }
 
   #onAttached(timeoutMs: number): void {
@@ -235,7 +260,11 @@ export class SessionStream {
     const { session, endsWithConnection } = this.#attachment;
     if (session !== undefined) attachments.add(session, this);
     const isObeyed = endsWithConnection && session !== undefined && this.#port.tellsClientGone;
-    this.#port.welcome(state.appliedZxid, timeoutMs, isObeyed ? endsWithConnectionMs : 0);
+    this.#port.welcome(state.appliedZxid, {
+      timeoutMs,
+      endsWithConnectionMs: isObeyed ? endsWithConnectionMs : 0,
+      tokenHoldsMs: this.#permit?.tokenHoldsMs ?? 0,
+    });
     this.#toldLeaderId = view.leaderId;
     this.#toldEpoch = view.epoch;
     this.#toldHistory = view.history().id !== undefined;
@@ -263,6 +292,11 @@ export class SessionStream {
         continue;
       }
       const { operationClass } = reader;
+      const refusal = this.#permit?.check(CLASS_NEEDS.get(operationClass));
+      if (refusal !== undefined) {
+        this.#operations.push({ kind: 'refused', code: refusal.code, ticket });
+        continue;
+      }
       const linearizable = operationClass === CLASS_SYNC || (operationClass === CLASS_READ && reader.linearizable);
       if (linearizable && !asked) {
         asked = true;
@@ -286,8 +320,11 @@ export class SessionStream {
       ? (commandFailure(command, this.#attachment.session) ?? early)
       : (early ?? 'MARSHALLING_ERROR');
     if (code !== undefined) return { kind: 'refused', code, ticket };
+    const refusal = this.#permit?.checkCommand(command);
+    if (refusal !== undefined) return { kind: 'refused', code: refusal.code, path: refusal.path, ticket };
     const granted = asGranted(command, bytes.subarray(bodyStart, bodyEnd), limits);
     const write = new StreamWrite(granted, command.hasWriteId, command.ordered, ticket);
+    if (this.#permit?.auditsWrites === true) write.auditedFor = this.#permit;
     this.#pipeline.submit(write);
     return write;
   }
@@ -396,7 +433,7 @@ export class SessionStream {
   #answer(operation: StreamOperation): boolean {
     const { state, view } = this.#dependencies;
     if (operation.kind === 'refused') {
-      this.#reply(refusedReply(operation.code, state.appliedZxid, view.leaderId));
+      this.#reply(refusedReply(operation.code, state.appliedZxid, view.leaderId, operation.path));
       return true;
     }
     if (operation.kind === 'other') return this.#do(operation.bytes, operation.barrier);
@@ -433,7 +470,7 @@ export class SessionStream {
         ) {
           return false;
         }
-        this.#reply(answerQuery(state, reader, view.leaderId));
+        this.#reply(answerQuery(state, reader, view.leaderId, this.#permit));
         return true;
       }
       case CLASS_WATCH:
@@ -465,6 +502,8 @@ export class SessionStream {
     const known = this.#watchers.get(reader.watchId);
     if (known?.state === 'ended') this.#watchers.delete(reader.watchId);
     if (start === undefined || this.#watchers.has(reader.watchId)) return refuse('BAD_ARGUMENTS');
+    const refusal = this.#permit?.check(NEEDS.watch, start.spec.path);
+    if (refusal !== undefined) return refusedReply(refusal.code, state.appliedZxid, view.leaderId, refusal.path);
     if (this.#watchers.size >= limits.watchesPerStreamMax) return refuse('TOO_MANY_WATCHES');
     const watcher = hub.add({ ...start, sink: this.#output });
     if (watcher === undefined) return refuse('TOO_MANY_WATCHES');

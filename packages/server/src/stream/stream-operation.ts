@@ -1,3 +1,4 @@
+import type { ErrorCode } from '@zkl/wire';
 import type { OperationsTicket, StreamWrite } from './stream-write.js';
 
 /** Why a write is refused before it is sent. */
@@ -15,4 +16,9 @@ export type StreamOperation =
       readonly ticket: OperationsTicket;
     }
   /** It was refused as it came. */
-  | { readonly kind: 'refused'; readonly code: RefusedCode; readonly ticket: OperationsTicket };
+  | {
+      readonly kind: 'refused';
+      readonly code: ErrorCode;
+      readonly path?: string | undefined;
+      readonly ticket: OperationsTicket;
+    };

@@ -30,14 +30,20 @@ export interface StepLeader {
   readonly history?: Uint8Array;
 }
 
+/** See AttachWelcome. */
+export interface WelcomeTimes {
+  readonly timeoutMs: number;
+  readonly endsWithConnectionMs: number;
+  readonly tokenHoldsMs: number;
+}
+
 /** Where the steps of a stream go: the adapter of a transport. Its methods only take in, and call nothing of the stream from within. */
 export interface StreamPort {
   /** While false the stream makes no more: `SessionStream.onWritable` goes on. */
   readonly writable: boolean;
   /** Whether the end of the client's side of the connection is known for what it is. */
   readonly tellsClientGone: boolean;
-  /** @param endsWithConnectionMs - See AttachWelcome. */
-  welcome(zxid: Zxid, timeoutMs: number, endsWithConnectionMs: number): void;
+  welcome(zxid: Zxid, times: WelcomeTimes): void;
   step(step: StreamStep): void;
   /** The last: why the stream ends; undefined when the client ended it. */
   goodbye(failure: Failure | undefined): void;

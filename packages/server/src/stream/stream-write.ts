@@ -1,5 +1,6 @@
 import type { Zxid } from '@zkl/consensus';
-import type { ErrorCode, Result } from '@zkl/wire';
+import { decodeResult, type ErrorCode, type Result } from '@zkl/wire';
+import type { Permit } from '../auth/permit.js';
 
 /** What is under way of one message of operations, for the bounds. */
 export interface OperationsTicket {
@@ -22,11 +23,21 @@ export class StreamWrite {
   failure: ErrorCode | undefined;
   /** It may have been applied, though there is no result. */
   mayBeApplied = false;
+  /** Whose write it is, while its line in the audit log is due. */
+  auditedFor: Permit | undefined;
 
   constructor(operation: Uint8Array, hasWriteId: boolean, ordered: boolean, ticket: OperationsTicket) {
     this.operation = operation;
     this.hasWriteId = hasWriteId;
     this.ordered = ordered;
     this.ticket = ticket;
+  }
+
+  /** Audits it once: when it is done, read by its client or not, or when its stream ends before. */
+  audit(): void {
+    if (this.auditedFor === undefined) return;
+    const result = this.result instanceof Uint8Array ? decodeResult(this.result) : this.result;
+    this.auditedFor.auditWrite(this.operation, result ?? this.failure ?? 'OUTCOME_UNKNOWN');
+    this.auditedFor = undefined;
   }
 }

@@ -196,7 +196,7 @@ export class WritePipeline {
 
   /** One by one, as they are done: what is held here longer than it is needed outlives its youth, and costs a collection of the old. */
   #dropDone(): void {
-    while (this.#writes[0]?.state === 'done') this.#writes.shift();
+    while (this.#writes[0]?.state === 'done') this.#writes.shift()?.audit();
   }
 
   /** Once all attempts have ended: those without an answer, in order. */

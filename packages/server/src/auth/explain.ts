@@ -1,0 +1,49 @@
+import { Caller, type Grant } from './caller.js';
+import type { Policy } from './policy.js';
+import { CLUSTER_RIGHT_NAMES, EXISTS, PATH_RIGHT_NAMES, PATH_RIGHTS, READ } from './rights.js';
+
+/** Tells for each right whether a caller has it at a path, and by which lines of the policy. */
+export function explain(policy: Policy, name: string, path: string): string[] {
+  const caller = policy.caller(name);
+  const groups = caller.groups.length === 0 ? '' : ` (in ${caller.groups.join(', ')})`;
+  // Each grant is judged alone, by the code that judges calls.
+  const atPath = PATH_RIGHT_NAMES.map((right) =>
+    verdict(
+      right,
+      caller.grants.filter((grant) => new Caller(name, [], [grant], []).mayAt(PATH_RIGHTS[right], path)),
+    ),
+  );
+  if (caller.mayAt(EXISTS, path) && !caller.mayAt(READ, path)) {
+    atPath.push('  It may ask whether the node exists, since it has a grant below it.');
+  }
+  const ofCluster = CLUSTER_RIGHT_NAMES.map((right) =>
+    verdict(
+      right,
+      caller.cluster.filter((grant) => new Caller(name, [], [], [grant]).meets(right)),
+    ),
+  );
+  return [`${name}${groups} at ${path}:`, ...atPath, 'in the cluster:', ...ofCluster];
+}
+
+function verdict(right: string, grants: readonly (Grant<string> & { readonly path?: string })[]): string {
+  const lines = grants.map(
+    ({ line, to, allow, path }) =>
+      `line ${line} (${allow.join(', ')}${path === undefined ? '' : ` at ${path}`} to ${to})`,
+  );
+  return `  ${right.padEnd(8)} ${lines.length === 0 ? 'no' : `yes, by ${lines.join(' and ')}`}`;
+}
+
+/** What a policy may say, and seldom means. */
+export function doubtsOf(policy: Policy): string[] {
+  const { enforce, callers } = policy.content;
+  const anyone = policy.caller('anyone');
+  const wide = [
+    ...anyone.grants.filter(({ allow }) => allow.some((right) => right !== 'read')),
+    ...anyone.cluster.filter(({ allow }) => allow.includes('operate')),
+  ];
+  return [
+    ...(enforce ? [] : ['with "enforce: false" nothing is refused']),
+    ...wide.map(({ line, allow }) => `line ${line} gives ${allow.join(', ')} to clients without credentials`),
+    ...[...callers].filter((name) => !policy.caller(name).meets('any grant')).map((name) => `${name} has no grant`),
+  ];
+}

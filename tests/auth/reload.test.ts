@@ -1,0 +1,153 @@
+// What becomes of connections, watches and sessions when the policy changes.
+import { createClient } from '@connectrpc/connect';
+import { AuthService, ClusterService, Consistency, SessionService, ZnodeService } from '@zkl/protocol';
+import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
+import { openSession, StreamClient } from '../edge/stream-client.js';
+import { Cleanup, until } from '../edge/support.js';
+import { frameTransport } from './frame-transport.js';
+import {
+  APP_GRANT,
+  codeOf,
+  exchange,
+  hashOf,
+  POLICY,
+  startGuarded,
+  STREAM_WAYS,
+  tokenOf,
+  watchOf,
+  WAYS,
+  type Guarded,
+} from './support.js';
+
+const cleanup = new Cleanup();
+let guarded: Guarded;
+beforeAll(async () => void (guarded = await startGuarded(cleanup, { audit: { level: 'changes' } })));
+beforeEach(() => guarded.setPolicy(POLICY));
+afterAll(() => cleanup[Symbol.asyncDispose]());
+
+const NEW_TOKEN = POLICY.replace(hashOf(tokenOf('app')), hashOf('new'));
+const watchAll = (name: string, path: string) => Promise.all(WAYS.map((way) => watchOf(guarded.as(name, way), path)));
+const streamsOf = (name: string) => Promise.all(STREAM_WAYS.map((way) => StreamClient.open(guarded.as(name, way))));
+const goodbyeOf = async (stream: StreamClient) => (await until('a goodbye', () => stream.goodbye)).code;
+
+it('ends the watches that have lost their grant, and no others', async () => {
+  const [lost, kept, streams] = [
+    await watchAll('app', '/top/app'),
+    await watchAll('app', '/top/app/a'),
+    await streamsOf('app'),
+  ];
+  for (const stream of streams) {
+    for (const [at, path] of ['/top/app', '/top/app/a'].entries())
+      stream.operate({ kind: 'watch', watch: { id: at + 1, path, scope: 'subtree' } });
+    await stream.nextReplies(2);
+  }
+  await guarded.setPolicy(POLICY.replace('/top/app,', '/top/app/a,'));
+  await guarded.ops.set({ path: '/top/app' });
+  await guarded.ops.set({ path: '/top/app/a' });
+  for (const { end, paths } of lost) expect([await end, paths]).toEqual(['NO_AUTH', []]);
+  await until('the events', () => kept.every(({ paths }) => paths.includes('/top/app/a')));
+  for (const { batches } of streams) {
+    await until('the event', () => batches.some(({ events }) => events.length > 0));
+    expect(batches.filter(({ failure, events }) => failure !== undefined || events.length > 0)).toMatchObject([
+      { watchIds: [1], failure: { code: 'NO_AUTH' } },
+      { watchIds: [2], events: [{ path: '/top/app/a' }] },
+    ]);
+  }
+});
+
+it('ends all that a replaced token holds open, though its caller stays', async () => {
+  const [watches, streams] = [await watchAll('app', '/top/app'), await streamsOf('app')];
+  await guarded.setPolicy(NEW_TOKEN);
+  for (const { end } of watches) expect(await end).toBe('CREDENTIALS_REFUSED');
+  for (const stream of streams) expect(await goodbyeOf(stream)).toBe('CREDENTIALS_REFUSED');
+});
+
+it('ends no session by a change of the policy, not even one that ends with its connection', async () => {
+  const transport = frameTransport(cleanup, guarded.server.address.port, tokenOf('app'));
+  const { ref: session } = await openSession(createClient(SessionService, transport), 60_000);
+  const stream = await StreamClient.open(transport, { session, attachment: 1n, endsWithConnection: true });
+  const withoutSession = await StreamClient.open(transport);
+  await guarded.setPolicy(POLICY.replace(APP_GRANT, ''));
+  expect(await goodbyeOf(withoutSession)).toBe('NO_AUTH');
+  const ping = stream.ping();
+  await until('a pong', () => stream.pong === ping);
+  await guarded.setPolicy(NEW_TOKEN);
+  await until('the end of the connection', () => transport.raw.closed);
+  // A session whose client does go later has ended by the time that this one would have.
+  const later = frameTransport(cleanup, guarded.server.address.port, 'new');
+  const { ref } = await openSession(createClient(SessionService, later), 60_000);
+  await StreamClient.open(later, { session: ref, attachment: 1n, endsWithConnection: true });
+  later.raw.socket.destroy();
+  await until('the end of the later session', () => guarded.server.status().sessions < 2);
+  const sessions = createClient(SessionService, guarded.withToken('new'));
+  expect(await codeOf(sessions.keepAlive({ session }))).toBe('OK');
+  await sessions.close({ session });
+});
+
+it('judges a read that has waited by the policy at its answer', async () => {
+  const atLeastZxid = (await guarded.ops.set({ path: '/top/app' })).header!.zxid + 1n;
+  const request = { path: '/top/app', read: { consistency: Consistency.LOCAL, atLeastZxid } };
+  const reads = WAYS.map((way) => codeOf(createClient(ZnodeService, guarded.as('app', way)).get(request)));
+  await until('the reads to wait', async () =>
+    new RegExp(`zkl_requests_in_flight\\{.*\\} ${WAYS.length}`).test(await guarded.metrics()),
+  );
+  await guarded.setPolicy(POLICY.replace(APP_GRANT, ''));
+  await guarded.ops.set({ path: '/top/app' });
+  expect(await Promise.all(reads)).toEqual(WAYS.map(() => 'NO_AUTH'));
+});
+
+it('keeps the policy when the file is broken or empty, and reads one that Windows has saved', async () => {
+  const cluster = createClient(ClusterService, guarded.as('ops'));
+  const policyDigest = hashOf(POLICY).slice(7, 15);
+  for (const broken of ['', `${POLICY}  - { to: nobody }`]) {
+    await guarded.setPolicy(broken);
+    expect((await cluster.status({})).security).toMatchObject({ policyDigest, policyEnforced: true });
+  }
+  expect(guarded.events('reload_failed')).toHaveLength(2);
+  await guarded.setPolicy(Buffer.from(`\ufeff${NEW_TOKEN.replaceAll('\n', '\r\n')}`, 'utf16le'));
+  expect((await cluster.status({})).security?.policyDigest).toBe(hashOf(NEW_TOKEN).slice(7, 15));
+});
+
+it('refuses nothing with "enforce: false", tells what it would, and enforces without a restart', async () => {
+  await guarded.setPolicy(`enforce: false\n${POLICY}`);
+  const [forbidden, wrong] = [await watchAll('other', '/top/app'), await watchAll('wrong', '/top/app')];
+  const told = guarded.events('would_refuse');
+  expect(told.filter(({ caller }) => caller === 'other')[0]).toMatchObject({ method: 'Watch', path: '/top/app' });
+  expect(told).toContainEqual(expect.objectContaining({ caller: 'anyone', code: 'CREDENTIALS_REFUSED' }));
+  expect(await guarded.metrics()).toMatch(/zkl_auth_would_refuse_total\{caller="other",code="NO_AUTH".*\} 5/);
+  expect(await createClient(AuthService, guarded.as('wrong')).whoAmI({})).toMatchObject({
+    caller: 'anyone',
+    policyEnforced: false,
+  });
+  await createClient(ZnodeService, guarded.as('anyone')).set({
+    path: '/top',
+    writeId: { clientId: 'short', requestId: 1n },
+  });
+  await guarded.setPolicy(POLICY);
+  for (const { end } of forbidden) expect(await end).toBe('NO_AUTH');
+  for (const { end } of wrong) expect(await end).toBe('CREDENTIALS_REFUSED');
+});
+
+it('audits writes and policies, without data or client ids', async () => {
+  guarded.log.length = 0;
+  const [clientId, data] = ['private-id-of-22-chars', Buffer.from('private')];
+  await createClient(ZnodeService, guarded.as('app')).set({
+    path: '/top/app',
+    data,
+    writeId: { clientId, requestId: 1n },
+  });
+  const set = (path: string) => ({ kind: 'set', path, data, expectedVersion: -1 }) as const;
+  await exchange(guarded.as('writer'), [
+    { command: set('/none') },
+    { command: { kind: 'transaction', compares: [], then: [set('/top'), set('/top/app')], else: [set('/else')] } },
+  ]);
+  await guarded.setPolicy(NEW_TOKEN);
+  expect(guarded.events('audit').filter(({ message }) => message === 'change')).toMatchObject([
+    { caller: 'app', by: 'token', from: '127.0.0.1', method: 'Set', path: '/top/app', code: 'OK' },
+    { caller: 'writer', method: 'Set', path: '/none', code: 'NO_NODE' },
+    { caller: 'writer', method: 'Transact', path: '/top' },
+    { caller: 'writer', method: 'Transact', path: '/top/app' },
+    { method: 'ReloadPolicy' },
+  ]);
+  expect(JSON.stringify(guarded.log)).not.toMatch(/private-id|"data"/);
+});

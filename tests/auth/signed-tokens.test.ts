@@ -1,0 +1,119 @@
+import { createHmac, generateKeyPairSync, sign } from 'node:crypto';
+import { writeFile } from 'node:fs/promises';
+import { createClient } from '@connectrpc/connect';
+import { AuthService, ZnodeService } from '@zkl/protocol';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { detailOf } from '../edge/clients.js';
+import { StreamClient } from '../edge/stream-client.js';
+import { Cleanup, until } from '../edge/support.js';
+import { frameTransport } from './frame-transport.js';
+import { codeOf, fileWith, startGuarded, STREAM_WAYS, tokenOf, watchOf, WAYS, type Guarded } from './support.js';
+
+const curve = () => ({ alg: 'ES256', ...generateKeyPairSync('ec', { namedCurve: 'P-256' }) });
+const [first, second, foreign] = [curve(), curve(), curve()] as const;
+const rsa = { alg: 'RS256', ...generateKeyPairSync('rsa', { modulusLength: 2048 }) };
+const edwards = { alg: 'EdDSA', ...generateKeyPairSync('ed25519') };
+const keySet = (...keys: (typeof first)[]) =>
+  JSON.stringify({ keys: keys.map(({ publicKey }) => publicKey.export({ format: 'jwk' })) });
+const inSeconds = (seconds: number) => Math.floor(Date.now() / 1000) + seconds;
+
+function unsigned(header: object, claims: object = {}): string {
+  const payload = { iss: 'issuer', aud: 'zkl', sub: 'id:app', exp: inSeconds(600), ...claims };
+  return [header, payload].map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.');
+}
+
+/** Signed by node:crypto, and so not by the library that checks it. */
+function jwt(claims: object = {}, { alg, privateKey: key } = first, header: object = {}): string {
+  const text = unsigned({ alg, ...header }, claims);
+  return `${text}.${sign(alg === 'EdDSA' ? null : 'sha256', Buffer.from(text), { key, dsaEncoding: 'ieee-p1363' }).toString('base64url')}`;
+}
+
+const cleanup = new Cleanup();
+let guarded: Guarded;
+let jwksFile: string;
+beforeAll(async () => {
+  jwksFile = await fileWith(cleanup, keySet(first, second, rsa, edwards));
+  guarded = await startGuarded(cleanup, { auth: { jwksFile, jwtIssuer: 'issuer', jwtAudience: 'zkl' } });
+});
+afterAll(() => cleanup[Symbol.asyncDispose]());
+
+it.each(WAYS)('takes a signed token for its subject, and not for its groups, by %s', async (way) => {
+  for (const key of [second, rsa, edwards]) {
+    const auth = createClient(AuthService, guarded.withToken(jwt({ groups: ['ops'], jti: way }, key), way));
+    // The second call finds the signature remembered.
+    for (const answer of [await auth.whoAmI({}), await auth.whoAmI({})]) {
+      expect(answer).toMatchObject({ caller: 'app', by: 'jwt', groups: [], grants: [{ path: '/top/app' }] });
+    }
+  }
+});
+
+it.each(WAYS)('refuses wrong tokens and says why, by %s', async (way) => {
+  const shared = unsigned({ alg: 'HS256' });
+  const publicPem = rsa.publicKey.export({ type: 'spki', format: 'pem' });
+  const cases = [
+    [`${unsigned({ alg: 'none' })}.`, 'must be signed'],
+    [`${shared}.${createHmac('sha256', publicPem).update(shared).digest('base64url')}`, 'must be signed'],
+    [jwt({}, foreign, { jwk: foreign.publicKey.export({ format: 'jwk' }) }), 'No key'],
+    [`${unsigned({ alg: 'ES256' }, { sub: 'id:ops' })}.${jwt().split('.')[2]}`, 'No key'],
+    [jwt({ iss: 'another' }), '(iss)'],
+    [jwt({ aud: 'another' }), '(aud)'],
+    [jwt({ aud: undefined }), '(aud)'],
+    [jwt({ nbf: inSeconds(86_400) }), 'not valid yet'],
+    [jwt({ iat: inSeconds(86_400) }), 'not valid yet'],
+    [jwt({ exp: inSeconds(-31) }), 'has run out'],
+    [jwt({ exp: undefined }), '(exp)'],
+    [jwt({ sub: ['id:ops'] }), '(sub)'],
+    [jwt({ sub: 'ops' }), 'fits no caller'],
+    ['a.b.c', 'cannot be read'],
+  ] as const;
+  for (const [token, why] of cases) {
+    const detail = await detailOf(createClient(ZnodeService, guarded.withToken(token, way)).get({ path: '/top/app' }));
+    expect(detail).toMatchObject({ code: 'CREDENTIALS_REFUSED', retryable: true });
+    expect(detail.hint).toContain(why);
+  }
+});
+
+it('ends streams and watches when their token runs out, unless it was renewed', async () => {
+  // The wall clock stands still until all is open, 200 ms before the end of the tolerance.
+  const exp = inSeconds(-29);
+  await using stack = new Cleanup();
+  vi.useFakeTimers({ toFake: ['Date'], now: exp * 1000 + 29_800 });
+  stack.add(() => vi.useRealTimers());
+  const token = jwt({ exp });
+  const watches = await Promise.all(WAYS.map((way) => watchOf(guarded.withToken(token, way), '/top/app')));
+  const streams = await Promise.all(STREAM_WAYS.map((way) => StreamClient.open(guarded.withToken(token, way))));
+  expect(streams.map(({ welcome }) => welcome?.tokenHoldsMs)).toEqual([200, 200, 200]);
+  const renewed = guarded.withToken(token, 'frames');
+  const kept = await watchOf(renewed, '/top/app');
+  expect(await createClient(AuthService, renewed).authenticate({ token: jwt() })).toMatchObject({
+    caller: 'app',
+    tokenHoldsMs: 599_200,
+  });
+  vi.useRealTimers();
+  for (const { end } of watches) expect(await end).toBe('CREDENTIALS_REFUSED');
+  for (const stream of streams) expect((await until('a goodbye', () => stream.goodbye)).hint).toContain('has run out');
+  expect((await createClient(AuthService, guarded.withToken(token)).whoAmI({})).caller).toBe('');
+  await guarded.ops.set({ path: '/top/app' });
+  await until('the event', () => kept.paths.length > 0);
+});
+
+it('goes on after a renewal that is refused, and ends at the token of another caller', async () => {
+  const transport = frameTransport(cleanup, guarded.server.address.port, jwt());
+  const auth = createClient(AuthService, transport);
+  expect(await codeOf(auth.authenticate({ token: jwt({}, foreign) }))).toBe('CREDENTIALS_REFUSED');
+  expect((await auth.whoAmI({})).caller).toBe('app');
+  expect(await codeOf(auth.authenticate({ token: tokenOf('ops') }))).toBe('CREDENTIALS_REFUSED');
+  await until('the end of the connection', () => transport.raw.closed);
+});
+
+it('ends what a key has signed when the key is taken out, and nothing else', async () => {
+  const token = jwt({}, second);
+  const lost = await Promise.all(WAYS.map((way) => watchOf(guarded.withToken(token, way), '/top/app')));
+  const kept = await watchOf(guarded.withToken(jwt()), '/top/app');
+  await writeFile(jwksFile, keySet(first));
+  await guarded.server.reload();
+  for (const { end } of lost) expect(await end).toBe('CREDENTIALS_REFUSED');
+  expect((await createClient(AuthService, guarded.withToken(token)).whoAmI({})).note).toContain('No key');
+  await guarded.ops.set({ path: '/top/app' });
+  await until('the event', () => kept.paths.length > 0);
+});

@@ -1,0 +1,138 @@
+import { createHash } from 'node:crypto';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { ConnectError, createClient, type Interceptor, type Transport } from '@connectrpc/connect';
+import {
+  createConnectTransport,
+  createGrpcTransport,
+  createGrpcWebTransport,
+  Http2SessionManager,
+} from '@connectrpc/connect-node';
+import { ErrorDetailSchema, SessionService, WatchScope, WatchService, ZnodeService } from '@zkl/protocol';
+import type { CreateServerOptions, LogFields, Logger } from '@zkl/server';
+import {
+  appendOperation,
+  appendWrite,
+  ByteWriter,
+  decodeReplies,
+  type Command,
+  type CommandTags,
+  type Reply,
+  type StreamOperation,
+} from '@zkl/wire';
+import { startServer, temporaryFolder, until, type Cleanup } from '../edge/support.js';
+import { frameTransport } from './frame-transport.js';
+
+export const tokenOf = (name: string): string => `secret-of-${name}`;
+export const hashOf = (token: string): string => `sha256:${createHash('sha256').update(token).digest('hex')}`;
+
+const CALLERS = ['ops', 'app', 'other', 'reader', 'writer', 'monitor', 'idle'];
+
+export const APP_GRANT = '  - { to: app, path: /top/app, allow: [read, write] }\n';
+export const POLICY = `callers:
+${CALLERS.map((name) => `  ${name}: { token: "${hashOf(tokenOf(name))}", subject: "id:${name}", certificate: "zkl:${name}" }`).join('\n')}
+cluster:
+  - { to: ops, allow: [operate] }
+  - { to: monitor, allow: [observe] }
+grants:
+  - { to: ops, path: /, allow: [admin] }
+  - { to: other, path: /top/apple, allow: [admin] }
+  - { to: reader, path: /, allow: [read] }
+  - { to: writer, path: /, allow: [write] }
+${APP_GRANT}`;
+
+/** Streams with a deadline are served by other code than those without one. */
+export const WAYS = ['frames', 'gRPC', 'gRPC with a deadline', 'Connect with JSON and GET', 'gRPC-Web'] as const;
+export type Way = (typeof WAYS)[number];
+/** Those that can stream requests. */
+export const STREAM_WAYS = WAYS.slice(0, 3);
+
+/** A connection of its own, with a token or without one. */
+export function transportOf(cleanup: Cleanup, port: number, way: Way, token?: string): Transport {
+  if (way === 'frames') return frameTransport(cleanup, port, token);
+  const bearer: Interceptor = (next) => (request) => {
+    if (token !== undefined) request.header.set('authorization', `Bearer ${token}`);
+    return next(request);
+  };
+  const options = { baseUrl: `http://127.0.0.1:${port}`, interceptors: [bearer] };
+  if (way === 'gRPC-Web') return createGrpcWebTransport({ ...options, httpVersion: '1.1' });
+  if (way === 'Connect with JSON and GET') {
+    return createConnectTransport({ ...options, httpVersion: '1.1', useBinaryFormat: false, useHttpGet: true });
+  }
+  const sessionManager = new Http2SessionManager(options.baseUrl);
+  cleanup.add(() => sessionManager.abort());
+  return createGrpcTransport({ ...options, sessionManager, ...(way !== 'gRPC' && { defaultTimeoutMs: 120_000 }) });
+}
+
+/** Writes a file that goes with the test. */
+export async function fileWith(cleanup: Cleanup, content: string | Uint8Array): Promise<string> {
+  const file = join(await temporaryFolder(cleanup), 'file');
+  await writeFile(file, content);
+  return file;
+}
+
+/** A server with a policy and a few nodes. */
+export async function startGuarded(cleanup: Cleanup, options: CreateServerOptions = {}, policy = POLICY) {
+  const policyFile = await fileWith(cleanup, policy);
+  const log: LogFields[] = [];
+  const keep = (fields: LogFields, message?: string): void => void log.push({ ...fields, message });
+  const logger: Logger = { debug: keep, info: keep, warn: keep, error: keep, fatal: keep, child: () => logger };
+  const { server, baseUrl } = await startServer(cleanup, { logger, ...options, auth: { policyFile, ...options.auth } });
+  cleanup.add(() => server.stop({ graceful: false }));
+  const withToken = (token: string | undefined, way: Way = 'gRPC') =>
+    transportOf(cleanup, server.address.port, way, token);
+  const as = (name: string, way?: Way) => withToken(name === 'anyone' ? undefined : tokenOf(name), way);
+  const ops = createClient(ZnodeService, as('ops'));
+  for (const path of ['/top', '/top/app', '/top/app/a', '/top/apple']) await ops.create({ path });
+  return {
+    ...{ server, baseUrl, log, as, withToken, ops },
+    events: (event: string) => log.filter((line) => line['event'] === event),
+    metrics: async () =>
+      (await fetch(`${baseUrl}/metrics`, { headers: { authorization: `Bearer ${tokenOf('monitor')}` } })).text(),
+    setPolicy: async (text: string | Uint8Array) => {
+      await writeFile(policyFile, text);
+      await server.reload();
+    },
+  };
+}
+
+export type Guarded = Awaited<ReturnType<typeof startGuarded>>;
+
+/** `OK`, or the code that a call fails with. */
+export function codeOf(call: Promise<unknown>): Promise<string> {
+  return call.then(
+    () => 'OK',
+    (error: unknown) => ConnectError.from(error).findDetails(ErrorDetailSchema)[0]?.code ?? String(error),
+  );
+}
+
+export type Operation = StreamOperation | { readonly command: Command; readonly tags?: CommandTags };
+
+/** Sends operations in one exchange. */
+export async function exchange(transport: Transport, operations: readonly Operation[]): Promise<Reply[]> {
+  const writer = new ByteWriter();
+  for (const one of operations) {
+    if ('command' in one) appendWrite(one.command, one.tags ?? {}, writer);
+    else appendOperation(one, writer);
+  }
+  const replies: Reply[] = [];
+  const request = { hello: { layout: 1 }, operations: writer.content() };
+  for await (const step of createClient(SessionService, transport).exchange(request))
+    replies.push(...decodeReplies(step.replies)!);
+  return replies;
+}
+
+/** A watch of WatchService that stands: the paths that it was told of, and the code of its end. */
+export async function watchOf(transport: Transport, path: string): Promise<{ paths: string[]; end: Promise<string> }> {
+  const paths: string[] = [];
+  let stands = false;
+  const read = async (): Promise<void> => {
+    for await (const { batch } of createClient(WatchService, transport).watch({ path, scope: WatchScope.SUBTREE })) {
+      stands = true;
+      paths.push(...(batch?.events.map((event) => event.path) ?? []));
+    }
+  };
+  const end = codeOf(read());
+  await until('the watch to stand', () => stands);
+  return { paths, end };
+}
