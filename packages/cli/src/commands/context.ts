@@ -148,7 +148,7 @@ export class Connection implements AsyncDisposable {
       const what = `no server of the cluster in ${cluster.folder} runs`;
       throw new CommandError('CONNECTION_LOSS', what, 'Start them: `zkl cluster start`. Their data is there.');
     }
-    return { endpoints: cluster.endpoints, ...clientAccess(access) };
+    return { endpoints: cluster.endpoints, ...clientAccess(access, cluster.tls) };
   }
 }
 

@@ -115,12 +115,18 @@ function addCommand(
   );
 }
 
+const GROUP_SUMMARIES: Readonly<Record<string, string>> = {
+  auth: 'make tokens for callers',
+  cert: 'make and show certificates',
+  cluster: 'run the servers of a local cluster',
+};
+
 function groupOf(program: Command, groups: Map<string, Command>, name: string): Command {
   const known = groups.get(name);
   if (known) return known;
   const group = program
     .command(name)
-    .summary('run the servers of a local cluster')
+    .summary(GROUP_SUMMARIES[name] ?? '')
     .copyInheritedSettings(program)
     .allowExcessArguments(false);
   groups.set(name, group);

@@ -84,7 +84,7 @@ export class TokenSource {
       if (typeof answer === 'string') {
         this.#current = this.#asking;
         this.#staleAtMs = Infinity;
-      }
+      } else if (this.#current === this.#asking) this.#staleAtMs = 0;
       this.#answeredAtMs = performance.now();
       this.#asking = undefined;
       return answer;

@@ -1,0 +1,27 @@
+import { expect, it } from 'vitest';
+import { accessOf, accessOfQuery, clientAccess } from './access.js';
+
+const LOCAL = { caFile: 'ca.pem', certFile: 'ops.pem', keyFile: 'ops.key' };
+
+it('takes a flag before the connection string, and that before a variable', () => {
+  const variables = { ZKL_CA_FILE: 'c', ZKL_CERT_FILE: 'c', ZKL_KEY_FILE: 'c', ZKL_TOKEN_FILE: '', ZKL_TOKEN: 't\n' };
+  expect(clientAccess(accessOf({ caFile: 'a' }, accessOfQuery('?caFile=b&certFile=b'), variables))).toEqual({
+    tls: { caFile: 'a', certFile: 'b', keyFile: 'c' },
+    credentials: { token: 't', clearText: false },
+  });
+});
+
+it('is ops of a local cluster only when nothing else is shown', () => {
+  expect(clientAccess({}, LOCAL)).toEqual({ tls: LOCAL });
+  expect(clientAccess({ tokenFile: 'f', token: 't' }, LOCAL)).toEqual({
+    tls: { caFile: 'ca.pem' },
+    credentials: { tokenFile: 'f' },
+  });
+  expect(clientAccess({ certFile: 'a', keyFile: 'b' }, LOCAL).tls).toEqual({ ...LOCAL, certFile: 'a', keyFile: 'b' });
+  expect(clientAccess({})).toEqual({});
+});
+
+it('refuses half a pair, and a token in a connection string', () => {
+  expect(() => clientAccess({ keyFile: 'b' }, LOCAL)).toThrow('go together');
+  expect(() => accessOfQuery('?token=hidden')).toThrow(/no option "token"$/);
+});
