@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { importCircles, newCircles } from './import-circles.js';
+import { circleFindings, importCircles } from './import-circles.js';
 
 const files = [
   { path: 'src/a.ts', text: "import type { B } from './b.js';\nimport './d.js';\n" },
@@ -12,10 +12,9 @@ it('files that import each other are one circle, over folders and by types', () 
   expect(importCircles(files)).toEqual([['src/a.ts', 'src/b.ts', 'src/deep/c.ts']]);
 });
 
-it('a circle of known files may stand, and none may join it', () => {
-  expect(newCircles(files, new Set(['src/a.ts', 'src/b.ts', 'src/deep/c.ts']))).toEqual([]);
-  const [finding, ...others] = newCircles(files, new Set(['src/a.ts', 'src/b.ts']));
+it('a circle is told once, with all its files', () => {
+  const [finding, ...others] = circleFindings(files);
   expect(others).toEqual([]);
-  expect(finding?.path).toBe('src/deep/c.ts');
-  expect(finding?.message).toContain('src/a.ts, src/b.ts');
+  expect(finding?.path).toBe('src/a.ts');
+  expect(finding?.message).toContain('src/b.ts, src/deep/c.ts');
 });

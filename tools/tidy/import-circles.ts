@@ -2,9 +2,6 @@
 import { posix } from 'node:path';
 import { isCode, type Finding, type SourceFile } from './repository.js';
 
-/** Files that import each other since before the rule. Take out what was mended; put nothing in. */
-export const circleFilesFile = 'tools/tidy/circle-files.txt';
-
 const IMPORT = /^(?:import|export)\s(?:[^'"]*?\sfrom\s)?'(\.{1,2}\/[^']+)'/gm;
 
 /** Groups of files of which each reaches each other by imports, those of types included. */
@@ -15,14 +12,12 @@ export function importCircles(files: readonly SourceFile[]): string[][] {
   return strongComponents(imports).filter((circle) => circle.length > 1);
 }
 
-/** @param known - The files that may be in a circle, with each other alone. */
-export function newCircles(files: readonly SourceFile[], known: ReadonlySet<string>): Finding[] {
-  return importCircles(files).flatMap((circle) => {
-    const added = circle.find((path) => !known.has(path));
-    if (added === undefined) return [];
-    const others = circle.filter((path) => path !== added).join(', ');
-    return [{ path: added, message: `imports itself by way of ${others}: move what they share to a file of its own` }];
-  });
+/** One finding for each circle. */
+export function circleFindings(files: readonly SourceFile[]): Finding[] {
+  return importCircles(files).map(([path = '', ...others]) => ({
+    path,
+    message: `imports itself by way of ${others.join(', ')}: move what they share to a file of its own`,
+  }));
 }
 
 function importsOf(path: string, text: string, paths: ReadonlySet<string>): string[] {

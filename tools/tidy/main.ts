@@ -1,7 +1,7 @@
 /** `npm run tidy`: what neither compiler nor linter looks at. */
 import { existsSync, writeFileSync } from 'node:fs';
 import { brokenLinks } from './doc-links.js';
-import { circleFilesFile, newCircles } from './import-circles.js';
+import { circleFindings } from './import-circles.js';
 import { dependenciesOutsideLayers, escapingImports, undeclaredImports } from './import-rules.js';
 import { missingOptionalDependencies, resolvedAddresses, type Lock } from './lock-rules.js';
 import { findWorkspaces, readRepository, type Finding } from './repository.js';
@@ -29,7 +29,7 @@ const findings: Finding[] = [
   ]),
   ...newWideLines(files, known),
   ...brokenLinks(files, existsSync),
-  ...newCircles(files, linesOf(circleFilesFile)),
+  ...circleFindings(files),
   ...dependenciesOutsideLayers(workspaces),
   ...missingOptionalDependencies(lock),
   ...resolvedAddresses(lock),

@@ -1,13 +1,69 @@
-import { ConsensusNode, type PeerEvents, type ServerId, type SnapshotReader, type Zxid } from '@zkl/consensus';
+import {
+  ConsensusNode,
+  type Block,
+  type LogWrite,
+  type Message,
+  type PeerEvents,
+  type RecoveredLog,
+  type ServerId,
+  type SnapshotReader,
+  type Zxid,
+} from '@zkl/consensus';
 import { FileLogStore } from '@zkl/log-store';
 import { ZnodeStateMachine, type Result } from '@zkl/state-machine';
-import { TICK_MS } from '../shared/event-queue.js';
+import { TICK_MS, type EventQueue } from '../shared/event-queue.js';
+import type { DurableLog } from '../shared/durable-log.js';
+import type { Random } from '../shared/random.js';
+import type { SimulatedDisk } from '../shared/simulated-disk.js';
 import { SimulatedClock } from './clock.js';
-import type { NodeServer } from './server.js';
+import type { NodeSettings } from './settings.js';
 import { NodeTransport } from './transport.js';
 import type { StreamEnd } from './snapshot-stream.js';
 import { WatchedLogStore } from '../shared/watched-log-store.js';
 import { WatchedStateMachine } from './watched-state-machine.js';
+
+/** What a run needs of the world. */
+export interface RunSurroundings {
+  readonly settings: NodeSettings;
+  readonly queue: EventQueue;
+  readonly random: Random;
+  readonly ids: readonly ServerId[];
+  attach(id: ServerId): void;
+  detach(id: ServerId): void;
+  sendSnapshot(
+    run: ServerRun,
+    from: ServerId,
+    to: ServerId,
+    attempt: number,
+    snapshot: SnapshotReader,
+    signal: AbortSignal,
+  ): Promise<void>;
+}
+
+/** What a run needs of the server that outlives it, and tells it. */
+export interface RunServer {
+  readonly id: ServerId;
+  readonly around: RunSurroundings;
+  readonly disk: SimulatedDisk;
+  readonly durable: DurableLog;
+  /** The present run: any other one is dead. */
+  readonly run: ServerRun | undefined;
+  readonly clockRate: number;
+  readonly wallOffsetMs: number;
+  readonly turnDelayMax: number;
+  whenAwake(callback: () => void): void;
+  send(run: ServerRun, to: ServerId, message: Message): void;
+  tell(text: string): void;
+  onOpened(recovered: RecoveredLog): void;
+  onWrite(write: LogWrite): void;
+  onWritten(write: LogWrite): void;
+  onInstalled(zxid: Zxid): void;
+  onSnapshotSaved(zxid: Zxid): void;
+  onApplied(block: Block, results: readonly Result[], digest: string): void;
+  onRestored(zxid: Zxid, digest: string): void;
+  onStatus(): void;
+  onEnded(run: ServerRun, error: Error | undefined): void;
+}
 
 /** One run of a server's process: the production node over the production store and state machine. */
 export class ServerRun implements StreamEnd {
@@ -15,10 +71,10 @@ export class ServerRun implements StreamEnd {
   readonly node: ConsensusNode<Result>;
   readonly machine: WatchedStateMachine;
   readonly store: WatchedLogStore;
-  readonly #server: NodeServer;
+  readonly #server: RunServer;
   readonly #transport: NodeTransport;
 
-  constructor(server: NodeServer, number: number) {
+  constructor(server: RunServer, number: number) {
     this.#server = server;
     this.number = number;
     const { around } = server;
@@ -130,9 +186,9 @@ export class ServerRun implements StreamEnd {
     };
     const server = this.#server;
     const events = {
-      onOpened: (recovered: Parameters<NodeServer['onOpened']>[0]) => whenAlive(() => server.onOpened(recovered)),
-      onWrite: (write: Parameters<NodeServer['onWrite']>[0]) => whenAlive(() => server.onWrite(write)),
-      onWritten: (write: Parameters<NodeServer['onWrite']>[0]) => whenAlive(() => server.onWritten(write)),
+      onOpened: (recovered: RecoveredLog) => whenAlive(() => server.onOpened(recovered)),
+      onWrite: (write: LogWrite) => whenAlive(() => server.onWrite(write)),
+      onWritten: (write: LogWrite) => whenAlive(() => server.onWritten(write)),
       onInstalling: (zxid: Zxid) => whenAlive(() => server.durable.installing(zxid)),
       onInstalled: (zxid: Zxid) => whenAlive(() => server.onInstalled(zxid)),
       onSnapshotSaved: (zxid: Zxid) => whenAlive(() => server.onSnapshotSaved(zxid)),

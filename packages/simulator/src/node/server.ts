@@ -7,38 +7,20 @@ import {
   type Message,
   type RecoveredLog,
   type ServerId,
-  type SnapshotReader,
   type Zxid,
 } from '@zkl/consensus';
 import type { DiskOperation } from '@zkl/log-store';
 import type { Result } from '@zkl/state-machine';
-import type { EventQueue } from '../shared/event-queue.js';
-import type { Random } from '../shared/random.js';
 import type { Trace } from '../shared/trace.js';
 import { Violation } from '../shared/violation.js';
 import { DurableLog } from '../shared/durable-log.js';
-import type { NodeSettings } from './settings.js';
-import { ServerRun } from './server-run.js';
+import { ServerRun, type RunServer, type RunSurroundings } from './server-run.js';
 import { SimulatedDisk } from '../shared/simulated-disk.js';
 
 /** What a server needs of the world, and tells it. */
-export interface ServerSurroundings {
-  readonly settings: NodeSettings;
-  readonly queue: EventQueue;
-  readonly random: Random;
+export interface ServerSurroundings extends RunSurroundings {
   readonly trace: Trace;
-  readonly ids: readonly ServerId[];
-  attach(id: ServerId): void;
-  detach(id: ServerId): void;
   send(from: ServerId, to: ServerId, message: Message): void;
-  sendSnapshot(
-    run: ServerRun,
-    from: ServerId,
-    to: ServerId,
-    attempt: number,
-    snapshot: SnapshotReader,
-    signal: AbortSignal,
-  ): Promise<void>;
   onOpened(server: NodeServer, recovered: RecoveredLog): void;
   onApplied(server: NodeServer, block: Block, results: readonly Result[], digest: string): void;
   onRestored(server: NodeServer, zxid: Zxid, digest: string): void;
@@ -52,7 +34,7 @@ export interface ServerSurroundings {
 const EXPECTED_OF_A_BAD_DISK = new Set(['DISK_FAILED', 'DISK_FULL', 'LOG_DAMAGED', 'SNAPSHOT_DAMAGED']);
 
 /** One server: a disk that stays, and a run of the process that comes and goes. */
-export class NodeServer {
+export class NodeServer implements RunServer {
   readonly id: ServerId;
   readonly around: ServerSurroundings;
   readonly disk: SimulatedDisk;
