@@ -1,15 +1,14 @@
 import { badArguments, zxid } from '../options/validate.js';
 import type { Child } from '../api/results.js';
 import type { ChildrenOptions } from '../api/call-options.js';
-import type { Caller } from '../client/caller.js';
-import { listChildren } from './znode-calls.js';
+import type { Calls } from '../api/calls.js';
 
 /**
  * {@link Client.children}: each page begins after the last name of the one before, and is of a state no older, whichever server
  * answers. Nothing is asked before the first child is wanted.
  */
 export async function* iterateChildren(
-  caller: Caller,
+  calls: Pick<Calls, 'listChildren'>,
   path: string,
   options: ChildrenOptions,
 ): AsyncGenerator<Child, void, undefined> {
@@ -17,7 +16,7 @@ export async function* iterateChildren(
   let atLeast = zxid('atLeast', options.atLeast);
   let startAfter = options.startAfter;
   for (;;) {
-    const page = await listChildren(caller, path, { ...options, atLeast, startAfter });
+    const page = await calls.listChildren(path, { ...options, atLeast, startAfter });
     yield* page.children;
     if (!page.more) return;
     startAfter = page.children.at(-1)?.name;

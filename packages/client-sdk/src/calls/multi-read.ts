@@ -12,7 +12,7 @@ import type { Caller } from '../client/caller.js';
 import type { ReadCallOptions } from '../api/call-options.js';
 import { READ_OPTION_NAMES } from './read-options.js';
 import type { MultiReadAnswer, MultiReadItem, MultiReadResult } from '../api/multi-read.js';
-import { childrenQuery } from './znode-calls.js';
+import { childrenQuery } from './znode-arguments.js';
 
 /** Reads of one multi-read, at most. */
 const READS_MAX = 128;

@@ -9,8 +9,7 @@ import {
 import { checkCallOptions } from './call-arguments.js';
 import type { Caller } from '../client/caller.js';
 import type { DataInput } from '../api/call-options.js';
-import { resolveCreateMode } from './create-mode.js';
-import { requireIfAbsent, requireSessionFor, requireVersion } from './znode-calls.js';
+import { requireIfAbsent, requireSessionFor, requireVersion, resolveCreateMode } from './znode-arguments.js';
 import { decodeText, encodeData, ownBytes } from '../codec/data.js';
 import { expectKind, toStat } from '../codec/results.js';
 import { toBigint, toZxid } from '../codec/zxid.js';

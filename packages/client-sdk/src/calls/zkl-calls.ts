@@ -1,3 +1,4 @@
+import { isSequential, type PathQuery, type Reply } from '@zkl/wire';
 import type { CallOptions } from '../api/call-options.js';
 import type { Transaction } from '../api/transaction.js';
 import { TransactionBuilder } from './transaction-builder.js';
@@ -12,7 +13,7 @@ import { attempt } from './attempt.js';
 import type { Caller } from '../client/caller.js';
 import type { GetOptions, HistoryOptions, ZnodeHistory } from '../api/history.js';
 import { iterateChildren } from './children.js';
-import { readHistory } from './history.js';
+import { getZnodeAt, readHistory } from './history.js';
 import type { Calls } from '../api/calls.js';
 import type {
   ChildrenOptions,
@@ -36,7 +37,32 @@ import type {
   Stat,
   WriteResult,
 } from '../api/results.js';
-import * as calls from './znode-calls.js';
+import { READ_OPTION_NAMES } from './read-options.js';
+import { checkCallOptions } from './call-arguments.js';
+import {
+  childrenQuery,
+  requireIfAbsent,
+  requireSessionFor,
+  requireVersion,
+  resolveCreateMode,
+} from './znode-arguments.js';
+import { encodeData } from '../codec/data.js';
+import {
+  toChildrenPage,
+  toCountResult,
+  toCreateResult,
+  toDeleteRecursiveResult,
+  toDeleteResult,
+  toExistsResult,
+  toGetResult,
+  toQuotaResult,
+  toQuotaSetResult,
+  toSetResult,
+} from '../codec/results.js';
+import { badArguments, onlyKnown, show, wholeNumber } from '../options/validate.js';
+import type { Origin } from '../stream/operation.js';
+
+const CHILDREN_OPTION_NAMES = [...READ_OPTION_NAMES, 'withStat', 'withData', 'pageSize', 'startAfter'];
 
 /** The calls that a client and a session have in common: both are this, so that whatever takes the one takes the other. */
 export abstract class ZklCalls implements Calls {
@@ -44,11 +70,27 @@ export abstract class ZklCalls implements Calls {
   protected abstract readonly caller: Caller;
 
   create(path: string, data?: DataInput, options: CreateOptions = {}): Promise<CreateResult> {
-    return attempt(() => calls.createZnode(this.caller, path, data, options));
+    return attempt(() => {
+      checkCallOptions('create', options, ['sequential', 'mode', 'ttlMs', 'ifAbsent']);
+      const { mode, ttlMs } = resolveCreateMode(options);
+      requireSessionFor(this.caller, mode, path);
+      requirePath(path, isSequential(mode));
+      const ifAbsent = requireIfAbsent(options.ifAbsent, mode);
+      const bytes = encodeData(data, this.caller.clusterAccess.options.messageBytesMax, path);
+      const rooted = this.caller.rooted(path);
+      return this.caller.write(
+        { kind: 'create', path: rooted, data: bytes ?? null, mode, ttlMs, ifAbsent },
+        path,
+        bytes?.byteLength ?? 0,
+        (reply, origin) => toCreateResult(reply, origin, rooted, this.caller.root),
+        options,
+      );
+    });
   }
 
   get(path: string, options: GetOptions = {}): Promise<GetResult> {
-    return attempt(() => calls.getZnode(this.caller, path, options));
+    if (options?.at !== undefined) return getZnodeAt(this.caller, path, options);
+    return this.#readPath('get', path, toGetResult, options);
   }
 
   history(path: string, options: HistoryOptions = {}): Promise<ZnodeHistory> {
@@ -56,39 +98,92 @@ export abstract class ZklCalls implements Calls {
   }
 
   set(path: string, data: DataInput, options: ConditionalWriteOptions = {}): Promise<SetResult> {
-    return attempt(() => calls.setZnode(this.caller, path, data, options));
+    return attempt(() => {
+      checkCallOptions('set', options, ['version']);
+      requirePath(path);
+      const expectedVersion = requireVersion(options.version);
+      const bytes = encodeData(data, this.caller.clusterAccess.options.messageBytesMax, path);
+      return this.caller.write(
+        { kind: 'set', path: this.caller.rooted(path), data: bytes ?? null, expectedVersion },
+        path,
+        bytes?.byteLength ?? 0,
+        toSetResult,
+        options,
+      );
+    });
   }
 
   delete(path: string, options: ConditionalWriteOptions = {}): Promise<WriteResult> {
-    return attempt(() => calls.deleteZnode(this.caller, path, options));
+    return attempt(() => {
+      checkCallOptions('delete', options, ['version']);
+      requirePath(path);
+      const expectedVersion = requireVersion(options.version);
+      return this.caller.write(
+        { kind: 'delete', path: this.caller.rooted(path), expectedVersion },
+        path,
+        0,
+        toDeleteResult,
+        options,
+      );
+    });
   }
 
   deleteRecursive(path: string, options: ConditionalWriteOptions = {}): Promise<DeleteRecursiveResult> {
-    return attempt(() => calls.deleteSubtree(this.caller, path, options));
+    return attempt(() => {
+      checkCallOptions('deleteRecursive', options, ['version']);
+      requirePath(path);
+      const expectedVersion = requireVersion(options.version);
+      const command = { kind: 'deleteRecursive', path: this.caller.rooted(path), expectedVersion } as const;
+      return this.caller.write(command, path, 0, toDeleteRecursiveResult, options);
+    });
   }
 
   exists(path: string, options: ReadCallOptions = {}): Promise<Stat | undefined> {
-    return attempt(() => calls.statZnode(this.caller, path, options));
+    return this.#readPath('exists', path, toExistsResult, options);
   }
 
   children(path: string, options: ChildrenOptions = {}): AsyncIterable<Child> {
-    return iterateChildren(this.caller, path, options);
+    return iterateChildren(this, path, options);
   }
 
   listChildren(path: string, options: ChildrenOptions = {}): Promise<ChildrenPage> {
-    return attempt(() => calls.listChildren(this.caller, path, options));
+    return attempt(() => {
+      checkCallOptions('listChildren', options, CHILDREN_OPTION_NAMES);
+      const query = childrenQuery(path, options);
+      return this.caller.read(
+        { ...query, path: this.caller.rooted(path) },
+        path,
+        (reply, origin) => toChildrenPage(reply, origin, query),
+        options,
+      );
+    });
   }
 
   count(path: string, options: ReadCallOptions = {}): Promise<CountResult> {
-    return attempt(() => calls.countZnodes(this.caller, path, options));
+    return this.#readPath('count', path, toCountResult, options);
   }
 
   quota(path: string, options: ReadCallOptions = {}): Promise<QuotaResult> {
-    return attempt(() => calls.readQuota(this.caller, path, options));
+    return this.#readPath('quota', path, toQuotaResult, options);
   }
 
   setQuota(path: string, quota: Quota | null, options: CallOptions = {}): Promise<WriteResult> {
-    return attempt(() => calls.writeQuota(this.caller, path, quota, options));
+    return attempt(() => {
+      checkCallOptions('setQuota', options, []);
+      requirePath(path);
+      if (quota !== null) {
+        if (typeof quota !== 'object') throw badArguments(`The quota is ${show(quota)}`, 'Give its bounds, or null');
+        onlyKnown('the quota', quota, ['countSoft', 'countHard', 'bytesSoft', 'bytesHard']);
+        for (const [name, bound] of Object.entries(quota)) wholeNumber(name, bound, 0, Number.MAX_SAFE_INTEGER, 0);
+      }
+      return this.caller.write(
+        { kind: 'setQuota', path: this.caller.rooted(path), quota },
+        path,
+        0,
+        toQuotaSetResult,
+        options,
+      );
+    });
   }
 
   transaction(): Transaction {
@@ -112,5 +207,18 @@ export abstract class ZklCalls implements Calls {
 
   node<T>(path: string, codec: Codec<T> | StandardSchema<T>): TypedNode<T> {
     return new TypedNode(this, requirePath(path), toCodec(codec));
+  }
+
+  #readPath<T>(
+    kind: PathQuery['kind'],
+    path: string,
+    toResult: (reply: Reply, origin: Origin) => T,
+    options: ReadCallOptions,
+  ): Promise<T> {
+    return attempt(() => {
+      checkCallOptions(kind, options, kind === 'get' ? [...READ_OPTION_NAMES, 'at'] : READ_OPTION_NAMES);
+      requirePath(path);
+      return this.caller.read<T>({ kind, path: this.caller.rooted(path) }, path, toResult, options);
+    });
   }
 }

@@ -1,21 +1,22 @@
 import type { ChangeType, WatchOptions as WireOptions } from '@zkl/wire';
 import { attempt } from '../calls/attempt.js';
 import type { Caller } from '../client/caller.js';
-import { deadlineError } from '../errors/call-failure.js';
+import { deadlineError, historyOfRead } from '../errors/call-failure.js';
 import { toZxid } from '../codec/zxid.js';
-import { makeError, type ZklError } from '../api/zkl-error.js';
+import { isZklError, makeError, type ZklError } from '../api/zkl-error.js';
 import { requirePath } from '../options/path.js';
 import { requireTimeout } from '../options/resolve-options.js';
 import { badArguments, flag, onlyKnown, show, wholeNumber, zxid } from '../options/validate.js';
 import { onAbort } from '../signals/on-abort.js';
 import { ListenerDelivery } from './listener-delivery.js';
-import type { GroupListener } from './listener-group.js';
+import type { GroupMember, ListenerGroup } from './listener-group.js';
 import { WatchIterator, type WatchIteratorEvents } from './watch-iterator.js';
 import type { SharedBatch } from './shared-batch.js';
 import { Standing } from './standing.js';
 import { StepBuffer } from './step-buffer.js';
 import { WatchBatches } from './watch-batches.js';
-import { openWatchSource, type WatchSource, type WatchSourceEvents } from './watch-source.js';
+import type { OperationPipeline } from '../stream/operation-pipeline.js';
+import type { StreamWatch } from '../stream/wire-watch.js';
 import type { ReadyOptions, Watch, WatchEvent, WatchOptions, WatchStep } from '../api/watch.js';
 
 const OPTION_NAMES = ['scope', 'types', 'from', 'data', 'stat', 'previousData', 'snapshot', 'bufferMax', 'signal'];
@@ -23,7 +24,9 @@ const OPTION_NAMES = ['scope', 'types', 'from', 'data', 'stat', 'previousData', 
 const CHANGE_TYPES: ReadonlySet<unknown> = new Set<ChangeType>(['created', 'set', 'deleted']);
 
 /** {@link Watch} */
-export class ZklWatch implements Watch, WatchSourceEvents, WatchIteratorEvents {
+export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorEvents {
+  wire: StreamWatch['wire'];
+  place = 0;
   readonly #caller: Caller;
   readonly #path: string;
   readonly #options: Omit<WireOptions, 'id' | 'from' | 'withSnapshot'>;
@@ -31,7 +34,10 @@ export class ZklWatch implements Watch, WatchSourceEvents, WatchIteratorEvents {
   #leaveSignal: (() => void) | undefined;
   readonly #buffer: StepBuffer;
   readonly #batches: WatchBatches;
-  #source: WatchSource | undefined;
+  /** Where its batches come from, once it has begun. */
+  #pipeline: OperationPipeline | undefined;
+  /** While it is in one, that knows how far its listener has come. */
+  #run: ListenerGroup | undefined;
   #isSuspended = false;
   /** A snapshot is to come first. */
   #wantsSnapshot: boolean;
@@ -86,17 +92,18 @@ export class ZklWatch implements Watch, WatchSourceEvents, WatchIteratorEvents {
     this.#buffer = new StepBuffer(bufferMax, caller.clusterAccess.options.bounds.watchBytesMax, {
       onFull: () => {
         this.#isSuspended = true;
-        this.#source?.suspend();
+        this.#pipeline?.removeWatch(this);
       },
       onRoom: () => {
         this.#isSuspended = false;
-        this.#source?.resume();
+        // Under another id: what was on its way under the one before may leave something out.
+        if (!this.#ended) this.#pipeline?.addWatch(this);
       },
     });
   }
 
   get zxid(): bigint {
-    return this.#source?.handedOut ?? this.#handedOut;
+    return this.#run?.handedOut(this.place) ?? this.#handedOut;
   }
 
   ready(options: ReadyOptions = {}): Promise<bigint> {
@@ -159,7 +166,7 @@ export class ZklWatch implements Watch, WatchSourceEvents, WatchIteratorEvents {
     this.#end(undefined);
   }
 
-  // As the source wants it.
+  // As the pipeline wants it.
 
   get sameKey(): string {
     const { path, scope, types } = this.#options;
@@ -202,9 +209,17 @@ export class ZklWatch implements Watch, WatchSourceEvents, WatchIteratorEvents {
     this.#isOfOther = true;
   }
 
-  get idleListener(): GroupListener | undefined {
+  joinRun(run: ListenerGroup): boolean {
     // Only where all that came was handed out is there one place to write down.
-    return this.#ended || this.#wantsSnapshot || this.#buffered !== this.#handedOut ? undefined : this.#callout?.idle;
+    if (this.#ended || this.#wantsSnapshot || this.#buffered !== this.#handedOut) return false;
+    const listener = this.#callout?.idle;
+    if (listener === undefined || !run.add(this, listener, this.zxid)) return false;
+    this.#run = run;
+    return true;
+  }
+
+  leaveRun(): void {
+    this.#run?.remove(this.place);
   }
 
   stepOf(batch: SharedBatch, told: bigint): WatchStep | undefined {
@@ -212,6 +227,8 @@ export class ZklWatch implements Watch, WatchSourceEvents, WatchIteratorEvents {
   }
 
   onSingle(handedOut: bigint, isCalled: boolean): void {
+    this.#run = undefined;
+    this.wire?.singly.add(this);
     this.#buffered = handedOut;
     this.#handedOut = handedOut;
     if (isCalled) this.#callout?.onCalled();
@@ -230,16 +247,23 @@ export class ZklWatch implements Watch, WatchSourceEvents, WatchIteratorEvents {
     this.#followHistory();
   }
 
-  onEnd(error: ZklError): void {
+  onEnd(error: unknown): void {
+    // Streams do not come through: it goes on by requests.
+    if (!isZklError(error)) return this.#join();
     this.#end(error.path === undefined ? aboutPath(error, this.#path) : error, this.#caller.isClosed && !this.#isLate);
   }
 
   #start(): void {
-    if (this.#source !== undefined || this.#ended) return;
+    if (this.#pipeline !== undefined || this.#ended) return;
     if (this.#signal !== undefined) this.#leaveSignal = onAbort(this.#signal, () => this.#onAbort());
     if (this.#ended) return;
     this.#isLate = this.#caller.isClosed;
-    this.#source = openWatchSource(this.#caller, this);
+    this.#join();
+  }
+
+  #join(): void {
+    this.#pipeline = this.#caller.watchPipeline;
+    this.#pipeline.addWatch(this);
   }
 
   #onAbort(): void {
@@ -250,8 +274,7 @@ export class ZklWatch implements Watch, WatchSourceEvents, WatchIteratorEvents {
 
   /** Nobody watches yet. One that has a consumer goes on all the same: it bears outages. */
   #onLate(timeoutMs: number): ZklError {
-    const history = { kind: 'read', path: this.#path, attempts: 0, unsettled: false } as const;
-    const error = deadlineError(history, { timeoutMs }, this.#source?.problem);
+    const error = deadlineError(historyOfRead(this.#path), { timeoutMs }, this.#pipeline?.problem);
     if (!this.#iterated) this.#end(error);
     return error;
   }
@@ -261,7 +284,7 @@ export class ZklWatch implements Watch, WatchSourceEvents, WatchIteratorEvents {
     this.#ended = true;
     this.#endedBy = error;
     this.#leaveSignal?.();
-    this.#source?.close();
+    this.#pipeline?.removeWatch(this);
     this.#buffer.end(error, isWanted);
     this.#standing.end(() => this.endedBy);
   }

@@ -1,0 +1,77 @@
+import { CREATE_MODES, isSequential, TTL_MS_MAX, type ChildrenQuery, type CreateMode } from '@zkl/wire';
+import type { ChildrenOptions, CreateModeOptions } from '../api/call-options.js';
+import { badArguments, flag, show, wholeNumber } from '../options/validate.js';
+import type { Caller } from '../client/caller.js';
+import { requirePath } from '../options/path.js';
+
+/** Children a page, at most. */
+const PAGE_SIZE_MAX = 10_000;
+const PAGE_SIZE_DEFAULT = 1_000;
+
+const SEQUENTIAL: Readonly<Partial<Record<CreateMode, CreateMode>>> = {
+  persistent: 'persistentSequential',
+  ephemeral: 'ephemeralSequential',
+  ttl: 'ttlSequential',
+};
+
+/** @throws {@link BadArgumentsError} when the options do not go together. */
+export function resolveCreateMode(options: CreateModeOptions): {
+  readonly mode: CreateMode;
+  readonly ttlMs: number | undefined;
+} {
+  const { ttlMs } = options;
+  let mode: CreateMode = options.mode ?? (ttlMs === undefined ? 'persistent' : 'ttl');
+  if (!CREATE_MODES.includes(mode)) throw badArguments(`mode is ${show(mode)}`, `There are ${CREATE_MODES.join(', ')}`);
+  if (flag('sequential', options.sequential, false)) {
+    const sequential = SEQUENTIAL[mode] ?? (mode.endsWith('Sequential') ? mode : undefined);
+    if (sequential === undefined) throw badArguments(`A ${mode} znode cannot be sequential`);
+    mode = sequential;
+  }
+  if (mode !== 'ttl' && mode !== 'ttlSequential') {
+    if (ttlMs !== undefined) throw badArguments(`ttlMs does not go with the mode ${mode}`);
+    return { mode, ttlMs: undefined };
+  }
+  if (ttlMs === undefined) throw badArguments('A znode with a time to live needs ttlMs');
+  return { mode, ttlMs: wholeNumber('ttlMs', ttlMs, 1, TTL_MS_MAX, 1) };
+}
+
+/** An ephemeral needs a session. @throws {@link BadArgumentsError} */
+export function requireSessionFor(caller: Caller, mode: CreateMode, path: string): void {
+  if (caller.hasSession || (mode !== 'ephemeral' && mode !== 'ephemeralSequential')) return;
+  throw badArguments('An ephemeral znode belongs to a session', 'Create it with a session of client.session()', path);
+}
+
+/** @throws {@link BadArgumentsError} */
+export function requireIfAbsent(given: unknown, mode: CreateMode): boolean {
+  const ifAbsent = flag('ifAbsent', given, false);
+  if (ifAbsent && isSequential(mode)) throw badArguments('ifAbsent does not go with a sequential znode');
+  return ifAbsent;
+}
+
+/** What a page of children is asked for by; the path is the caller's. @throws {@link BadArgumentsError} */
+export function childrenQuery(
+  path: string,
+  options: Pick<ChildrenOptions, 'startAfter' | 'withStat' | 'withData' | 'pageSize'>,
+): ChildrenQuery {
+  requirePath(path);
+  return {
+    kind: 'children',
+    path,
+    startAfter: requireName(options.startAfter),
+    withStat: flag('withStat', options.withStat, false),
+    withData: flag('withData', options.withData, false),
+    pageSize: wholeNumber('pageSize', options.pageSize, 1, PAGE_SIZE_MAX, PAGE_SIZE_DEFAULT),
+  };
+}
+
+/** An expected version, -1 for any. @throws {@link BadArgumentsError} */
+export function requireVersion(version: unknown): number {
+  return wholeNumber('version', version, -1, 0x7fff_ffff, -1);
+}
+
+function requireName(name: unknown): string {
+  if (name === undefined) return '';
+  if (typeof name !== 'string' || name.includes('/'))
+    throw badArguments(`startAfter is ${show(name)}`, 'Give the name of a child');
+  return name;
+}
