@@ -189,6 +189,7 @@ describe('the writes', () => {
 
 describe('the folders above a lock', () => {
   it('are asked for once, and made again when they are gone', async () => {
+    await client.transaction().create('/above').create('/above/it').commit();
     const asking = counted(a);
     for (const name of ['one', 'other'])
       await (await new Lock(asking.session, `/above/it/${name}`).acquire()).release();

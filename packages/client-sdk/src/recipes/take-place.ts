@@ -48,11 +48,17 @@ export async function takePlace(session: Session, terms: PlaceTerms): Promise<Ow
   }
 }
 
-/** Any server will do: if it is behind, the write fails or finds them. */
+/**
+ * Any server may say that a folder is there: if it is wrong, the write fails. That one is missing
+ * must be certain, since the caller may have no right to make it.
+ */
 async function missingAbove(session: Session, folder: string): Promise<string[]> {
-  const above = foldersAbove(folder);
-  const stats = await Promise.all(above.map((path) => session.exists(path, { ...PATIENTLY, consistency: 'local' })));
-  return above.filter((_, at) => stats[at] === undefined);
+  let missing = foldersAbove(folder);
+  for (const consistency of ['local', 'linearizable'] as const) {
+    const stats = await Promise.all(missing.map((path) => session.exists(path, { ...PATIENTLY, consistency })));
+    missing = missing.filter((_, at) => stats[at] === undefined);
+  }
+  return missing;
 }
 
 async function write(session: Session, terms: PlaceTerms, missing: readonly string[]): Promise<OwnPlace> {
