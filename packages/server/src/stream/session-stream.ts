@@ -303,7 +303,13 @@ export class SessionStream {
         this.#askBarrier();
       }
       const barrier = linearizable ? this.#barrierAsked : 0;
-      this.#operations.push({ kind: 'other', bytes: bytes.subarray(start, reader.bodyEnd), barrier, ticket });
+      this.#operations.push({
+        kind: 'other',
+        operationClass,
+        bytes: bytes.subarray(start, reader.bodyEnd),
+        barrier,
+        ticket,
+      });
     }
     this.#dependencies.counts.operations += ticket.left - 1;
     this.#answered(ticket);
@@ -410,13 +416,17 @@ export class SessionStream {
     hub.pump();
     let operation = this.#operations[this.#head];
     this.#allTold = false;
+    let isAwaited = false;
     while (operation !== undefined && this.#mayAnswer() && this.#answer(operation)) {
+      isAwaited ||= operation.kind !== 'other' || operation.operationClass !== CLASS_CANCEL_WATCH;
       this.#operations[this.#head++] = undefined;
       this.#answered(operation.ticket);
       operation = this.#operations[this.#head];
     }
     this.#dropAnswered();
-    this.#output.flushSoon();
+    // Nobody waits for the end of a watch. That is told with the answer to the write behind it, such
+    // as the release of a lock, which a message of its own would hold up.
+    if (isAwaited || !(operation instanceof StreamWrite) || !this.#mayAnswer()) this.#output.flushSoon();
     this.#watchGrace();
     if (!before && this.wantsMore) this.onWantsMore();
     if (this.#inputEnded && this.#operations.length === 0 && this.#held === undefined) this.end();

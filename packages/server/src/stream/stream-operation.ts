@@ -10,6 +10,7 @@ export type StreamOperation =
   | {
       /** Read, watch, cancel, progress, sync: done when all before it are. `bytes` hold it with its length. */
       readonly kind: 'other';
+      readonly operationClass: number;
       readonly bytes: Uint8Array;
       /** The number of the barrier that must be passed first; 0 for none. */
       readonly barrier: number;
