@@ -302,7 +302,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     }
     this.#connection.served();
     if (this.#gap !== undefined && this.#gap.held === this.#queue.inFlight.last) {
-      if (this.#gap.held !== undefined) return this.#connection.move(true);
+      if (this.#gap.held !== undefined) return this.#connection.reopen();
       this.#closeGap();
     }
     if (origin.serverId !== 0) this.#learnEpoch();

@@ -106,6 +106,14 @@ export class StreamConnection {
     this.#connectIfWanted();
   }
 
+  /** Replaces a stream that is served. It tries no other server, which might not be reached. */
+  reopen(): void {
+    const endpoint = this.#endpoint;
+    if (endpoint === undefined || !this.isWellPlaced) return this.move(true);
+    this.#drop(true);
+    if (this.#state === 'idle' && this.#events.isWanted()) this.#openAt(endpoint);
+  }
+
   /** The server cannot serve at present, and may know who can. */
   leave(refusal: Refusal): void {
     const endpoint = this.#endpoint;
@@ -275,7 +283,7 @@ export class StreamConnection {
     if (this.#token !== undefined && welcome.tokenHoldsMs > 0) {
       // Another stream on the same connection shows the new token. A session stays `connected`.
       const { tokens } = this.#dependencies.options;
-      this.#stopRenewal = tokens?.renew(this.#token, welcome.tokenHoldsMs, () => this.move(true));
+      this.#stopRenewal = tokens?.renew(this.#token, welcome.tokenHoldsMs, () => this.reopen());
     }
     this.#idle = new IdleStream(endpoint, () => this.#events.isWanted());
     this.#dependencies.onView(endpoint, header);

@@ -1,0 +1,117 @@
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { createClient, type Session } from '@zkl/client-sdk';
+import { Lock } from '@zkl/client-sdk/recipes/lock';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { Cleanup } from '../edge/support.js';
+import { CHANNELS, startGuardedCluster, TOKENS, type ChannelName, type GuardedCluster } from './guarded-cluster.js';
+import { failure, until } from './support.js';
+
+/** Servers take a signed token for this long after its end, since clocks differ. */
+const TOLERANCE_MS = 30_000;
+/** How many tokens of 2 s a lock is held through; 14 take 20 s. */
+const TOKENS_USED = Number(process.env['TOKENS_USED'] ?? 4);
+
+const cleanup = new Cleanup();
+let cluster: GuardedCluster;
+beforeAll(async () => void (cluster = await startGuardedCluster(cleanup)), 60_000);
+afterEach(() => cluster.setRights({}));
+afterAll(() => cleanup[Symbol.asyncDispose]());
+
+describe.each(CHANNELS)('over %s', (channel) => {
+  it('is the caller of its token', async () => {
+    await using client = cluster.client(channel);
+    const grants = [{ path: '/team/app', allow: ['read', 'write'], to: 'app' }];
+    expect(await client.cluster.whoami()).toMatchObject({ caller: 'app', by: 'token', grants });
+    await client.set('/team/app', 'x');
+    expect(await failure(client.set('/team', 'x'))).toMatchObject({
+      code: 'NO_AUTH',
+      outcome: 'rejected',
+      path: '/team',
+    });
+    expect((await failure(client.cluster.status())).code).toBe('NO_AUTH');
+  });
+
+  it.each([
+    ['a wrong token', { token: 'a-wrong-one' }, /^CREDENTIALS_REFUSED.*token/],
+    ['no token', undefined, /^NO_AUTH/],
+    ['an issuer that fails', { token: () => Promise.reject(new Error('sealed')) }, /^CREDENTIALS_REFUSED.*sealed/],
+  ])('tells calls and watches of %s, and does not wait for the deadline', async (_, credentials, words) => {
+    await using client = cluster.client(channel, { credentials, timeoutMs: 3_600_000 });
+    const calls = [
+      client.set('/team/app', 'x'),
+      client.cluster.members(),
+      client.watch('/team/app').forEach(() => undefined),
+    ];
+    for (const { message, outcome } of await Promise.all(calls.map(failure))) {
+      expect([message, outcome]).toEqual([expect.stringMatching(words), 'rejected']);
+      expect(message).not.toContain('a-wrong-one');
+    }
+  });
+
+  it('keeps its lock while the policy has lost its token, and goes on when that is mended', async () => {
+    await using client = cluster.client(channel);
+    await using session = await client.session({ timeoutMs: 60_000 });
+    await using held = await new Lock(session, '/team/app/mended').acquire();
+    await cluster.setRights({ token: 'another' });
+    const waiting = session.set('/team/app', 'later');
+    await until(() => session.state === 'suspended');
+    expect(await client.cluster.whoami()).toMatchObject({
+      caller: '',
+      note: expect.stringContaining('token') as string,
+    });
+    await cluster.setRights({});
+    await waiting;
+    expect([session.state, held.signal.aborted]).toEqual(['connected', false]);
+  });
+});
+
+/** Writes under a lock and a watch, through several tokens. Returns the states that it met. */
+async function holdThroughTokens(channel: ChannelName, path: string, expiresInMs: number): Promise<Session['state'][]> {
+  let asked = 0;
+  const token = (): string => ((asked += 1), cluster.signed(expiresInMs));
+  await using client = cluster.client(channel, { credentials: { token } });
+  await using session = await client.session({ timeoutMs: 30_000 });
+  await using held = await new Lock(session, `${path}-lock`).acquire();
+  const states: Session['state'][] = [];
+  session.onState((state) => void states.push(state));
+  const { zxid } = await session.create(path);
+  let [events, writes] = [0, 0];
+  void session.watch(path, { from: zxid }).forEach(() => void (events += 1));
+  await until(async () => {
+    expect((await session.set(path, 'x')).stat.version).toBe((writes += 1));
+    return asked >= TOKENS_USED;
+  }, 100_000);
+  await until(() => events >= writes);
+  expect([events, held.signal.aborted]).toEqual([writes, false]);
+  return [...states];
+}
+
+it('holds a lock through tokens of 2 s on every channel, and no call fails', { timeout: 120_000 }, async () => {
+  const onAll = (name: string, expiresInMs: number) =>
+    Promise.all(CHANNELS.map((channel, n) => holdThroughTokens(channel, `/team/app/${name}-${n}`, expiresInMs)));
+  // The second kind is refused after 2 s. A busy machine may miss that moment, and then reconnects.
+  const [states] = await Promise.all([onAll('tolerated', 2000), onAll('strict', 2000 - TOLERANCE_MS)]);
+  expect(states.flat()).not.toContain('suspended');
+});
+
+it('reads a token file of Windows, and reads it again when its token is replaced', async () => {
+  const file = join(cluster.folder, 'app.token');
+  await writeFile(file, `\ufeff${TOKENS.app}\r\n`, 'utf16le');
+  await using client = createClient(`zkl://${cluster.endpoints.join()}/team/app?tokenFile=${encodeURIComponent(file)}`);
+  await client.set('/', 'first');
+  await writeFile(file, '\ufeffthe-next-token\n');
+  await cluster.setRights({ token: 'the-next-token' });
+  await client.set('/', 'second');
+  expect((await cluster.ops.get('/team/app')).text()).toBe('second');
+});
+
+it('finds the leader without `observe`, but sends it no token in clear text unless told to', async () => {
+  const { serverId } = (await cluster.leader()).status();
+  const endpoints = [cluster.endpoints[serverId % 3]!];
+  await using inMesh = cluster.client('frames', { endpoints, credentials: { token: TOKENS.app, clearText: true } });
+  await until(async () => (await inMesh.set('/team/app', 'x')).serverId === serverId);
+  await using careful = cluster.client('frames', { endpoints });
+  expect((await failure(careful.cluster.status({ serverId }))).message).toContain('in clear text');
+  for (let n = 0; n < 10; n++) expect((await careful.set('/team/app', 'x')).serverId).not.toBe(serverId);
+});

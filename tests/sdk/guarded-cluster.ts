@@ -1,0 +1,114 @@
+import { createHash, generateKeyPairSync, randomUUID, sign } from 'node:crypto';
+import { once } from 'node:events';
+import { rename, writeFile } from 'node:fs/promises';
+import { connect, createServer, type AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { createClient, type Client, type ClientOptions } from '@zkl/client-sdk';
+import { createClient as createWebClient } from '@zkl/client-sdk/web';
+import { keptLog } from '../edge/kept-log.js';
+import { startCluster, temporaryFolder, type Cleanup } from '../edge/support.js';
+
+export const CHANNELS = ['frames', 'frames by requests', 'HTTP/2', 'fetch'] as const;
+export type ChannelName = (typeof CHANNELS)[number];
+
+export const TOKENS = { ops: 'the-token-of-ops', app: 'the-token-of-app' };
+
+/** What the caller `app` shows, and where it may read and write. */
+interface AppRights {
+  readonly token?: string;
+  readonly paths?: readonly string[];
+}
+
+export type GuardedCluster = Awaited<ReturnType<typeof startGuardedCluster>>;
+
+/** Three servers with a policy: `ops` may do everything, `app` read and write at `/team/app`. */
+export async function startGuardedCluster(cleanup: Cleanup) {
+  const folder = await temporaryFolder(cleanup);
+  const { publicKey, privateKey } = generateKeyPairSync('ed25519');
+  const [policyFile, jwksFile] = [join(folder, 'policy.json'), join(folder, 'keys.json')];
+  await writeFile(jwksFile, JSON.stringify({ keys: [publicKey.export({ format: 'jwk' })] }));
+  await writePolicy(policyFile, {});
+  const log = keptLog();
+  const cluster = await startCluster(cleanup, 3, {
+    auth: { policyFile, jwksFile, jwtIssuer: 'issuer', jwtAudience: 'zkl' },
+    audit: { level: 'changes' },
+    timing: { electionTimeoutMs: 3000 },
+    logger: log.logger,
+  });
+  const endpoints = Object.values(cluster.members);
+  // Before a follower: its clients hear of a leader that they cannot use.
+  const follower = cluster.servers.get(((await cluster.leader()).status().serverId % 3) + 1)!;
+  const http2 = await http2Only(cleanup, follower.address.port);
+  const client = (channel: ChannelName, options: Partial<ClientOptions> = {}): Client => {
+    const all = {
+      endpoints,
+      credentials: { token: TOKENS.app },
+      timeoutMs: 30_000,
+      attemptTimeoutMs: 20_000,
+      ...options,
+    };
+    if (channel === 'fetch') return createWebClient(all);
+    return createClient(
+      channel === 'HTTP/2' ? { ...all, endpoints: [http2] } : { ...all, stream: channel === 'frames' },
+    );
+  };
+  const ops = client('frames', { credentials: { token: TOKENS.ops } });
+  cleanup.add(() => ops.close());
+  for (const path of ['/team', '/team/app']) await ops.create(path);
+  return {
+    ...{ folder, endpoints, log, client, ops },
+    leader: () => cluster.leader(),
+    /** Resolves when all servers have it. */
+    setRights: async (rights: AppRights): Promise<void> => {
+      await writePolicy(policyFile, rights);
+      await Promise.all([...cluster.servers.values()].map((server) => server.reload()));
+    },
+    /** A signed token of `app`. */
+    signed: (expiresInMs: number): string => {
+      const claims = {
+        iss: 'issuer',
+        aud: 'zkl',
+        sub: 'app',
+        jti: randomUUID(),
+        exp: (Date.now() + expiresInMs) / 1000,
+      };
+      const text = [{ alg: 'EdDSA' }, claims]
+        .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
+        .join('.');
+      return `${text}.${sign(null, Buffer.from(text), privateKey).toString('base64url')}`;
+    },
+  };
+}
+
+async function writePolicy(file: string, { token = TOKENS.app, paths = ['/team/app'] }: AppRights): Promise<void> {
+  const hash = (text: string): string => `sha256:${createHash('sha256').update(text).digest('hex')}`;
+  const policy = {
+    callers: { ops: { token: hash(TOKENS.ops) }, app: { token: hash(token), subject: 'app' } },
+    grants: [
+      { to: 'ops', path: '/', allow: ['admin'] },
+      ...paths.map((path) => ({ to: 'app', path, allow: ['read', 'write'] })),
+    ],
+    cluster: [{ to: 'ops', allow: ['operate'] }],
+  };
+  await writeFile(`${file}.new`, JSON.stringify(policy));
+  await rename(`${file}.new`, file);
+}
+
+/** A proxy that hangs up on frames, so that the client falls back to HTTP/2. */
+async function http2Only(cleanup: Cleanup, port: number): Promise<string> {
+  const proxy = createServer({ noDelay: true }, (socket) => {
+    socket.on('error', () => undefined);
+    socket.once('data', (head) => {
+      if (!head.toString('latin1').startsWith('PRI')) return void socket.destroy();
+      const server = connect({ port, host: '127.0.0.1', noDelay: true }).on('error', () => socket.destroy());
+      server.write(head);
+      socket
+        .on('close', () => server.destroy())
+        .pipe(server)
+        .pipe(socket);
+    });
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  cleanup.add(() => proxy.close());
+  return `127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+}
