@@ -67,6 +67,7 @@ type ClientErrorCode =
   | 'CLIENT_CLOSED'
   | 'CLIENT_OVERLOADED'
   | 'PROTOCOL'
+  | 'TLS_FAILED'
   | 'INVALID_VALUE'
   | 'HISTORY_GONE'
   | 'LOCK_LOST';

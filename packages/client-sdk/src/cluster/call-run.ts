@@ -79,7 +79,8 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
       const endpoint = this.#options.router.pick(this.#question.route ?? { kind: 'any' }, rounds.tried);
       const { failure, address = '' } = rounds.problem ?? {};
       if (endpoint === undefined) {
-        if (isToldAtOnce(failure, rounds.pauses > 0)) throw refusalError(this.#history, failure, address);
+        if (isToldAtOnce(failure, rounds.pauses > 0) || rounds.isAllTls(failure))
+          throw refusalError(this.#history, failure, address);
         await this.#pause(rounds.pauseMs());
         continue;
       }

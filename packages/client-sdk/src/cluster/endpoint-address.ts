@@ -44,7 +44,7 @@ export function parseEndpoint(given: string, protocol: 'http:' | 'https:' = 'htt
 
 /** Reads an endpoint that a caller gave. @throws {@link BadArgumentsError} when it is malformed. */
 export function requireEndpoint(text: unknown, protocol?: 'http:' | 'https:'): EndpointAddress {
-  if (typeof text === 'string' && isClusterName(text.trim())) return requireClusterName(text.trim());
+  if (typeof text === 'string' && isClusterName(text.trim())) return requireClusterName(text.trim(), protocol);
   const parsed = typeof text === 'string' ? parseEndpoint(text, protocol) : undefined;
   if (parsed !== undefined) return parsed;
   throw badArguments(
@@ -54,9 +54,10 @@ export function requireEndpoint(text: unknown, protocol?: 'http:' | 'https:'): E
 }
 
 /** Reads `zkl+srv://name`. @throws {@link BadArgumentsError} when it is malformed. */
-function requireClusterName(text: string): EndpointAddress {
+function requireClusterName(text: string, protocol = 'http:'): EndpointAddress {
   const service = serviceNameOf(text);
+  const spoken = /^zkls/i.test(text) ? 'https:' : protocol;
   // The port is that of each server, and this one is never used.
-  if (service !== undefined) return { address: text, url: `http://${service}:80`, isClusterName: true };
+  if (service !== undefined) return { address: text, url: `${spoken}//${service}:80`, isClusterName: true };
   throw badArguments(`${show(text)} names no cluster`, 'Write zkl+srv://name with no port: DNS tells it');
 }

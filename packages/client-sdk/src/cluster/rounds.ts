@@ -1,3 +1,4 @@
+import type { Refusal } from '../channel/channel.js';
 import type { Failure, Problem } from '../errors/call-failure.js';
 import { backoffMs } from './backoff.js';
 import type { Endpoint } from './endpoint.js';
@@ -21,6 +22,8 @@ export class Rounds {
   readonly #router: Router;
   /** The round, counted by pauses, in which a server last said why it cannot serve. */
   #refusedInRound = -2;
+  /** The round in which something else than TLS stood in the way last. */
+  #otherInRound = -1;
   #garbled = 0;
 
   constructor(router: Router) {
@@ -43,7 +46,13 @@ export class Rounds {
     return this.#garbled % GARBLED_MAX === 0;
   }
 
+  /** Whether TLS has failed with every server. If one is only away, it may come back and serve. */
+  isAllTls(failure: Failure | undefined): failure is Refusal {
+    return failure?.kind === 'refused' && failure.detail?.code === 'TLS_FAILED' && this.#otherInRound < this.pauses;
+  }
+
   note(address: string, failure: Failure): void {
+    if (failure.kind !== 'refused' || failure.detail?.code !== 'TLS_FAILED') this.#otherInRound = this.pauses;
     if (failure.kind === 'refused') this.#refusedInRound = this.pauses;
     // What a server says of the cluster (NO_QUORUM) tells more than that another one is not there.
     else if (failure.kind === 'lost' && this.#refusedInRound >= this.pauses - 1) return;

@@ -5,7 +5,7 @@
 const SERVICE = '_zkl._tcp.';
 
 /** What stands before such a name where people write it. */
-const SCHEME = /^zkl\+srv:\/\//i;
+const SCHEME = /^zkls?\+srv:\/\//i;
 
 /** A name of DNS. */
 const NAME = /^(?=.{1,240}$)[\w-]+(\.[\w-]+)*\.?$/;
@@ -13,6 +13,11 @@ const NAME = /^(?=.{1,240}$)[\w-]+(\.[\w-]+)*\.?$/;
 /** Whether a host is no machine, but a name under which DNS tells the servers of a cluster. */
 export function isServiceName(host: string): boolean {
   return host.startsWith(SERVICE);
+}
+
+/** The name of the cluster, for a host that is a service name; any other host as it is. */
+export function withoutService(host: string): string {
+  return isServiceName(host) ? host.slice(SERVICE.length) : host;
 }
 
 /** Whether a text is meant as the name of a cluster: `zkl+srv://name`. */

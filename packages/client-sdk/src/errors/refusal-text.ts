@@ -49,7 +49,7 @@ export function refusalText(
   if (text === undefined || path === undefined) {
     // What a server says itself has its own advice, which the table's could contradict.
     return own === undefined
-      ? { message: `Refused by ${address}`, hint: hint ?? usual }
+      ? { message: `${code === 'TLS_FAILED' ? 'TLS failed with' : 'Refused by'} ${address}`, hint: hint ?? usual }
       : { message: own, hint: undefined };
   }
   const [message, advice] = text;

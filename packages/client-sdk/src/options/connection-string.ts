@@ -36,7 +36,7 @@ const NEXT_SERVER = /,(?=\s*(?:\[[0-9a-fA-F:.]+\]|[^[\]:/,\s]+):\d{1,5}\s*(?:[,/
  */
 export function parseConnectionString(text: string): Record<string, unknown> {
   const match =
-    text.length > CHARS_MAX ? null : /^(?:(zkls?|zkl\+srv):\/\/)?([^?#]*)(?:\?([^#]*))?$/i.exec(text.trim());
+    text.length > CHARS_MAX ? null : /^(?:(zkls?(?:\+srv)?):\/\/)?([^?#]*)(?:\?([^#]*))?$/i.exec(text.trim());
   const [, scheme = 'zkl', servers = '', query = ''] = match ?? [];
   if (match === null || servers.includes('://')) {
     throw badArguments(`${show(text)} is not a connection string`, 'Write zkl://host:port,host:port/?option=value');
@@ -44,7 +44,7 @@ export function parseConnectionString(text: string): Record<string, unknown> {
   const { endpoints, root } = parseServers(servers);
   if (endpoints.length === 0)
     throw badArguments(`The connection string ${show(text)} names no server`, 'Write zkl://host:port,host:port');
-  const before = { zkls: 'https://', 'zkl+srv': 'zkl+srv://' }[scheme.toLowerCase()] ?? '';
+  const before = { zkls: 'https://', 'zkl+srv': 'zkl+srv://', 'zkls+srv': 'zkls+srv://' }[scheme.toLowerCase()] ?? '';
   return {
     endpoints: endpoints.map((endpoint) => `${before}${endpoint}`),
     ...(root !== '' && { chroot: root }),

@@ -185,7 +185,8 @@ export class StreamConnection {
       this.#rounds.tried.clear();
       const { failure, address = '' } = this.#rounds.problem ?? {};
       // Credentials that have counted before may count again in a moment: those calls wait.
-      const isTold = isToldAtOnce(failure, !this.#everOpen && this.#rounds.pauses > 0);
+      const isTold =
+        isToldAtOnce(failure, !this.#everOpen && this.#rounds.pauses > 0) || this.#rounds.isAllTls(failure);
       if (isTold && failure.detail !== undefined) this.#events.onRefused(failure.detail, address);
       this.#pause();
     } else this.#openAt(endpoint);

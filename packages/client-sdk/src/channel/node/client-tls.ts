@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { createSecureContext, type ConnectionOptions, type SecureContext } from 'node:tls';
 import { takeFromQuery } from '../../options/connection-string.js';
+import { withoutService } from '../../cluster/service-name.js';
 import { badArguments, onlyKnown, show } from '../../options/validate.js';
 
 /** How a client proves servers, and itself; the files are PEM. */
@@ -31,19 +32,29 @@ export class ClientTls {
   /** @throws {@link BadArgumentsError} when the options make no sense, or a file cannot be used. */
   constructor(options: TlsOptions) {
     this.#options = options;
-    this.#read();
+    if (options.caFile !== undefined || options.certFile !== undefined) this.#read();
   }
 
-  /** For a connection to this host. @throws when a file cannot be used any more. */
+  /** For a connection to this host. DNS is not believed: a cluster's name is what counts. */
   to(host: string): ConnectionOptions {
-    const name = this.#options.serverName ?? host;
+    const name = this.#options.serverName ?? withoutService(host);
     // An address is no name to ask for. The check stays on, whatever the environment says.
     return {
-      secureContext: this.#read(),
+      secureContext: this.#present(),
       servername: isIP(name) === 0 ? name : '',
       host: name,
       rejectUnauthorized: true,
     };
+  }
+
+  /** A certificate and its key are renewed one after the other: until both are, the old ones count. */
+  #present(): SecureContext {
+    try {
+      return this.#read();
+    } catch (error) {
+      if (this.#context === undefined) throw error;
+      return this.#context.context;
+    }
   }
 
   #read(): SecureContext {
@@ -88,7 +99,12 @@ export function toClientTls(given: unknown): ClientTls | undefined {
 function read(name: string, file: string | undefined): string {
   if (file === undefined) return '';
   try {
-    return readFileSync(file, 'latin1');
+    // PEM is ASCII: without marks and zero bytes it is the same in UTF-8 and UTF-16.
+    const text = readFileSync(file, 'latin1').replaceAll(/[^\n -~]/g, '');
+    // Node.js takes an empty file for none, and would trust its own authorities.
+    const kind = name === 'keyFile' ? 'PRIVATE KEY' : 'CERTIFICATE';
+    if (!new RegExp(`-----END [A-Z0-9 ]*${kind}-----`).test(text)) throw new Error(`${file} holds no ${kind} as PEM`);
+    return text;
   } catch (error) {
     throw badArguments(`tls.${name} cannot be read: ${(error as Error).message}`, 'Give the path of a PEM file');
   }

@@ -16,8 +16,8 @@ export interface Connection {
 
 /** Whom a connection tells what becomes of it. Calls are told by themselves. */
 export interface ConnectionEvents {
-  /** There is a connection, and a greeting in frames is awaited. */
-  onConnected(): void;
+  /** There is a connection, and a greeting is awaited: for so long, if TLS comes first. */
+  onConnected(timeoutMs?: number): void;
   /** The server speaks the protocol. */
   onReady(): void;
   /** It takes no new calls; those under way may finish. */

@@ -1,8 +1,5 @@
 import { type ConnectOpts, Socket, type SocketConstructorOpts } from 'node:net';
 import { Duplex } from 'node:stream';
-import { connect as connectTls } from 'node:tls';
-import type { ClientTls } from './client-tls.js';
-import { closeAtEnd } from './close-at-end.js';
 
 /** A connection: a `Duplex` of `node:stream`, such as a socket. Told in full, so that the types of this package hold where those of Node.js are missing. */
 export interface DialedConnection {
@@ -40,15 +37,6 @@ export function makeSocket(): Socket {
   return socket;
 }
 
-/** A connection for HTTP/2, with TLS on it where the address says so. */
-export function connectBy(dial: Dial, url: URL, tls: ClientTls): Duplex {
-  if (url.protocol !== 'https:') return closeAtEnd(dialTo(dial, url));
-  return attempt(() => {
-    const options = tls.to(hostOf(url));
-    return connectTls({ ...options, socket: closeAtEnd(dialTo(dial, url)), ALPNProtocols: ['h2'] });
-  });
-}
-
 /** A connection to where the URL says, as it is. */
 export function dialTo(dial: Dial, url: URL): Duplex {
   const defaultPort = url.protocol === 'https:' ? 443 : 80;
@@ -62,7 +50,7 @@ export function dialTo(dial: Dial, url: URL): Duplex {
 }
 
 /** As the URL writes it, IPv6 stands in brackets. */
-function hostOf(url: URL): string {
+export function hostOf(url: URL): string {
   return url.hostname.replace(/^\[(.*)\]$/, '$1');
 }
 

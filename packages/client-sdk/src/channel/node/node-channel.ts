@@ -1,5 +1,6 @@
 import { toBinary, type DescMessage, type DescMethodBiDiStreaming, type MessageShape } from '@bufbuild/protobuf';
 import { Socket } from 'node:net';
+import { ownRefusal } from '../../errors/call-failure.js';
 import { decodeAnswer, ENDED, explained, garbled } from '../call-results.js';
 import type {
   CancelCall,
@@ -16,10 +17,13 @@ import { DirectConnection } from '../direct/direct-connection.js';
 import { Http2Connection } from '../http2/http2-connection.js';
 import { Call } from './call.js';
 import { ClientTls } from './client-tls.js';
+import { closeAtEnd } from './close-at-end.js';
 import type { Connection, ConnectionEvents } from './connection.js';
-import { connectBy, dialTo, makeSocket, type Dial } from './dial.js';
+import { dialTo, hostOf, makeSocket, type Dial } from './dial.js';
 import { dialByName } from './dial-by-name.js';
 import { Probe } from './probe.js';
+import { TlsConnection } from './tls-connection.js';
+import { TlsMistake } from './tls-mistake.js';
 
 /** From the first packet until there is a connection, and from then until the server has greeted, in milliseconds. */
 const CONNECT_TIMEOUT_MS = 5_000;
@@ -137,9 +141,9 @@ class NodeChannel implements Channel {
       setTimeout(() => connection.destroy(new Error(`No ${what} within ${timeoutMs} ms`)), timeoutMs).unref();
     let timer = within(CONNECT_TIMEOUT_MS, 'connection');
     const connection: Connection = this.#makeConnection({
-      onConnected: () => {
+      onConnected: (timeoutMs = GREETING_TIMEOUT_MS) => {
         clearTimeout(timer);
-        timer = within(GREETING_TIMEOUT_MS, 'greeting');
+        timer = within(timeoutMs, 'greeting');
       },
       onReady: () => {
         clearTimeout(timer);
@@ -168,6 +172,10 @@ class NodeChannel implements Channel {
   /** Calls on the connection are told by it. Those that wait for it are told here. */
   #onClosed(isForeign: boolean, cause: unknown): void {
     this.#abandon();
+    if (cause instanceof TlsMistake) {
+      for (const call of this.#waiting()) call.onEnd(ownRefusal('TLS_FAILED', cause.message));
+      return;
+    }
     if (!isForeign || this.#fallback === undefined) {
       for (const call of this.#waiting()) call.fail('No connection could be made', cause);
       return;
@@ -195,23 +203,21 @@ class NodeChannel implements Channel {
 }
 
 /**
- * Makes channels for Node.js. They speak frames on clear-text TCP, which cost half of what HTTP/2
- * does. Where nobody speaks them (something that only knows HTTP stands before the server, say),
- * and with TLS, they go by HTTP/2.
+ * Makes channels for Node.js. They speak frames, which cost half of what HTTP/2 does. Where nobody
+ * speaks them (something that only knows HTTP stands before the server, say), they go by HTTP/2.
  *
  * @param dial - How to reach a server. Default: TCP.
  * @param tls - How servers are proved. Default: as Node.js does.
  */
 export function nodeChannels(dial?: Dial, tls = new ClientTls({})): OpenChannel {
   const dialDirect = dial ?? dialByName(makeSocket);
-  const dialHttp2 = dial ?? dialByName(() => new Socket());
+  const dialPlain = dial ?? dialByName(() => new Socket());
   return (target) => {
     const url = new URL(target.url);
-    const http2 = new NodeChannel(
-      target,
-      (events) => new Http2Connection(connectBy(dialHttp2, url, tls), target, events),
-    );
-    if (url.protocol === 'https:') return http2;
+    const plain = () => closeAtEnd(dialTo(dialPlain, url));
+    if (url.protocol === 'https:')
+      return new NodeChannel(target, (events) => new TlsConnection(plain(), () => tls.to(hostOf(url)), target, events));
+    const http2 = new NodeChannel(target, (events) => new Http2Connection(plain(), target, events));
     const { messageBytesMax } = target;
     return new NodeChannel(
       target,

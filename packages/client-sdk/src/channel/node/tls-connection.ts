@@ -1,0 +1,93 @@
+import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls';
+import type { ChannelTarget } from '../channel.js';
+import { DirectConnection } from '../direct/direct-connection.js';
+import { Http2Connection } from '../http2/http2-connection.js';
+import type { Call } from './call.js';
+import type { Connection, ConnectionEvents } from './connection.js';
+import { explainTlsError } from './tls-mistake.js';
+
+/** After a change of leader all clients come at once, and a server lets them wait their turn. */
+const HANDSHAKE_TIMEOUT_MS = 15_000;
+
+/**
+ * A connection over TLS. The handshake says what follows on it: frames with a zkl server, and HTTP/2
+ * with a proxy or a server of an earlier release.
+ */
+export class TlsConnection implements Connection {
+  readonly #options: () => ConnectionOptions;
+  readonly #target: ChannelTarget;
+  readonly #events: ConnectionEvents;
+  #socket: Duplex & Partial<Pick<Socket, 'ref' | 'unref' | 'connecting'>>;
+  #within: Connection | undefined;
+  #isOver = false;
+
+  /** @param socket - Need not stand yet. */
+  constructor(socket: Duplex, options: () => ConnectionOptions, target: ChannelTarget, events: ConnectionEvents) {
+    this.#socket = socket;
+    this.#options = options;
+    this.#target = target;
+    this.#events = events;
+    this.#watch(socket);
+  }
+
+  /** TLS waits for the connection: a socket that tries several addresses changes its handle. */
+  open(): void {
+    if (this.#socket.connecting === true) this.#socket.once('connect', () => this.#shakeHands());
+    else this.#shakeHands();
+  }
+
+  start(call: Call): void {
+    this.#within?.start(call);
+  }
+
+  ping(): void {
+    this.#within?.ping();
+  }
+
+  keepAlive(on: boolean): void {
+    if (this.#within !== undefined) this.#within.keepAlive(on);
+    else if (on) this.#socket.ref?.();
+    else this.#socket.unref?.();
+  }
+
+  destroy(cause?: Error): void {
+    (this.#within ?? this.#socket).destroy(cause);
+  }
+
+  #shakeHands(): void {
+    this.#events.onConnected(HANDSHAKE_TIMEOUT_MS);
+    const secure = connect({ ...this.#options(), socket: this.#socket, ALPNProtocols: ['zkl', 'h2'] });
+    this.#socket = secure;
+    secure.on('error', (error: Error) => this.#fail(explainTlsError(error, secure)));
+    this.#watch(secure);
+    secure.once('secureConnect', () => this.#onSecure(secure));
+  }
+
+  #onSecure(secure: TLSSocket): void {
+    const events = { ...this.#events, onConnected: () => undefined };
+    this.#within =
+      secure.alpnProtocol === 'zkl'
+        ? new DirectConnection(secure, this.#target.messageBytesMax, events)
+        : new Http2Connection(secure, this.#target, events);
+    this.#within.open?.();
+  }
+
+  #watch(socket: Duplex): void {
+    socket.on('error', (error) => {
+      this.#fail(error);
+      // Node.js leaves a socket open that has read a damaged record.
+      socket.destroy();
+    });
+    socket.on('close', () => this.#fail(undefined));
+  }
+
+  /** After the handshake the connection within tells of its end. */
+  #fail(cause: Error | undefined): void {
+    if (this.#within !== undefined || this.#isOver) return;
+    this.#isOver = true;
+    this.#socket.destroy();
+    this.#events.onClosed(false, cause);
+  }
+}
