@@ -261,6 +261,7 @@ function statusReader(
       digests: digested.ring.points,
       stateVerdict: events.stateMemory.verdict,
       policy: events.accessControl().status,
+      tls: events.tls(),
       history: view.history(),
       notServing: view.obstacle ?? '',
     };
@@ -336,7 +337,7 @@ function createMetrics(
     requestBytesInFlight: () => parts.admission.bytes,
     connections: parts.events.connections,
     reloads: parts.events.reloads,
-    tls: parts.events.tlsCounts,
+    tls: parts.events.tls,
     auth: parts.events.accessControl(),
     coordination: () => parts.coordination.counts,
     status: () => {

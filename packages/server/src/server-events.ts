@@ -2,7 +2,7 @@ import type { AccessControl } from './auth/access-control.js';
 import type { BeginAnewOptions } from './begin-anew.js';
 import type { ReloadState } from './files/watched-files.js';
 import type { MemberAddress } from './options/members.js';
-import type { TlsCounts } from './observability/tls-metrics.js';
+import type { TlsStatus } from './tls/tls-status.js';
 import type { PeerSecurity } from './peer/peer-security.js';
 import type { StateMemory } from './state/state-marks.js';
 
@@ -12,7 +12,7 @@ export interface ServerEvents {
   readonly connections: () => number;
   readonly reloads: () => readonly ReloadState[];
   readonly peers: () => PeerSecurity;
-  readonly tlsCounts: () => TlsCounts;
+  readonly tls: () => TlsStatus;
   readonly ownAddress: () => MemberAddress;
   /** Ends this run, and begins another one; see `ZklServer.beginAnew`. */
   readonly beginAnew: (options: BeginAnewOptions) => void;

@@ -49,7 +49,12 @@ export class ZklServer implements AsyncDisposable {
     connections: () => this.connections,
     reloads: () => this.#files.states,
     peers: () => this.#peers,
-    tlsCounts: () => ({ ...this.#tls?.material, clearTextTotal: this.#port?.clearText().total ?? 0 }),
+    tls: () => ({
+      mode: this.#options.tls.mode,
+      expiresAtMs: this.#tls?.material.expiresAtMs,
+      authorityExpiresAtMs: this.#tls?.material.authorityExpiresAtMs,
+      clearText: this.#port?.clearText() ?? { clients: 0, from: [], total: 0 },
+    }),
     ownAddress: () => this.address,
     beginAnew: (options) => void this.beginAnew(options),
     accessControl: () => this.#accessControl,

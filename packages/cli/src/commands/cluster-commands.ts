@@ -117,6 +117,7 @@ async function start(
     portBase: options.portBase as number | undefined,
     configFile: options.config as string | undefined,
     tls: options.tls === true,
+    policy: options.tls === true,
     signal,
   });
   // The servers are meant to outlive this: let go of them, and do not stop them.

@@ -16,6 +16,7 @@ import {
   historyOfRead,
   otherHistoryRefusal,
   refusalError,
+  isTlsFailure,
   isToldAtOnce,
   tooOldRefusal,
   type CallHistory,
@@ -174,7 +175,7 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
 
   /** Prepares the next attempt after a failed one. @throws {@link ZklError} when there must be none. */
   async #recover(endpoint: Endpoint, failure: Failure): Promise<void> {
-    if (failure.kind === 'refused') return this.#onRefused(endpoint, failure);
+    if (failure.kind === 'refused' && !isTlsFailure(failure)) return this.#onRefused(endpoint, failure);
     if (failure.kind === 'slow') this.#attemptTimeoutMs *= 2;
     if (this.#rounds.failed(endpoint, failure)) throw failureError(this.#history, failure, endpoint.address);
   }

@@ -1,5 +1,5 @@
 import type { Refusal } from '../channel/channel.js';
-import type { Failure, Problem } from '../errors/call-failure.js';
+import { isTlsFailure, type Failure, type Problem } from '../errors/call-failure.js';
 import { backoffMs } from './backoff.js';
 import type { Endpoint } from './endpoint.js';
 import type { Router } from './router.js';
@@ -22,8 +22,8 @@ export class Rounds {
   readonly #router: Router;
   /** The round, counted by pauses, in which a server last said why it cannot serve. */
   #refusedInRound = -2;
-  /** The round in which something else than TLS stood in the way last. */
-  #otherInRound = -1;
+  /** The servers whose last failure was one of TLS, by address. */
+  readonly #failedByTls = new Set<string>();
   #garbled = 0;
 
   constructor(router: Router) {
@@ -48,11 +48,12 @@ export class Rounds {
 
   /** Whether TLS has failed with every server. If one is only away, it may come back and serve. */
   isAllTls(failure: Failure | undefined): failure is Refusal {
-    return failure?.kind === 'refused' && failure.detail?.code === 'TLS_FAILED' && this.#otherInRound < this.pauses;
+    return isTlsFailure(failure) && this.#router.endpoints.every(({ address }) => this.#failedByTls.has(address));
   }
 
   note(address: string, failure: Failure): void {
-    if (failure.kind !== 'refused' || failure.detail?.code !== 'TLS_FAILED') this.#otherInRound = this.pauses;
+    if (isTlsFailure(failure)) this.#failedByTls.add(address);
+    else this.#failedByTls.delete(address);
     if (failure.kind === 'refused') this.#refusedInRound = this.pauses;
     // What a server says of the cluster (NO_QUORUM) tells more than that another one is not there.
     else if (failure.kind === 'lost' && this.#refusedInRound >= this.pauses - 1) return;

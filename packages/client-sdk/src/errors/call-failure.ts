@@ -52,6 +52,11 @@ export function isToldAtOnce(failure: Failure | undefined, credentialsToo = fals
   return TOLD_AT_ONCE.has(code ?? '') || (credentialsToo && code === 'CREDENTIALS_REFUSED');
 }
 
+/** It is told as a refusal, but the server was not reached, and is left alone for a while. */
+export function isTlsFailure(failure: Failure | undefined): boolean {
+  return failure?.kind === 'refused' && failure.detail?.code === 'TLS_FAILED';
+}
+
 /** Refusals of a server that serves, but not this now: another server would say the same. */
 const WAIT_CODES: ReadonlySet<string> = new Set(['THROTTLED', 'DISK_FULL', 'TOO_MANY_CLIENTS', 'TOO_MANY_REQUESTS']);
 

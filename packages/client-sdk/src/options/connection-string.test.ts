@@ -92,7 +92,7 @@ describe('a connection string', () => {
     ['zkl+srv://10.0.0.1,x y', 'names no cluster'],
     ['zkl+srv://a..b', 'names no cluster'],
     [`zkl+srv://${'a'.repeat(241)}`, 'names no cluster'],
-    ['zkls+srv://crew', 'is not a connection string'],
+    ['zkl+dns://crew', 'is not a connection string'],
     ['', 'names no server'],
     [' \n', 'names no server'],
     ['nowhere', '"nowhere" is not an endpoint'],

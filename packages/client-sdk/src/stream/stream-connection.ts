@@ -1,5 +1,6 @@
 import { Outcome, type AttachWelcome, type ResponseHeader } from '@zkl/protocol/lean';
 import {
+  isTlsFailure,
   isToldAtOnce,
   otherHistoryRefusal,
   tooOldRefusal,
@@ -327,7 +328,7 @@ export class StreamConnection {
     if (end.kind === 'unimplemented' && !this.#dependencies.byRequests && !this.#everOpen)
       return this.#events.onUnsupported();
     const failure = explained(end);
-    if (failure.kind === 'refused') this.#onServerRefused(endpoint, failure);
+    if (failure.kind === 'refused' && !isTlsFailure(failure)) this.#onServerRefused(endpoint, failure);
     else this.#elsewhere(endpoint, failure);
   }
 

@@ -4,7 +4,8 @@ import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import type { ReloadState } from '../files/watched-files.js';
 import { addAuthMetrics, type AuthMetricsSource } from './auth-metrics.js';
 import { addFileMetrics } from './file-metrics.js';
-import { addTlsMetrics, type TlsCounts } from './tls-metrics.js';
+import type { TlsStatus } from '../tls/tls-status.js';
+import { addTlsMetrics } from './tls-metrics.js';
 
 /** What the metrics are read from, at the moment they are asked for. */
 export interface MetricsSource {
@@ -16,7 +17,7 @@ export interface MetricsSource {
   readonly connections: () => number;
   readonly coordination: () => CoordinationCounts;
   readonly reloads?: () => readonly ReloadState[];
-  readonly tls?: () => TlsCounts;
+  readonly tls?: () => TlsStatus;
   readonly auth: AuthMetricsSource;
   readonly status: () => MetricsStatus;
 }

@@ -1,21 +1,15 @@
 import { Counter, Gauge, type Registry } from 'prom-client';
-
-/** What the metrics tell of TLS. Times are in milliseconds since 1970. */
-export interface TlsCounts {
-  readonly expiresAtMs?: number | undefined;
-  readonly authorityExpiresAtMs?: number | undefined;
-  readonly clearTextTotal: number;
-}
+import type { TlsStatus } from '../tls/tls-status.js';
 
 /** Adds the metrics of certificates, and of clients that speak clear text. */
-export function addTlsMetrics(registry: Registry, counts: () => TlsCounts | undefined): void {
+export function addTlsMetrics(registry: Registry, status: () => TlsStatus | undefined): void {
   new Gauge({
     name: 'zkl_certificate_expiry_timestamp_seconds',
     help: 'When the certificate of this server expires (of="server"), and the first one in tls.caFile (of="authority").',
     labelNames: ['of'],
     registers: [registry],
     collect() {
-      const ends = { server: counts()?.expiresAtMs, authority: counts()?.authorityExpiresAtMs };
+      const ends = { server: status()?.expiresAtMs, authority: status()?.authorityExpiresAtMs };
       for (const [of, atMs] of Object.entries(ends)) if (atMs !== undefined) this.set({ of }, atMs / 1000);
     },
   });
@@ -25,7 +19,7 @@ export function addTlsMetrics(registry: Registry, counts: () => TlsCounts | unde
     registers: [registry],
     collect() {
       this.reset();
-      this.inc(counts()?.clearTextTotal ?? 0);
+      this.inc(status()?.clearText.total ?? 0);
     },
   });
 }

@@ -27,7 +27,7 @@ export function startTls(socket: Socket, host: string, secureContext: SecureCont
 }
 
 /** A common name does not count, though Node.js would fall back on it. */
-function checkName(host: string, certificate: PeerCertificate): Error | undefined {
+export function checkName(host: string, certificate: PeerCertificate): Error | undefined {
   const isNamed =
     isIP(host) === 0
       ? checkServerIdentity(host, { ...certificate, subject: { ...certificate.subject, CN: '' } }) === undefined

@@ -1,16 +1,7 @@
 import type { Socket } from 'node:net';
+import type { ClearText } from '../tls/tls-status.js';
 
 const ADDRESSES_TOLD_MAX = 16;
-
-/** The clients of a port that speak no TLS. */
-export interface ClearText {
-  /** Their connections that are open now. */
-  readonly clients: number;
-  /** Where these come from: 16 addresses at most. */
-  readonly from: readonly string[];
-  /** Their connections since the start. It tells of clients that come and go. */
-  readonly total: number;
-}
 
 /** Counts who would be shut out if TLS were required. */
 export class ClearTextClients {

@@ -10,7 +10,8 @@ import type {
 import type { AddressInfo, Socket } from 'node:net';
 import { encodeRefusal } from '../peer/handshake-codec.js';
 import type { ServerTls } from '../tls/server-tls.js';
-import { ClearTextClients, type ClearText } from './clear-text-clients.js';
+import type { ClearText } from '../tls/tls-status.js';
+import { ClearTextClients } from './clear-text-clients.js';
 import { ConnectionCaps } from './connection-caps.js';
 import { Http2Guard } from './http2-guard.js';
 import { createHttp1, createHttp2 } from './http-servers.js';

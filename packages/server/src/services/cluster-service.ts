@@ -15,6 +15,7 @@ import type { HistoryIds } from '../request/history.js';
 import type { StateVerdict } from '../peer/state-codec.js';
 import type { DigestPoint } from '../state/digest-ring.js';
 import { zxidToBigint } from './zxid-codec.js';
+import type { TlsStatus } from '../tls/tls-status.js';
 
 /** What this server knows of another one. */
 export interface PeerView {
@@ -30,6 +31,7 @@ export interface PeerView {
 /** All that a server tells about itself. */
 export interface ServerStatus extends Omit<NodeStatus, 'peers'> {
   readonly peers: readonly PeerView[];
+  readonly tls: TlsStatus;
   readonly serverId: number;
   readonly clusterId: string;
   readonly version: string;
@@ -110,6 +112,9 @@ function statusToProto(status: ServerStatus): StatusResponse {
       policyDigest: status.policy.digest,
       policyEnforced: status.policy.enforced,
       openToEverybody: status.policy.openToEverybody,
+      tlsMode: status.tls.mode,
+      clearTextClients: status.tls.clearText.clients,
+      clearTextFrom: [...status.tls.clearText.from],
     },
     ...historyToProto(status.history),
   });

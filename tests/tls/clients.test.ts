@@ -1,0 +1,306 @@
+import dns from 'node:dns';
+import { once } from 'node:events';
+import { copyFile, readdir, readFile, writeFile } from 'node:fs/promises';
+import { connect as connectHttp2 } from 'node:http2';
+import { connect, type AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { createServer as createTlsServer } from 'node:tls';
+import { createClient as createRpcClient } from '@connectrpc/connect';
+import { createConnectTransport, createGrpcTransport, createGrpcWebTransport } from '@connectrpc/connect-node';
+import { createClient, type NodeClientOptions } from '@zkl/client-sdk';
+import { RegisterService } from '@zkl/protocol';
+import type { CreateServerOptions } from '@zkl/server';
+import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
+import { DirectPort } from '../../packages/server/src/direct/direct-port.js';
+import { PEER_MAGIC } from '../../packages/server/src/port/protocol-sniffer.js';
+import { zklServer } from '../edge/server-process.js';
+import { Cleanup, startServer, temporaryFolder, until } from '../edge/support.js';
+import {
+  answerTo,
+  GET_METRICS,
+  handshake,
+  Log,
+  newAuthority,
+  outcomeOf,
+  pemsOf,
+  renew,
+  trust,
+  WAIT_MS,
+  type Files,
+} from './support.js';
+
+const cleanup = new Cleanup();
+afterAll(() => cleanup[Symbol.asyncDispose]());
+afterEach(() => {
+  vi.restoreAllMocks();
+  vi.unstubAllEnvs();
+});
+
+const [ours, other] = [await newAuthority(cleanup), await newAuthority(cleanup)];
+const { caFile } = ours;
+const billing = await ours.client();
+
+async function start(tls: CreateServerOptions['tls'] = {}, more: CreateServerOptions = {}) {
+  const log = new Log();
+  const { server } = await startServer(cleanup, { tls: { mode: 'required', ...tls }, logger: log, ...more });
+  const { port } = server.address;
+  return { server, log, port, endpoints: [`127.0.0.1:${port}`] };
+}
+
+/** What a new client gets for a read. A deadline would say "Not served within". */
+async function read(endpoints: readonly string[], tls?: NodeClientOptions['tls']): Promise<string> {
+  await using client = createClient({ endpoints, tls, timeoutMs: WAIT_MS });
+  return await outcomeOf(client.get('/'));
+}
+
+async function serialAt(port: number): Promise<string> {
+  const socket = await handshake(port, { caFile });
+  const { serialNumber } = socket.getPeerCertificate();
+  socket.destroy();
+  return serialNumber;
+}
+
+const open = await start(await ours.server(['127.0.0.1', 'localhost', 'crew.test']));
+const mutual = await start({ ...(await ours.server()), clientCertificates: 'required' });
+
+describe('a port with TLS', () => {
+  it('serves the SDK in frames, with sessions and large values', async () => {
+    const direct = vi.spyOn(DirectPort.prototype, 'accept');
+    await using client = createClient(`zkls://localhost:${open.port}/?caFile=${caFile}&timeoutMs=${WAIT_MS}`);
+    await using session = await client.session();
+    const value = Buffer.alloc(1_000_000, 'abcdefg');
+    await session.create('/large', value, { mode: 'ephemeral' });
+    const { data, stat } = await client.get('/large');
+    expect([value.equals(data), stat.ephemeralOwner]).toEqual([true, session.id]);
+    expect(direct.mock.calls[0]?.[0]).toHaveProperty('alpnProtocol', 'zkl');
+  });
+
+  it.each([
+    ['gRPC', createGrpcTransport, '2'],
+    ['Connect', createConnectTransport, '2'],
+    ['Connect', createConnectTransport, '1.1'],
+    ['gRPC-Web', createGrpcWebTransport, '1.1'],
+  ] as const)('serves %s only to a trusted certificate (%#)', async (_, transport, httpVersion) => {
+    const call = (files: Partial<Files>): Promise<string> => {
+      const options = {
+        baseUrl: `https://127.0.0.1:${mutual.port}`,
+        httpVersion,
+        nodeOptions: pemsOf({ ...files, caFile }),
+      };
+      return outcomeOf(createRpcClient(RegisterService, transport(options)).write({ value: Buffer.from('x') }));
+    };
+    expect(await call(billing)).toBe('served');
+    const { applied } = mutual.server.status();
+    expect(await call({})).toContain('ConnectError');
+    expect(await call(await other.client())).toContain('ConnectError');
+    expect(mutual.server.status().applied).toEqual(applied);
+  });
+
+  it('tells clear text in each protocol what to write', async () => {
+    expect(await read(open.endpoints)).toContain('write zkls:// in place of zkl://');
+    const url = `http://127.0.0.1:${open.port}`;
+    expect(await (await fetch(url)).text()).toContain('https://');
+    const [, , words] = (await once(
+      connectHttp2(url).on('error', () => undefined),
+      'goaway',
+    )) as unknown[];
+    expect(String(words)).toContain('zkls://');
+  });
+
+  it('refuses HTTP/2 without ALPN, TLS within TLS, and a server at the door of clients', async () => {
+    const answer = async (bytes: string | Buffer): Promise<string> =>
+      answerTo(await handshake(open.port, billing), bytes);
+    expect(await answer('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n')).toContain('needs ALPN');
+    expect(await answer('\x16\x03\x01\x00\x01\x01')).toBe('');
+    expect(await answer(Buffer.concat([PEER_MAGIC, Buffer.alloc(64, 0xff)]))).toBe('');
+  });
+
+  it('serves no client at the door of servers', async () => {
+    const socket = connect(open.port, '127.0.0.1');
+    await new Promise((resolve) => socket.write(PEER_MAGIC, resolve));
+    expect(await answerTo(await handshake(open.port, billing, { socket }), GET_METRICS)).toBe('');
+  });
+
+  it.each(['TLSv1.2', 'TLSv1.3'] as const)('resumes no session of %s (nodejs/node 35317)', async (maxVersion) => {
+    const first = await handshake(mutual.port, { caFile }, { maxVersion });
+    let session = first.getSession();
+    first.on('session', (given: Buffer) => (session = given));
+    expect(await answerTo(first, GET_METRICS)).toContain('403 Forbidden');
+    const second = await handshake(mutual.port, { caFile }, { maxVersion, session });
+    expect(second.isSessionReused()).toBe(false);
+    expect(await answerTo(second, GET_METRICS)).toContain('shows no certificate');
+  });
+
+  it('tells a client what is wrong with its certificate', async () => {
+    expect(await read(mutual.endpoints, billing)).toBe('served');
+    expect(await read(mutual.endpoints, { caFile })).toMatch(/^CREDENTIALS_REFUSED .*shows no certificate/);
+    for (const { endpoints } of [mutual, open]) {
+      expect(await read(endpoints, { ...(await other.client()), caFile })).toMatch(
+        /^CREDENTIALS_REFUSED .*tls\.caFile/,
+      );
+      expect(await read(endpoints, await ours.client('zkl:old', -1))).toMatch(/^CREDENTIALS_REFUSED .*has expired/);
+    }
+    await until('all to be counted out', () => open.server.connections === 0, WAIT_MS);
+  });
+});
+
+describe('the SDK', () => {
+  it('ends a call at once with TLS_FAILED, and names the cure', async () => {
+    vi.stubEnv('NODE_TLS_REJECT_UNAUTHORIZED', '0');
+    const failsWith = async (words: string, ...to: Parameters<typeof read>): Promise<void> =>
+      expect(await read(...to)).toMatch(new RegExp(`^TLS_FAILED TLS failed with .*${words}`));
+    await failsWith('give its caFile', [...open.endpoints, ...mutual.endpoints], {});
+    await failsWith('give its caFile', open.endpoints, { caFile: other.caFile });
+    await failsWith('DNS:localhost.*and not db1.example', open.endpoints, { caFile, serverName: 'db1.example' });
+    await failsWith('has expired', (await start(await ours.server(undefined, -1))).endpoints, { caFile });
+    await failsWith('of a client', (await start(await ours.client('127.0.0.1'))).endpoints, { caFile });
+    await failsWith('speaks no TLS: write zkl://', (await start({ mode: 'off' })).endpoints, { caFile });
+    await using client = createClient({ endpoints: open.endpoints, tls: {}, timeoutMs: WAIT_MS });
+    for (const call of [() => client.cluster.members(), () => client.session(), () => client.set('/', 'x')])
+      expect(await outcomeOf(call())).toMatch(/^TLS_FAILED TLS failed with/);
+  });
+
+  it('waits for a server that is away when TLS fails with another one, and speaks HTTP/2 to a proxy', async () => {
+    const behind = await start({ mode: 'off' });
+    let connections = 0;
+    const proxy = createTlsServer({ ...pemsOf(await other.server()), ALPNProtocols: ['h2'] }, (socket) => {
+      socket.on('error', () => undefined);
+      if ((connections += 1) < 3) socket.destroy();
+      else socket.pipe(connect(behind.port, '127.0.0.1').on('error', () => undefined)).pipe(socket);
+    }).listen(0, '127.0.0.1');
+    cleanup.add(() => proxy.close());
+    await once(proxy, 'listening');
+    const endpoints = [...open.endpoints, `127.0.0.1:${(proxy.address() as AddressInfo).port}`];
+    await using client = createClient({
+      endpoints,
+      tls: { caFile: other.caFile },
+      discover: false,
+      timeoutMs: WAIT_MS,
+    });
+    expect(await outcomeOf(client.create('/by-proxy'))).toBe('served');
+    expect(connections).toBeGreaterThanOrEqual(3);
+  });
+
+  it('wants the name of the cluster with zkls+srv://, whatever DNS says', async () => {
+    const records = [{ name: 'localhost', port: open.port, priority: 0, weight: 0 }];
+    vi.spyOn(dns, 'resolveSrv').mockImplementation((_, done) => queueMicrotask(() => done(null, records)));
+    await using client = createClient(`zkls+srv://crew.test/?caFile=${caFile}&timeoutMs=${WAIT_MS}`);
+    expect(await outcomeOf(client.get('/'))).toBe('served');
+    expect(await read(['zkls+srv://other.test'], { caFile })).toMatch(/^TLS_FAILED .*and not other\.test/);
+  });
+
+  it('refuses an empty caFile, and keeps its certificate while half of a new one is there', async () => {
+    const tls = await ours.client();
+    await using client = createClient({ endpoints: mutual.endpoints, tls, timeoutMs: WAIT_MS });
+    await copyFile(billing.certFile, tls.certFile);
+    expect(await outcomeOf(client.get('/'))).toBe('served');
+    await trust(tls);
+    expect(() => createClient({ endpoints: open.endpoints, tls })).toThrow('holds no CERTIFICATE');
+  });
+});
+
+describe('the files of a server', () => {
+  it('are read as Windows writes them, by clients too', async () => {
+    const files = await ours.server();
+    for (const file of [files.caFile, files.certFile, files.keyFile])
+      await writeFile(file, `\ufeff${(await readFile(file, 'utf8')).replaceAll('\n', '\r\n')}`, 'utf16le');
+    expect(await read((await start(files)).endpoints, files)).toBe('served');
+  });
+
+  it('change nothing while they cannot be used, and end no connection when they can', async () => {
+    const files = await ours.server();
+    const { server, port, log } = await start(files);
+    const before = await serialAt(port);
+    const standing = await handshake(port, billing);
+    standing.write(GET_METRICS.replace('close', 'keep-alive'));
+    await copyFile(billing.certFile, files.certFile);
+    await server.reload();
+    await renew(files, await ours.server(undefined, -1));
+    await server.reload();
+    expect(log.of('reload_failed').join()).toMatch(/is not the one of.*is not valid now/);
+    expect(await serialAt(port)).toBe(before);
+    expect(await answerTo(await handshake(port, billing), GET_METRICS)).toMatch(/^zkl_reload_failed\{what="tls".* 1$/m);
+    await renew(files, await ours.server(undefined, 7));
+    await server.reload();
+    expect(await serialAt(port)).not.toBe(before);
+    const [, , metrics = ''] = (await answerTo(standing, GET_METRICS)).split('HTTP/1.1 200');
+    expect(metrics).toMatch(/^zkl_reload_failed\{what="tls".* 0$/m);
+    const expiry = Number(/^zkl_certificate_expiry_timestamp_seconds\{of="server".* (\d+)$/m.exec(metrics)?.[1]);
+    expect((expiry - Date.now() / 1000) / 86_400).toBeCloseTo(7, 1);
+  });
+
+  it('let in the clients of an authority for as long as it stands in them (etcd 11555)', async () => {
+    const files = await ours.server();
+    const { server, endpoints } = await start(files);
+    const tls = { ...(await other.client()), caFile };
+    await trust(files, ours, other);
+    await server.reload();
+    await using client = createClient({ endpoints, tls, timeoutMs: WAIT_MS });
+    await client.get('/');
+    await trust(files, ours);
+    await server.reload();
+    const isOut = async (): Promise<boolean> =>
+      /^CREDENTIALS_REFUSED/.test(await outcomeOf(client.get('/', { timeoutMs: 500 })));
+    await until('the client to be sent away', isOut, 60_000);
+    expect(await read(endpoints, billing)).toBe('served');
+  });
+
+  it('are read at SIGHUP, and the process goes on', async () => {
+    const files = await ours.server();
+    const flags = ['--tls-mode', 'required', '--tls-cert-file', files.certFile, '--tls-key-file', files.keyFile];
+    const server = zklServer(cleanup, '--port', '0', '--data-folder', await temporaryFolder(cleanup), ...flags);
+    const port = Number((await server.event('serving')).address?.split(':')[1]);
+    const before = await serialAt(port);
+    await renew(files, await ours.server());
+    server.child.kill('SIGHUP');
+    await server.event('reloading');
+    await server.event('reloaded');
+    expect(await serialAt(port)).not.toBe(before);
+  });
+
+  it.each([
+    [{ keyFile: undefined }, 'needs a certificate and its key'],
+    [{ keyFile: `${caFile}.none` }, '.none cannot be read'],
+    [{ keyFile: billing.keyFile }, 'not the one'],
+    [{ keyFile: caFile }, 'no PEM text of a private key'],
+    [{ certFile: billing.keyFile }, 'no PEM text of a certificate'],
+    [{ caFile: billing.keyFile }, 'no PEM text of a certificate'],
+    [{ caFile: undefined, clientCertificates: 'required' }, 'tls.caFile'],
+    [{ mode: 'auto' }, 'makes its own'],
+    [{ mode: 'off', peers: 'required' }, 'needs tls.mode'],
+  ] as const)('keep it from starting when they are wrong (%#)', async (wrong, words) => {
+    await expect(start({ ...(await ours.server()), ...wrong })).rejects.toThrow(words);
+  });
+});
+
+it('ends a connection when its certificate expires', async () => {
+  const [brief, lasting] = [
+    await handshake(open.port, await ours.client('zkl:brief', 1)),
+    await handshake(open.port, billing),
+  ];
+  for (const socket of [brief, lasting]) socket.resume().write(GET_METRICS.replace('close', 'keep-alive'));
+  vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 2 * 86_400_000);
+  await until('its end', () => brief.destroyed, 30_000);
+  expect(lasting.destroyed).toBe(false);
+});
+
+describe('tls.mode auto', () => {
+  it('keeps its authority over a restart, and takes new names', async () => {
+    const dataFolder = join(await temporaryFolder(cleanup), 'data');
+    const first = await start({ mode: 'auto' }, { dataFolder });
+    const kept = `${dataFolder}.pem`;
+    await copyFile(String(first.log.lines.find(({ event }) => event === 'listening')?.['caFile']), kept);
+    expect(await read(first.endpoints, { caFile: kept })).toBe('served');
+    expect(await read(first.endpoints)).toContain('zkls://');
+    await first.server.stop();
+    const second = await start({ mode: 'auto' }, { dataFolder, allowedHosts: ['db1.example'] });
+    expect(await read(second.endpoints, { caFile: kept, serverName: 'db1.example' })).toBe('served');
+  });
+
+  it("puts no key into somebody else's folder", async () => {
+    const dataFolder = await temporaryFolder(cleanup);
+    await writeFile(join(dataFolder, 'letter.txt'), 'Dear');
+    await expect(start({ mode: 'auto' }, { dataFolder })).rejects.toThrow('letter.txt');
+    expect(await readdir(dataFolder)).not.toContain('tls');
+  });
+});

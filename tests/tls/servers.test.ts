@@ -1,0 +1,281 @@
+import { once } from 'node:events';
+import { writeFile } from 'node:fs/promises';
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { TLSSocket } from 'node:tls';
+import { createClient, type NodeClientOptions } from '@zkl/client-sdk';
+import type { CreateServerOptions } from '@zkl/server';
+import { afterAll, afterEach, describe, expect, it } from 'vitest';
+import { PEER_MAGIC } from '../../packages/server/src/port/protocol-sniffer.js';
+import { Cleanup, temporaryFolder, until } from '../edge/support.js';
+import { ChangingCluster } from './changing-cluster.js';
+import { handshake, newAuthority, outcomeOf, pemsOf, renew, trust, WAIT_MS } from './support.js';
+
+const [cleanup, atEnd] = [new Cleanup(), new Cleanup()];
+afterEach(() => cleanup[Symbol.asyncDispose]());
+afterAll(() => atEnd[Symbol.asyncDispose]());
+
+const [ours, other] = [await newAuthority(atEnd), await newAuthority(atEnd)];
+const { caFile } = ours;
+const good = await ours.server();
+const required = { ...good, mode: 'required' } as const;
+const optional = { ...good, mode: 'optional' } as const;
+
+async function pair(first: CreateServerOptions, second: CreateServerOptions): Promise<ChangingCluster> {
+  const cluster = await ChangingCluster.plan(cleanup, 2);
+  await Promise.all([cluster.start(1, first), cluster.start(2, second)]);
+  return cluster;
+}
+
+async function fileWith(text: string): Promise<string> {
+  const file = join(await temporaryFolder(cleanup), 'file');
+  await writeFile(file, text);
+  return file;
+}
+
+/** Two servers that require TLS; the first reaches the second through `between`. */
+async function pairThrough(between: (from: Socket, to: Socket, port: number) => void): Promise<ChangingCluster> {
+  const cluster = await ChangingCluster.plan(cleanup, 2);
+  const port = Number(cluster.members[2]?.split(':')[1]);
+  const proxy = createServer((from) => {
+    const to = connect(port, '127.0.0.1', () => between(from, to, port));
+    for (const socket of [from, to]) socket.on('error', () => undefined).on('close', () => [from.end(), to.end()]);
+  }).listen(0, '127.0.0.1');
+  cleanup.add(() => proxy.close());
+  await once(proxy, 'listening');
+  cluster.members[2] = `127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+  const options = { tls: required, peerSecret: 'a secret of both servers' };
+  await Promise.all([cluster.start(1, options), cluster.start(2, { ...options, port })]);
+  return cluster;
+}
+
+describe('links between servers', () => {
+  it('show nothing of what is written', async () => {
+    const seen: Buffer[] = [];
+    const cluster = await pairThrough((from, to) => {
+      for (const socket of [from, to]) socket.on('data', (piece: Buffer) => seen.push(piece));
+      from.pipe(to).pipe(from);
+    });
+    await using client = createClient({
+      endpoints: [cluster.members[1]!],
+      discover: false,
+      tls: { caFile },
+      timeoutMs: WAIT_MS,
+    });
+    await client.create('/a', 'confidential'.repeat(5_000));
+    expect(Buffer.concat(seen).byteLength).toBeGreaterThan(60_000);
+    expect(Buffer.concat(seen).includes('confidential')).toBe(false);
+  });
+
+  it('do not pass a man in the middle who has a valid certificate', async () => {
+    const relay = async (from: Socket, to: Socket, port: number): Promise<void> => {
+      await until('the magic', () => (from.read(PEER_MAGIC.byteLength) as Buffer | null) ?? false);
+      to.write(PEER_MAGIC);
+      const onward = await handshake(port, good, { socket: to });
+      const ended = new TLSSocket(from, { isServer: true, ...pemsOf(good) }).on('error', () => undefined);
+      ended.pipe(onward).pipe(ended);
+    };
+    const cluster = await pairThrough((from, to, port) => void relay(from, to, port).catch(() => from.destroy()));
+    await cluster.log.says('peer_refused', 'does something between the servers end TLS?');
+    expect(cluster.log.of('serving')).toEqual([]);
+  });
+
+  it.each([
+    ['the name of another member', () => ours.server(['127.0.0.3']), 'and not 127.0.0.1'],
+    ['a name that only DNS gives to its address', () => ours.server(['localhost']), 'and not 127.0.0.1'],
+    ['the certificate of a client', () => ours.client('127.0.0.1'), 'purpose'],
+    ['one of another authority', () => other.server(), 'not trusted'],
+    ['one that has expired', () => ours.server(undefined, -1), 'expired'],
+  ])('are not made with a server that shows %s', async (_, make, words) => {
+    const cluster = await pair({ tls: required }, { tls: { ...required, ...(await make()), caFile } });
+    await cluster.log.says('peer_dial_failed', words);
+    expect(cluster.log.of('serving')).toEqual([]);
+  });
+
+  it('are not taken from the certificate of a client', async () => {
+    const cluster = await pair(
+      { tls: { ...required, clientCertificates: 'required' } },
+      { tls: { ...required, ...(await ours.client()) } },
+    );
+    expect(await cluster.log.says('peer_dial_failed', 'both uses')).toContain('one of a client');
+  });
+
+  it('are not made between off and required, and both say why', async () => {
+    const cluster = await pair({ tls: required }, {});
+    await cluster.log.says('peer_dial_failed', 'is its tls.mode off?');
+    await cluster.log.says('peer_dial_failed', 'over TLS only');
+    expect(cluster.log.of('serving')).toEqual([]);
+  });
+
+  it('survive wrong certificates while TLS is optional, with a warning', async () => {
+    const tls = { ...optional, ...(await ours.server(['db1.example'])) };
+    const cluster = await pair({ tls }, { tls });
+    await cluster.whenWhole();
+    expect(cluster.log.of('peers_in_clear_text').join()).toContain('and not 127.0.0.1');
+  });
+
+  it('stay in clear text without a caFile, with a warning', async () => {
+    const cluster = await pair({ tls: { ...required, caFile: undefined } }, {});
+    await cluster.whenWhole();
+    expect(cluster.log.of('peers_in_clear_text')).toHaveLength(1);
+  });
+
+  it('carry a snapshot', async () => {
+    const cluster = await ChangingCluster.plan(cleanup, 3);
+    const limits = { snapshotEveryBytes: 1 << 16, logRetainedBytes: 0, logSegmentBytes: 1 << 20 };
+    const options = { tls: required, limits, initialClusterState: 'always' } as const;
+    await Promise.all([1, 2].map((id) => cluster.start(id, options)));
+    await using client = createClient({ endpoints: [cluster.members[1]!], tls: { caFile }, timeoutMs: WAIT_MS });
+    await client.create('/large');
+    let written = 0;
+    const isPurged = async (): Promise<boolean> => {
+      await client.set('/large', Buffer.alloc(500_000, 'x'));
+      written += 500_000;
+      return cluster.running.every((server) => server.status().logBytes < written / 2);
+    };
+    await until('the logs to be purged', isPurged, WAIT_MS);
+    await cluster.start(3, options);
+    await cluster.whenWhole();
+    expect(cluster.log.of('snapshot_sent')).not.toEqual([]);
+  });
+});
+
+describe('peerSecretFile', () => {
+  const [old, next] = ['the secret that was before', 'the secret that comes next'];
+
+  it('changes the secret while servers are one step apart', async () => {
+    const peerSecretFile = await fileWith(`\ufeff${old}\r\n${next}\r\n\r\n`);
+    const cluster = await pair({ peerSecretFile }, { peerSecret: old });
+    await cluster.whenWhole();
+    const ahead = { peerSecretFile: await fileWith(`${next}\n${old}`) };
+    await cluster.start(2, ahead);
+    await cluster.whenWhole();
+    await writeFile(peerSecretFile, next);
+    await cluster.reload();
+    await cluster.start(2, ahead);
+    await cluster.whenWhole();
+    expect(cluster.log.of('peer_refused').join()).not.toContain('secret');
+    await cluster.start(2, { peerSecret: old });
+    await cluster.log.says('peer_refused', 'server 2 does not prove');
+    expect(JSON.stringify(cluster.log.lines)).not.toContain('the secret that');
+  });
+
+  it.each([
+    ['\n', 'holds no secret'],
+    [`${old}\nshort`, 'line 2 has 5 characters'],
+    [`# The secrets of the cluster\n${old}`, 'each line is a secret'],
+  ])('is refused with %j', async (text, words) => {
+    const cluster = await ChangingCluster.plan(cleanup, 1);
+    await expect(cluster.start(1, { peerSecretFile: await fileWith(text) })).rejects.toThrow(words);
+  });
+});
+
+/** A program with a session that writes and reads all the time. No call of it may fail. */
+async function startLoad({ members }: ChangingCluster, path: string, tls?: NodeClientOptions['tls']) {
+  const client = createClient({ endpoints: Object.values(members), tls, timeoutMs: WAIT_MS });
+  cleanup.add(() => client.close());
+  const session = await client.session({ timeoutMs: WAIT_MS });
+  await session.create(path, '', { mode: 'ephemeral' });
+  const state = { writes: 0, isOver: false, outcome: 'served' };
+  const loop = async (): Promise<void> => {
+    for (; !state.isOver; state.writes += 1) await Promise.all([client.set(path, 'x'), session.get(path), delay(5)]);
+  };
+  const ended = outcomeOf(Promise.all([loop(), loop(), loop(), loop()])).then((outcome) => (state.outcome = outcome));
+  return {
+    client,
+    async goesOn(): Promise<void> {
+      const goal = state.writes + 12;
+      await until('more writes', () => state.writes >= goal || state.outcome !== 'served', WAIT_MS);
+      expect(state.outcome).toBe('served');
+    },
+    async end(): Promise<void> {
+      state.isOver = true;
+      expect(await ended).toBe('served');
+      expect((await client.get(path)).stat).toMatchObject({ version: state.writes, ephemeralOwner: session.id });
+      await client.close();
+    },
+  };
+}
+
+type Load = Awaited<ReturnType<typeof startLoad>>;
+
+/** One server after the other. While it is down, the other two serve. */
+async function roll(
+  cluster: ChangingCluster,
+  load: Load,
+  optionsOf: (id: number) => CreateServerOptions,
+): Promise<void> {
+  for (const id of [1, 2, 3]) {
+    await cluster.servers.get(id)?.stop();
+    await load.goesOn();
+    await cluster.start(id, optionsOf(id));
+    await cluster.whenWhole();
+    await load.goesOn();
+  }
+}
+
+describe('under load, without a failed call', () => {
+  it('a cluster changes over to TLS and a policy, and back', async () => {
+    const cluster = await ChangingCluster.plan(cleanup, 3);
+    await Promise.all([1, 2, 3].map((id) => cluster.start(id, {})));
+    await cluster.whenWhole();
+    const clearText = () => cluster.running.flatMap((server) => server.status().tls.clearText.from);
+    const clear = await startLoad(cluster, '/clear');
+    await roll(cluster, clear, () => ({ tls: optional }));
+    const secure = await startLoad(cluster, '/secure', await ours.client('zkl:billing'));
+    expect(clearText()).toContain('127.0.0.1');
+    await clear.end();
+    await until('no client to speak clear text', () => clearText().length === 0, WAIT_MS);
+    await roll(cluster, secure, () => ({ tls: required }));
+
+    const policy =
+      'callers: { billing: { certificate: "zkl:billing" } }\ngrants: [{ to: billing, path: /secure, allow: [read, write] }]\n';
+    const policyFile = await fileWith(`enforce: false\n${policy}`);
+    await roll(cluster, secure, () => ({ tls: required, auth: { policyFile } }));
+    expect(cluster.log.of('would_refuse')).toEqual([]);
+    for (const enforce of [true, false]) {
+      await writeFile(policyFile, `enforce: ${enforce}\n${policy}`);
+      for (const server of cluster.running) await server.reload().then(() => secure.goesOn());
+      expect(await outcomeOf(secure.client.create('/foreign'))).toMatch(enforce ? /^NO_AUTH/ : /^served/);
+    }
+
+    await roll(cluster, secure, () => ({ tls: required }));
+    await roll(cluster, secure, () => ({ tls: optional }));
+    const again = await startLoad(cluster, '/again');
+    await secure.end();
+    await roll(cluster, again, () => ({}));
+    await again.end();
+  });
+
+  it('all certificates and their authority are replaced', async () => {
+    const cluster = await ChangingCluster.plan(cleanup, 3);
+    const own = await Promise.all([1, 2, 3].map(() => ours.server()));
+    const optionsOf = (id: number) =>
+      ({ tls: { ...required, ...own[id - 1], clientCertificates: 'required' } }) as const;
+    await Promise.all([1, 2, 3].map((id) => cluster.start(id, optionsOf(id))));
+    await cluster.whenWhole();
+    const tls = await ours.client();
+    const load = await startLoad(cluster, '/load', tls);
+    const { port } = cluster.servers.get(1)!.address;
+    const left = (await handshake(port, await ours.client())).resume();
+    left.write('GET /metrics HTTP/1.1\r\nhost: localhost\r\n\r\n');
+    const steps: ((files: typeof tls) => Promise<void>)[] = [
+      (files) => trust(files, ours, other),
+      async (files) => renew(files, await (files === tls ? other.client() : other.server())),
+      (files) => trust(files, other),
+    ];
+    for (const step of steps) {
+      expect(left.destroyed).toBe(false);
+      for (const files of [tls, ...own]) {
+        await step(files);
+        await cluster.reload();
+        await load.goesOn();
+      }
+    }
+    await until('a client of the old authority to be sent away', () => left.destroyed, 30_000);
+    // New links are made with what the other two have reloaded.
+    await roll(cluster, load, optionsOf);
+    await load.end();
+  });
+});

@@ -1,0 +1,104 @@
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { copyFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls';
+import { isZklError } from '@zkl/client-sdk';
+import type { LogFields, Logger } from '@zkl/server';
+import { writeAuthority, writeCertificate } from '@zkl/server/certificates';
+import { temporaryFolder, until, type Cleanup } from '../edge/support.js';
+
+/** Long, for a machine that is busy. */
+export const WAIT_MS = 90_000;
+
+export interface Files {
+  readonly caFile: string;
+  readonly certFile: string;
+  readonly keyFile: string;
+}
+
+export interface Authority {
+  readonly caFile: string;
+  server(names?: readonly string[], days?: number): Promise<Files>;
+  client(name?: string, days?: number): Promise<Files>;
+}
+
+/** Each certificate that it makes has files of its own, also a copy of `caFile`. */
+export async function newAuthority(cleanup: Cleanup): Promise<Authority> {
+  const folder = await temporaryFolder(cleanup);
+  const authority = await writeAuthority({ folder });
+  let made = 0;
+  const make = async (use: 'server' | 'client', names: readonly string[], days?: number): Promise<Files> => {
+    const fileName = `${use}-${(made += 1)}`;
+    const caFile = join(folder, `${fileName}-ca.pem`);
+    await copyFile(authority.certFile, caFile);
+    return { caFile, ...(await writeCertificate({ folder, authority, use, names, fileName, days })) };
+  };
+  return {
+    caFile: authority.certFile,
+    server: (names = ['127.0.0.1', 'localhost'], days) => make('server', names, days),
+    client: (name = 'zkl:billing', days) => make('client', [name], days),
+  };
+}
+
+/** From now on the owner of the files trusts these, and no others. */
+export function trust({ caFile }: Files, ...authorities: Authority[]): Promise<void> {
+  return writeFile(caFile, Buffer.concat(authorities.map((authority) => readFileSync(authority.caFile))));
+}
+
+/** Puts another certificate and its key in the place of the present ones. */
+export async function renew(files: Files, next: Files): Promise<void> {
+  await copyFile(next.certFile, files.certFile);
+  await copyFile(next.keyFile, files.keyFile);
+}
+
+export function pemsOf({ caFile, certFile, keyFile }: Partial<Files>) {
+  const read = (file?: string): Buffer | undefined => (file === undefined ? undefined : readFileSync(file));
+  return { ca: read(caFile), cert: read(certFile), key: read(keyFile) };
+}
+
+/** A connection whose handshake is done. */
+export async function handshake(port: number, files: Partial<Files>, more: ConnectionOptions = {}): Promise<TLSSocket> {
+  const socket = connect({ host: '127.0.0.1', port, ...pemsOf(files), ...more }).on('error', () => socket.destroy());
+  await once(socket, 'secureConnect');
+  return socket;
+}
+
+export const GET_METRICS = 'GET /metrics HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n';
+
+/** All that the server says to these bytes, until it closes. */
+export async function answerTo(socket: TLSSocket, bytes: string | Buffer): Promise<string> {
+  let answer = '';
+  socket.on('data', (piece: Buffer) => (answer += piece.toString())).write(bytes);
+  await until('the end of the connection', () => socket.destroyed, WAIT_MS);
+  return answer;
+}
+
+/** `served`, or the code and the words of the error. */
+export function outcomeOf(promise: Promise<unknown>): Promise<string> {
+  return promise.then(
+    () => 'served',
+    (error: unknown) => (isZklError(error) ? `${error.code} ${error.message}` : String(error)),
+  );
+}
+
+/** Keeps what servers log. */
+export class Log implements Logger {
+  readonly lines: (LogFields & { message: string })[] = [];
+  readonly info = (fields: LogFields, message = ''): void => void this.lines.push({ ...fields, message });
+  readonly debug = this.info;
+  readonly warn = this.info;
+  readonly error = this.info;
+  readonly fatal = this.info;
+  readonly child = (): Logger => this;
+
+  /** The messages of one event. */
+  of(event: string): string[] {
+    return this.lines.filter((line) => line.event === event).map(({ message }) => message);
+  }
+
+  /** Waits for an event with these words. */
+  says(event: string, words = ''): Promise<string> {
+    return until(`${event}: ${words}`, () => this.of(event).find((message) => message.includes(words)), WAIT_MS);
+  }
+}
