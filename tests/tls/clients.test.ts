@@ -71,7 +71,7 @@ describe('a port with TLS', () => {
     const value = Buffer.alloc(1_000_000, 'abcdefg');
     await session.create('/large', value, { mode: 'ephemeral' });
     const { data, stat } = await client.get('/large');
-    expect([value.equals(data), stat.ephemeralOwner]).toEqual([true, session.id]);
+    expect([value.equals(data!), stat.ephemeralOwner]).toEqual([true, session.id]);
     expect(direct.mock.calls[0]?.[0]).toHaveProperty('alpnProtocol', 'zkl');
   });
 
@@ -123,7 +123,7 @@ describe('a port with TLS', () => {
 
   it.each(['TLSv1.2', 'TLSv1.3'] as const)('resumes no session of %s (nodejs/node 35317)', async (maxVersion) => {
     const first = await handshake(mutual.port, { caFile }, { maxVersion });
-    let session = first.getSession();
+    let session: Buffer | undefined = first.getSession();
     first.on('session', (given: Buffer) => (session = given));
     expect(await answerTo(first, GET_METRICS)).toContain('403 Forbidden');
     const second = await handshake(mutual.port, { caFile }, { maxVersion, session });
@@ -133,12 +133,12 @@ describe('a port with TLS', () => {
 
   it('tells a client what is wrong with its certificate', async () => {
     expect(await read(mutual.endpoints, billing)).toBe('served');
-    expect(await read(mutual.endpoints, { caFile })).toMatch(/^CREDENTIALS_REFUSED .*shows no certificate/);
+    expect(await read(mutual.endpoints, { caFile })).toMatch(/^CREDENTIALS_REFUSED: .*shows no certificate/);
     for (const { endpoints } of [mutual, open]) {
       expect(await read(endpoints, { ...(await other.client()), caFile })).toMatch(
-        /^CREDENTIALS_REFUSED .*tls\.caFile/,
+        /^CREDENTIALS_REFUSED: .*tls\.caFile/,
       );
-      expect(await read(endpoints, await ours.client('zkl:old', -1))).toMatch(/^CREDENTIALS_REFUSED .*has expired/);
+      expect(await read(endpoints, await ours.client('zkl:old', -1))).toMatch(/^CREDENTIALS_REFUSED: .*has expired/);
     }
     await until('all to be counted out', () => open.server.connections === 0, WAIT_MS);
   });
@@ -148,7 +148,7 @@ describe('the SDK', () => {
   it('ends a call at once with TLS_FAILED, and names the cure', async () => {
     vi.stubEnv('NODE_TLS_REJECT_UNAUTHORIZED', '0');
     const failsWith = async (words: string, ...to: Parameters<typeof read>): Promise<void> =>
-      expect(await read(...to)).toMatch(new RegExp(`^TLS_FAILED TLS failed with .*${words}`));
+      expect(await read(...to)).toMatch(new RegExp(`^TLS_FAILED: TLS failed with .*${words}`));
     await failsWith('give its caFile', [...open.endpoints, ...mutual.endpoints], {});
     await failsWith('give its caFile', open.endpoints, { caFile: other.caFile });
     await failsWith('DNS:localhost.*and not db1.example', open.endpoints, { caFile, serverName: 'db1.example' });
@@ -157,7 +157,7 @@ describe('the SDK', () => {
     await failsWith('speaks no TLS: write zkl://', (await start({ mode: 'off' })).endpoints, { caFile });
     await using client = createClient({ endpoints: open.endpoints, tls: {}, timeoutMs: WAIT_MS });
     for (const call of [() => client.cluster.members(), () => client.session(), () => client.set('/', 'x')])
-      expect(await outcomeOf(call())).toMatch(/^TLS_FAILED TLS failed with/);
+      expect(await outcomeOf(call())).toMatch(/^TLS_FAILED: TLS failed with/);
   });
 
   it('waits for a server that is away when TLS fails with another one, and speaks HTTP/2 to a proxy', async () => {
@@ -186,7 +186,7 @@ describe('the SDK', () => {
     vi.spyOn(dns, 'resolveSrv').mockImplementation((_, done) => queueMicrotask(() => done(null, records)));
     await using client = createClient(`zkls+srv://crew.test/?caFile=${caFile}&timeoutMs=${WAIT_MS}`);
     expect(await outcomeOf(client.get('/'))).toBe('served');
-    expect(await read(['zkls+srv://other.test'], { caFile })).toMatch(/^TLS_FAILED .*and not other\.test/);
+    expect(await read(['zkls+srv://other.test'], { caFile })).toMatch(/^TLS_FAILED: .*and not other\.test/);
   });
 
   it('refuses an empty caFile, and keeps its certificate while half of a new one is there', async () => {

@@ -137,7 +137,7 @@ describe('links between servers', () => {
     await until('the logs to be purged', isPurged, WAIT_MS);
     await cluster.start(3, options);
     await cluster.whenWhole();
-    expect(cluster.log.of('snapshot_sent')).not.toEqual([]);
+    await cluster.log.says('snapshot_received');
   });
 });
 

@@ -78,7 +78,7 @@ export async function answerTo(socket: TLSSocket, bytes: string | Buffer): Promi
 export function outcomeOf(promise: Promise<unknown>): Promise<string> {
   return promise.then(
     () => 'served',
-    (error: unknown) => (isZklError(error) ? `${error.code} ${error.message}` : String(error)),
+    (error: unknown) => (isZklError(error) ? error.message : String(error)),
   );
 }
 

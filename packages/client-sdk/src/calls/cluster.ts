@@ -106,8 +106,8 @@ export class Cluster implements ClusterApi {
   }
 
   async #statusAt(text: string, options: CallOptions): Promise<ServerStatus> {
-    const where = requireEndpoint(text);
     const { router } = this.#clusterAccess;
+    const where = requireEndpoint(text, router.protocol);
     const known = router.endpoints.find((endpoint) => endpoint.url === where.url);
     if (known !== undefined) return this.#clusterAccess.ask(known, STATUS, options);
     const stranger = router.openEndpoint(where);

@@ -28,7 +28,8 @@ export interface RouterOptions extends Pick<ChannelTarget, 'messageBytesMax'> {
 export class Router {
   readonly #options: RouterOptions;
   /** What is spoken to a member whose address is `host:port`. */
-  readonly #protocol: 'http:' | 'https:';
+  /** What is spoken to an address that does not say. */
+  readonly protocol: 'http:' | 'https:';
   readonly #seeds: readonly Endpoint[];
   #discovered: readonly Endpoint[] = [];
   #endpoints: readonly Endpoint[];
@@ -39,7 +40,7 @@ export class Router {
 
   constructor(options: RouterOptions) {
     this.#options = options;
-    this.#protocol = options.endpoints[0]?.url.startsWith('https:') === true ? 'https:' : 'http:';
+    this.protocol = options.endpoints[0]?.url.startsWith('https:') === true ? 'https:' : 'http:';
     this.#seeds = shuffled(options.endpoints).map((where) => this.openEndpoint(where));
     this.#endpoints = this.#seeds;
   }
@@ -141,7 +142,7 @@ export class Router {
   learnMembers(members: readonly { readonly serverId: number; readonly address: string }[]): void {
     const kept: Endpoint[] = [];
     for (const member of members.slice(0, MEMBERS_MAX)) {
-      const where = parseEndpoint(member.address, this.#protocol);
+      const where = parseEndpoint(member.address, this.protocol);
       if (where === undefined || member.serverId === 0) continue;
       const seed = this.#seeds.find((endpoint) => endpoint.url === where.url);
       if (seed !== undefined) {
