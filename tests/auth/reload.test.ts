@@ -14,6 +14,7 @@ import {
   startGuarded,
   STREAM_WAYS,
   tokenOf,
+  untilRisen,
   watchOf,
   WAYS,
   type Guarded,
@@ -23,6 +24,7 @@ const cleanup = new Cleanup();
 let guarded: Guarded;
 beforeAll(async () => void (guarded = await startGuarded(cleanup, { audit: { level: 'changes' } })));
 beforeEach(() => guarded.setPolicy(POLICY));
+beforeAll(() => untilRisen(guarded.as('ops')));
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
 const NEW_TOKEN = POLICY.replace(hashOf(tokenOf('app')), hashOf('new'));

@@ -8,7 +8,14 @@ import {
   createGrpcWebTransport,
   Http2SessionManager,
 } from '@connectrpc/connect-node';
-import { ErrorDetailSchema, SessionService, WatchScope, WatchService, ZnodeService } from '@zkl/protocol';
+import {
+  ClusterService,
+  ErrorDetailSchema,
+  SessionService,
+  WatchScope,
+  WatchService,
+  ZnodeService,
+} from '@zkl/protocol';
 import type { CreateServerOptions, LogFields, Logger } from '@zkl/server';
 import {
   appendOperation,
@@ -94,6 +101,11 @@ export async function startGuarded(cleanup: Cleanup, options: CreateServerOption
       await server.reload();
     },
   };
+}
+
+/** Waits until the cluster has risen as far as it will with an enforced policy. */
+export async function untilRisen(ops: Transport): Promise<void> {
+  await until('level 2', async () => (await createClient(ClusterService, ops).getLevel({})).level?.level === 2, 60_000);
 }
 
 export type Guarded = Awaited<ReturnType<typeof startGuarded>>;

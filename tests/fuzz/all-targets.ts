@@ -1,4 +1,5 @@
 import type { FuzzTarget } from './engine/target.js';
+import { authTargets } from './targets/auth.js';
 import { clientTargets } from './targets/client.js';
 import { directDoorTargets } from './targets/direct-door.js';
 import { doorTargets } from './targets/doors.js';
@@ -19,6 +20,7 @@ export const allTargets: readonly FuzzTarget[] = [
   ...logStoreTargets,
   ...stateMachineTargets,
   ...textTargets,
+  ...authTargets,
   ...clientTargets,
   ...hostileServerTargets,
   ...hostileWebTargets,

@@ -9,7 +9,7 @@ export const FORMAT_VERSION = 1;
  * The latest format that a folder's `meta` may tell. It rises by `raiseFormat` alone, when the
  * owner is about to store what earlier releases would misread: they refuse the folder then.
  */
-export const FORMAT_MAX = 2;
+export const FORMAT_MAX = 3;
 
 /** Magic numbers: four letters each, read as a little-endian uint32. */
 export const RECORD_MAGIC = 0x524c_4b5a; // ZKLR

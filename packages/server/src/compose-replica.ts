@@ -36,6 +36,7 @@ export function composeReplica(
     readonly logStore: LogStore;
     readonly dependencies: ServerDependencies;
     readonly security: PeerSecurity;
+    readonly isEnforcing: () => boolean;
     readonly onFatal: (error: Error) => void;
   },
 ): Replica {
@@ -46,7 +47,7 @@ export function composeReplica(
   const own = { options, logger, logStore, state, levelMax, node: () => node, transport: () => transport };
   const past = composeHistory({ ...own, aroundNaming: dependencies.aroundNaming, onEnd: onFatal });
   const { keeper } = past;
-  const levels = composeLevels(own);
+  const levels = composeLevels({ ...own, isEnforcing: around.isEnforcing });
   const transport = createTransport(options, logger, around, withLevels(keeper, levels));
   past.connect(transport);
   connectLevels(levels, transport);

@@ -97,7 +97,14 @@ function putTogether(
 ): ServerParts {
   const { logStore, dependencies } = around;
   const readMaxBytes = messageBytesMax(options.limits);
-  const replica = composeReplica(options, logger, { ...around, security: events.peers(), onFatal: events.onFatal });
+  const accessControl = events.accessControl();
+  const isEnforcing = (): boolean => accessControl.status.enforced;
+  const replica = composeReplica(options, logger, {
+    ...around,
+    isEnforcing,
+    security: events.peers(),
+    onFatal: events.onFatal,
+  });
   const { history, state, digested, transport, node, keeper, levels, duties } = replica;
   const view = new ClusterView();
   connectView(view, state, keeper);
@@ -123,7 +130,6 @@ function putTogether(
   const members = (): Members => reachableMembers(options, events.ownAddress());
   const asked = { status, members, view, levels, reflection, sessionTimeouts, memory: { state, history } };
   const services = { options, unary, coordination, shutdownSignal, ...asked };
-  const accessControl = events.accessControl();
   const { grpc, arrivals } = grpcOf(options, readMaxBytes, logger, accessControl);
   addStreams(grpc, { unary, coordination, shutdownSignal });
   const serve = createHttpHandler({

@@ -1,4 +1,12 @@
-import { CommandReader, type ClusterLimits, type Result, type SessionId, type WriteId, type Zxid } from '@zkl/wire';
+import {
+  CommandReader,
+  LEVEL_OF_CALLERS,
+  type ClusterLimits,
+  type Result,
+  type SessionId,
+  type WriteId,
+  type Zxid,
+} from '@zkl/wire';
 import { assert } from './assert.js';
 import type { ChangeHistory } from './history/change-history.js';
 import { ColumnStore } from './store/column-store.js';
@@ -195,7 +203,9 @@ export class ZnodeStateMachine {
     const moment = this.#moment;
     const { exactlyOnce } = this.#state;
     exactlyOnce.expire();
-    if (end < 0 || !command.read(payload, start, end)) {
+    const isRead = end >= 0 && command.read(payload, start, end);
+    // Below its level `as` is what it is to servers that do not know it.
+    if (!isRead || (command.callerLength >= 0 && this.rules.level < LEVEL_OF_CALLERS)) {
       return { kind: 'error', zxid: zxidOf(moment), code: 'MARSHALLING_ERROR', path: undefined };
     }
     if (!command.hasWriteId) return this.#applier.apply(command, moment, leader);

@@ -1,6 +1,6 @@
 import { CompareReader } from './compare-reader.js';
 import { Cursor } from './cursor.js';
-import { CLIENT_ID_CHARS_MAX, SECRET_HASH_BYTES } from './limits.js';
+import { CALLER_BYTES_MAX, CLIENT_ID_CHARS_MAX, SECRET_HASH_BYTES } from './limits.js';
 import { isRuleKind, readRuleCommand, type RuleCommand } from './rule-commands.js';
 import { countCodePoints } from './utf8.js';
 
@@ -8,6 +8,7 @@ import { countCodePoints } from './utf8.js';
  * The layout of a command, version 1:
  *
  * ```
+ * as        may stand first: 1 byte 27, 1 byte length, the caller's name; a write id must follow
  * tag       1 byte: the kind in the low five bits; 0x20 ordered (only with a write id), 0x40 a session follows, 0x80 a write id follows
  * write id  varint length and bytes of the client id, varint request id, varint answeredThrough
  * session   zxid
@@ -38,7 +39,7 @@ import { countCodePoints } from './utf8.js';
  * ```
  *
  * Kinds 23 to 26 have neither a write id nor a session. Kinds 12 to 15 are kept for the tree
- * (access control lists), 18 and 19 for the register, 27 to 31 for what nobody has thought of. An
+ * (access control lists), 18 and 19 for the register, 28 to 31 for what nobody has thought of. An
  * unknown kind is a MARSHALLING_ERROR and changes nothing; `levels.ts` says from which level on a
  * kind may be proposed.
  */
@@ -59,6 +60,7 @@ export const KIND_REGISTER_GUESS = 17;
 export const KIND_SESSION_OPEN = 20;
 export const KIND_SESSION_CLOSE = 21;
 export const KIND_SESSIONS_EXPIRE = 22;
+export const KIND_AS = 27;
 
 export const KIND_MASK = 0x1f;
 export const IS_ORDERED = 0x20;
@@ -96,8 +98,13 @@ export class CommandReader {
   kind = 0;
   ordered = false;
   hasWriteId = false;
+  /** The name that `as` has put before the command; length -1 without it. */
+  callerStart = 0;
+  callerLength = -1;
   clientStart = 0;
   clientEnd = 0;
+  /** Code points of the client id. */
+  clientChars = 0;
   requestId = 0;
   answeredThrough = 0;
   /** Zeros when there is no session. */
@@ -145,15 +152,19 @@ export class CommandReader {
     return this.sessionCounter !== 0;
   }
 
-  /** False when bytes `start` to `end` are no command. Paths are not looked into. */
-  read(bytes: Uint8Array, start: number, end: number): boolean {
-    if (start >= end) return false;
+  /** False when bytes `first` to `end` are no command. Paths are not looked into. */
+  read(bytes: Uint8Array, first: number, end: number): boolean {
+    const isNamed = first < end && bytes[first] === KIND_AS;
+    this.callerStart = first + 2;
+    this.callerLength = isNamed ? (bytes[first + 1] ?? 0) : -1;
+    const start = isNamed ? this.callerStart + this.callerLength : first;
+    if (start >= end || this.callerLength > CALLER_BYTES_MAX) return false;
     const tag = bytes[start]!;
     this.#begin(bytes, start + 1, end, tag & KIND_MASK);
     this.hasWriteId = (tag & HAS_WRITE_ID) !== 0;
     this.ordered = (tag & IS_ORDERED) !== 0;
     if (this.hasWriteId) this.#readWriteId();
-    else if (this.ordered) return false;
+    else if (this.ordered || isNamed) return false;
     if ((tag & HAS_SESSION) !== 0) this.#readSession();
     this.#readBody();
     return this.#in.done;
@@ -318,8 +329,8 @@ export class CommandReader {
     this.clientEnd = cursor.at;
     this.requestId = cursor.varint();
     this.answeredThrough = cursor.varint();
-    if (cursor.failed || this.requestId < 1) cursor.fail();
-    else if (!isClientId(this.bytes, this.clientStart, this.clientEnd)) cursor.fail();
+    this.clientChars = cursor.failed ? 0 : countCodePoints(this.bytes, this.clientStart, this.clientEnd);
+    if (this.requestId < 1 || this.clientChars < 1 || this.clientChars > CLIENT_ID_CHARS_MAX) cursor.fail();
   }
 
   #readSession(): void {
@@ -377,10 +388,4 @@ function skipNodeRef(cursor: Cursor): void {
 function skipZxid(cursor: Cursor): void {
   cursor.uint32();
   cursor.uint32();
-}
-
-/** 1 to 64 code points of well-formed UTF-8. */
-function isClientId(bytes: Uint8Array, start: number, end: number): boolean {
-  const points = countCodePoints(bytes, start, end);
-  return points >= 1 && points <= CLIENT_ID_CHARS_MAX;
 }

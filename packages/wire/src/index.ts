@@ -37,6 +37,7 @@ export {
   HAS_WRITE_ID,
   IS_ORDERED,
   isEphemeralMode,
+  KIND_AS,
   KIND_CHECK,
   KIND_CHECK_ABSENT,
   KIND_CREATE,
@@ -109,6 +110,7 @@ export {
   type ErrorOutcome,
 } from './error-codes.js';
 export {
+  CALLER_BYTES_MAX,
   CLIENT_ID_CHARS_MAX,
   HISTORY_ID_BYTES,
   PATH_BYTES_MAX,
@@ -120,7 +122,8 @@ export {
   TTL_MS_MAX,
   VALUE_BYTES_LIMIT_MAX,
 } from './limits.js';
-export { LEVEL_MAX, LEVEL_RELEASES, levelOfKind } from './levels.js';
+export { asCaller, tagOf } from './as-caller.js';
+export { LEVEL_MAX, LEVEL_OF_CALLERS, LEVEL_WITHOUT_POLICY, LEVEL_RELEASES, levelOfKind } from './levels.js';
 export { appendEncodedWrite, appendOperation, appendWrite } from './operation-codec.js';
 export {
   CLASS_CANCEL_WATCH,

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { encodeCommand } from './command-codec.js';
-import { KIND_MASK } from './command-reader.js';
+import { KIND_AS, KIND_MASK } from './command-reader.js';
 import type { Command } from './commands.js';
 import { LEVEL_MAX, levelOfKind } from './levels.js';
 
@@ -35,9 +35,9 @@ it('knows the level of every command that this release writes', () => {
   });
   const later = levels.filter(([, level]) => level !== 0);
   expect(later).toEqual([['setLimits', 1]]);
-  expect(Math.max(...later.map(([, level]) => level!))).toBe(LEVEL_MAX);
+  expect(levelOfKind(KIND_AS)).toBe(LEVEL_MAX);
 });
 
 it('knows no level of kinds that a later release may bring', () => {
-  for (const kind of [12, 13, 14, 15, 18, 19, 27, 28, 29, 30, 31]) expect(levelOfKind(kind)).toBeUndefined();
+  for (const kind of [12, 13, 14, 15, 18, 19, 28, 29, 30, 31]) expect(levelOfKind(kind)).toBeUndefined();
 });

@@ -9,8 +9,15 @@ import { KIND_NAME_HISTORY, KIND_PLAN_LEVEL, KIND_RAISE_LEVEL, KIND_SET_LIMITS }
  * |---|---|---|
  * | 0 | 0.1.0 | all commands up to kind 22, snapshot format 3; raiseLevel, planLevel and nameHistory, which release 0.1 takes for empty writes |
  * | 1 | 0.2.0 | limits and the id of the history as part of the state, setLimits, snapshot format 4 |
+ * | 2 | 0.2.0 | `as`, and the callers of client ids as part of the state |
  */
-export const LEVEL_RELEASES: readonly string[] = ['0.1.0', '0.2.0'];
+export const LEVEL_RELEASES: readonly string[] = ['0.1.0', '0.2.0', '0.2.0'];
+
+/** From this level on a client id belongs to the caller that used it first. */
+export const LEVEL_OF_CALLERS = 2;
+
+/** A cluster that enforces no policy has no use for more, and does not rise beyond this. */
+export const LEVEL_WITHOUT_POLICY = 1;
 
 /** The highest level that this release knows. */
 export const LEVEL_MAX = LEVEL_RELEASES.length - 1;
@@ -28,6 +35,7 @@ const KINDS_OF_LEVELS: readonly (readonly number[])[] = [
     ...[KIND_RAISE_LEVEL, KIND_PLAN_LEVEL, KIND_NAME_HISTORY],
   ],
   [KIND_SET_LIMITS],
+  [k.KIND_AS],
 ];
 
 const LEVEL_OF_KIND: readonly (number | undefined)[] = Array.from({ length: k.KIND_MASK + 1 }, (_, kind) => {

@@ -1,6 +1,9 @@
 /** Characters (code points) of a client id: 1 to this. */
 export const CLIENT_ID_CHARS_MAX = 64;
 
+/** Bytes of the name of a caller. */
+export const CALLER_BYTES_MAX = 64;
+
 /** Request ids and answeredThrough stay below 2^53. */
 export const REQUEST_ID_MAX = Number.MAX_SAFE_INTEGER;
 

@@ -6,6 +6,7 @@ import {
   CLASS_READ,
   CLASS_WATCH,
   CLASS_WRITE,
+  asCaller,
   CommandReader,
   countCodePoints,
   decodeCallEnd,
@@ -70,7 +71,10 @@ const commands: FuzzTarget = {
   covers: ['command-decoder', 'command-reader', 'compare-reader', 'cursor'].map(
     (file) => `packages/wire/src/${file}.ts`,
   ),
-  valid: encodedCommand,
+  valid: fc.oneof(
+    encodedCommand,
+    encodedCommand.map((one) => asCaller(Buffer.from('caller'), one)),
+  ),
   run: (input) => {
     const decoded = decodeCommand(input);
     // What the log's reader takes, and what the state machine's does, is the same: but for malformed texts, of which it makes an error.

@@ -119,8 +119,11 @@ async function orTooOld<T>(cluster: Client['cluster'], call: CallOptions, ask: (
 
 /** The level in words: what it is, what comes next, and who keeps it back. */
 export function describeLevel({ level: now, levelMax, plan, members, risesInMs }: ClusterLevel): readonly string[] {
+  const highest = members.some((member) => member.levelMax > now)
+    ? 'that the cluster has a use for'
+    : 'of this release';
   if (now >= levelMax)
-    return [`level ${now}: the highest of this release${plan === 'hold' ? '; the next one is held' : ''}`];
+    return [`level ${now}: the highest ${highest}${plan === 'hold' ? '; the next one is held' : ''}`];
   const next = now + 1;
   const prepared = members.filter(({ levelPrepared }) => levelPrepared >= next);
   const missing = members.flatMap((member) => problemOf(member, next) ?? []);

@@ -23,6 +23,8 @@ const pathBytes = Buffer.alloc(2 * PATH_BYTES_MAX);
 /** A name, its groups, and all that one policy allows it. */
 export class Caller {
   readonly name: string;
+  /** As it stands in the log: empty for `anyone`. */
+  readonly nameBytes: Uint8Array;
   readonly groups: readonly string[];
   readonly grants: readonly PathGrant[];
   readonly cluster: readonly ClusterGrant[];
@@ -31,6 +33,7 @@ export class Caller {
 
   constructor(name: string, groups: readonly string[], grants: readonly PathGrant[], cluster: readonly ClusterGrant[]) {
     this.name = name;
+    this.nameBytes = new TextEncoder().encode(name === ANYONE ? '' : name);
     this.groups = groups;
     this.grants = grants;
     this.cluster = cluster;

@@ -33,9 +33,12 @@ function verdict(right: string, grants: readonly (Grant<string> & { readonly pat
   return `  ${right.padEnd(8)} ${lines.length === 0 ? 'no' : `yes, by ${lines.join(' and ')}`}`;
 }
 
+const ENTRIES_MANY = 2_000;
+const LARGE = 'a server stands still while it reads so large a policy, which may cause an election: use groups';
+
 /** What a policy may say, and seldom means. */
 export function doubtsOf(policy: Policy): string[] {
-  const { enforce, callers } = policy.content;
+  const { enforce, callers, grants } = policy.content;
   const anyone = policy.caller('anyone');
   const wide = [
     ...anyone.grants.filter(({ allow }) => allow.some((right) => right !== 'read')),
@@ -43,6 +46,7 @@ export function doubtsOf(policy: Policy): string[] {
   ];
   return [
     ...(enforce ? [] : ['with "enforce: false" nothing is refused']),
+    ...(callers.size + grants.length > ENTRIES_MANY ? [LARGE] : []),
     ...wide.map(({ line, allow }) => `line ${line} gives ${allow.join(', ')} to clients without credentials`),
     ...[...callers].filter((name) => !policy.caller(name).meets('any grant')).map((name) => `${name} has no grant`),
   ];

@@ -1,4 +1,4 @@
-import { CommandReader, CompareReader, KIND_TRANSACTION, PATH_BYTES_MAX } from '@zkl/wire';
+import { CommandReader, CompareReader, KIND_AS, KIND_TRANSACTION, PATH_BYTES_MAX } from '@zkl/wire';
 import type { Caller } from './caller.js';
 import { KIND_NEEDS, NEEDS, UNKNOWN, type Line } from './needs.js';
 import { READ, wordsOf } from './rights.js';
@@ -26,7 +26,7 @@ export function lackOf(caller: Caller, line: Line, askedPath = '/'): Lack | unde
 
 /** The first thing that a caller lacks for the command or step that the reader has read. */
 export function lackOfCommand(caller: Caller, reader: CommandReader): Lack | undefined {
-  const line = KIND_NEEDS.get(reader.kind) ?? UNKNOWN;
+  const line = KIND_NEEDS.get(reader.callerLength < 0 ? reader.kind : KIND_AS) ?? UNKNOWN;
   if (reader.kind === KIND_TRANSACTION) {
     const lack =
       lackOfComparisons(caller, reader) ??

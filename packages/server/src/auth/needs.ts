@@ -67,6 +67,7 @@ export const KIND_NEEDS: ReadonlyMap<number, Line> = new Map<number, Line>([
   [w.KIND_SESSION_CLOSE, { method: 'Close' }],
   [w.KIND_SET_LIMITS, { method: 'SetLimits', need: 'operate' }],
   [w.KIND_PLAN_LEVEL, { method: 'PlanLevel', need: 'operate' }],
+  [w.KIND_AS, { method: 'As', need: 'to be a server' }],
   [w.KIND_REAP, { method: 'Reap', need: 'to be a server' }],
   [w.KIND_SESSIONS_EXPIRE, { method: 'Expire', need: 'to be a server' }],
   [w.KIND_RAISE_LEVEL, { method: 'RaiseLevel', need: 'to be a server' }],

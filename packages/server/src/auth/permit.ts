@@ -1,4 +1,12 @@
-import { countCodePoints, TIMER_MS_MAX, type CommandReader, type ErrorCode, type Result } from '@zkl/wire';
+import {
+  asCaller,
+  HAS_WRITE_ID,
+  LEVEL_OF_CALLERS,
+  TIMER_MS_MAX,
+  type CommandReader,
+  type ErrorCode,
+  type Result,
+} from '@zkl/wire';
 import type { AuditEntry, AuditLog } from '../observability/audit-log.js';
 import { rejected, shownPath, type Failure } from '../request/failure.js';
 import { linesOfWrite } from './audit-write.js';
@@ -100,8 +108,14 @@ export class Permit {
     const wrong = problem === undefined ? undefined : this.#refuse('CREDENTIALS_REFUSED', methodOf(reader), problem);
     const failure = wrong ?? this.#refuseLack(lackOfCommand(caller, reader));
     if (failure !== undefined || !reader.hasWriteId) return failure;
-    const isLong = countCodePoints(reader.bytes, reader.clientStart, reader.clientEnd) >= CLIENT_ID_CHARS_MIN;
+    const isLong = reader.clientChars >= CLIENT_ID_CHARS_MIN;
     return isLong ? undefined : this.#refuse('BAD_ARGUMENTS', methodOf(reader), SHORT_ID);
+  }
+
+  /** A command as it goes into a log of this level: with the caller that its client id is bound to. */
+  named(command: Uint8Array, level: number): Uint8Array {
+    const isNamed = level >= LEVEL_OF_CALLERS && this.isEnforced && ((command[0] ?? 0) & HAS_WRITE_ID) !== 0;
+    return isNamed ? asCaller(this.#identity.caller.nameBytes, command, pooled) : command;
   }
 
   /** Audits a write that was passed on, with its result or with why there is none. */
@@ -210,4 +224,8 @@ export class Permit {
 
 function methodOf({ kind }: CommandReader): string {
   return (KIND_NEEDS.get(kind) ?? UNKNOWN).method;
+}
+
+function pooled(bytes: number): Uint8Array {
+  return Buffer.allocUnsafe(bytes);
 }

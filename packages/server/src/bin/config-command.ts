@@ -1,5 +1,8 @@
 import type { Command } from 'commander';
 import { stringify } from 'yaml';
+import { AccessControl } from '../auth/access-control.js';
+import { WatchedFiles } from '../files/watched-files.js';
+import { silentLogger } from '../observability/logger.js';
 import { printableOptions } from '../options/resolve-options.js';
 import { addOptionFlags, loadProcessOptions } from './option-flags.js';
 
@@ -19,7 +22,9 @@ export function addConfigCommands(program: Command): void {
   addOptionFlags(config.command('check'))
     .description('check the options; exits with 2 and says what is wrong when they cannot be used')
     .action((_flags: unknown, command: Command) => {
-      loadProcessOptions(command);
+      const { options } = loadProcessOptions(command);
+      // It reads the policy and the keys as a start does.
+      new AccessControl(options, silentLogger, new WatchedFiles(silentLogger)).stop();
       console.log('the options can be used');
     });
 }

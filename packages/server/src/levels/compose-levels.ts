@@ -1,6 +1,6 @@
 import { splitOperations, ZXID_ZERO, type ConsensusNode, type LogStore } from '@zkl/consensus';
 import type { Result, ZnodeStateMachine } from '@zkl/state-machine';
-import { decodeCommand } from '@zkl/wire';
+import { decodeCommand, LEVEL_OF_CALLERS, LEVEL_WITHOUT_POLICY } from '@zkl/wire';
 import type { Logger } from '../observability/logger.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 import type { Introductions } from '../peer/handshake.js';
@@ -21,11 +21,13 @@ export function composeLevels(parts: {
   readonly node: () => ConsensusNode<Result>;
   readonly transport: () => TcpPeerTransport;
   readonly levelMax: number;
+  readonly isEnforcing: () => boolean;
 }): LevelKeeper {
   const { levelMax, options, logger, logStore, state, node, transport } = parts;
   return new LevelKeeper({
     others: [...options.members.keys()].filter((id) => id !== options.serverId).sort((a, b) => a - b),
     levelMax,
+    levelWanted: () => (parts.isEnforcing() ? LEVEL_OF_CALLERS : LEVEL_WITHOUT_POLICY),
     delayMs: options.timing.upgradeDelayMs,
     options: options.limits,
     missingRoom: (valueBytes) => missingRoom(valueBytes, options.limits),

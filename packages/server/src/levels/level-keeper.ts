@@ -27,6 +27,8 @@ export interface IntroducedLevel {
 export interface LevelKeeperDependencies {
   readonly others: readonly ServerId[];
   readonly levelMax: number;
+  /** The highest level that this server has a use for now. */
+  readonly levelWanted: () => number;
   /** How long all servers must have known the next level before the cluster rises by itself. */
   readonly delayMs: number;
   /** What the options say; from level 1 on they are for new clusters alone. */
@@ -87,6 +89,12 @@ export class LevelKeeper {
     return Math.max((store.format ?? FIRST_FORMAT) - FIRST_FORMAT, state.rules.level);
   }
 
+  /** The level at which the cluster stops rising. One that any server is prepared for is finished. */
+  get goal(): number {
+    const { levelMax, levelWanted } = this.#dependencies;
+    return Math.min(levelMax, Math.max(levelWanted(), this.prepared, ...this.members.map(({ prepared }) => prepared)));
+  }
+
   /** In the order of their ids, without this server. */
   get members(): readonly MemberLevel[] {
     const { others, isConnected, isOld } = this.#dependencies;
@@ -111,8 +119,8 @@ export class LevelKeeper {
 
   /** In how many milliseconds the cluster rises by itself; undefined when this server does not lead, or something is missing. */
   get risesInMs(): number | undefined {
-    const { state, levelMax } = this.#dependencies;
-    const isOnItsWay = this.#leading && state.rules.plan !== 'hold' && state.rules.level < levelMax;
+    const { state } = this.#dependencies;
+    const isOnItsWay = this.#leading && state.rules.plan !== 'hold' && state.rules.level < this.goal;
     if (!isOnItsWay || this.#knownSinceMs === undefined || state.rules.historyId === undefined) return undefined;
     return state.rules.plan === 'now' ? 0 : this.#leftMs();
   }
@@ -239,7 +247,7 @@ export class LevelKeeper {
     if (others.some((id) => isOld(id))) this.#knownSinceMs = undefined;
     else this.#noteKnown();
     const { level, plan, historyId } = state.rules;
-    if (!this.#leading || this.#isBusy || level >= levelMax) return;
+    if (!this.#leading || this.#isBusy || level >= this.goal) return;
     const isNamed = historyId !== undefined;
     if (isNamed && this.#isNew === undefined) return this.#findAge();
     const own = { levelMax, prepared: this.prepared };
@@ -325,7 +333,7 @@ export class LevelKeeper {
     const release = LEVEL_RELEASES[level];
     logger.info(
       { event: 'level_prepared', clusterLevel: level },
-      `releases before ${release} cannot open the data folder any more`,
+      `servers that do not know level ${level} of release ${release} cannot open the data folder any more`,
     );
     for (const id of others) tellPrepared(id, level);
     this.#look();

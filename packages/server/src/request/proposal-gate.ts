@@ -1,4 +1,4 @@
-import { CommandReader, encodeCommand, HAS_SESSION, KIND_MASK, KIND_SESSION_CLOSE } from '@zkl/wire';
+import { CommandReader, encodeCommand, HAS_SESSION, KIND_MASK, KIND_SESSION_CLOSE, tagOf } from '@zkl/wire';
 import type { LevelGate } from '../levels/level-gate.js';
 import type { DataBound } from './data-bound.js';
 import type { Propose, SessionEndings } from '../session/session-endings.js';
@@ -68,7 +68,7 @@ export class ProposalGate {
   /** Whether it waits for the end of its session, or is that end and takes longer. */
   #isHeld(operation: Uint8Array, done: Parameters<Propose>[1]): boolean {
     const { endings } = this.#dependencies;
-    const tag = operation[0] ?? 0;
+    const tag = tagOf(operation);
     if ((tag & HAS_SESSION) === 0) return false;
     const isClose = (tag & KIND_MASK) === KIND_SESSION_CLOSE;
     if (!isClose && endings.size === 0) return false;

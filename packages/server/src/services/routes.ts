@@ -9,7 +9,6 @@ import {
   WatchService,
   ZnodeService,
 } from '@zkl/protocol';
-import { LEVEL_MAX } from '@zkl/wire';
 import type { Coordination } from '../coordination.js';
 import type { LevelKeeper } from '../levels/level-keeper.js';
 import type { ServerOptions } from '../options/resolve-options.js';
@@ -87,7 +86,9 @@ function levelCalls({ unary, view, levels, options }: RoutesDependencies): Level
   const { serverId } = options;
   return {
     unary,
-    levelMax: LEVEL_MAX,
+    get levelMax() {
+      return levels.goal;
+    },
     members: () => levels.with({ id: serverId, release: VERSION }),
     leaderId: () => view.leaderId,
     risesInMs: () => levels.risesInMs,

@@ -138,11 +138,11 @@ export class UnaryRequests {
   }
 
   /** A command as it goes into the log, or why it may not. */
-  #forLog(operation: Uint8Array, permit: Permit | undefined): Uint8Array | Failure {
-    if (permit !== undefined && !commandReader.read(operation, 0, operation.length))
-      return rejected('MARSHALLING_ERROR');
-    const failure = permit?.checkCommand(commandReader) ?? this.#dependencies.levelGate.refusal(operation[0]);
+  #forLog(command: Uint8Array, permit: Permit | undefined): Uint8Array | Failure {
+    if (permit !== undefined && !commandReader.read(command, 0, command.length)) return rejected('MARSHALLING_ERROR');
+    const failure = permit?.checkCommand(commandReader) ?? this.#dependencies.levelGate.refusal(command[0]);
     if (failure !== undefined) return failure;
+    const operation = permit?.named(command, this.state.rules.level) ?? command;
     if (operation.byteLength <= this.writeBytesMax) return operation;
     return rejected('MESSAGE_TOO_LARGE', { message: tooLargeWords(operation.byteLength, this.writeBytesMax) });
   }

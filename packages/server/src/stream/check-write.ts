@@ -19,7 +19,8 @@ import type { RefusedCode } from './stream-operation.js';
 export function commandFailure(reader: CommandReader, own: Zxid | undefined): RefusedCode | undefined {
   // Only the leader proposes these, and under such an id.
   const isLeaders = reader.hasWriteId && reader.bytes[reader.clientStart] === LEADERS_OWN.charCodeAt(0);
-  if (isLeaders) return 'BAD_ARGUMENTS';
+  // Who calls is for the server to say.
+  if (isLeaders || reader.callerLength >= 0) return 'BAD_ARGUMENTS';
   const { kind } = reader;
   if (kind === KIND_SESSIONS_EXPIRE || kind === KIND_REAP || isRuleKind(kind)) return 'BAD_ARGUMENTS';
   if (!reader.hasSession) return undefined;

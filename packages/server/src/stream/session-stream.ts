@@ -329,7 +329,9 @@ export class SessionStream {
     const refusal = this.#permit?.checkCommand(command);
     if (refusal !== undefined) return { kind: 'refused', code: refusal.code, path: refusal.path, ticket };
     const granted = asGranted(command, bytes.subarray(bodyStart, bodyEnd), limits);
-    const write = new StreamWrite(granted, command.hasWriteId, command.ordered, ticket);
+    const named = this.#permit?.named(granted, this.#dependencies.state.rules.level) ?? granted;
+    if (named.length > limits.writeBytesMax) return { kind: 'refused', code: 'MESSAGE_TOO_LARGE', ticket };
+    const write = new StreamWrite(named, command.hasWriteId, command.ordered, ticket);
     if (this.#permit?.auditsWrites === true) write.auditedFor = this.#permit;
     this.#pipeline.submit(write);
     return write;

@@ -1,6 +1,6 @@
 import { nameHash } from '@zkl/wire';
 import { Arena } from '../store/arena.js';
-import { finish, WordHasher } from '../store/hash.js';
+import { finish, WordHasher, type DigestLanes } from '../store/hash.js';
 import { copyBytes } from '../store/node-table.js';
 import { Rows } from '../store/rows.js';
 import { NO_SLOT, SlotIndex } from '../store/slot-index.js';
@@ -35,12 +35,19 @@ const DIGEST_B = 18;
 const STRIDE = 19;
 const DIGEST_WORDS = 6;
 
+/** The caller that a client id belongs to, and what its name adds to the digest of the row. */
+interface Owner extends DigestLanes {
+  readonly name: Uint8Array;
+}
+
 /** The clients that are remembered: their ids, their rows, and the order in which they wrote last. */
 export class ClientTable {
   readonly rows = new Rows(STRIDE);
   readonly #arena = new Arena((slot, ref) => this.rows.set(slot, REF, ref));
   readonly #index = new SlotIndex();
   readonly #hasher = new WordHasher();
+  /** By slot. A client without one has the digest that it has in every earlier release. */
+  readonly #owners = new Map<number, Owner>();
   readonly #seed: number;
   /** Slots + 1. */
   #oldest = 0;
@@ -139,6 +146,19 @@ export class ClientTable {
     this.#index.add(row[at + HASH]!, slot);
   }
 
+  /** The name of the caller that the client's id belongs to, if it belongs to one. */
+  ownerOf(slot: number): Uint8Array | undefined {
+    return this.#owners.get(slot)?.name;
+  }
+
+  /** Gives a client's id to the caller whose name is in these bytes. */
+  setOwner(slot: number, bytes: Uint8Array, start: number, length: number): void {
+    const name = Uint8Array.from(bytes.subarray(start, start + length));
+    this.#hasher.hash(Int32Array.from(name), 0, length, length, 0, 0);
+    this.#owners.set(slot, { name, a: this.#hasher.a, b: this.#hasher.b });
+    this.noteChange(slot);
+  }
+
   /** Forgets a client whose replies are gone. */
   free(slot: number): void {
     this.#index.remove(this.rows.get(slot, HASH), slot);
@@ -147,6 +167,7 @@ export class ClientTable {
     this.#unlink(slot);
     this.rows.set(slot, ID_LENGTH, 0);
     this.#arena.free(this.rows.get(slot, REF));
+    this.#owners.delete(slot);
     this.rows.free(slot);
   }
 
@@ -184,7 +205,10 @@ export class ClientTable {
     this.#changed = NO_SLOT;
     const row = this.rows.chunk(slot);
     const at = this.rows.at(slot);
-    this.#hasher.hash(row, at + ANSWERED_LOW, DIGEST_WORDS, ANSWERED_LOW, row[at + ID_A]!, row[at + ID_B]!);
+    const owner = this.#owners.size === 0 ? undefined : this.#owners.get(slot);
+    const a = row[at + ID_A]! ^ (owner?.a ?? 0);
+    const b = row[at + ID_B]! ^ (owner?.b ?? 0);
+    this.#hasher.hash(row, at + ANSWERED_LOW, DIGEST_WORDS, ANSWERED_LOW, a, b);
     this.#replaceDigest(row, at, this.#hasher.a, this.#hasher.b);
   }
 

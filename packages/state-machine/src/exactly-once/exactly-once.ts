@@ -79,8 +79,13 @@ export class ExactlyOnce {
   admit(reader: CommandReader, moment: Moment): Admission {
     const client = this.clients.find(reader.bytes, reader.clientStart, reader.clientEnd);
     if (client === NO_SLOT) return this.#admitNew(reader, moment);
+    const owner = reader.callerLength < 0 ? undefined : this.clients.ownerOf(client);
+    // Before the row is touched, or a stranger could say that the owner's requests are answered.
+    // A caller that was renamed comes here too: it may repeat what was applied, and needs a new id.
+    if (owner !== undefined && !isCaller(owner, reader)) return 'CLIENT_FORGOTTEN';
     this.#client = client;
     this.#beforeChange?.(client);
+    if (owner === undefined) this.#claim(client, reader);
     this.#hear(client, reader.answeredThrough, moment);
     const { requestId } = reader;
     const answered = this.answeredThrough(client);
@@ -136,9 +141,15 @@ export class ExactlyOnce {
     const client = this.clients.allocate();
     this.#beforeChange?.(client);
     this.clients.name(client, reader.bytes, reader.clientStart, reader.clientEnd);
+    this.#claim(client, reader);
     this.#hear(client, 0, moment);
     this.#client = client;
     return 'apply';
+  }
+
+  /** An id without an owner takes the first name that comes. */
+  #claim(client: number, { bytes, callerStart, callerLength }: CommandReader): void {
+    if (callerLength > 0) this.clients.setOwner(client, bytes, callerStart, callerLength);
   }
 
   /** A write of a client has come: it is the newest now, and the replies it has answers to go. */
@@ -252,4 +263,10 @@ export class ExactlyOnce {
     this.#dropReplies(client, Infinity);
     this.clients.free(client);
   }
+}
+
+function isCaller(name: Uint8Array, { bytes, callerStart, callerLength }: CommandReader): boolean {
+  if (name.length !== callerLength) return false;
+  for (let i = 0; i < callerLength; i++) if (name[i] !== bytes[callerStart + i]) return false;
+  return true;
 }

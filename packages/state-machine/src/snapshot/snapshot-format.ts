@@ -14,6 +14,8 @@ import type { StateLimits } from '../limits.js';
  * session   1 byte RECORD_SESSION, uint32 epoch, counter, SESSION_WORDS words: timeout in milliseconds, hash of the secret
  * client    1 byte RECORD_CLIENT, uint32 length of the id, kept replies, CLIENT_WORDS words, id,
  *           then for each reply: uint53 request id, uint32 length, the bytes of the result
+ * owned     from level 2 on: 1 byte RECORD_OWNED_CLIENT, 1 byte length, the name of the caller that
+ *           the id belongs to; then as a client
  * end       1 byte RECORD_END
  * ```
  *
@@ -36,6 +38,7 @@ export const RECORD_CLIENT = 2;
 export const RECORD_END = 3;
 export const RECORD_SPECIAL_NODE = 4;
 export const RECORD_SESSION = 5;
+export const RECORD_OWNED_CLIENT = 6;
 /** From ANSWERED_LOW to SEEN_COUNTER. */
 export const CLIENT_WORDS = 6;
 

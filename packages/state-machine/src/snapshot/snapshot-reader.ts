@@ -1,10 +1,12 @@
 import {
   ByteReader,
+  CALLER_BYTES_MAX,
   CLIENT_ID_CHARS_MAX,
   countCodePoints,
   decodeResult,
   HISTORY_ID_BYTES,
   LEVEL_MAX,
+  LEVEL_OF_CALLERS,
   LEVEL_PLANS,
   LEVEL_RELEASES,
   VALUE_BYTES_LIMIT_MAX,
@@ -26,6 +28,7 @@ import {
   RECORD_CLIENT,
   RECORD_END,
   RECORD_NODE,
+  RECORD_OWNED_CLIENT,
   RECORD_SESSION,
   RECORD_SPECIAL_NODE,
   RULES_BYTES,
@@ -120,7 +123,9 @@ export class SnapshotReader {
       case RECORD_SESSION:
         return this.#readSession(reader);
       case RECORD_CLIENT:
-        return this.#readClient(reader);
+        return this.#readClient(reader) !== NO_SLOT;
+      case RECORD_OWNED_CLIENT:
+        return this.#readOwnedClient(reader);
       case RECORD_END:
         this.#isEnded = true;
         return true;
@@ -170,11 +175,24 @@ export class SnapshotReader {
     return true;
   }
 
-  #readClient(reader: ByteReader): boolean {
+  #readOwnedClient(reader: ByteReader): boolean {
+    const length = reader.u8();
+    const start = reader.skip(length);
+    if (reader.failed) return false;
+    if (length === 0 || length > CALLER_BYTES_MAX || this.#state.rules.current.level < LEVEL_OF_CALLERS) {
+      throw new SnapshotDamagedError('a client has an impossible caller');
+    }
+    const client = this.#readClient(reader);
+    if (client !== NO_SLOT) this.#state.exactlyOnce.clients.setOwner(client, reader.bytes, start, length);
+    return client !== NO_SLOT;
+  }
+
+  /** The slot of the client; NO_SLOT when its record is not whole yet. */
+  #readClient(reader: ByteReader): number {
     const idLength = reader.u32();
     const kept = reader.u32();
     const words = Array.from({ length: CLIENT_WORDS }, () => reader.u32());
-    if (reader.failed) return false;
+    if (reader.failed) return NO_SLOT;
     // Before anything is waited for: all that comes until the record is whole is kept in memory.
     const isPossible = idLength <= 4 * CLIENT_ID_CHARS_MAX && kept <= this.#state.rules.limits.repliesPerClientMax;
     if (!isPossible) throw new SnapshotDamagedError('a client has an impossible id, or too many replies');
@@ -185,9 +203,15 @@ export class SnapshotReader {
       reader.u53();
       reader.skip(reader.u32());
     }
-    if (reader.failed) return false;
-    this.#addClient(reader, idStart, idLength, words, new ByteReader(reader.bytes, repliesStart, reader.at), kept);
-    return true;
+    if (reader.failed) return NO_SLOT;
+    return this.#addClient(
+      reader,
+      idStart,
+      idLength,
+      words,
+      new ByteReader(reader.bytes, repliesStart, reader.at),
+      kept,
+    );
   }
 
   #addClient(
@@ -197,7 +221,7 @@ export class SnapshotReader {
     words: readonly number[],
     replies: ByteReader,
     kept: number,
-  ): void {
+  ): number {
     const { exactlyOnce } = this.#state;
     const { clients } = exactlyOnce;
     const isId = countCodePoints(reader.bytes, idStart, idStart + idLength) > 0;
@@ -217,6 +241,7 @@ export class SnapshotReader {
       exactlyOnce.keep(client, requestId, reader.bytes, start, length);
       last = requestId;
     }
+    return client;
   }
 }
 

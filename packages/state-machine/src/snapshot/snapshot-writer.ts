@@ -13,6 +13,7 @@ import {
   RECORD_CLIENT,
   RECORD_END,
   RECORD_NODE,
+  RECORD_OWNED_CLIENT,
   RECORD_SESSION,
   RECORD_SPECIAL_NODE,
   RULES_NAMED,
@@ -204,7 +205,12 @@ export class SnapshotWriter implements IterableIterator<Uint8Array> {
     if (idLength === 0) return;
     const out = this.#scratch;
     out.reset();
-    out.u8(RECORD_CLIENT);
+    const owner = clients.ownerOf(slot);
+    out.u8(owner === undefined ? RECORD_CLIENT : RECORD_OWNED_CLIENT);
+    if (owner !== undefined) {
+      out.u8(owner.length);
+      out.raw(owner);
+    }
     out.u32(idLength);
     out.u32(rows.get(slot, c.KEPT));
     for (let i = 0; i < CLIENT_WORDS; i++) out.u32(rows.get(slot, c.ANSWERED_LOW + i));

@@ -417,7 +417,7 @@ export type Level = Message<"zkl.v1.Level"> & {
   level: number;
 
   /**
-   * The highest that the server that answers knows: where it ends with the present releases.
+   * Where it ends, by the server that answers: the highest that this knows and has a use for.
    *
    * @generated from field: uint32 level_max = 2;
    */

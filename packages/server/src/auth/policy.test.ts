@@ -1,0 +1,106 @@
+import * as wire from '@zkl/wire';
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { Caller } from './caller.js';
+import { doubtsOf } from './explain.js';
+import { CLASS_NEEDS, KIND_NEEDS, QUERY_NEEDS } from './needs.js';
+import { parsePolicy } from './parse-policy.js';
+import { EXISTS, PATH_RIGHT_NAMES, PATH_RIGHTS, READ, WRITE } from './rights.js';
+
+const parse = (text: string) => parsePolicy(text, 'p.yaml');
+const grant = (fields: string) => `grants:\n  - { ${fields} }`;
+
+describe('a policy file', () => {
+  it.each([
+    ['# nothing', ':1: the policy is empty'],
+    ['- a', 'must be a map'],
+    ['grants: [', 'no valid YAML'],
+    ['grants: []\n---\nenforce: false', 'no valid YAML'],
+    ['grants: []\ngrants: []', ':2: "grants" stands twice'],
+    ['deny: []', 'no key "deny"'],
+    ['enforce: no', 'true or false'],
+    ['enforce:', 'is missing'],
+    ['callers: { anyone: { subject: a } }', 'means every caller'],
+    ['callers: { __proto__: { subject: a } }', 'is no name'],
+    ['callers: { a: {} }', 'needs a certificate'],
+    ['callers: { a: { subject: s }, b: { subject: [t, s] } }', '"b" has the same subject as "a"'],
+    ['callers: { a: { subject: s } }\ngroups: { a: [] }', 'both a caller and a group'],
+    ['groups: { g: [constructor] }', '"constructor" is no caller'],
+    ['groups: { g: &x [anyone], h: *x }', 'aliases are not read'],
+    [grant('to: anyone, path: /a/*, allow: read'), ':2: the path "/a/*" has a star'],
+    [grant('to: anyone, path: /a/, allow: read'), 'does not end with one'],
+    [grant('to: anyone, allow: read'), '"path" is missing'],
+    [grant('path: /, allow: read'), '"to" is missing'],
+    [grant('to: anyone, path: /, allow: []'), 'grants only allow'],
+    [grant('to: anyone, path: /, allow: [operate]'), 'allowed: read, write, admin'],
+    ['cluster: [{ to: anyone, path: /a, allow: observe }]', 'no key "path"'],
+  ])('%j is refused', (text, problem) => {
+    expect(() => parse(text)).toThrow(problem);
+  });
+
+  it.each(['{ token: hunter2 }', '{ token:hunter2 }', 'hunter2'])('does not repeat the token in %s', (caller) => {
+    expect(() => parse(`callers: { a: ${caller} }`)).toThrow(/^(?![^]*hunter2)/);
+  });
+
+  it('keeps all digits of a subject, and may be JSON', () => {
+    const { owners, enforce } = parse(
+      '{"enforce": false, "callers": {"7": {"subject": 110169484474386276334}}}',
+    ).content;
+    expect([enforce, ...owners.subject]).toEqual([false, ['110169484474386276334', '7']]);
+  });
+
+  it('gives a caller what its groups, their groups and anyone have', () => {
+    const policy = parse(`callers: { a: { subject: a }, b: { subject: b } }
+groups: { outer: [inner], inner: [a, outer], all: [anyone] }
+grants: [{ to: outer, path: /a, allow: read }, { to: all, path: /all, allow: write }]`);
+    const paths = (name: string) => policy.caller(name).grants.map(({ path }) => path);
+    expect(['a', 'b', 'anyone'].map(paths)).toEqual([['/a', '/all'], ['/all'], ['/all']]);
+    expect(doubtsOf(policy)).toEqual(['line 3 gives write to clients without credentials']);
+  });
+});
+
+describe('grants', () => {
+  it('cover their path and all below it, and show that their ancestors exist', () => {
+    const paths = fc.array(fc.constantFrom('a', 'ab', 'é'), { maxLength: 4 }).map((names) => `/${names.join('/')}`);
+    const covers = (top: string, path: string) => top === '/' || `${path}/`.startsWith(`${top}/`);
+    const given = fc.array(fc.record({ path: paths, right: fc.constantFrom(...PATH_RIGHT_NAMES) }), { maxLength: 4 });
+    const property = fc.property(given, paths, (grants, path) => {
+      const caller = new Caller(
+        'a',
+        [],
+        grants.map((one) => ({ ...one, to: 'a', allow: [one.right], line: 1 })),
+        [],
+      );
+      const has = (right: string) =>
+        grants.some((one) => covers(one.path, path) && [right, 'admin'].includes(one.right));
+      for (const right of PATH_RIGHT_NAMES) expect(caller.mayAt(PATH_RIGHTS[right], path)).toBe(has(right));
+      expect(caller.mayAt(EXISTS, path)).toBe(
+        has('read') || grants.some((one) => one.path !== path && covers(path, one.path)),
+      );
+    });
+    fc.assert(property, { numRuns: 2_000 });
+  });
+
+  it('tell names apart that have the same hash', () => {
+    const first = grant('to: anyone, path: /pvweap, allow: read');
+    expect(parse(first).caller('anyone').mayAt(READ, '/dawcpf')).toBe(false);
+    const both = parse(`${first}\n  - { to: anyone, path: /dawcpf, allow: write }`).caller('anyone');
+    expect(['/pvweap', '/dawcpf'].flatMap((path) => [both.mayAt(READ, path), both.mayAt(WRITE, path)])).toEqual([
+      true,
+      false,
+      false,
+      true,
+    ]);
+  });
+});
+
+it.each([
+  ['KIND_', KIND_NEEDS],
+  ['QUERY_', QUERY_NEEDS],
+  ['CLASS_', CLASS_NEEDS],
+])('the table of needs has a line for each %s of the wire', (prefix, table) => {
+  const numbers = Object.entries(wire).flatMap(([name, value]) =>
+    name.startsWith(prefix) && name !== 'KIND_MASK' ? [value] : [],
+  );
+  expect(new Set(table.keys())).toEqual(new Set(numbers));
+});

@@ -1,0 +1,105 @@
+import { Readable } from 'node:stream';
+import { asCaller, encodeCommand, tagOf, type Result } from '@zkl/wire';
+import { expect, it } from 'vitest';
+import { bytesOf, Feeder } from '../testing/blocks.js';
+import { ZnodeStateMachine, type ZnodeStateMachineOptions } from '../znode-state-machine.js';
+
+const SET = { kind: 'set', path: '/', data: null, expectedVersion: -1 } as const;
+const REFUSED = { kind: 'error', code: 'CLIENT_FORGOTTEN' };
+
+function atLevel(level: number, options?: ZnodeStateMachineOptions): Feeder {
+  const feeder = new Feeder(options);
+  feeder.apply({ kind: 'raiseLevel', level, limits: feeder.machine.firstLimits, history: { id: new Uint8Array(16) } });
+  return feeder;
+}
+
+/** Without a caller it comes from a server that enforces no policy. */
+function write(
+  feeder: Feeder,
+  caller: string | undefined,
+  requestId = 1,
+  answeredThrough = 0,
+  clientId = 'id',
+): Result {
+  const command = encodeCommand(SET, { writeId: { clientId, requestId, answeredThrough } });
+  return feeder.applyBytes([caller === undefined ? command : asCaller(bytesOf(caller), command)])[0]!;
+}
+
+async function restored(chunks: Iterable<Uint8Array>): Promise<Feeder> {
+  const machine = new ZnodeStateMachine({ hashSeed: 7 });
+  await machine.restore(Readable.from(Array.from(chunks, (chunk) => chunk.slice())));
+  return Object.assign(new Feeder({}, machine), machine.appliedZxid);
+}
+
+it('gives a kept answer to its caller alone, and lets no other drop it', () => {
+  const feeder = atLevel(2);
+  const first = write(feeder, 'app');
+  for (const other of ['ops', 'ap', 'apple', '']) {
+    expect(write(feeder, other)).toMatchObject(REFUSED);
+    expect(write(feeder, other, 9, 8)).toMatchObject(REFUSED);
+  }
+  expect(write(feeder, 'app')).toEqual(first);
+  expect(feeder.machine.get('/')).toMatchObject({ stat: { version: 1 } });
+});
+
+it.each([undefined, ''])('applies a write once that began as %j and is repeated with a name', (before) => {
+  const feeder = atLevel(2);
+  const first = write(feeder, before);
+  expect(write(feeder, 'app')).toEqual(first);
+  expect(write(feeder, undefined)).toEqual(first);
+  expect(write(feeder, 'other')).toMatchObject(REFUSED);
+  expect(feeder.machine.clientCount).toBe(1);
+});
+
+it('has the owner in the digest, and nothing for an id without one', () => {
+  const digests = [undefined, '', 'app', 'ops'].map((caller) => {
+    const feeder = atLevel(2);
+    write(feeder, caller);
+    return feeder.machine.digest;
+  });
+  expect(digests[1]).toBe(digests[0]);
+  expect(new Set(digests).size).toBe(3);
+});
+
+it('keeps owners in a snapshot as they were at its cut', async () => {
+  const feeder = atLevel(2);
+  // So many that the ends of chunks cut some records.
+  for (let id = 0; id < 5_000; id++) write(feeder, 'n'.repeat(id % 65), 1, 0, String(id));
+  const { digest } = feeder.machine;
+  const snapshot = feeder.machine.snapshot();
+  write(feeder, 'late', 1, 0, '0');
+  const copy = await restored(snapshot);
+  expect(copy.machine.digest).toBe(digest);
+  expect(write(copy, 'other', 1, 0, '0').kind).toBe('set');
+  expect(write(copy, 'other', 1, 0, '1')).toMatchObject(REFUSED);
+  expect((await restored(feeder.machine.snapshot())).machine.digest).toBe(feeder.machine.digest);
+});
+
+it('forgets the owner with the client', () => {
+  const feeder = atLevel(2, { limits: { clientRetentionMs: 10 } });
+  write(feeder, 'app');
+  feeder.timeMs += 100;
+  const next = write(feeder, '', 1, 0, 'next');
+  expect(write(feeder, 'other', 1, 0, 'next')).toEqual(next);
+  expect(feeder.machine.clientCount).toBe(1);
+});
+
+it('takes `as` below its level for malformed, as servers do that do not know it', () => {
+  const [knowing, unknowing] = [atLevel(1), atLevel(1)];
+  expect([write(knowing, 'app')]).toEqual(unknowing.applyBytes([Uint8Array.of(31)]));
+  expect(knowing.machine.digest).toBe(unknowing.machine.digest);
+});
+
+it('takes no `as` that is nested, cut off, too long, or without a write id', () => {
+  const name = bytesOf('app');
+  const plain = encodeCommand(SET, { writeId: { clientId: 'id', requestId: 1, answeredThrough: 0 } });
+  const named = asCaller(name, plain);
+  expect(tagOf(named)).toBe(tagOf(plain));
+  const wrong = [
+    ...Array.from(named, (_, end) => named.subarray(0, end)),
+    asCaller(name, named),
+    asCaller(new Uint8Array(65), plain),
+    asCaller(name, encodeCommand(SET)),
+  ];
+  expect(atLevel(2).applyBytes(wrong)).toMatchObject(wrong.map(() => ({ code: 'MARSHALLING_ERROR' })));
+});

@@ -1,0 +1,128 @@
+// A client id belongs to one caller, on every server of a cluster.
+import { writeFile } from 'node:fs/promises';
+import { createClient } from '@connectrpc/connect';
+import { createClient as createSdk } from '@zkl/client-sdk';
+import { ClusterService, HistoryService, ZnodeService } from '@zkl/protocol';
+import { appendEncodedWrite, asCaller, ByteWriter, encodeCommand } from '@zkl/wire';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { StreamClient } from '../edge/stream-client.js';
+import { Cleanup, startCluster, until, type EmbeddedCluster } from '../edge/support.js';
+import { codeOf, exchange, fileWith, POLICY, tokenOf, transportOf, untilRisen, WAYS, type Way } from './support.js';
+
+const cleanup = new Cleanup();
+let cluster: EmbeddedCluster;
+let policyFile: string;
+const IDS = [1, 2, 3];
+const as = (name: string, id = 1, way: Way = 'gRPC') =>
+  transportOf(cleanup, cluster.servers.get(id)!.address.port, way, tokenOf(name));
+const sdkOf = (name: string) =>
+  createSdk({ endpoints: Object.values(cluster.members), credentials: { token: tokenOf(name) }, timeoutMs: 60_000 });
+
+async function setPolicy(text: string): Promise<void> {
+  await writeFile(policyFile, text);
+  for (const server of cluster.servers.values()) await server.reload();
+}
+
+beforeAll(async () => {
+  policyFile = await fileWith(cleanup, `enforce: false\n${POLICY}`);
+  cluster = await startCluster(cleanup, 3, {
+    auth: { policyFile },
+    limits: { ephemeralsTogetherMax: 2 },
+    timing: { electionTimeoutMs: 3_000, leaderGraceMs: 30_000 },
+  });
+});
+afterAll(() => cleanup[Symbol.asyncDispose]());
+
+it('rises to level 2 once the policy is enforced, and applies each write under way once', async () => {
+  const calls = createClient(ClusterService, as('ops'));
+  await until('level 1', async () => (await calls.getLevel({})).level?.level === 1, 60_000);
+  await using client = sdkOf('ops');
+  await client.create('/count');
+  expect((await calls.getLevel({})).level).toMatchObject({ level: 1, levelMax: 1 });
+  const risen = { is: false };
+  const rising = setPolicy(POLICY)
+    .then(() => Promise.all(IDS.map((id) => untilRisen(as('ops', id)))))
+    .finally(() => (risen.is = true));
+  let writes = 0;
+  for (let after = 0; after < 2; after += Number(risen.is), writes += 8) {
+    await Promise.all(Array.from({ length: 8 }, () => client.set('/count', 'x')));
+  }
+  await rising;
+  expect((await client.get('/count')).stat.version).toBe(writes);
+});
+
+it.each(WAYS)('gives the second caller of a write id neither answer nor data, by %s', async (way) => {
+  const clientId = way.padEnd(22, '.');
+  const request = {
+    writeId: { clientId, requestId: 1n },
+    then: [{ kind: { case: 'get' as const, value: { path: '/' } } }],
+  };
+  const owner = createClient(ZnodeService, as('ops', 1, way));
+  const first = await owner.transact(request);
+  for (const id of IDS) {
+    const thief = as('other', id, way);
+    expect(await codeOf(createClient(ZnodeService, thief).transact({ ...request, then: [] }))).toBe('CLIENT_FORGOTTEN');
+    const tags = { writeId: { clientId, requestId: 1, answeredThrough: 0 } };
+    expect(
+      await exchange(thief, [{ command: { kind: 'transaction', compares: [], then: [], else: [] }, tags }]),
+    ).toMatchObject([{ code: 'CLIENT_FORGOTTEN' }]);
+  }
+  expect((await owner.transact(request)).header?.zxid).toBe(first.header?.zxid);
+});
+
+it('lets no client say who it is', async () => {
+  const stream = await StreamClient.open(as('ops'));
+  const writeId = { clientId: 'x'.repeat(22), requestId: 1, answeredThrough: 0 };
+  const writer = new ByteWriter();
+  appendEncodedWrite(
+    asCaller(Buffer.from('app'), encodeCommand({ kind: 'delete', path: '/a', expectedVersion: -1 }, { writeId })),
+    writer,
+  );
+  stream.send({ operations: writer.content() });
+  expect(await stream.nextReplies(1)).toMatchObject([{ kind: 'refused', code: 'BAD_ARGUMENTS' }]);
+  stream.end();
+});
+
+it('counts the name in the size of a write, on leader and followers', async () => {
+  const tags = { writeId: { clientId: 'l'.repeat(22), requestId: 1, answeredThrough: 0 } };
+  const setOf = (bytes: number) =>
+    ({ kind: 'set', path: '/', data: new Uint8Array(bytes), expectedVersion: -1 }) as const;
+  const room = 4 * 1024 * 1024 - asCaller(Buffer.from('ops'), encodeCommand(setOf(0), tags)).length;
+  const { serverId } = (await cluster.leader()).status();
+  for (const id of [serverId, (serverId % 3) + 1]) {
+    const send = (bytes: number) => exchange(as('ops', id, 'frames'), [{ command: setOf(bytes), tags }]);
+    expect(await send(room + 1)).toMatchObject([{ kind: 'refused', code: 'MESSAGE_TOO_LARGE' }]);
+    // This answer comes from the log.
+    expect(await send(room)).toMatchObject([{ kind: 'error', code: 'VALUE_TOO_LARGE' }]);
+  }
+});
+
+it('still ends a large session in steps', async () => {
+  await using client = sdkOf('ops');
+  const session = await client.session({ timeoutMs: 60_000 });
+  for (const name of 'abcdef') await session.create(`/ephemeral-${name}`, '', { mode: 'ephemeral' });
+  await session.close();
+  const history = createClient(HistoryService, as('ops'));
+  const endOf = async (name: string) =>
+    (await history.getHistory({ path: `/ephemeral-${name}` })).versions.find(({ deleted }) => deleted)!.zxid;
+  expect(await endOf('f')).toBeLessThan(await endOf('a'));
+});
+
+it('lets a program go on whose caller is renamed', async () => {
+  await using client = sdkOf('writer');
+  await client.create('/renamed');
+  await setPolicy(POLICY.replaceAll(' writer', ' author'));
+  expect((await client.set('/renamed', 'a')).stat.version).toBe(1);
+});
+
+it('has the same state on a server that reads its log again', async () => {
+  await cluster.servers.get(2)!.stop();
+  await (
+    await cluster.start(2)
+  ).ready;
+  const statuses = await until('all at one zxid', () => {
+    const all = [...cluster.servers.values()].map((server) => server.status());
+    return new Set(all.map(({ applied }) => JSON.stringify(applied))).size === 1 && all;
+  });
+  expect(new Set(statuses.map(({ digest }) => digest)).size).toBe(1);
+});

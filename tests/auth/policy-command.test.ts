@@ -1,0 +1,30 @@
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { Cleanup } from '../edge/support.js';
+import { fileWith } from './support.js';
+
+const PAGE = readFileSync(new URL('../../docs/reference/policy.md', import.meta.url), 'utf8');
+const EXAMPLE = /```yaml\n([^`]*)```/.exec(PAGE)![1]!;
+
+const run = (...args: string[]) =>
+  spawnSync(process.execPath, [process.env['ZKL_SERVER_PROGRAM']!, ...args], { encoding: 'utf8' });
+
+it('checks and explains the policy of the manual as the manual says', async () => {
+  await using cleanup = new Cleanup();
+  const file = await fileWith(cleanup, EXAMPLE);
+  expect(run('policy', 'check', file).stdout).toMatch(/^the policy can be used/);
+  const { status, stdout } = run('policy', 'explain', file, '--caller', 'billing', '--path', '/payments/eu');
+  expect(status).toBe(0);
+  expect(PAGE).toContain(`--path /payments/eu\n${stdout}\`\`\``);
+});
+
+it('names the line of each mistake, also in a check of the options', async () => {
+  await using cleanup = new Cleanup();
+  const file = await fileWith(cleanup, 'enforce: maybe\ngrants:\n  - { to: bob, path: /, allow: [read] }');
+  const config = await fileWith(cleanup, JSON.stringify({ auth: { policyFile: file } }));
+  for (const { status, stderr } of [run('policy', 'check', file), run('config', 'check', '--config', config)]) {
+    expect(stderr).toMatch(/file:1: enforce.*\n.*file:3: "bob" is no caller/);
+    expect(status).toBe(2);
+  }
+});
