@@ -102,6 +102,11 @@ export class ConsensusCore {
     return this.#lookingBecause;
   }
 
+  /** How long this learner would still wait for a silent leader; undefined in other roles. */
+  get patienceTicks(): number | undefined {
+    return this.#role instanceof Learner ? this.#role.patienceTicks : undefined;
+  }
+
   /** What this leader knows of its peers; empty elsewhere. */
   get peers(): PeerProgress[] {
     if (!(this.#role instanceof Leader)) return [];

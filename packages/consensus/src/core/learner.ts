@@ -72,6 +72,10 @@ export class Learner {
     return this.#epoch;
   }
 
+  get patienceTicks(): number {
+    return this.#deadline - this.#ctx.now;
+  }
+
   /** True while a snapshot for this attempt would be welcome. */
   get awaitsSnapshot(): boolean {
     return this.#phase === 'synchronisation' && this.#matched === undefined;

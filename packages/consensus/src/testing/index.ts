@@ -2,3 +2,4 @@ export { peerTransportSuite, type PeerTransportCluster } from './peer-transport-
 export { logStoreSuite } from './log-store-suite.js';
 export type { LogStoreData } from './log-store-bench.js';
 export { BlockMaker, comparableBlock, type ComparableBlock, digest, pattern } from './log-samples.js';
+export { Story } from './story.js';

@@ -69,6 +69,11 @@ export class StoryCluster {
     this.#held.delete(path(from, to));
   }
 
+  /** Whether this path is cut or held. */
+  isBlocked(from: ServerId, to: ServerId): boolean {
+    return this.#cut.has(pair(from, to)) || this.#held.has(path(from, to));
+  }
+
   tick(id: ServerId): void {
     this.server(id).input({ kind: 'tick' });
   }

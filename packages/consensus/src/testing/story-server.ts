@@ -45,6 +45,11 @@ export class StoryServer {
     this.#chance = id * 7919;
   }
 
+  /** What is durable: the blocks after `first`, up to `last`. */
+  get disk(): { readonly blocks: readonly Block[]; readonly first: Zxid; readonly last: Zxid } {
+    return { blocks: this.#log, first: this.#first, last: this.#last };
+  }
+
   get hasBatches(): boolean {
     return this.#batches.length > 0;
   }

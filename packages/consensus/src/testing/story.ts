@@ -84,7 +84,8 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   },
 };
 
-class Story {
+/** A story under way: `play` takes one scene after the other. */
+export class Story {
   lines: string[] = [];
   #cluster: StoryCluster | undefined;
 

@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { formatHistory } from '../history/json-lines.js';
+import { LAB_URL, stormFragment } from './lab-link.js';
 import type { CommonSettings, DrawOptions, Level, LevelName, Outcome, Run } from './level.js';
 import { minimise } from './minimise.js';
 import {
@@ -111,6 +112,8 @@ export class LevelCommand<S extends CommonSettings, R extends Run<S>, O extends 
     process.exitCode = 1;
     print(`${this.#level.name} seed ${seed}: ${failure.name}: ${failure.message}`);
     print(`  again, with its story: ${describeAgain(this.#level.name, seed, this.#flags)}`);
+    if (this.#level.name === 'core')
+      print(`  to watch, while npm run lab runs: ${LAB_URL}${stormFragment(seed, this.#flags)}`);
   }
 }
 

@@ -16,6 +16,11 @@ export class EventQueue {
     return this.#now;
   }
 
+  /** The time of the next event; Infinity when none waits. */
+  get nextAt(): number {
+    return this.#heap[0]?.time ?? Infinity;
+  }
+
   /** Calls `run` after `delay` units (at least 0). */
   after(delay: number, run: () => void): void {
     const heap = this.#heap;

@@ -33,6 +33,13 @@ export interface NetworkEvents {
   onPeerLost(at: ServerId, peer: ServerId): void;
 }
 
+/** Looks on and changes nothing: a run is the same with and without it. */
+export interface NetworkObserver {
+  /** A message sets out. `arrivesAt` is undefined when its way is blocked. */
+  onSent(way: Way, message: Message, arrivesAt: number | undefined): void;
+  onWayChanged(way: Way, isBlocked: boolean): void;
+}
+
 /** One direction of a pair of servers. */
 interface Path {
   /** The connection that the receiving end of this path knows; 0 for none. */
@@ -54,6 +61,7 @@ const HAUNTING_MAX = 4_000;
  */
 export class VirtualNetwork {
   settings: NetworkSettings;
+  observer: NetworkObserver | undefined;
   readonly #queue: EventQueue;
   readonly #random: Random;
   readonly #events: NetworkEvents;
@@ -128,6 +136,7 @@ export class VirtualNetwork {
   /** From now on nothing gets from one to the other; neither end knows. */
   block(from: ServerId, to: ServerId): void {
     this.#path(from, to).blocked = true;
+    this.observer?.onWayChanged([from, to], true);
   }
 
   /** The way is open again: what was held comes late, unless the connection ended meanwhile. */
@@ -135,6 +144,7 @@ export class VirtualNetwork {
     const path = this.#path(from, to);
     if (!path.blocked) return;
     path.blocked = false;
+    this.observer?.onWayChanged([from, to], false);
     const held = path.held;
     path.held = [];
     for (const send of held) send();
@@ -192,9 +202,11 @@ export class VirtualNetwork {
         path.lastArrival = arrival;
       }
       this.#queue.after(arrival - this.#queue.now, deliver);
+      this.observer?.onSent([from, to], message, arrival);
     };
-    if (!path.blocked) depart();
-    else if (path.held.length < HELD_MAX) path.held.push(depart);
+    if (!path.blocked) return depart();
+    this.observer?.onSent([from, to], message, undefined);
+    if (path.held.length < HELD_MAX) path.held.push(depart);
   }
 
   /** A second copy comes much later, on whatever connection there is then: what belongs to an attempt that is over must be known by its number. */

@@ -1,0 +1,17 @@
+/** The level of the core alone. It needs nothing of Node.js, so it runs in a browser too. */
+export type { Checker, CoreView } from './core/checker.js';
+export { ALL_CHECKERS } from './core/checkers/all-checkers.js';
+export { CoreCluster, type CheckerFactory } from './core/cluster.js';
+export { runSeed } from './core/level.js';
+export { PLANTED_BUGS } from './core/planted-bugs.js';
+export type { CoreServer } from './core/server.js';
+export { drawSettings, NO_FAULTS, type Settings } from './core/settings.js';
+export { isServingLeader } from './core/workload.js';
+export { UNITS_PER_MS } from './shared/event-queue.js';
+export type { Way } from './shared/faults.js';
+export { LAB_URL, stormFragment } from './shared/lab-link.js';
+export { switchPlantedBugs } from './shared/planted-switches.js';
+export { runEventsAtOnce, type Events } from './shared/run-events.js';
+export { Violation } from './shared/violation.js';
+export { MILD_NETWORK, type NetworkObserver } from './shared/virtual-network.js';
+export { keyOf } from './shared/zxid-key.js';
