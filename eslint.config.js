@@ -45,6 +45,8 @@ export default tseslint.config(
       '**/dist',
       'coverage',
       'reports',
+      '_site',
+      'course-work',
       'tools/check-app/app',
       '.nx',
       'packages/protocol/src/gen',
@@ -53,7 +55,7 @@ export default tseslint.config(
   { linterOptions: { reportUnusedDisableDirectives: 'error' } },
   js.configs.recommended,
   {
-    files: ['**/*.ts'],
+    files: ['**/*.ts', '**/*.tsx'],
     extends: [tseslint.configs.recommendedTypeChecked],
     languageOptions: { parserOptions: { project: './tsconfig.json', tsconfigRootDir: import.meta.dirname } },
     rules: {
@@ -89,6 +91,11 @@ export default tseslint.config(
       // Implementing an asynchronous port with synchronous code is no mistake.
       '@typescript-eslint/require-await': 'off',
     },
+  },
+  {
+    // The page has the types of a browser.
+    files: ['packages/lab/src/page/*.{ts,tsx}'],
+    languageOptions: { parserOptions: { project: './packages/lab/src/page/tsconfig.json' } },
   },
   ...boundaries,
   {

@@ -1,5 +1,5 @@
 /**
- * What `npm test`, `npm start` and `npm run demo` run, so that they work on a fresh clone: installs
+ * What `npm test`, `npm start` and other first commands run, to work on a fresh clone: it installs
  * the dependencies if they are missing or older than the lock file, then hands over to the real
  * program. Node's own modules only.
  */
@@ -20,6 +20,10 @@ const tests = [
   '--reporter=json',
   '--outputFile.json=reports/vitest.json',
 ];
+
+const tsx = ['--import', 'tsx', '--conditions', '@zkl/source'];
+/** What runs in a process of its own: the arguments of Node.js. @type {Record<string, string[]>} */
+const programs = { test: tests, lab: [...tsx, 'tools/lab/main.ts'], course: [...tsx, 'tools/course/main.ts'] };
 
 /** @param {string} message */
 function say(message) {
@@ -100,8 +104,9 @@ function exitLike({ code, signal }) {
 
 const [name = '', ...args] = process.argv.slice(2);
 const source = sources[name];
-if (!source && name !== 'test')
-  fail(`usage: node tools/bootstrap.mjs ${[...Object.keys(sources), 'test'].join('|')} [arguments]`);
+const program = programs[name] ?? [];
+if (!source && program.length === 0)
+  fail(`usage: node tools/bootstrap.mjs ${Object.keys({ ...sources, ...programs }).join('|')} [arguments]`);
 
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
 if (major < 20 || (major === 20 && minor < 19)) {
@@ -113,4 +118,4 @@ if (source) {
   process.chdir(root);
   const { runFresh } = await import('./fresh-program.mjs');
   await runFresh(source);
-} else exitLike(await run(process.execPath, [...tests, ...args]));
+} else exitLike(await run(process.execPath, [...program, ...args]));

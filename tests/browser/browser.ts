@@ -5,7 +5,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { chromium, type BrowserContext, type Page } from 'playwright-core';
+import { chromium, type Browser, type BrowserContext, type Page } from 'playwright-core';
 import type { Cleanup } from '../edge/support.js';
 import type * as entry from './page-entry.js';
 
@@ -23,6 +23,15 @@ export function findProgram(...names: string[]): string | undefined {
 
 /** Undefined on a machine without one. */
 export const chromiumPath = findProgram('chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable');
+
+/** Starts a Chromium that reaches nothing but this machine. */
+export function launchChromium(): Promise<Browser> {
+  if (chromiumPath === undefined) throw new Error('This needs Chromium or Chrome on the PATH.');
+  const args = ['--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost'];
+  // As root, which is what many build machines are, there is no sandbox.
+  if (process.getuid?.() === 0) args.push('--no-sandbox');
+  return chromium.launch({ executablePath: chromiumPath, args });
+}
 
 /** A browser, and an address that serves an empty page with the client in it. */
 export class TestBrowser {
@@ -55,9 +64,7 @@ export class TestBrowser {
       server.closeAllConnections();
       server.close();
     });
-    // As root, which is what many build machines are, there is no sandbox.
-    const args = process.getuid?.() === 0 ? ['--no-sandbox'] : [];
-    const browser = await chromium.launch({ executablePath: chromiumPath!, args });
+    const browser = await launchChromium();
     cleanup.add(() => browser.close());
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
     return new TestBrowser(url, await browser.newContext());

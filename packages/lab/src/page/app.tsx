@@ -1,0 +1,94 @@
+import { useMemo } from 'preact/hooks';
+import { HANDS } from '../words/moves.js';
+import { Deeper } from './deeper.js';
+import { Head, lessonHead, playHead } from './head.js';
+import type { Lab } from './lab.js';
+import { Logs } from './logs.js';
+import { Messages } from './messages.js';
+import { Ring } from './ring.js';
+import { StoryPage } from './story-page.js';
+import { TaleList } from './tale-list.js';
+import { TimeBar } from './time-bar.js';
+import { useLab, type PlayProps } from './use-lab.js';
+
+const TABS = [
+  { kind: 'play', name: 'Play', link: '#' },
+  { kind: 'lesson', name: 'Lessons', link: '#lesson=1' },
+  { kind: 'story', name: 'Stories', link: '#story=divergent-tail-trunc' },
+];
+
+export function App({ lab }: { readonly lab: Lab }) {
+  useLab(lab, ({ route, notice }) => [route, notice]);
+  const { route } = lab;
+  return (
+    <>
+      <header>
+        <h1>
+          zkl <b>lab</b> <small>a real consensus protocol, running in this page</small>
+        </h1>
+        <nav>
+          {TABS.map(({ kind, name, link }) => (
+            <a key={kind} href={link} aria-current={route.kind === kind ? 'page' : undefined}>
+              {name}
+            </a>
+          ))}
+          {BUILT_IN.docsUrl !== undefined && <a href={BUILT_IN.docsUrl}>Docs</a>}
+        </nav>
+      </header>
+      <p class="notice" role="alert">
+        {lab.notice}
+      </p>
+      {route.kind === 'story' ? <StoryPage lab={lab} route={route} /> : <PlayPage lab={lab} player={route.player} />}
+    </>
+  );
+}
+
+function PlayPage({ lab, player }: PlayProps) {
+  useLab(lab, ({ hand, chance, player: now }) => [hand, chance, now?.frame, now?.isPlaying ? -1 : now?.at]);
+  const { route, hand } = lab;
+  const { frame } = player;
+  const deeper = useMemo(() => <Deeper lab={lab} player={player} />, [player, frame.bugs]);
+  return (
+    <main>
+      <div class="screen">
+        <Head {...(route.kind === 'lesson' ? lessonHead(lab, route) : playHead(lab, player))} />
+        <section class="stage" aria-label="The servers">
+          <Ring frame={frame} lab={lab}>
+            <span class="clients" aria-hidden="true">
+              clients
+            </span>
+            <Messages lab={lab} />
+          </Ring>
+          <p class="legend" aria-hidden="true">
+            <span>
+              <i class="cell kept">A</i> a write
+            </span>
+            <span>
+              <b>✓</b> “I have it”
+            </span>
+            <span>
+              <i class="cell vote">4</i> a vote
+            </span>
+            <span>
+              <b>·</b> a heartbeat
+            </span>
+          </p>
+          <div class="hands" role="group" aria-label="What a press on a server does">
+            Press a server to
+            {HANDS.map((each) => (
+              <button key={each.key} aria-pressed={hand === each} title={each.means} onClick={() => lab.choose(each)}>
+                {each.name}
+              </button>
+            ))}
+          </div>
+        </section>
+        <div class="history">
+          <Logs frame={frame} hasClients />
+          <TaleList lab={lab} player={player} />
+        </div>
+        <TimeBar lab={lab} player={player} />
+      </div>
+      {deeper}
+    </main>
+  );
+}

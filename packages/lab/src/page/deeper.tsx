@@ -1,0 +1,63 @@
+/** What stands below the first screen: the mistakes, the lessons, and what this page is. */
+import { ALL_CHECKERS } from '@zkl/simulator/core';
+import { FIRST_SCENE } from '../run/player.js';
+import { LESSONS } from '../words/lessons.js';
+import { demonstrationOf, MISTAKES } from '../words/mistakes.js';
+import type { PlayProps } from './use-lab.js';
+
+export function Deeper({ lab, player }: PlayProps) {
+  const switchTo = (bugs: string): void => {
+    if (player.isAtEnd) lab.open(FIRST_SCENE);
+    lab.steer((shown) => shown.pause());
+    lab.act([`bugs.${bugs}`]);
+    document.querySelector<HTMLElement>('.offers button')?.focus();
+    scrollTo(0, 0);
+  };
+  return (
+    <div class="deeper">
+      <section>
+        <h2>They will not forget? Build in a mistake.</h2>
+        {MISTAKES.map((mistake) => {
+          const { bugs, title, knownAs } = mistake;
+          const isOn = player.frame.bugs === bugs;
+          return (
+            <div key={bugs} class="mistake">
+              <label>
+                <input type="checkbox" checked={isOn} onChange={() => switchTo(isOn ? '' : bugs)} />
+                <span>
+                  {title} <small>{knownAs}</small>
+                </span>
+              </label>
+              <button aria-label={`Do it for me: ${title}`} onClick={() => lab.open(demonstrationOf(mistake), true)}>
+                Do it for me
+              </button>
+            </div>
+          );
+        })}
+      </section>
+      <section>
+        <h2>This is the real code</h2>
+        <p>
+          zkl is a coordination service like ZooKeeper, and agrees by the same protocol, ZAB. This page runs the
+          protocol’s production code. Network, disks and clocks are simulated, and {ALL_CHECKERS.length} rules are
+          checked all the time.
+        </p>
+        <p>
+          Press a line to cut it. A second press mends a line or a server. Your browser’s Back undoes. <kbd>1</kbd> to{' '}
+          <kbd>9</kbd> press a server, <kbd>k</kbd> <kbd>c</kbd> <kbd>f</kbd> choose what that does, <kbd>←</kbd>{' '}
+          <kbd>→</kbd> step, and <kbd>space</kbd> plays.
+        </p>
+        <h2>Lessons</h2>
+        <ol>
+          {LESSONS.map(({ title }, index) => (
+            <li key={title}>
+              <a href={`#lesson=${index + 1}`} onClick={() => scrollTo(0, 0)}>
+                {title}
+              </a>
+            </li>
+          ))}
+        </ol>
+      </section>
+    </div>
+  );
+}

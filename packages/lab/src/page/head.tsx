@@ -1,0 +1,124 @@
+/** The headline, and the things worth pressing now. */
+import { stormFragment } from '@zkl/simulator/core';
+import { CHANCE_SEEDS } from '../run/chance.js';
+import { formatMoment } from '../run/moment.js';
+import type { Player } from '../run/player.js';
+import { headlineOf, type Headline } from '../words/headline.js';
+import { LESSONS } from '../words/lessons.js';
+import { demonstrationOf, MISTAKES } from '../words/mistakes.js';
+import { suggestMoves } from '../words/moves.js';
+import type { Lab } from './lab.js';
+import type { LessonRoute } from './route.js';
+
+type Offer = readonly [label: string, press: () => void];
+
+interface HeadProps extends Headline {
+  readonly above?: string | undefined;
+  readonly offers: readonly Offer[];
+  /** The offers are answers, so none stands out. */
+  readonly isQuestion?: boolean;
+  /** The text changes too often to be read aloud. */
+  readonly isBusy?: boolean;
+}
+
+export function Head({ above, title, text, isAlarm, offers, isQuestion, isBusy }: HeadProps) {
+  return (
+    <section class={isAlarm ? 'head alarm' : 'head'}>
+      <div role="status" aria-busy={isBusy}>
+        {above !== undefined && <small>{above}</small>}
+        <h2>{title}</h2>
+        <p>{text}</p>
+      </div>
+      <div class="offers">
+        {/* They are keyed by their place, so the focus stays when a label changes. */}
+        {offers.map(([label, press], index) => (
+          <button key={index} class={index === 0 && !isQuestion ? 'main' : ''} onClick={press}>
+            {label}
+          </button>
+        ))}
+      </div>
+    </section>
+  );
+}
+
+export function playHead(lab: Lab, player: Player): HeadProps {
+  if (lab.chance !== undefined) return chanceHead(lab, lab.chance);
+  const { weather, seed } = player.run.setup;
+  const above = weather === 'storm' ? `Cluster ${seed}, with faults by chance` : undefined;
+  return { ...headlineOf(player), above, offers: offersOf(lab, player) };
+}
+
+function offersOf(lab: Lab, player: Player): Offer[] {
+  const { run, frame, at } = player;
+  const { setup, breach } = run;
+  const restart: Offer = ['Start over', () => lab.startOver()];
+  const time: Offer = [player.isPlaying ? 'Hold time' : 'Let time run', () => lab.togglePlay()];
+  if (player.isAtEnd) {
+    const back: Offer = ['Step back', () => lab.step(-1)];
+    if (!setup.hasRules || breach === undefined || ['assertion', 'error', 'liveness'].includes(breach.rule))
+      return [restart, back];
+    return [
+      ['Go on, and see what it costs', () => lab.open(formatMoment({ ...setup, hasRules: false, at }), true)],
+      back,
+    ];
+  }
+  if (frame.lost.length > 0) return [['Copy the link to this', () => void lab.copyLink()], restart];
+  if (setup.weather === 'storm' || setup.bugs !== '' || setup.actions.some((action) => action.at > at))
+    return [time, restart];
+  const moves = suggestMoves(player).map(({ label, deeds }): Offer => [label, () => lab.act(deeds, true)]);
+  const chance: Offer = [`Let chance try ${count(CHANCE_SEEDS)} times`, () => lab.letChanceTry(frame.bugs)];
+  const mistake = MISTAKES.find(({ bugs }) => bugs === frame.bugs);
+  const offers: Offer[] =
+    mistake === undefined
+      ? [...moves, chance]
+      : [['Do it for me', () => lab.open(demonstrationOf(mistake), true)], chance];
+  // Whoever has tried nothing yet is dared first, also while time stands still.
+  if (player.isPlaying || setup.actions.length === 0) return offers.slice(0, 2);
+  return [time, mistake === undefined ? offers[0]! : chance];
+}
+
+function chanceHead(lab: Lab, { seed, faults, outcome, bugs }: NonNullable<Lab['chance']>): HeadProps {
+  const text = `${count(seed)} other ${seed === 1 ? 'cluster has' : 'clusters have'} lived through ${count(faults)} crashes, cuts, freezes and broken disks, here in your browser.`;
+  const back: Offer = ['Back to my cluster', () => lab.open(lab.player!.link, true)];
+  if (outcome === 'running') return { title: 'Chance is trying …', text, isBusy: true, offers: [back] };
+  if (outcome === 'held') {
+    const flaw: Offer = ['Now build in a mistake', () => lab.open(demonstrationOf(MISTAKES[0]!), true)];
+    return { title: 'Nothing was forgotten.', text, offers: [flaw, back] };
+  }
+  const watch: Offer = ['Watch how', () => lab.open(stormFragment(seed, { bugs }), true)];
+  return { title: `Cluster ${seed} broke a rule.`, text, isAlarm: true, offers: [watch, back] };
+}
+
+export function lessonHead(lab: Lab, { number, guess, player }: LessonRoute): HeadProps {
+  const { title, question, situation, answers, right, why, until } = LESSONS[number - 1]!;
+  const above = `Lesson ${number} of ${LESSONS.length}: ${title}`;
+  if (guess === undefined) {
+    const offers = answers.map((answer, index): Offer => [answer, () => lab.guess(index)]);
+    return { above, title: question, text: situation, offers, isQuestion: true };
+  }
+  if (player.at < until && !player.isAtEnd) {
+    const skip: Offer = ['Skip to the answer', () => lab.steer(() => player.seek(until))];
+    return {
+      above,
+      title: question,
+      text: `You said: “${answers[guess]!}”. Watch. ${headlineOf(player).title}`,
+      offers: [skip],
+      isQuestion: true,
+    };
+  }
+  const next: Offer =
+    number < LESSONS.length
+      ? ['Next lesson', () => lab.open(`#lesson=${number + 1}`)]
+      : ['That was all. Play', () => lab.open('#', true)];
+  const offers: Offer[] = [
+    next,
+    ['Once more', () => lab.open(`#lesson=${number}`)],
+    ['Go on by hand', () => lab.open(player.link, true)],
+  ];
+  return { above, title: `${guess === right ? 'Right' : 'No'}. ${answers[right]!}.`, text: why, offers };
+}
+
+function count(number: number): string {
+  // `toLocaleString` would load the tables of a locale before the first picture.
+  return String(number).replace(/\B(?=(\d{3})+$)/g, ',');
+}

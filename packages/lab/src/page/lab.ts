@@ -1,0 +1,205 @@
+import type { ChanceNews } from '../run/chance.js';
+import { BadLink, formatMoment, parseMoment, type Deed } from '../run/moment.js';
+import { FIRST_SCENE, type Player } from '../run/player.js';
+import { LESSONS } from '../words/lessons.js';
+import { HANDS, type Hand } from '../words/moves.js';
+import { linkOf, routeOf, type Route } from './route.js';
+
+/** A tab that was hidden goes on where it was. */
+const TICK_SECONDS_MAX = 0.25;
+/** Browsers refuse an address that changes at every move of the slider. */
+const ADDRESS_DELAY_MS = 300;
+
+/** The state of the page, and all that changes it. It keeps the browser's history in step. */
+export class Lab {
+  readonly #workerUrl: string;
+  readonly #listeners = new Set<() => void>();
+  #route!: Route;
+  #hand: Hand = HANDS[0];
+  #notice = '';
+  #chance: (ChanceNews & { readonly bugs: string }) | undefined;
+  #worker: Worker | undefined;
+  #addressTimer: number | undefined;
+  #isTicking = false;
+
+  constructor(workerUrl: string) {
+    this.#workerUrl = workerUrl;
+    const onAddress = (): void => this.#load(location.hash, location.hash === '' && wantsMotion());
+    addEventListener('popstate', onAddress);
+    onAddress();
+  }
+
+  get route(): Route {
+    return this.#route;
+  }
+
+  /** A story has none: it knows no time. */
+  get player(): Player | undefined {
+    return this.#route.kind === 'story' ? undefined : this.#route.player;
+  }
+
+  get hand(): Hand {
+    return this.#hand;
+  }
+
+  /** An answer to the last thing that the reader did, or nothing. */
+  get notice(): string {
+    return this.#notice;
+  }
+
+  get chance(): (ChanceNews & { readonly bugs: string }) | undefined {
+    return this.#chance;
+  }
+
+  /** Calls back after each change, and for each picture while time runs. */
+  subscribe(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  /** Shows a link. The browser's Back leads to the moment that is shown now. */
+  open(link: string, plays = false): void {
+    this.#saveAddress();
+    history.pushState(null, '', link);
+    this.#load(link, plays);
+    scrollTo(0, 0);
+  }
+
+  /** Goes to the first scene. An exercise keeps the mistake that it has from the start. */
+  startOver(): void {
+    const setup = this.player?.run.setup;
+    const isExercise = setup?.weather === 'calm' && setup.bugs !== '';
+    this.open(
+      isExercise ? formatMoment({ ...setup, actions: [], at: parseMoment(FIRST_SCENE).at }) : '#',
+      wantsMotion(),
+    );
+  }
+
+  choose(hand: Hand): void {
+    this.#hand = hand;
+    this.#changed();
+  }
+
+  /** Does something to the cluster. Time that stands still stays so, unless `plays`. */
+  act(deeds: readonly Deed[], plays = false): void {
+    const { player } = this;
+    if (player === undefined) return;
+    this.#saveAddress();
+    this.#notice = player.act(deeds) ?? '';
+    if (this.#notice === '') {
+      this.#route = { kind: 'play', player };
+      this.#endChance();
+      history.pushState(null, '', player.link);
+      if (plays || player.isPlaying) player.play();
+    }
+    this.#changed();
+  }
+
+  /** Moves in time, or changes how it runs. */
+  steer(how: (player: Player) => void): void {
+    if (this.player !== undefined) how(this.player);
+    this.#notice = '';
+    this.#saveAddressSoon();
+    this.#changed();
+  }
+
+  togglePlay(): void {
+    const route = this.#route;
+    const until = route.kind === 'lesson' ? LESSONS[route.number - 1]!.until : 0;
+    this.steer((player) => (player.isPlaying ? player.pause() : player.play(player.at < until ? until : Infinity)));
+  }
+
+  /** Goes to the next or the last line of the tale, or slide of a story. */
+  step(direction: 1 | -1): void {
+    const route = this.#route;
+    if (route.kind === 'story') {
+      this.#route = { ...route, number: Math.min(route.slides.length, Math.max(1, route.number + direction)) };
+    }
+    this.steer((player) => (direction > 0 ? player.stepOn() : player.stepBack()));
+  }
+
+  guess(guess: number): void {
+    const route = this.#route;
+    if (route.kind !== 'lesson') return;
+    this.#route = { ...route, guess };
+    this.steer((player) => player.play(LESSONS[route.number - 1]!.until));
+  }
+
+  async copyLink(): Promise<void> {
+    this.player?.pause();
+    this.#saveAddress();
+    try {
+      await navigator.clipboard.writeText(location.href);
+      this.#notice = 'The link to this moment is copied.';
+    } catch {
+      this.#notice = 'This browser does not let the page copy. The link is in its address bar.';
+    }
+    this.#changed();
+  }
+
+  letChanceTry(bugs: string): void {
+    this.#endChance();
+    this.#chance = { seed: 0, traceHash: '', faults: 0, outcome: 'running', bugs };
+    const worker = (this.#worker = new Worker(this.#workerUrl));
+    worker.onmessage = ({ data }: MessageEvent<ChanceNews>) => {
+      if (this.#worker !== worker || (data.outcome === 'running' && data.seed % 10 !== 0)) return;
+      if (data.outcome !== 'running') worker.terminate();
+      this.#chance = { ...data, bugs };
+      this.#changed();
+    };
+    worker.onerror = () => {
+      this.#endChance();
+      this.#notice = 'Chance cannot try here: the browser did not run its worker.';
+      this.#changed();
+    };
+    worker.postMessage(bugs);
+    this.#changed();
+  }
+
+  #endChance(): void {
+    this.#worker?.terminate();
+    this.#worker = this.#chance = undefined;
+  }
+
+  #load(link: string, plays: boolean): void {
+    clearTimeout(this.#addressTimer);
+    this.#endChance();
+    this.#notice = '';
+    try {
+      this.#route = routeOf(link);
+    } catch (error) {
+      if (!(error instanceof BadLink)) throw error;
+      this.#route = routeOf('');
+      this.#notice = `This link cannot be played: ${error.message}. Here is the first scene.`;
+    }
+    if (plays) this.player?.play();
+    this.#changed();
+  }
+
+  #saveAddress(): void {
+    clearTimeout(this.#addressTimer);
+    history.replaceState(null, '', linkOf(this.#route));
+  }
+
+  #saveAddressSoon(): void {
+    clearTimeout(this.#addressTimer);
+    this.#addressTimer = window.setTimeout(() => this.#saveAddress(), ADDRESS_DELAY_MS);
+  }
+
+  /** Tells the listeners. While time runs it asks for the next picture; else the page is idle. */
+  #changed(nowMs = performance.now()): void {
+    for (const listener of this.#listeners) listener();
+    if (this.#isTicking || this.player?.isPlaying !== true) return;
+    this.#isTicking = true;
+    requestAnimationFrame((nextMs) => {
+      this.#isTicking = false;
+      this.player?.tick(Math.min(TICK_SECONDS_MAX, Math.max(0, nextMs - nowMs) / 1_000));
+      if (this.player?.isPlaying === false) this.#saveAddressSoon();
+      this.#changed(nextMs);
+    });
+  }
+}
+
+function wantsMotion(): boolean {
+  return !matchMedia('(prefers-reduced-motion: reduce)').matches;
+}

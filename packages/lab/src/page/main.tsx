@@ -1,0 +1,17 @@
+/** The one script of the page. The worker in which chance tries runs the same text. */
+import { render } from 'preact';
+import { tryByChance } from '../run/chance.js';
+import { App } from './app.js';
+import { listenToKeys } from './keys.js';
+import { Lab } from './lab.js';
+
+if (typeof document === 'undefined') {
+  addEventListener('message', ({ data }: MessageEvent<string>) => {
+    for (const news of tryByChance(data)) postMessage(news);
+  });
+} else {
+  const script = new Blob([document.currentScript!.textContent], { type: 'text/javascript' });
+  const lab = new Lab(URL.createObjectURL(script));
+  listenToKeys(lab);
+  render(<App lab={lab} />, document.querySelector('#lab')!);
+}

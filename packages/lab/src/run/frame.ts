@@ -1,0 +1,82 @@
+/** The record of a run: plain data that never changes, so going back in time is a look-up. */
+import type { ServerId } from '@zkl/consensus';
+import { isServingLeader } from '@zkl/simulator/core';
+import type { ServerView } from './server-view.js';
+import type { Write } from './writes.js';
+
+/** The cluster from `at` until the next frame. */
+export interface Frame {
+  readonly at: number;
+  readonly servers: readonly ServerView[];
+  /** Ways on which nothing arrives, as `wayOf` names them. */
+  readonly cuts: ReadonlySet<string>;
+  /** Writes of which a leader has told a client that they are kept. */
+  readonly promised: readonly Write[];
+  /** Those of them that a later leader does not have. */
+  readonly lost: readonly Write[];
+  /** The planted bugs that are on, joined by `+`. */
+  readonly bugs: string;
+}
+
+/** Stands for the clients where a server could stand. */
+export const CLIENTS = 0;
+
+/** A message on its way, from `at` until `endsAt`. */
+export interface Flight {
+  readonly at: number;
+  readonly endsAt: number;
+  readonly from: ServerId;
+  readonly to: ServerId;
+  /** It gets as far as the cut. */
+  readonly isBlocked: boolean;
+  readonly shape: 'write' | 'tick' | 'vote' | 'talk' | 'beat';
+  readonly label: string;
+  /** Gives it its colour; 0 for none. */
+  readonly epoch: number;
+}
+
+export const EMPTY_FRAME: Frame = { at: 0, servers: [], cuts: new Set(), promised: [], lost: [], bugs: '' };
+
+/** How many items lie at or before `at`. They are sorted by time. */
+export function countUntil(items: readonly { readonly at: number }[], at: number): number {
+  let [low, high] = [0, items.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (items[middle]!.at <= at) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+export function wayOf(from: ServerId, to: ServerId): string {
+  return `${from}>${to}`;
+}
+
+/** Each pair of servers once. */
+export function linesOf({ servers }: Frame): (readonly [ServerId, ServerId])[] {
+  return servers.flatMap(({ id }) => servers.slice(id).map((other) => [id, other.id] as const));
+}
+
+/** Whether a line is cut, in one direction or both. */
+export function isCut({ cuts }: Frame, a: ServerId, b: ServerId): boolean {
+  return cuts.has(wayOf(a, b)) || cuts.has(wayOf(b, a));
+}
+
+export function isCutOff(frame: Frame, id: ServerId): boolean {
+  return frame.cuts.size > 0 && frame.servers.every((other) => other.id === id || isCut(frame, id, other.id));
+}
+
+export function quorumOf({ servers }: Frame): number {
+  return Math.floor(servers.length / 2) + 1;
+}
+
+/** All who believe that they lead, the newest epoch first. */
+export function leadersOf({ servers }: Frame): ServerView[] {
+  return servers.filter(isServingLeader).sort((a, b) => b.epoch - a.epoch);
+}
+
+/** Whether a server runs, and can talk to enough others to make a majority. */
+export function reachesQuorum(frame: Frame, { id, state }: ServerView): boolean {
+  const reached = frame.servers.filter((other) => other.state === 'up' && !isCut(frame, id, other.id));
+  return state === 'up' && reached.length >= quorumOf(frame);
+}

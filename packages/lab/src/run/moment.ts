@@ -1,0 +1,106 @@
+/** A moment of a run, and how it is written behind the `#` of a link. */
+
+/** Virtual time ends here, after about 25 minutes of play. It bounds the record and each replay. */
+export const TIME_MAX = 200_000;
+export const ACTIONS_MAX = 500;
+const SERVERS_MAX = 9;
+
+export type ServerVerb = 'kill' | 'start' | 'freeze' | 'wake' | 'part' | 'join';
+
+/** What can be done to a cluster. `bugs` names all planted bugs that are on from then on. */
+export type Deed = `${ServerVerb}.${number}` | `${'cut' | 'mend'}.${number}-${number}` | `bugs.${string}`;
+
+export interface Action {
+  readonly at: number;
+  readonly deed: Deed;
+}
+
+/** All that decides a run. */
+export interface Setup {
+  /** In calm weather nothing breaks by itself. A storm is a seed of `npm run vopr`. */
+  readonly weather: 'calm' | 'storm';
+  readonly seed: number;
+  /** Left out: five in calm weather, and what the seed draws in a storm. */
+  readonly servers?: number | undefined;
+  /** Planted bugs that are on from the start, joined by `+`. */
+  readonly bugs: string;
+  /** Whether a broken invariant stops the run. */
+  readonly hasRules: boolean;
+  /** In the order of their times. */
+  readonly actions: readonly Action[];
+}
+
+export interface Moment extends Setup {
+  /** In units of virtual time. Left out: where the run becomes worth a look. */
+  readonly at?: number | undefined;
+}
+
+/** The message says which part of a link cannot be read. */
+export class BadLink extends Error {}
+
+/** For example `#seed=4&do=2100:kill.5,3400:start.5&at=3500`. */
+export function formatMoment({ weather, seed, servers, bugs, hasRules, actions, at }: Moment): string {
+  const fields = {
+    [weather === 'storm' ? 'storm' : 'seed']: seed,
+    servers,
+    bugs,
+    rules: hasRules ? '' : 'off',
+    do: actions.map((action) => `${action.at}:${action.deed}`).join(','),
+    at: at === undefined ? '' : Math.floor(at),
+  };
+  const given = Object.entries(fields).filter(([, value]) => value !== undefined && value !== '');
+  return `#${given.map((field) => field.join('=')).join('&')}`;
+}
+
+/** The fields behind the `#` of a link. A plus stays a plus. */
+export function fieldsOf(link: string): URLSearchParams {
+  return new URLSearchParams(link.slice(link.indexOf('#') + 1).replaceAll('+', '%2B'));
+}
+
+/** @throws {BadLink} */
+export function parseMoment(link: string): Moment {
+  const fields = fieldsOf(link);
+  const number = (name: string, min: number, max: number): number | undefined => {
+    const text = fields.get(name);
+    return text === null ? undefined : wholeNumber(name, text, min, max);
+  };
+  const weather = fields.has('storm') ? 'storm' : 'calm';
+  const seed = number(weather === 'storm' ? 'storm' : 'seed', 0, Number.MAX_SAFE_INTEGER);
+  if (seed === undefined) throw new BadLink('it names no seed');
+  const bugs = fields.get('bugs') ?? '';
+  if (!DEED.test(`bugs.${bugs}`)) throw new BadLink('"bugs" takes names of planted bugs, joined by +');
+  return {
+    weather,
+    seed,
+    servers: number('servers', 1, SERVERS_MAX),
+    bugs,
+    hasRules: fields.get('rules') !== 'off',
+    actions: parseActions(fields.get('do') ?? ''),
+    at: number('at', 0, TIME_MAX),
+  };
+}
+
+/** @throws {BadLink} */
+export function wholeNumber(name: string, text: string, min: number, max: number): number {
+  const value = /^\d+$/.test(text) ? Number(text) : NaN;
+  if (value >= min && value <= max) return value;
+  throw new BadLink(`"${name}" takes a whole number from ${min} to ${max}`);
+}
+
+const DEED = /^(?:(?:kill|start|freeze|wake|part|join)\.[1-9]|(?:cut|mend)\.([1-9])-(?!\1)[1-9]|bugs\.[a-z+-]{0,300})$/;
+
+function parseActions(text: string): Action[] {
+  const parts = text === '' ? [] : text.split(',');
+  if (parts.length > ACTIONS_MAX) throw new BadLink(`it has more than ${ACTIONS_MAX} actions`);
+  const actions = parts.map((part) => {
+    const [at = '', deed = ''] = part.split(':');
+    if (!DEED.test(deed)) throw new BadLink(`"${part.slice(0, 40)}" is not an action like 2100:kill.5`);
+    return { at: wholeNumber('do', at, 0, TIME_MAX), deed: deed as Deed };
+  });
+  return actions.sort((a, b) => a.at - b.at);
+}
+
+/** The servers that a deed names. */
+export function serversOf(deed: Deed): number[] {
+  return (deed.match(/\d/g) ?? []).map(Number);
+}

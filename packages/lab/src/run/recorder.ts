@@ -1,0 +1,140 @@
+import { endOf, type Block, type Message, type ServerId } from '@zkl/consensus';
+import { isServingLeader, type Checker, type CoreServer, type NetworkObserver, type Way } from '@zkl/simulator/core';
+import { tellChanges, type TaleLine } from '../words/tale.js';
+import { CLIENTS, countUntil, EMPTY_FRAME, leadersOf, wayOf, type Flight, type Frame } from './frame.js';
+import { Promises } from './promises.js';
+import { stateOf, viewOf, type ServerView } from './server-view.js';
+import { letterOf, Writes } from './writes.js';
+
+/** How long a message takes between the clients and a server. */
+export const CLIENT_UNITS = 55;
+/** How long a message is seen on a line that is cut. */
+const BLOCKED_UNITS = 45;
+
+type Look = Pick<Flight, 'shape' | 'label' | 'epoch'>;
+const BEAT: Look = { shape: 'beat', label: '', epoch: 0 };
+const TALK: Look = { shape: 'talk', label: '', epoch: 0 };
+
+/** Records a run. To the simulator it is one more checker, which never objects. */
+export class Recorder implements Checker, NetworkObserver {
+  readonly name = 'recorder';
+  readonly writes = new Writes();
+  readonly tale: TaleLine[] = [];
+  /** Which epoch had a running leader from when on; 0 for none. */
+  readonly reigns: { readonly at: number; readonly epoch: number }[] = [];
+  readonly #now: () => number;
+  readonly #frames: Frame[] = [];
+  readonly #flights: Flight[] = [];
+  readonly #promises = new Promises();
+  readonly #votes = new Map<ServerId, ServerId>();
+  readonly #touched = new Set<ServerId>();
+  readonly #labels = new WeakMap<Uint8Array, string>();
+  #cuts = EMPTY_FRAME.cuts;
+  #letters = 0;
+  #longestFlightUnits = CLIENT_UNITS;
+
+  constructor(now: () => number) {
+    this.#now = now;
+  }
+
+  frameAt(at: number): Frame {
+    return this.#frames[Math.max(0, countUntil(this.#frames, at) - 1)]!;
+  }
+
+  flightsAt(at: number): Flight[] {
+    const flights = this.#flights;
+    const recent = flights.slice(countUntil(flights, at - this.#longestFlightUnits), countUntil(flights, at));
+    return recent.filter(({ endsAt }) => endsAt > at);
+  }
+
+  /** The server may have changed. Only such servers are looked at after an event. */
+  readonly touch = ({ id }: CoreServer): void => void this.#touched.add(id);
+  readonly onTurn = this.touch;
+  readonly onDurable = this.touch;
+  readonly onWiped = this.touch;
+
+  onStart({ id }: CoreServer): void {
+    this.#votes.delete(id);
+  }
+
+  onProposed(_: CoreServer, block: Block): void {
+    this.writes.add(block, () => this.#labels.get(block.payload) ?? letterOf(this.#letters++));
+  }
+
+  /** A client sends a write. It has its letter from now on. */
+  onRequest(to: ServerId, payload: Uint8Array): void {
+    const label = letterOf(this.#letters++);
+    this.#labels.set(payload, label);
+    this.#fly([CLIENTS, to], { shape: 'write', label, epoch: 0 }, CLIENT_UNITS);
+  }
+
+  onSent(way: Way, message: Message, arrivesAt: number | undefined): void {
+    const look = this.#lookOf(message);
+    if (look.shape === 'vote') this.#votes.set(way[0], Number(look.label));
+    if (arrivesAt === undefined) this.#fly(way, look, BLOCKED_UNITS, true);
+    else this.#fly(way, look, arrivesAt - this.#now());
+  }
+
+  onWayChanged(way: Way, isBlocked: boolean): void {
+    const cuts = new Set(this.#cuts);
+    if (isBlocked) cuts.add(wayOf(...way));
+    else cuts.delete(wayOf(...way));
+    this.#cuts = cuts;
+  }
+
+  /** Makes a frame, if the event has changed anything that is shown. */
+  afterEvent(running: readonly CoreServer[], bugs: string): void {
+    const before = this.#frames.at(-1) ?? EMPTY_FRAME;
+    const servers = running.map((server, index) => this.#view(server, before.servers[index]));
+    const cuts = this.#cuts;
+    if (cuts === before.cuts && bugs === before.bugs && servers.every((view, i) => view === before.servers[i])) return;
+    const { promised, lost } = this.#promises;
+    const at = this.#now();
+    const frame = { at, servers, cuts, promised, lost, bugs };
+    if (before !== EMPTY_FRAME) this.tale.push(...tellChanges(before, frame));
+    if (before.at === at) this.#frames.pop();
+    this.#frames.push(frame);
+    const epoch = leadersOf(frame).find(({ state }) => state === 'up')?.epoch ?? 0;
+    if (epoch !== this.reigns.at(-1)?.epoch) this.reigns.push({ at, epoch });
+  }
+
+  #view(server: CoreServer, before: ServerView | undefined): ServerView {
+    const { id } = server;
+    if (!this.#touched.delete(id) && before?.state === stateOf(server)) return before;
+    const view = viewOf(server, this.writes, before, this.#votes.get(id));
+    if (view.serving) this.#votes.delete(id);
+    const answered = isServingLeader(view) ? this.#promises.observe(view).at(-1) : undefined;
+    if (answered !== undefined) {
+      this.#fly([id, CLIENTS], { shape: 'write', label: `${answered.label}✓`, epoch: view.epoch }, CLIENT_UNITS);
+    }
+    return view;
+  }
+
+  #fly([from, to]: Way, { shape, label, epoch }: Look, units: number, isBlocked = false): void {
+    const at = this.#now();
+    this.#longestFlightUnits = Math.max(this.#longestFlightUnits, units);
+    this.#flights.push({ at, endsAt: at + units, from, to, isBlocked, shape, label, epoch });
+  }
+
+  #lookOf(message: Message): Look {
+    switch (message.kind) {
+      case 'append': {
+        const block = message.blocks.at(-1);
+        if (block === undefined) return BEAT;
+        return { shape: 'write', label: this.writes.at(endOf(block))?.label ?? '', epoch: block.epoch };
+      }
+      case 'ack':
+        return { shape: 'tick', label: '', epoch: message.zxid.epoch };
+      case 'notification': {
+        const { leader } = message.vote;
+        return message.state === 'looking' && leader > 0 ? { shape: 'vote', label: String(leader), epoch: 0 } : TALK;
+      }
+      case 'ping':
+      case 'pong':
+      case 'commit':
+        return BEAT;
+      default:
+        return TALK;
+    }
+  }
+}

@@ -1,0 +1,100 @@
+import { PLANTED_BUGS, runSeed, stormFragment } from '@zkl/simulator/core';
+import { describe, expect, it } from 'vitest';
+import { headlineOf } from '../words/headline.js';
+import { HANDS, pressOf, suggestMoves } from '../words/moves.js';
+import { ACTIONS_MAX, BadLink, formatMoment, parseMoment, TIME_MAX } from './moment.js';
+import { FIRST_SCENE, Player } from './player.js';
+import { switchesOf } from './weather.js';
+import { letterOf } from './writes.js';
+
+const open = (link: string): Player => new Player(parseMoment(link));
+const upTo = (count: number): number[] => Array.from({ length: count }, (_, index) => index + 1);
+
+describe('a storm', () => {
+  it('has the trace of vopr, and loses nothing', () => {
+    for (const seed of upTo(20)) {
+      const { run, frame } = open(`#storm=${seed}&at=${TIME_MAX}`);
+      expect([seed, run.cluster.trace.hash, run.breach, frame.lost]).toEqual([
+        seed,
+        runSeed(seed).traceHash,
+        undefined,
+        [],
+      ]);
+      expect(frame.promised.length).toBeGreaterThan(0);
+    }
+  });
+
+  it('ends as vopr does, with each planted bug', () => {
+    for (const bugs of PLANTED_BUGS.map(({ switches }) => switches.join('+'))) {
+      const { failure, traceHash } = runSeed(5, { servers: 3, plantedBugs: switchesOf(bugs) });
+      const player = open(stormFragment(5, { servers: 3, bugs }));
+      expect(player.isAtEnd).toBe(false);
+      player.seek(TIME_MAX);
+      expect([bugs, player.run.cluster.trace.hash, headlineOf(player).isAlarm ?? false]).toEqual([
+        bugs,
+        traceHash,
+        failure !== undefined,
+      ]);
+    }
+  });
+});
+
+describe('a link', () => {
+  it.each([FIRST_SCENE, '#seed=1&servers=1', '#seed=2&servers=2', '#seed=3&servers=9'])(
+    'shows what hands did to %s, also in the past',
+    (link) => {
+      const player = open(link);
+      for (const turn of upTo(40)) {
+        player.seek(player.at + (turn % 7 === 0 ? -333 : (turn * 97.3) % 700));
+        if (turn % 4 === 0) player.stepOn();
+        const { frame } = player;
+        const press = pressOf(frame, frame.servers[(turn * turn) % frame.servers.length]!, HANDS[turn % 3]!);
+        expect(player.act((turn % 2 === 0 ? press : (suggestMoves(player)[0] ?? press)).deeds)).toBeUndefined();
+        expect(headlineOf(player).isAlarm).toBeUndefined();
+      }
+      const again = open(player.link);
+      expect(again.run.cluster.trace.hash).toBe(player.run.cluster.trace.hash);
+      expect(again.run.record.tale).toEqual(player.run.record.tale);
+    },
+  );
+
+  it('is written as it is read, also after a messenger has escaped it', () => {
+    const link = '#storm=7&servers=3&bugs=a+b&rules=off&do=5:cut.1-2,9:bugs.&at=12';
+    expect(formatMoment(parseMoment(link))).toBe(link);
+    expect(formatMoment(parseMoment(link.replace(/[+:,]/g, encodeURIComponent)))).toBe(link);
+  });
+
+  it.each([
+    '#x',
+    '#seed=',
+    '#seed=-1',
+    '#seed=1&servers=10',
+    '#seed=1&at=200001',
+    '#seed=1&do=1:kill.6',
+    '#seed=1&do=1:cut.2-2',
+    '#seed=1&do=1:kil',
+
+    '#seed=1&bugs=<b>',
+  ])('%s is refused', (link) => {
+    expect(() => open(link)).toThrow(BadLink);
+  });
+
+  it('takes no more actions than can be read again', () => {
+    const player = open(FIRST_SCENE);
+    player.act(upTo(ACTIONS_MAX).map(() => 'wake.1'));
+    expect(player.act(['kill.1'])).toMatch(/500 actions at most/);
+    expect(open(player.link).run.setup.actions).toHaveLength(ACTIONS_MAX);
+  });
+});
+
+it('an action in the past drops the old future', () => {
+  const player = open('#seed=4&do=2500:kill.5&at=4000');
+  player.seek(2_200);
+  player.act(['kill.1']);
+  player.seek(4_000);
+  expect(player.frame.servers.map(({ state }) => state)).toEqual(['dead', 'up', 'up', 'up', 'up']);
+});
+
+it('letters go on after Z', () => {
+  expect([0, 25, 26, 701, 702].map(letterOf)).toEqual(['A', 'Z', 'AA', 'ZZ', 'AAA']);
+});

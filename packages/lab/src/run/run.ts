@@ -1,0 +1,157 @@
+import { ConsensusFault } from '@zkl/consensus';
+import { ALL_CHECKERS, CoreCluster, switchPlantedBugs, Violation, type Events, type Way } from '@zkl/simulator/core';
+import { startClients } from './clients.js';
+import { BadLink, serversOf, TIME_MAX, type Action, type Deed, type ServerVerb, type Setup } from './moment.js';
+import { Recorder } from './recorder.js';
+import { CALM_DISK, settingsOf, SLOW_DISK, switchesOf } from './weather.js';
+
+/** Why a run has stopped before its time. */
+export interface Breach {
+  /** The name of an invariant; `assertion` for one of the core itself, `error` for all else. */
+  readonly rule: string;
+  readonly message: string;
+}
+
+/** One course of events: a simulated cluster, what is done to it, and the record of it. */
+export class Run {
+  readonly cluster: CoreCluster;
+  readonly record: Recorder;
+  readonly #events: Events;
+  readonly #switches = new Set<string>();
+  #setup: Setup;
+  #bugs = '';
+  #actionsDone = 0;
+  #end = 0;
+  #isOver = false;
+  #breach: Breach | undefined;
+
+  /** @throws {BadLink} When the setup names what this cluster does not have. */
+  constructor(setup: Setup) {
+    this.#setup = setup;
+    const settings = settingsOf(setup, this.#switches);
+    const stranger = setup.actions.flatMap(({ deed }) => serversOf(deed)).find((id) => id > settings.servers);
+    if (stranger !== undefined) throw new BadLink(`this cluster has no server ${stranger}`);
+    this.record = new Recorder(() => this.cluster.queue.now);
+    this.cluster = new CoreCluster(settings, [() => this.record, ...(setup.hasRules ? ALL_CHECKERS : [])]);
+    this.cluster.network.observer = this.record;
+    this.#switchBugs(setup.bugs);
+    if (setup.weather === 'calm') startClients(this.cluster, this.record);
+    this.#events = this.cluster.events();
+    switchPlantedBugs(this.#switches);
+    this.#step();
+  }
+
+  get setup(): Setup {
+    return this.#setup;
+  }
+
+  /** Up to here it has been played. */
+  get end(): number {
+    return this.#end;
+  }
+
+  get isOver(): boolean {
+    return this.#isOver || this.#end >= TIME_MAX;
+  }
+
+  get breach(): Breach | undefined {
+    return this.#breach;
+  }
+
+  /** Plays on up to a time, or to its end. In which steps that is done makes no difference. */
+  advance(time: number): this {
+    const to = Math.min(Math.floor(time), TIME_MAX);
+    const { queue } = this.cluster;
+    switchPlantedBugs(this.#switches);
+    for (const { at, deed } of this.#setup.actions.slice(this.#actionsDone)) {
+      if (at > to) break;
+      this.#actionsDone++;
+      this.#runUntil(at);
+      // It is an event of its own. Else its messages would set out at the time of the last event.
+      queue.after(Math.max(0, at - queue.now), () => this.#do(deed));
+    }
+    this.#runUntil(to);
+    return this;
+  }
+
+  /**
+   * The run in which these deeds are done at `at`, and nothing of what was planned for later. For a
+   * time in the past that is a new run, played from the start: no state has to be copied.
+   */
+  branch(at: number, deeds: readonly Deed[]): Run {
+    const past = this.#setup.actions.filter((action) => action.at <= at);
+    const setup = { ...this.#setup, actions: [...past, ...deeds.map((deed): Action => ({ at, deed }))] };
+    if (at < this.#end) return new Run(setup).advance(at);
+    this.#setup = setup;
+    return this.advance(at);
+  }
+
+  #runUntil(to: number): void {
+    const { queue } = this.cluster;
+    while (!this.#isOver && queue.nextAt <= to) this.#step();
+    this.#end = this.#isOver ? queue.now : Math.max(this.#end, to);
+  }
+
+  #step(): void {
+    const { servers } = this.cluster;
+    if (this.#setup.weather === 'calm') this.#paceDisks();
+    try {
+      this.#isOver = this.#events.next().done === true;
+    } catch (error) {
+      this.#isOver = true;
+      this.#breach = breachOf(error);
+      // The turn has ended half-way, and nobody was told of it.
+      servers.forEach(this.record.touch);
+    }
+    this.record.afterEvent(servers, this.#bugs);
+  }
+
+  #do(deed: Deed): void {
+    const [verb, rest] = deed.split('.') as [ServerVerb | 'cut' | 'mend' | 'bugs', string];
+    if (verb === 'bugs') return this.#switchBugs(rest);
+    const { servers, network } = this.cluster;
+    const [id, peer] = serversOf(deed) as [number, number?];
+    const server = servers[id - 1]!;
+    const peers = peer === undefined ? servers.filter((other) => other !== server).map((other) => other.id) : [peer];
+    const ways = [...peers.map((to): Way => [id, to]), ...peers.map((from): Way => [from, id])];
+    switch (verb) {
+      case 'kill':
+        return server.crash();
+      case 'start':
+        return server.start();
+      case 'freeze':
+        return server.pause();
+      case 'wake':
+        return server.resume();
+      case 'part':
+      case 'cut':
+        return network.cut(ways, false);
+      case 'join':
+      case 'mend':
+        return network.mend(ways);
+    }
+  }
+
+  #switchBugs(bugs: string): void {
+    this.#bugs = bugs;
+    this.#switches.clear();
+    for (const name of switchesOf(bugs)) this.#switches.add(name);
+  }
+
+  /** Disks are slow only under followers that serve: else no election would end in time. */
+  #paceDisks(): void {
+    const acksEarly = this.#switches.has('ack-before-durable');
+    for (const server of this.cluster.servers) {
+      const isSlow = acksEarly && server.core?.status.serving === true && !server.isLeading;
+      server.diskSettings = isSlow ? SLOW_DISK : CALM_DISK;
+    }
+  }
+}
+
+export function breachOf(error: unknown): Breach {
+  if (error instanceof Violation)
+    return { rule: error.property, message: error.message.slice(error.property.length + 2) };
+  return error instanceof ConsensusFault
+    ? { rule: 'assertion', message: error.message }
+    : { rule: 'error', message: String(error) };
+}

@@ -1,0 +1,96 @@
+/** What the page shows of one server at one moment. */
+import { endOf, type Block, type ConsensusCore, type Role, type ServerId, type Zxid } from '@zkl/consensus';
+import { commonLength, writesAfter, type Write, type Writes } from './writes.js';
+
+export interface ServerView {
+  readonly id: ServerId;
+  readonly state: 'up' | 'frozen' | 'dead';
+  readonly role: Role;
+  readonly serving: boolean;
+  readonly epoch: number;
+  readonly leader: ServerId | undefined;
+  readonly vote: ServerId | undefined;
+  readonly lookingBecause: string;
+  /** Ticks until a follower gives up on its leader. */
+  readonly patienceTicks: number | undefined;
+  readonly last: Write | undefined;
+  /** Places in its log: memory begins after the first, the others reach up to theirs. */
+  readonly memoryAfter: number;
+  readonly diskUpTo: number;
+  readonly keptUpTo: number;
+  /** Places that a lying disk has skipped. */
+  readonly holes: readonly number[];
+}
+
+/** A server of the simulator, or of a story. */
+export interface Observed {
+  readonly id: ServerId;
+  readonly core: ConsensusCore | undefined;
+  readonly paused: boolean;
+  readonly disk: { readonly blocks: readonly Block[]; readonly first: Zxid; readonly last: Zxid };
+}
+
+export interface Cell {
+  readonly write: Write;
+  readonly state: 'received' | 'disk' | 'kept';
+}
+
+const NO_HOLES: readonly number[] = [];
+
+export function stateOf({ core, paused }: Observed): ServerView['state'] {
+  if (core === undefined) return 'dead';
+  return paused ? 'frozen' : 'up';
+}
+
+/** Looks at a server. Returns `before` itself when nothing has changed. */
+export function viewOf(server: Observed, writes: Writes, before?: ServerView, vote?: ServerId): ServerView {
+  const { id, core, disk } = server;
+  const { role = 'looking', serving = false, epoch = 0, leader } = core?.status ?? {};
+  const last = writes.at(core?.last ?? disk.last);
+  const view: ServerView = {
+    id,
+    state: stateOf(server),
+    role,
+    serving,
+    epoch,
+    leader,
+    vote: role === 'looking' ? vote : undefined,
+    lookingBecause: core?.lookingBecause ?? '',
+    patienceTicks: serving ? core?.patienceTicks : undefined,
+    last,
+    memoryAfter: writes.placeOf(core?.memoryStart ?? disk.last),
+    diskUpTo: commonLength(last, writes.at(disk.last)),
+    keptUpTo:
+      core === undefined
+        ? Math.min(before?.keptUpTo ?? 0, commonLength(last, before?.last))
+        : writes.placeOf(core.committed),
+    holes: holesOf(disk, writes),
+  };
+  if (before === undefined) return view;
+  let key: keyof ServerView;
+  for (key in view) if (view[key] !== before[key]) return view;
+  return before;
+}
+
+function holesOf({ blocks, first }: Observed['disk'], writes: Writes): readonly number[] {
+  const newest = blocks.at(-1);
+  let next = writes.placeOf(first) + 1;
+  if (newest === undefined || writes.placeOf(endOf(newest)) < next + blocks.length) return NO_HOLES;
+  const holes: number[] = [];
+  for (const block of blocks) {
+    const place = writes.placeOf(endOf(block));
+    while (next < place) holes.push(next++);
+    next = place + 1;
+  }
+  return holes;
+}
+
+/** What a server has after a place of its log, oldest first. */
+export function cellsOf(view: ServerView, after = 0): Cell[] {
+  return writesAfter(view.last, after).flatMap((write): Cell[] => {
+    const { place } = write;
+    const isOnDisk = place <= view.diskUpTo && !view.holes.includes(place);
+    if (isOnDisk) return [{ write, state: place <= view.keptUpTo ? 'kept' : 'disk' }];
+    return place > view.memoryAfter ? [{ write, state: 'received' }] : [];
+  });
+}

@@ -1,0 +1,40 @@
+/** The settings of the simulator for a setup. */
+import { drawSettings, MILD_NETWORK, NO_FAULTS, type Settings } from '@zkl/simulator/core';
+import type { Setup } from './moment.js';
+
+const NEVER = 1e12;
+
+export const CALM_DISK = { flushMin: 20, flushSpread: 25, stallRate: 0, stallFactor: 1 };
+/** Slower than a message, so that an acknowledgement that comes too early can do harm. */
+export const SLOW_DISK = { ...CALM_DISK, flushMin: 600 };
+
+/** Messages are slow enough to follow by eye. The lab's own clients take the workload's place. */
+const CALM: Partial<Settings> = {
+  ticks: { heartbeat: 2, election: 6, sync: 30, settle: 1, resendMin: 3, resendMax: 12 },
+  skew: 2,
+  turnDelayMax: 0,
+  applyDelayMax: 0,
+  network: { ...MILD_NETWORK, latencyMin: 55, latencySpread: 35, noticeMax: 90, reconnectMax: 40 },
+  disk: CALM_DISK,
+  faults: NO_FAULTS,
+  faultEvery: 0,
+  proposeEvery: NEVER,
+  readEvery: NEVER,
+  snapshotEvery: 0,
+  snapshotSlowness: 0,
+  windowBytes: 1 << 20,
+  recentBytes: 1 << 20,
+  inflightBytes: 1 << 20,
+  appendBytes: 1 << 16,
+  safetyTicks: NEVER,
+};
+
+export function settingsOf({ weather, seed, servers }: Setup, plantedBugs: ReadonlySet<string>): Settings {
+  if (weather === 'calm') return drawSettings(seed, { servers: servers ?? 5, plantedBugs, override: CALM });
+  return drawSettings(seed, { servers, plantedBugs });
+}
+
+/** The switches of names that are joined by `+`. */
+export function switchesOf(bugs: string): Set<string> {
+  return new Set(bugs === '' ? [] : bugs.split('+'));
+}

@@ -1,0 +1,140 @@
+/** The picture in two sentences: what is so, and why. */
+import { leadersOf, quorumOf, reachesQuorum, type Frame } from '../run/frame.js';
+import type { Player } from '../run/player.js';
+import type { Breach } from '../run/run.js';
+import type { ServerView } from '../run/server-view.js';
+import type { Writes } from '../run/writes.js';
+import { MISTAKES } from './mistakes.js';
+import { capitalise, nameWrites } from './phrases.js';
+
+export interface Headline {
+  readonly title: string;
+  readonly text: string;
+  readonly isAlarm?: boolean;
+}
+
+/** What it means that an invariant is broken. */
+const BREACHES: Readonly<Record<string, string>> = {
+  'durable-on-quorum': 'That was promised too early.',
+  'leader-completeness': 'This leader lacks a promised write.',
+  'one-leader-per-epoch': 'One epoch has two leaders.',
+  'prefix-consistency': 'Two servers keep different lists.',
+  'primary-order': 'A write is out of its order.',
+  'linearizable-reads': 'A read has gone back in time.',
+  'committed-never-truncated': 'A kept write is being dropped.',
+  'durable-never-shrinks': 'A disk has lost a kept write.',
+  'equal-logs': 'The lists are not equal.',
+  liveness: 'All is mended, and they do not agree.',
+  assertion: 'A server refuses to go on.',
+  error: 'The code has thrown an error.',
+};
+
+const NUMBERS = ['two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine'];
+
+export function headlineOf(player: Player): Headline {
+  const { frame, run, isAtEnd } = player;
+  if (isAtEnd && run.breach !== undefined) return describeBreach(run.breach, run.record.writes);
+  if (frame.lost.length > 0) {
+    const text = 'The clients had a promise, and the new leader knows nothing of it. That is what the mistake costs.';
+    return { title: `They forgot ${nameWrites(frame.lost)}.`, text, isAlarm: true };
+  }
+  if (isAtEnd) return { title: 'The run is over. Nothing is lost.', text: describeKept(frame) };
+  const [leader, former] = leadersOf(frame);
+  if (leader === undefined) return describeVacancy(frame);
+  if (former !== undefined) {
+    return {
+      title: 'Two servers believe that they lead.',
+      text: `Server ${former.id} has missed the election of ${leader.id}, which began epoch ${leader.epoch}. It will find no majority for a new write.`,
+    };
+  }
+  if (leader.state === 'frozen') {
+    return {
+      title: 'The leader is frozen.',
+      text: 'The others cannot tell slow from dead. They wait until their patience, the thin arc, runs out.',
+    };
+  }
+  if (reachesQuorum(frame, leader)) return describeWork(player, leader);
+  return {
+    title: `Server ${leader.id} leads, but too few hear it.`,
+    text: `A majority is ${majority(frame)}. It will soon notice the silence, and step down.`,
+  };
+}
+
+function describeWork({ frame, run, at }: Player, { id, epoch }: ServerView): Headline {
+  const isCalm = run.setup.weather === 'calm';
+  const mistake = MISTAKES.find(({ bugs }) => bugs === frame.bugs);
+  // An exercise has its mistake from the start, and the way to use it is the riddle.
+  const hint = run.setup.bugs === '' ? (mistake?.hint ?? '') : 'Make them lose a promised write.';
+  if (mistake !== undefined && isCalm)
+    return { title: 'Now they have a flaw. Use it.', text: `${mistake.title}. ${hint}` };
+  if (epoch > 1) {
+    return {
+      title: `Server ${id} took over. Nothing is lost.`,
+      text: `${describeKept(frame)} The new colour is epoch ${epoch}: this leader’s term of office.`,
+    };
+  }
+  const rule = `copies each write (A, B, C …) to the others. Once ${majority(frame)} have it on disk, it promises the client: this is kept for ever.`;
+  if (!isCalm || run.setup.actions.some((action) => action.at <= at))
+    return { title: `Server ${id} leads. Nothing is lost.`, text: `It ${rule}` };
+  const count = NUMBERS[frame.servers.length - 2];
+  return {
+    title: `Try to make ${count === undefined ? 'this server' : `these ${count} servers`} forget.`,
+    text: `They keep one list. Server ${id} leads: it ${rule}`,
+  };
+}
+
+function describeVacancy(frame: Frame): Headline {
+  const able = frame.servers.filter((view) => reachesQuorum(frame, view));
+  if (able.length === 0) {
+    return {
+      title: 'No majority is left. Writes must wait.',
+      text: `It takes ${majority(frame)} to know what was promised. Fewer do not guess, and the disks keep what they have.`,
+    };
+  }
+  const elected = able.find(({ role }) => role === 'leading');
+  if (elected !== undefined) {
+    return {
+      title: `Server ${elected.id} is elected.`,
+      text: 'Before it takes a new write, it brings a majority to the same list as its own.',
+    };
+  }
+  if (able.every(({ serving }) => serving))
+    return { title: 'The leader is gone.', text: 'The others have not noticed yet.' };
+  const isById = frame.bugs.includes('elect-by-id');
+  return {
+    title: 'Nobody leads. They vote.',
+    text: isById
+      ? 'The highest number wins, whatever it has missed.'
+      : 'The server with the newest history wins. In a tie, the highest number does.',
+  };
+}
+
+/** The checker's own sentence, with letters in place of zxids. */
+function describeBreach({ rule, message }: Breach, writes: Writes): Headline {
+  const text = message
+    .replace(/0x([\da-f]+)([\da-f]{8})/g, (zxid, epoch: string, counter: string) => {
+      return writes.at({ epoch: parseInt(epoch, 16), counter: parseInt(counter, 16) })?.label ?? zxid;
+    })
+    .replace(/commits (\w+), which is durable at \[(.*)\] only/, (_, label: string, ids: string) => {
+      const disks = ids === '' ? 'no disk' : `the disk of ${ids.replaceAll(' ', ' and of ')} only`;
+      return `promises ${label}, which is on ${disks}. That is no majority`;
+    })
+    .replace(
+      /^asked to cut the log at (\w+).*\((\w+)\)$/,
+      'its leader orders it to drop all after $1, though all up to $2 was promised',
+    );
+  const source = rule === 'assertion' || rule === 'error' ? '' : ` The broken rule is “${rule}”.`;
+  return {
+    title: `Stop! ${BREACHES[rule] ?? 'This must never happen.'}`,
+    text: `${capitalise(text)}.${source}`,
+    isAlarm: true,
+  };
+}
+
+function describeKept({ promised }: Frame): string {
+  return promised.length === 0 ? 'Nothing was promised so far.' : 'Every promised write is still there.';
+}
+
+function majority(frame: Frame): string {
+  return `${quorumOf(frame)} of ${frame.servers.length}`;
+}

@@ -1,0 +1,113 @@
+import { powerCut } from './mistakes.js';
+
+/** A moment and a question: the reader guesses, watches, and reads why. A test plays each. */
+export interface Lesson {
+  readonly title: string;
+  /** The moment of the question. Its later actions happen once the reader has guessed. */
+  readonly link: string;
+  /** When the picture has given the answer. */
+  readonly until: number;
+  readonly situation: string;
+  readonly question: string;
+  readonly answers: readonly string[];
+  readonly right: number;
+  readonly why: string;
+}
+
+const SPLIT = [1, 2, 3].flatMap((id) => [`2101:cut.${id}-4`, `2101:cut.${id}-5`]).join(',');
+
+export const LESSONS: readonly Lesson[] = [
+  {
+    title: 'A majority',
+    link: '#seed=4&do=2101:kill.1,2101:kill.2&at=2100',
+    until: 2900,
+    situation: 'Server 5 leads. It copies each write to the others before it promises a client that the write is kept.',
+    question: 'Servers 1 and 2 die. Can it still promise?',
+    answers: ['It goes on', 'It waits for them'],
+    right: 0,
+    why: 'Three of five are a majority, also called a quorum. Any two majorities share a server, so the next one will know what this one has kept.',
+  },
+  {
+    title: 'Half-way',
+    link: '#seed=4&do=2191:kill.5&at=2190',
+    until: 3400,
+    situation: 'Server 5 has sent F to the others. No client was told yet that F is kept.',
+    question: 'Now 5 dies. What becomes of F?',
+    answers: ['It is lost', 'It is kept'],
+    right: 1,
+    why: 'The next leader has F and cannot know whether it was promised, so it keeps it. A write that gets no answer may still take effect.',
+  },
+  {
+    title: 'Alone',
+    link: '#seed=4&do=2100:part.5,4000:join.5&at=2580',
+    until: 5000,
+    situation: 'Server 5 is cut off, and does not know it yet. It has taken G and H. Later its lines will be mended.',
+    question: 'What becomes of G and H?',
+    answers: ['They are added later', 'They are dropped'],
+    right: 1,
+    why: 'Nobody was promised them, because 5 alone is no majority. When 5 returns, it takes the list of the new leader.',
+  },
+  {
+    title: 'Two halves',
+    link: `#seed=4&do=${SPLIT}&at=2101`,
+    until: 4400,
+    situation: 'The network splits. The leader and server 4 are on one side, and 1, 2 and 3 are on the other.',
+    question: 'Which side goes on?',
+    answers: ['The side of the leader', 'The side of the three', 'Both'],
+    right: 1,
+    why: 'Only one side can have a majority. The three elect a leader of their own. Each election begins a new epoch, shown by a new colour.',
+  },
+  {
+    title: 'Two leaders',
+    link: '#seed=4&do=2103:freeze.5,3956:wake.5&at=3955',
+    until: 4900,
+    situation:
+      'Server 5 was frozen, as in a long garbage collection. The others have elected 4. Now 5 wakes up, and believes that it still leads.',
+    question: 'Can both promise new writes?',
+    answers: ['Both can, for a moment', 'Only 4 can'],
+    right: 1,
+    why: 'A promise takes three of five, and the others have given their word to epoch 2. Server 5 could only confirm F, which they had before.',
+  },
+  {
+    title: 'Who should lead',
+    link: '#seed=4&do=2100:kill.4,3200:kill.5,3200:kill.3,3701:start.4&at=3700',
+    until: 4900,
+    situation:
+      'Server 4 was dead while the others wrote on. Then 3 and 5 died too. In a tie, the highest number wins a vote.',
+    question: 'Server 4 comes back. Who will lead?',
+    answers: ['Server 4', 'Server 2'],
+    right: 1,
+    why: 'Server 4 is in no tie: 1 and 2 have the newer history. Every majority has a server with all that was promised, and such a server wins.',
+  },
+  {
+    title: 'Power cut',
+    link: `#seed=4&do=${powerCut(2401)}&at=2400`,
+    until: 3600,
+    situation: 'All five stand in one room. The power fails in the middle of a write, and comes back.',
+    question: 'What is left of the list?',
+    answers: ['All that was promised', 'That is a matter of luck'],
+    right: 0,
+    why: 'Nothing is promised before three disks have it. Luck decides only about writes that had no answer yet.',
+  },
+  {
+    title: 'Alone, with a mistake',
+    link: '#seed=4&rules=off&do=2100:bugs.commit-without-quorum,2100:part.5&at=2500',
+    until: 4100,
+    situation:
+      'To be faster, this leader promises as soon as its own disk has a write. It is cut off, and has promised G.',
+    question: 'What becomes of G now?',
+    answers: ['It is forgotten', 'It is kept, as promised'],
+    right: 0,
+    why: 'The others never heard of G, and write something else in its place. A database with asynchronous replication loses writes in this way.',
+  },
+  {
+    title: 'Who should lead, with a mistake',
+    link: '#seed=4&rules=off&do=2100:bugs.elect-by-id+skip-history-check,2100:kill.4,3200:kill.5,3200:kill.3,3701:start.4&at=3700',
+    until: 4900,
+    situation: 'Again server 4 has missed writes. This time the servers vote by number alone.',
+    question: 'Server 4 comes back. What happens?',
+    answers: ['It fetches what it missed', 'It tells the others to forget'],
+    right: 1,
+    why: 'Followers take the list of the leader, never the other way round. So 4 orders them to drop promised writes, and zkl stops with an error.',
+  },
+];

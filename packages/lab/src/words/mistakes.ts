@@ -1,0 +1,53 @@
+/** A planted bug of the simulator, in plain words. */
+export interface Mistake {
+  /** Its switches, joined by `+`. */
+  readonly bugs: string;
+  readonly title: string;
+  readonly knownAs: string;
+  /** What to do so that it costs a write. */
+  readonly hint: string;
+  /** The actions of a link that do so, with the seed of the first scene. A test plays them. */
+  readonly actions: string;
+}
+
+/** The actions of a link: the power fails for all five at `at`, and comes back. */
+export function powerCut(at: number): string {
+  const ids = [1, 2, 3, 4, 5];
+  return [...ids.map((id) => `${at}:kill.${id}`), ...ids.map((id) => `${at + 250}:start.${id}`)].join(',');
+}
+
+export const MISTAKES: readonly Mistake[] = [
+  {
+    bugs: 'commit-without-quorum',
+    title: 'The leader does not wait for a majority',
+    knownAs: 'Known as asynchronous replication',
+    hint: 'Cut the leader off, and wait for the next one.',
+    actions: '2130:part.5',
+  },
+  {
+    bugs: 'ack-before-durable',
+    title: 'A server says “I have it” before its slow disk does',
+    knownAs: 'Of the same kind as ZOOKEEPER-3911',
+    hint: 'Pause while a promised letter is dashed. Kill all five, then bring three followers back.',
+    actions: '2740:kill.1,2740:kill.2,2740:kill.3,2740:kill.4,2740:kill.5,3050:start.1,3050:start.2,3050:start.3',
+  },
+  {
+    bugs: 'elect-by-id+skip-history-check',
+    title: 'The highest number wins the vote, whatever it has missed',
+    knownAs: 'Known as the bully algorithm',
+    hint: 'Kill 4, and wait for two writes. Then kill 3 and 5, and bring 4 back.',
+    actions: '2130:kill.4,2900:kill.5,2900:kill.3,3200:start.4',
+  },
+  {
+    bugs: 'disk-loses-a-flush',
+    title: 'The disk skips one write in five, and reports success',
+    knownAs: 'Of the same kind as ZOOKEEPER-4882',
+    hint: 'Pause when a promised letter stays dashed. Kill all five, then bring them back.',
+    actions: powerCut(2900),
+  },
+];
+
+/** The link behind "Do it for me". */
+export function demonstrationOf({ bugs, actions }: Mistake): string {
+  return `#seed=4&do=2030:bugs.${bugs},${actions}&at=2030`;
+}

@@ -1,0 +1,52 @@
+/** What a press does, and what is worth pressing next. */
+import { isCut, isCutOff, leadersOf, linesOf, reachesQuorum, type Frame } from '../run/frame.js';
+import type { Deed } from '../run/moment.js';
+import type { Player } from '../run/player.js';
+import type { ServerView } from '../run/server-view.js';
+
+export const HANDS = [
+  { verb: 'kill', name: 'Kill', key: 'k', means: 'It stops. Its disk stays.' },
+  { verb: 'part', name: 'Cut off', key: 'c', means: 'It runs, and no server hears it.' },
+  { verb: 'freeze', name: 'Freeze', key: 'f', means: 'It stands still, and does not know it.' },
+] as const;
+
+export type Hand = (typeof HANDS)[number];
+
+export interface Move {
+  readonly label: string;
+  readonly deeds: readonly Deed[];
+}
+
+/** A press mends a server that is broken, whatever the hand. */
+export function pressOf(frame: Frame, view: ServerView, hand: Hand): Move {
+  return mendingOf(frame, view) ?? { label: `${hand.name} server ${view.id}`, deeds: [`${hand.verb}.${view.id}`] };
+}
+
+/** Two moves at most: to mend what is broken, and to use the next hand on the leader. */
+export function suggestMoves({ frame, run, at }: Player): Move[] {
+  const mending = mendingOfAll(frame);
+  const leader = leadersOf(frame).find((view) => reachesQuorum(frame, view));
+  if (leader === undefined) return mending === undefined ? [] : [mending];
+  if (mending !== undefined) return [mending, { label: 'Kill the leader too', deeds: [`kill.${leader.id}`] }];
+  const used = run.setup.actions
+    .filter((action) => action.at <= at)
+    .map(({ deed }) => HANDS.findIndex(({ verb }) => deed.startsWith(verb)));
+  const hand = HANDS[((used.findLast((index) => index >= 0) ?? -1) + 1) % HANDS.length]!;
+  return [{ label: `${hand.name} the leader`, deeds: [`${hand.verb}.${leader.id}`] }];
+}
+
+function mendingOf(frame: Frame, { id, state }: ServerView): Move | undefined {
+  if (state === 'dead') return { label: `Bring server ${id} back`, deeds: [`start.${id}`] };
+  if (state === 'frozen') return { label: `Wake server ${id}`, deeds: [`wake.${id}`] };
+  return isCutOff(frame, id) ? { label: `Connect server ${id} again`, deeds: [`join.${id}`] } : undefined;
+}
+
+function mendingOfAll(frame: Frame): Move | undefined {
+  const moves = frame.servers.flatMap((view) => mendingOf(frame, view) ?? []);
+  const isJoined = (id: number): boolean => moves.some(({ deeds }) => deeds.includes(`join.${id}`));
+  for (const [a, b] of linesOf(frame)) {
+    if (isCut(frame, a, b) && !isJoined(a) && !isJoined(b))
+      moves.push({ label: 'Mend the line', deeds: [`mend.${a}-${b}`] });
+  }
+  return moves.length > 1 ? { label: 'Mend everything', deeds: moves.flatMap(({ deeds }) => deeds) } : moves[0];
+}

@@ -1,0 +1,33 @@
+/** Small pieces of sentences. */
+import { cellsOf, type ServerView } from '../run/server-view.js';
+import type { Write } from '../run/writes.js';
+
+export const CELL_WORDS = { kept: 'kept', disk: 'on disk', received: 'received' } as const;
+
+/** `F, G, H`, or `9 writes from A to I` when they are many. */
+export function nameWrites(writes: readonly Write[]): string {
+  const labels = writes.map(({ label }) => label);
+  return labels.length > 5 ? `${labels.length} writes from ${labels[0]!} to ${labels.at(-1)!}` : labels.join(', ');
+}
+
+/** The word under a server. */
+export function describeRole({ state, role, serving, vote }: ServerView): string {
+  if (state !== 'up') return state;
+  if (role === 'looking') return vote === undefined ? 'votes' : `votes for ${vote}`;
+  if (role === 'leading') return serving ? 'leads' : 'is elected';
+  return serving ? 'follows' : 'joins';
+}
+
+/** `Log of server 2: A, B kept; C on disk`. */
+export function describeLog(view: ServerView): string {
+  const cells = cellsOf(view);
+  const parts = Object.entries(CELL_WORDS).flatMap(([state, word]) => {
+    const writes = cells.filter((cell) => cell.state === state).map(({ write }) => write);
+    return writes.length === 0 ? [] : [`${nameWrites(writes)} ${word}`];
+  });
+  return `Log of server ${view.id}: ${parts.join('; ') || 'empty'}`;
+}
+
+export function capitalise(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}

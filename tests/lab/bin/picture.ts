@@ -1,0 +1,12 @@
+/** `npm run lab:picture`: takes the picture of the first scene that the README shows. */
+import { buildPage } from '../../../tools/lab/build-page.js';
+import { launchChromium } from '../../browser/browser.js';
+
+await using browser = await launchChromium();
+const page = await browser.newPage({
+  viewport: { width: 1_200, height: 680 },
+  deviceScaleFactor: 1.5,
+  reducedMotion: 'reduce',
+});
+await page.setContent(await buildPage());
+await page.screenshot({ path: 'docs/lab.png' });

@@ -1,0 +1,52 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { extname } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import type { Page } from 'playwright-core';
+
+const TYPES: Readonly<Record<string, string>> = {
+  '.html': 'text/html',
+  '.css': 'text/css',
+  '.svg': 'image/svg+xml',
+  '.png': 'image/png',
+};
+const FOLDER = '/some/folder/';
+
+/** A plain web server: files by their exact names, in a subfolder, and 404 for all else. */
+export async function serveFiles(
+  read: (path: string) => string | Uint8Array | undefined,
+): Promise<{ url: string } & Disposable> {
+  const server = createServer(({ url = '' }, response) => {
+    const content = url.startsWith(FOLDER) ? read(url.slice(FOLDER.length)) : undefined;
+    if (content === undefined) response.writeHead(404).end();
+    else
+      response
+        .writeHead(200, { 'content-type': TYPES[extname(url)] ?? 'text/plain', 'content-encoding': 'gzip' })
+        .end(gzipSync(content));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return {
+    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}${FOLDER}`,
+    [Symbol.dispose]: () => server.close().closeAllConnections(),
+  };
+}
+
+/** The trace hashes of seeds from 1, as the script of the open lab finds them in a worker. */
+export function hashesInPage(page: Page, seeds: number): Promise<string[]> {
+  return page.evaluate(`new Promise((resolve, reject) => {
+    const worker = new Worker(URL.createObjectURL(new Blob([document.scripts[0].textContent])));
+    const hashes = [];
+    worker.onerror = reject;
+    worker.onmessage = ({ data }) => {
+      if (hashes.push(data.traceHash) < ${seeds} && data.outcome === 'running') return;
+      worker.terminate();
+      resolve([...hashes]);
+    };
+    worker.postMessage('');
+  })`);
+}
+
+export function scrollsSideways(page: Page): Promise<boolean> {
+  return page.evaluate('document.documentElement.scrollWidth > document.documentElement.clientWidth');
+}

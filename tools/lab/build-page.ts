@@ -1,0 +1,44 @@
+import type { Plugin } from 'esbuild';
+import { readdirSync, readFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { bundle, ROOT } from './bundle.js';
+
+export interface PageOptions {
+  /** Where the documentation is, seen from the page. */
+  readonly docsUrl?: string;
+  /** The course puts a learner's code in with these. */
+  readonly plugins?: Plugin[];
+}
+
+/** The start of every page of the lab and the site. */
+export const PAGE_START = `<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<link rel="icon" href="data:image/svg+xml,%3Csvg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 16 16'%3E%3Cpath fill='%232b62cc' d='M2 14 0 4l5 3 3-6 3 6 5-3-2 10z'/%3E%3C/svg%3E">`;
+
+/** The lab as one file of HTML. It asks for nothing else, so it also opens from a disk. */
+export async function buildPage({ docsUrl, plugins = [] }: PageOptions = {}): Promise<string> {
+  const define = { BUILT_IN: JSON.stringify({ stories: readStories(), docsUrl }) };
+  const [script, style] = await Promise.all([
+    bundle('packages/lab/src/page/main.tsx', { define, plugins }),
+    bundle('packages/lab/src/page/styles/page.css'),
+  ]);
+  return `${PAGE_START}
+<title>Try to make these five servers forget · zkl lab</title>
+<meta name="description" content="Kill the leader, cut lines and go back in time. A real consensus protocol runs in this page.">
+<style>${style}</style>
+<div id="lab"></div>
+<noscript>The servers of this lab run in your browser, so it needs JavaScript.</noscript>
+<script>${script}</script>
+</html>
+`;
+}
+
+/** The stories without their outcomes, which the page finds by playing them. */
+function readStories(): Record<string, string> {
+  const folder = join(ROOT, 'packages/consensus/testdata');
+  const read = (name: string): string => readFileSync(join(folder, name), 'utf8').replace(/^----\n(?:.+\n)*/gm, '');
+  const names = readdirSync(folder).filter((name) => name.endsWith('.txt'));
+  return Object.fromEntries(names.sort().map((name) => [basename(name, '.txt'), read(name)]));
+}

@@ -1,0 +1,37 @@
+/** Bundles code that runs the consensus core, with the switches of the planted bugs in it. */
+import { build, type BuildOptions, type Plugin } from 'esbuild';
+import { readFile } from 'node:fs/promises';
+import { relative, sep } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { plant } from '../../packages/consensus/src/testing/planted/plant.mjs';
+
+export const ROOT = fileURLToPath(new URL('../../', import.meta.url));
+
+const plantedBugs: Plugin = {
+  name: 'planted-bugs',
+  setup(bundler) {
+    bundler.onLoad({ filter: /consensus.src.*\.ts$/ }, async ({ path }) => {
+      const contents = plant(relative(ROOT, path).replaceAll(sep, '/'), await readFile(path, 'utf8'));
+      return contents === undefined ? undefined : { contents, loader: 'ts' };
+    });
+  },
+};
+
+/** @param entry - A script or a stylesheet, by its path from the root. */
+export async function bundle(entry: string, options: BuildOptions = {}): Promise<string> {
+  const { outputFiles } = await build({
+    absWorkingDir: ROOT,
+    entryPoints: [entry],
+    bundle: true,
+    minify: true,
+    charset: 'utf8',
+    conditions: ['@zkl/source'],
+    // Test suites stand beside the stories in `@zkl/consensus/testing`. None of them is taken in.
+    external: ['vitest', 'node:*'],
+    logLevel: 'silent',
+    ...options,
+    plugins: [...(options.plugins ?? []), plantedBugs],
+    write: false,
+  });
+  return outputFiles[0]!.text;
+}
