@@ -1,0 +1,61 @@
+/** Exercise 1: the learner's checker must notice planted bugs, without help from the others. */
+import {
+  ALL_CHECKERS,
+  CoreCluster,
+  drawSettings,
+  runEventsAtOnce,
+  stormFragment,
+  switchPlantedBugs,
+  type CheckerFactory,
+} from '@zkl/simulator/core';
+import { breachOf, type Breach } from '../run/run.js';
+import { storms, type Objection, type Stage } from './trial.js';
+
+const RULE = 'durable-on-quorum';
+const SEEDS = [1, 2, 3, 4, 5];
+
+/** The bugs, each with a seed in which the lab shows that it breaks the rule. */
+export const WITNESSES: Readonly<Record<string, number>> = {
+  'disk-loses-a-flush': 3,
+  'commit-without-quorum': 3,
+  'ack-before-durable': 3,
+  'leader-counts-undurable': 3,
+  'driver-releases-before-flush': 3,
+  'ack-new-leader-before-durable': 5,
+  'ack-counts-as-new-leader-ack': 5,
+  'serve-without-quorum': 3,
+};
+
+const ONLY_THIS_RULE = ALL_CHECKERS.map((create): CheckerFactory => (world) => {
+  const checker = create(world);
+  return checker.name === RULE ? checker : { name: checker.name };
+});
+
+export function judgeChecker(seeds: number): Stage[] {
+  return [
+    ...Object.keys(WITNESSES).map((bug) => ({ claim: `it notices ${bug}`, trials: [() => notices(bug)] })),
+    { claim: `it stays silent in ${seeds} runs of correct servers`, trials: storms(seeds) },
+  ];
+}
+
+function notices(bug: string): Objection | undefined {
+  for (const seed of SEEDS) {
+    const breach = breachIn(seed, bug);
+    if (breach?.rule === RULE) return undefined;
+    if (breach?.rule === 'error') return { ...breach, link: stormFragment(seed, { bugs: bug }) };
+  }
+  const witness = WITNESSES[bug]!;
+  const message = `your checker threw no Violation of this name in seeds 1 to ${SEEDS.length}. Seed ${witness} breaks the rule`;
+  return { rule: RULE, message, link: stormFragment(witness, { bugs: bug }), needsOriginal: true };
+}
+
+function breachIn(seed: number, bug: string): Breach | undefined {
+  const plantedBugs = new Set([bug]);
+  switchPlantedBugs(plantedBugs);
+  try {
+    runEventsAtOnce(new CoreCluster(drawSettings(seed, { plantedBugs }), ONLY_THIS_RULE).events());
+    return undefined;
+  } catch (error) {
+    return breachOf(error);
+  }
+}

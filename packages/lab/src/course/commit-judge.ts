@@ -1,0 +1,57 @@
+/** Exercise 2: a leader must commit neither too early nor too late. */
+import { compareZxid, ZXID_ZERO, type Message } from '@zkl/consensus';
+import { Story } from '@zkl/consensus/testing';
+import { parseMoment } from '../run/moment.js';
+import { Run } from '../run/run.js';
+import { storms, type Stage, type Trial } from './trial.js';
+
+export function judgeCommit(seeds: number): Stage[] {
+  return [
+    { claim: 'five healthy servers keep writes', trials: [goesOn('#seed=4')] },
+    {
+      claim: 'three of five are enough',
+      trials: [goesOn('#seed=4&do=2100:kill.1,2100:kill.2'), goesOn('#seed=4&do=2100:freeze.1,2100:freeze.2')],
+    },
+    { claim: 'a follower that is not synced does not count', trials: [ignores('voter', 'is not synced')] },
+    { claim: 'a guest does not count', trials: [ignores('fresh', 'is a guest')] },
+    { claim: `all rules hold in ${seeds} runs with faults`, trials: storms(seeds) },
+  ];
+}
+
+/** Storms ask for progress only when all is mended, so a leader that waits for all passes them. */
+function goesOn(link: string): Trial {
+  const [from, to] = [2_400, 3_400];
+  return () => {
+    const { breach, record, end } = new Run(parseMoment(link)).advance(to);
+    if (breach !== undefined) return { ...breach, link: `${link}&at=${end}` };
+    if (record.frameAt(to).promised.length > record.frameAt(from).promised.length) return undefined;
+    return {
+      rule: 'liveness',
+      message: 'a majority runs and has new writes on disk, but none is committed',
+      link: `${link}&at=${to}`,
+    };
+  };
+}
+
+/** Counting such a follower does harm so rarely that 1,000 storms may not show it. */
+function ignores(standing: 'voter' | 'fresh', what: string): Trial {
+  return () => {
+    const story = new Story();
+    story.play(['cluster 3', 'settle', 'hold 3 2', 'crash 1', 'propose 3', 'settle'].join('\n'));
+    const leader = story.cluster.server(3);
+    const [attempt, epoch, zxid] = [1, 1, leader.core!.last];
+    const known = standing === 'fresh' ? 0 : epoch;
+    const messages: Message[] = [
+      { kind: 'followerInfo', attempt, acceptedEpoch: known, standing },
+      { kind: 'ackEpoch', attempt, epoch, counts: false, currentEpoch: known, lastZxid: ZXID_ZERO, standing },
+      { kind: 'ack', attempt, zxid },
+    ];
+    if (standing === 'fresh') messages.push({ kind: 'ackNewLeader', attempt, epoch, zxid });
+    for (const message of messages) leader.input({ kind: 'message', from: 1, message });
+    if (compareZxid(leader.core!.committed, zxid) < 0) return undefined;
+    return {
+      rule: 'quorum',
+      message: `of three servers, only the leader and one that ${what} have a write. Your code commits it`,
+    };
+  };
+}

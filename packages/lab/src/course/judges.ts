@@ -1,0 +1,30 @@
+/** What `npm run course` bundles with a learner's code. */
+import { BadLink, parseMoment } from '../run/moment.js';
+import { Run } from '../run/run.js';
+import type { Objection } from './trial.js';
+
+export { judgeChecker } from './checker-judge.js';
+export { judgeCommit } from './commit-judge.js';
+export { judgeElection } from './election-judge.js';
+
+/** A link may be copied a little before the harm shows. */
+const GRACE_UNITS = 3_000;
+
+/** The first half of an exercise: in the run of this link, these bugs alone must cost a write. */
+export function judgeLink(link: string, bugs: string): Objection | undefined {
+  const object = (message: string): Objection => ({ rule: 'link', message });
+  try {
+    const moment = parseMoment(link);
+    const switched = [`bugs.${moment.bugs}`, ...moment.actions.map(({ deed }) => deed)];
+    const used = new Set(switched.filter((deed) => /^bugs\../.test(deed)));
+    if (moment.weather === 'storm') return object('chance has found this run. Find one by hand');
+    if (used.size !== 1 || !used.has(`bugs.${bugs}`)) return object(`it must have the mistake ${bugs}, and no other`);
+    const last = Math.max(moment.at ?? 0, moment.actions.at(-1)?.at ?? 0);
+    const { record, end, breach } = new Run({ ...moment, hasRules: false }).advance(last + GRACE_UNITS);
+    const isHarmed = record.frameAt(end).lost.length > 0 || breach?.rule === 'assertion';
+    return isHarmed ? undefined : object('no leader in this run lacks a promised write');
+  } catch (error) {
+    if (error instanceof BadLink) return object(`${error.message}. Give the whole link, in quotes`);
+    throw error;
+  }
+}

@@ -1,0 +1,85 @@
+import { spawnSync } from 'node:child_process';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { WITNESSES } from '../../packages/lab/src/course/checker-judge.js';
+import { judgeLink } from '../../packages/lab/src/course/judges.js';
+import { demonstrationOf, MISTAKES } from '../../packages/lab/src/words/mistakes.js';
+import { runSeed } from '../../packages/simulator/src/core-entry.js';
+import { ROOT } from '../lab/bundle.js';
+import { check } from './check.js';
+import { EXERCISES } from './exercises.js';
+
+/** Judges the real source after an edit. Returns the first objection. */
+async function judge(number: number, edit: (source: string) => string, options = {}): Promise<string> {
+  const exercise = EXERCISES[number - 1]!;
+  for await (const { claim, objection } of check(
+    exercise,
+    edit(readFileSync(join(ROOT, exercise.source), 'utf8')),
+    options,
+  )) {
+    if (objection !== undefined) return `${claim}: ${objection.rule}`;
+  }
+  return 'done';
+}
+
+describe.each([1, 2, 3])('exercise %i', (number) => {
+  const exercise = EXERCISES[number - 1]!;
+
+  it('refuses its starting point, and accepts the real code', async () => {
+    expect(await judge(number, (source) => exercise.takeOut(source))).toMatch(/: (durable-on-quorum|election)$/);
+    expect(await judge(number, (source) => source, { seeds: 10 })).toBe('done');
+  });
+
+  it('accepts a link only if its own mistake does harm there', () => {
+    const { bugs } = exercise;
+    for (const mistake of MISTAKES)
+      expect(judgeLink(demonstrationOf(mistake), bugs) === undefined).toBe(mistake.bugs === bugs);
+    expect(judgeLink(`#seed=4&bugs=${bugs}&at=5000`, bugs)?.message).toMatch(/no leader/);
+    expect(judgeLink('nonsense', bugs)?.message).toMatch(/in quotes/);
+  });
+});
+
+it.each([
+  [1, '>= world.quorum', '>= 1', /it notices/],
+  [1, '>= world.quorum', '> world.quorum', /stays silent/],
+  [2, 'durable[quorum - 1]', 'durable.at(-1)', /three of five.*liveness/],
+  [2, '[this.#ctx.durable]', '[this.#ctx.last]', /durable-on-quorum/],
+  [2, ' && !learner.guest) durable', ') durable', /a guest does not/],
+  [2, 'learner.synced && !learner.guest) durable', '!learner.guest) durable', /not synced/],
+  [2, 'if (durable.length < quorum) return;', '', /error/],
+  [3, 'leaderVotes && ', '', /the candidate must/],
+  [3, 'a.epoch - b.epoch || ', '', /a later epoch/],
+])('exercise %i refuses "%s" made "%s"', async (number, right, wrong, objection) => {
+  expect(await judge(number, (source) => source.replace(right, wrong))).toMatch(objection);
+});
+
+it('an endless loop ends the check', async () => {
+  expect(
+    await judge(2, (source) => source.replace('durable.sort', 'for (;;) durable.sort'), { trialMsMax: 100 }),
+  ).toMatch(/time$/);
+});
+
+it.each(Object.entries(WITNESSES))('%s breaks the rule of exercise 1 in seed %i', (bug, seed) => {
+  expect(runSeed(seed, { plantedBugs: new Set([bug]) }).failure?.message).toMatch(/^durable-on-quorum/);
+});
+
+it('the command keeps what a learner wrote, reads it as UTF-16, and gives a page to watch', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'zkl course '));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const program = ['--import', 'tsx', '-C', '@zkl/source', 'tools/course/main.ts', '--folder', folder];
+  const course = (...words: string[]) =>
+    spawnSync(process.execPath, [...program, ...words], { cwd: ROOT, encoding: 'utf8' });
+  const file = join(folder, '2', 'leader.ts');
+  expect(course('start', '2').stdout).toContain(file);
+  writeFileSync(
+    file,
+    `\ufeff${readFileSync(file, 'utf8').replace('this.#ctx.commitTo(this.#ctx.durable);', '')}`,
+    'utf16le',
+  );
+  expect(course('start', '2').stdout).toContain('as you left it');
+  const { status, stdout } = course('check', '2');
+  expect([status, stdout]).toEqual([1, expect.stringContaining('liveness: a majority runs')]);
+  expect(existsSync(new URL(/Watch it: (\S+)/.exec(stdout)![1]!))).toBe(true);
+});
