@@ -90,6 +90,7 @@ const NAMES = [
   'grpc.health.v1.Health',
   'grpc.reflection.v1.ServerReflection',
   'grpc.reflection.v1alpha.ServerReflection',
+  'zkl.v1.AuthService',
   'zkl.v1.ClusterService',
   'zkl.v1.HistoryService',
   'zkl.v1.RegisterService',

@@ -53,6 +53,17 @@ it.each([
   expect(control.status.openToEverybody).toBe(events.includes('open_to_everybody'));
 });
 
+it('is open, whatever the policy says, while anyone can pose as a server', () => {
+  const options = { members: '1=192.0.2.1:1,2=192.0.2.2:1', insecurePeers: true };
+  const { control, log } = controlOf(POLICY, options);
+  expect(control.status).toMatchObject({ enforced: true, openToEverybody: true });
+  expect(log).toContainEqual({ event: 'peers_without_secret' });
+  expect(controlOf(POLICY, { ...options, peerSecretFile: 's' }).control.status.openToEverybody).toBe(false);
+  expect(() => resolveOptions({ ...options, requirePolicy: true, auth: { policyFile: 'p' } })).toThrow(
+    'insecurePeers will not do',
+  );
+});
+
 it('requires a policy only beyond loopback, and all that signed tokens need', () => {
   expect(() => resolveOptions({ requirePolicy: true, host: '*' })).toThrow('give an auth.policyFile');
   expect(() => resolveOptions({ requirePolicy: true })).not.toThrow();

@@ -1,7 +1,6 @@
 import type { WatchedFiles } from '../files/watched-files.js';
 import { AuditLog } from '../observability/audit-log.js';
 import type { Logger } from '../observability/logger.js';
-import { isLoopback } from '../options/members.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 import { securityOf } from '../tls/socket-security.js';
 import { ANYONE } from './caller.js';
@@ -10,7 +9,7 @@ import { parseKeySet } from './key-set.js';
 import { parsePolicy } from './parse-policy.js';
 import { Permit, type PermitIssuer } from './permit.js';
 import { Policy } from './policy.js';
-import { warningsOf, type PolicyStatus } from './policy-status.js';
+import { statusOf, warningsOf, type PolicyStatus } from './policy-status.js';
 import { Refusals } from './refusals.js';
 import { SignedTokens } from './signed-tokens.js';
 import { bearerOf, looksSigned, readToken, type ShownToken } from './tokens.js';
@@ -58,8 +57,7 @@ export class AccessControl implements PermitIssuer {
   }
 
   get status(): PolicyStatus {
-    const { digest, enforce } = this.#trust.policy.content;
-    return { digest, enforced: enforce, openToEverybody: !enforce && !isLoopback(this.#options.host) };
+    return statusOf(this.#options, this.#trust.policy.content);
   }
 
   /** The permit of a direct connection, which may show a token later. */

@@ -7,15 +7,30 @@ export interface PolicyStatus {
   /** The first 8 digits of the SHA-256 of the policy in force; empty without one. */
   readonly digest: string;
   readonly enforced: boolean;
-  /** It listens beyond loopback, and enforces no policy. */
+  /** It listens beyond loopback, and enforces no policy or takes anyone for a server. */
   readonly openToEverybody: boolean;
+}
+
+/** Who is taken for a server forwards writes and reads the log, and no grant is asked for. */
+function takesAnyPeer({ members, peerSecret, peerSecretFile }: ServerOptions): boolean {
+  return members.size > 1 && (peerSecret ?? peerSecretFile) === undefined;
+}
+
+/** How open a server is with these options and this policy. */
+export function statusOf(options: ServerOptions, { digest, enforce }: PolicyContent): PolicyStatus {
+  return {
+    digest,
+    enforced: enforce,
+    openToEverybody: (!enforce || takesAnyPeer(options)) && !isLoopback(options.host),
+  };
 }
 
 /** What a server says at each start and each new policy: what is open, and who cannot get in. */
 export function warningsOf(
-  { host, tls, auth }: ServerOptions,
+  options: ServerOptions,
   { enforce, owners }: PolicyContent,
 ): { readonly event: string; readonly message: string }[] {
+  const { host, tls, auth } = options;
   const hasPolicy = auth.policyFile !== undefined;
   const warnings = [];
   if (!enforce && !isLoopback(host)) {
@@ -24,8 +39,20 @@ export function warningsOf(
     const cure = hasPolicy ? 'take "enforce: false" out of the policy' : 'give it an auth.policyFile';
     warnings.push({ event: 'open_to_everybody', message: `${who} may do everything: ${cure}` });
   }
+  if (hasPolicy && takesAnyPeer(options)) {
+    const message =
+      'anyone who reaches this server can pose as another server, and so pass by the policy: give all servers a peerSecretFile';
+    warnings.push({ event: 'peers_without_secret', message });
+  }
+  return [
+    ...warnings,
+    ...unusableCredentials(options, owners).map((message) => ({ event: 'credentials_do_not_count', message })),
+  ];
+}
+
+function unusableCredentials({ host, tls, auth }: ServerOptions, owners: PolicyContent['owners']): string[] {
   const unusable = [
-    hasPolicy &&
+    auth.policyFile !== undefined &&
       tls.mode === 'off' &&
       !isLoopback(host) &&
       'tokens from other machines are refused without TLS: set tls.mode',
@@ -36,6 +63,5 @@ export function warningsOf(
       auth.jwksFile === undefined &&
       'the policy names subjects, and this server has no keys for signed tokens: set auth.jwksFile',
   ];
-  for (const message of unusable) if (message !== false) warnings.push({ event: 'credentials_do_not_count', message });
-  return warnings;
+  return unusable.filter((message) => message !== false);
 }

@@ -18,7 +18,7 @@ export function addAuthMetrics(registry: Registry, source: AuthMetricsSource): v
   const registers = [registry];
   new Gauge({
     name: 'zkl_auth_open_to_everybody',
-    help: '1 while this server listens beyond loopback and enforces no policy: anyone who reaches it may do everything.',
+    help: '1 while this server listens beyond loopback, and enforces no policy or has no secret between servers: anyone who reaches it may do everything.',
     registers,
     collect() {
       this.set(Number(source.status.openToEverybody));

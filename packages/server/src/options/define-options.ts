@@ -336,7 +336,7 @@ export const optionsSchema = z.strictObject({
   ),
   requirePolicy: boolean(
     false,
-    'Refuses to start beyond loopback without `auth.policyFile`. A policy with `enforce: false` will do.',
+    'Refuses to start beyond loopback without `auth.policyFile`, or without a secret between servers. A policy with `enforce: false` will do.',
   ),
   tls: tlsSchema.prefault({}),
   auth: authSchema.prefault({}),

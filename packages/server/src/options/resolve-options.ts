@@ -102,11 +102,11 @@ const RULES: readonly Rule[] = [
       : undefined,
   (options) =>
     (options.peerSecret ?? options.peerSecretFile) === undefined &&
-    !options.insecurePeers &&
+    (!options.insecurePeers || options.requirePolicy) &&
     reachableFromElsewhere(options)
       ? {
           key: 'peerSecret',
-          problem: `members off loopback (${offLoopback(options).join(', ')}) need one, the same on every server; or set insecurePeers: true`,
+          problem: `members off loopback (${offLoopback(options).join(', ')}) need one, the same on every server; ${options.requirePolicy ? 'with requirePolicy, insecurePeers will not do: who poses as a server needs no grant' : 'or set insecurePeers: true'}`,
         }
       : undefined,
   ({ tls, members }) => tlsContradiction(tls, members.size),

@@ -219,7 +219,7 @@ export type SecurityStatus = Message<"zkl.v1.SecurityStatus"> & {
   policyEnforced: boolean;
 
   /**
-   * It listens beyond loopback without an enforced policy: who reaches it may do everything.
+   * It listens beyond loopback, and lacks an enforced policy or a secret between servers.
    *
    * @generated from field: bool open_to_everybody = 3;
    */
