@@ -95,6 +95,17 @@ it('holds a lock through tokens of 2 s on every channel, and no call fails', { t
   expect(states.flat()).not.toContain('suspended');
 });
 
+it('goes on with the old token while servers refuse the new ones', { timeout: 120_000 }, async () => {
+  const trials = CHANNELS.map(async (channel) => {
+    let asked = 0;
+    const token = (): string => ((asked += 1) === 1 ? cluster.signed(1500) : `not-known-yet-${asked}`);
+    await using client = cluster.client(channel, { credentials: { token } });
+    await until(() => client.exists('/team/app').then(() => asked > 1), 60_000);
+    await expect(client.set('/team/app', 'after')).resolves.toHaveProperty('zxid');
+  });
+  await Promise.all(trials);
+});
+
 it('reads a token file of Windows, and reads it again when its token is replaced', async () => {
   const file = join(cluster.folder, 'app.token');
   await writeFile(file, `\ufeff${TOKENS.app}\r\n`, 'utf16le');

@@ -21,6 +21,8 @@ export class TokenSource {
   readonly #token: Token;
   readonly #mayGoTo: (url: string) => boolean;
   #current: TokenAnswer | undefined;
+  /** The last signed token that a server took. */
+  #accepted: TokenAnswer | undefined;
   #asking: TokenAnswer | undefined;
   #answeredAtMs = 0;
   #staleAtMs = Infinity;
@@ -49,7 +51,12 @@ export class TokenSource {
 
   /** A call was refused with this code. */
   onRefused(code: string | undefined): void {
-    if (code === 'CREDENTIALS_REFUSED') this.#staleAtMs = 0;
+    if (code !== 'CREDENTIALS_REFUSED') return;
+    // Servers may not have the issuer's new key yet: the token before gets one more try.
+    const before = this.#accepted ?? this.#current;
+    this.#staleAtMs = before === this.#current ? 0 : Infinity;
+    this.#current = before;
+    this.#accepted = undefined;
   }
 
   /**
@@ -72,6 +79,7 @@ export class TokenSource {
       else arm(holdsMs / 50);
     };
     if (used === this.#current) this.#staleAtMs = performance.now() + holdsMs;
+    this.#accepted = used;
     arm(holdsMs * 0.8);
     return () => {
       clearTimeout(timer);
