@@ -112,6 +112,8 @@ it('lets a program go on whose caller is renamed', async () => {
   await using client = sdkOf('writer');
   await client.create('/renamed');
   await setPolicy(POLICY.replaceAll(' writer', ' author'));
+  // By this answer it has its next stream.
+  await expect(client.get('/renamed')).rejects.toMatchObject({ code: 'NO_AUTH' });
   expect((await client.set('/renamed', 'a')).stat.version).toBe(1);
 });
 

@@ -86,6 +86,22 @@ it('ends no session by a change of the policy, not even one that ends with its c
   await sessions.close({ session });
 });
 
+it('gives all writes of a stream one name, so that none is applied behind a refused one', async () => {
+  const writeOf = (requestId: number) => ({
+    command: { kind: 'set', path: '/top/app', data: null, expectedVersion: -1 } as const,
+    tags: { writeId: { clientId: 'n'.repeat(22), requestId, answeredThrough: 0 } },
+  });
+  await exchange(guarded.as('ops'), [writeOf(1)]);
+  const stream = await StreamClient.open(guarded.as('writer'));
+  for (const requestId of [1, 2]) {
+    stream.write(writeOf(requestId));
+    expect(await stream.nextReplies(1)).toMatchObject([{ code: 'CLIENT_FORGOTTEN' }]);
+    await guarded.setPolicy(`enforce: false\n${POLICY}`);
+  }
+  await guarded.setPolicy(POLICY.replaceAll(' writer', ' author'));
+  expect(await goodbyeOf(stream)).toBe('CONNECTION_LOSS');
+});
+
 it('judges a read that has waited by the policy at its answer', async () => {
   const atLeastZxid = (await guarded.ops.set({ path: '/top/app' })).header!.zxid + 1n;
   const request = { path: '/top/app', read: { consistency: Consistency.LOCAL, atLeastZxid } };

@@ -8,6 +8,7 @@ import { parsePolicy } from './parse-policy.js';
 import { Permit } from './permit.js';
 import { Refusals } from './refusals.js';
 import { readToken } from './tokens.js';
+import { WriteNamer } from './write-namer.js';
 
 const GRANTS = 1_000;
 const ROUNDS = 1_000;
@@ -26,6 +27,7 @@ const issuer = {
   check: readToken,
 };
 const permit = new Permit(issuer, { encrypted: false, certificate: undefined, address: undefined });
+const namer = new WriteNamer(permit);
 
 const calls = tops.map((top) => {
   const path = `${top}/config/limits`;
@@ -51,6 +53,6 @@ function measure(what: string, call: (one: (typeof calls)[number]) => unknown): 
 
 measure('check a write', ({ reader }) => permit.checkCommand(reader));
 measure('check a read', ({ path }) => permit.check(QUERY_NEEDS.get(QUERY_GET), path));
-measure('name the caller of a write', ({ command }) => permit.named(command, LEVEL_OF_CALLERS));
+measure('name the caller of a write', ({ command }) => namer.named(command, LEVEL_OF_CALLERS));
 console.log(`read the policy: ${medianMs(3, () => parsePolicy(text, 'bench')).toFixed(0)} ms`);
 if (refusals.counts.length > 0) throw new Error('calls were refused: the figures are of something else');

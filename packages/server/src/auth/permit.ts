@@ -1,12 +1,4 @@
-import {
-  asCaller,
-  HAS_WRITE_ID,
-  LEVEL_OF_CALLERS,
-  TIMER_MS_MAX,
-  type CommandReader,
-  type ErrorCode,
-  type Result,
-} from '@zkl/wire';
+import { TIMER_MS_MAX, type CommandReader, type ErrorCode, type Result } from '@zkl/wire';
 import type { AuditEntry, AuditLog } from '../observability/audit-log.js';
 import { rejected, shownPath, type Failure } from '../request/failure.js';
 import { linesOfWrite } from './audit-write.js';
@@ -110,12 +102,6 @@ export class Permit {
     if (failure !== undefined || !reader.hasWriteId) return failure;
     const isLong = reader.clientChars >= CLIENT_ID_CHARS_MIN;
     return isLong ? undefined : this.#refuse('BAD_ARGUMENTS', methodOf(reader), SHORT_ID);
-  }
-
-  /** A command as it goes into a log of this level: with the caller that its client id is bound to. */
-  named(command: Uint8Array, level: number): Uint8Array {
-    const isNamed = level >= LEVEL_OF_CALLERS && this.isEnforced && ((command[0] ?? 0) & HAS_WRITE_ID) !== 0;
-    return isNamed ? asCaller(this.#identity.caller.nameBytes, command, pooled) : command;
   }
 
   /** Audits a write that was passed on, with its result or with why there is none. */
@@ -224,8 +210,4 @@ export class Permit {
 
 function methodOf({ kind }: CommandReader): string {
   return (KIND_NEEDS.get(kind) ?? UNKNOWN).method;
-}
-
-function pooled(bytes: number): Uint8Array {
-  return Buffer.allocUnsafe(bytes);
 }

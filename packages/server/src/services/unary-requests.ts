@@ -21,6 +21,7 @@ import {
 import { CommandReader } from '@zkl/wire';
 import { NEEDS } from '../auth/needs.js';
 import type { Permit } from '../auth/permit.js';
+import { WriteNamer } from '../auth/write-namer.js';
 import { toConnectError } from '../errors/connect-error.js';
 import type { LevelGate } from '../levels/level-gate.js';
 import type { Admission } from '../request/admission.js';
@@ -142,7 +143,7 @@ export class UnaryRequests {
     if (permit !== undefined && !commandReader.read(command, 0, command.length)) return rejected('MARSHALLING_ERROR');
     const failure = permit?.checkCommand(commandReader) ?? this.#dependencies.levelGate.refusal(command[0]);
     if (failure !== undefined) return failure;
-    const operation = permit?.named(command, this.state.rules.level) ?? command;
+    const operation = permit === undefined ? command : new WriteNamer(permit).named(command, this.state.rules.level);
     if (operation.byteLength <= this.writeBytesMax) return operation;
     return rejected('MESSAGE_TOO_LARGE', { message: tooLargeWords(operation.byteLength, this.writeBytesMax) });
   }

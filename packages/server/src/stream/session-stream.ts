@@ -17,6 +17,7 @@ import {
 } from '@zkl/wire';
 import { CLASS_NEEDS, NEEDS } from '../auth/needs.js';
 import type { Permit } from '../auth/permit.js';
+import { WriteNamer } from '../auth/write-namer.js';
 import type { LevelGate } from '../levels/level-gate.js';
 import type { Admission } from '../request/admission.js';
 import { answerQuery, refusedReply } from '../request/answer-query.js';
@@ -67,6 +68,8 @@ const RETRY_MS = 20;
 /** How soon a message that was not admitted is tried again. */
 const ADMISSION_RETRY_MS = 5;
 
+const RENAMED = rejected('CONNECTION_LOSS', { message: 'The caller has another name now: attach again.' });
+
 /** What they read is used up within the call that has them read it: one is enough for all streams. */
 const operationReader = new OperationReader();
 const commandReader = new CommandReader();
@@ -84,6 +87,7 @@ export class SessionStream {
   readonly #dependencies: SessionStreamDependencies;
   readonly #port: StreamPort;
   readonly #permit: Permit | undefined;
+  readonly #namer: WriteNamer | undefined;
   readonly #leavePermit: (() => void) | undefined;
   readonly #attachment: StreamAttachment;
   readonly #output: StreamOutput;
@@ -120,6 +124,7 @@ export class SessionStream {
     this.#dependencies = dependencies;
     this.#port = port;
     this.#permit = permit;
+    this.#namer = permit && new WriteNamer(permit);
     this.#leavePermit = permit?.onChange(() => this.#checkAgain(permit));
     this.#output = new StreamOutput(port, dependencies.bounds, {
       onTold: (watcher) => {
@@ -244,6 +249,7 @@ export class SessionStream {
   #checkAgain(permit: Permit): void {
     const wrong = permit.check({ method: 'Attach' });
     if (wrong !== undefined) return this.end(wrong);
+    if (this.#namer?.isOutdated === true) return this.end(RENAMED);
     for (const watcher of this.#watchers.values()) {
       if (watcher.state === 'ended' || permit.check(NEEDS.watch, watcher.spec.path) === undefined) continue;
       this.#cancel(watcher);
@@ -329,7 +335,7 @@ export class SessionStream {
     const refusal = this.#permit?.checkCommand(command);
     if (refusal !== undefined) return { kind: 'refused', code: refusal.code, path: refusal.path, ticket };
     const granted = asGranted(command, bytes.subarray(bodyStart, bodyEnd), limits);
-    const named = this.#permit?.named(granted, this.#dependencies.state.rules.level) ?? granted;
+    const named = this.#namer?.named(granted, this.#dependencies.state.rules.level) ?? granted;
     if (named.length > limits.writeBytesMax) return { kind: 'refused', code: 'MESSAGE_TOO_LARGE', ticket };
     const write = new StreamWrite(named, command.hasWriteId, command.ordered, ticket);
     if (this.#permit?.auditsWrites === true) write.auditedFor = this.#permit;
@@ -450,6 +456,11 @@ export class SessionStream {
     }
     if (operation.kind === 'other') return this.#do(operation.bytes, operation.barrier);
     if (operation.state !== 'done') return false;
+    if (operation.hasLostItsId) {
+      // On its next stream the client knows that it has sent this write before.
+      this.end(RENAMED);
+      return false;
+    }
     const { result } = operation;
     if (result === undefined) {
       this.#refuse(operation);

@@ -1,5 +1,5 @@
 import type { Zxid } from '@zkl/consensus';
-import { decodeResult, type ErrorCode, type Result } from '@zkl/wire';
+import { decodeResult, KIND_AS, type ErrorCode, type Result } from '@zkl/wire';
 import type { Permit } from '../auth/permit.js';
 
 /** What is under way of one message of operations, for the bounds. */
@@ -33,11 +33,20 @@ export class StreamWrite {
     this.ticket = ticket;
   }
 
+  /** An attempt may have been applied, and the next one found the id with another caller. */
+  get hasLostItsId(): boolean {
+    const result = this.mayBeApplied && this.operation[0] === KIND_AS ? this.#decoded() : undefined;
+    return result?.kind === 'error' && result.code === 'CLIENT_FORGOTTEN';
+  }
+
+  #decoded(): Result | undefined {
+    return this.result instanceof Uint8Array ? decodeResult(this.result) : this.result;
+  }
+
   /** Audits it once: when it is done, read by its client or not, or when its stream ends before. */
   audit(): void {
     if (this.auditedFor === undefined) return;
-    const result = this.result instanceof Uint8Array ? decodeResult(this.result) : this.result;
-    this.auditedFor.auditWrite(this.operation, result ?? this.failure ?? 'OUTCOME_UNKNOWN');
+    this.auditedFor.auditWrite(this.operation, this.#decoded() ?? this.failure ?? 'OUTCOME_UNKNOWN');
     this.auditedFor = undefined;
   }
 }
