@@ -23,7 +23,7 @@ const READERS = 'ops app reader';
 const WRITERS = 'ops app writer';
 const at = { path: '/top/app/n' };
 
-/** A request of each method, and who may send it. It is written down apart from the server's table. */
+/** A request of each method, and who may send it: written down apart from the server's table. */
 const CASES: Readonly<Record<string, readonly [request: object, allowed: string]>> = {
   Create: [at, WRITERS],
   Set: [at, WRITERS],

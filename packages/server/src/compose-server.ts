@@ -34,7 +34,7 @@ import { rejected } from './request/failure.js';
 import { messageBytesMax, valueBytesPossible, writeBytesMax } from './request/message-sizes.js';
 import type { PeerView, ServerStatus } from './services/cluster-service.js';
 import { UnaryRequests } from './services/unary-requests.js';
-import { addServices } from './services/routes.js';
+import { addServices, type RoutesDependencies } from './services/routes.js';
 import type { Propose } from './session/session-endings.js';
 import { SessionAccess } from './session/session-access.js';
 import { compareStates } from './state/compare-states.js';
@@ -96,7 +96,6 @@ function putTogether(
   around: { readonly logStore: LogStore; readonly dependencies: ServerDependencies },
 ): ServerParts {
   const { logStore, dependencies } = around;
-  const readMaxBytes = messageBytesMax(options.limits);
   const accessControl = events.accessControl();
   const isEnforcing = (): boolean => accessControl.status.enforced;
   const replica = composeReplica(options, logger, {
@@ -125,25 +124,13 @@ function putTogether(
   const shutdown = new AbortController();
   // One listener for each open stream is no leak.
   setMaxListeners(0, shutdown.signal);
-  const { reflection, corsAllowedOrigins, timing: sessionTimeouts } = options;
+  const { reflection, timing: sessionTimeouts } = options;
   const shutdownSignal = shutdown.signal;
   const members = (): Members => reachableMembers(options, events.ownAddress());
   const asked = { status, members, view, levels, reflection, sessionTimeouts, memory: { state, history } };
   const services = { options, unary, coordination, shutdownSignal, ...asked };
-  const { grpc, arrivals } = grpcOf(options, readMaxBytes, logger, accessControl);
-  addStreams(grpc, { unary, coordination, shutdownSignal });
-  const serve = createHttpHandler({
-    arrivals,
-    accessControl,
-    valueBytesMax: valueBytesPossible(options.limits),
-    readMaxBytes,
-    corsAllowedOrigins,
-    hosts: [...options.allowedHosts, options.host, ...[...options.members.values()].map(({ host }) => host)],
-    logger,
-    metrics: metrics === undefined ? undefined : () => metrics.render(),
-    routes: (router) => addServices(guarded(addToBoth(router, grpc), accessControl), services),
-  });
-  dependencies.onCalls?.(grpc);
+  const waysIn = waysInto(services, logger, accessControl, metrics);
+  dependencies.onCalls?.(waysIn.direct.services);
   return {
     logStore,
     node,
@@ -153,13 +140,7 @@ function putTogether(
     status,
     admin: { whyNotReady: () => whyNotReady(view, node.status.standing), metrics: metrics?.render.bind(metrics) },
     withoutVotes: () => keeper.obstacle,
-    handleHttp: (request, response) => {
-      // So that nobody sends the next request on a connection that is about to end.
-      if (view.stopping && response instanceof ServerResponse) response.shouldKeepAlive = false;
-      serve(request, response);
-    },
-    handleStream: (stream, headers) => grpc.take(stream, headers),
-    direct: { services: grpc, readMaxBytes, arrivals, accessControl },
+    ...waysIn,
     open: () => view.open(),
     answered: (timeoutMs) => admission.whenEmpty(timeoutMs),
     shutdown: () => shutdown.abort(toConnectError(rejected('SHUTTING_DOWN'), view.leaderId)),
@@ -199,14 +180,41 @@ function connectState(
   };
 }
 
-function grpcOf(
-  { limits }: ServerOptions,
-  readMaxBytes: number,
+/** The services by every protocol, all behind the same access control. */
+function waysInto(
+  services: RoutesDependencies,
   logger: Logger,
   accessControl: AccessControl,
-): { readonly grpc: PlainGrpc; readonly arrivals: ArrivingRequests } {
-  const arrivals = new ArrivingRequests({ bytesMax: limits.requestBytesInFlightMax, timeoutMs: REQUEST_ARRIVES_MS });
-  return { grpc: new PlainGrpc({ readMaxBytes, arrivals, logger, accessControl }), arrivals };
+  metrics: ServerMetrics | undefined,
+): Pick<ServerParts, 'handleHttp' | 'handleStream' | 'direct'> {
+  const { options, view } = services;
+  const readMaxBytes = messageBytesMax(options.limits);
+  const arrivals = new ArrivingRequests({
+    bytesMax: options.limits.requestBytesInFlightMax,
+    timeoutMs: REQUEST_ARRIVES_MS,
+  });
+  const grpc = new PlainGrpc({ readMaxBytes, arrivals, logger, accessControl });
+  addStreams(grpc, services);
+  const serve = createHttpHandler({
+    arrivals,
+    accessControl,
+    valueBytesMax: valueBytesPossible(options.limits),
+    readMaxBytes,
+    corsAllowedOrigins: options.corsAllowedOrigins,
+    hosts: [...options.allowedHosts, options.host, ...[...options.members.values()].map(({ host }) => host)],
+    logger,
+    metrics: metrics === undefined ? undefined : () => metrics.render(),
+    routes: (router) => addServices(guarded(addToBoth(router, grpc), accessControl), services),
+  });
+  return {
+    handleHttp: (request, response) => {
+      // So that nobody sends the next request on a connection that is about to end.
+      if (view.stopping && response instanceof ServerResponse) response.shouldKeepAlive = false;
+      serve(request, response);
+    },
+    handleStream: (stream, headers) => grpc.take(stream, headers),
+    direct: { services: grpc, readMaxBytes, arrivals, accessControl },
+  };
 }
 
 /** The streams of the hot path, beside Connect. */

@@ -48,11 +48,11 @@ function medianMs(rounds: number, run: () => unknown): number {
 }
 
 function measure(what: string, call: (one: (typeof calls)[number]) => unknown): void {
-  console.log(`${what}: ${((medianMs(ROUNDS, () => calls.forEach(call)) * 1000) / GRANTS).toFixed(3)} us`);
+  process.stdout.write(`${what}: ${((medianMs(ROUNDS, () => calls.forEach(call)) * 1000) / GRANTS).toFixed(3)} us\n`);
 }
 
 measure('check a write', ({ reader }) => permit.checkCommand(reader));
 measure('check a read', ({ path }) => permit.check(QUERY_NEEDS.get(QUERY_GET), path));
 measure('name the caller of a write', ({ command }) => namer.named(command, LEVEL_OF_CALLERS));
-console.log(`read the policy: ${medianMs(3, () => parsePolicy(text, 'bench')).toFixed(0)} ms`);
+process.stdout.write(`read the policy: ${medianMs(3, () => parsePolicy(text, 'bench')).toFixed(0)} ms\n`);
 if (refusals.counts.length > 0) throw new Error('calls were refused: the figures are of something else');

@@ -15,7 +15,7 @@ const RSA_BITS_MIN = 2048;
 const keySetSchema = z.object({ keys: z.array(z.record(z.string(), z.unknown())).max(KEYS_MAX) });
 
 /**
- * Reads a JSON Web Key Set. It leaves out keys for encryption, which issuers list beside the others.
+ * Reads a JSON Web Key Set. It leaves out keys for encryption, which issuers list there too.
  *
  * @throws {@link ServerError} `CONFIGURATION`
  */

@@ -89,7 +89,7 @@ export class YamlReader {
   }
 }
 
-/** A text of the file as a message shows it. Blanks that only look like plain ones are spelled out. */
+/** A text of the file as a message shows it. No-break spaces are spelled out. */
 export function quoted(text: string): string {
   return JSON.stringify(text.length > 100 ? `${text.slice(0, 100)}...` : text).replaceAll('\u00a0', '\\u00a0');
 }

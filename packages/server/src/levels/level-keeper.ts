@@ -89,7 +89,7 @@ export class LevelKeeper {
     return Math.max((store.format ?? FIRST_FORMAT) - FIRST_FORMAT, state.rules.level);
   }
 
-  /** The level at which the cluster stops rising. One that any server is prepared for is finished. */
+  /** Where the cluster stops rising. A level that any server is prepared for is finished. */
   get goal(): number {
     const { levelMax, levelWanted } = this.#dependencies;
     return Math.min(levelMax, Math.max(levelWanted(), this.prepared, ...this.members.map(({ prepared }) => prepared)));
