@@ -53,9 +53,9 @@ async function freePort(): Promise<number> {
 }
 
 export async function membersOf(size: number): Promise<Record<string, string>> {
-  const members: Record<string, string> = {};
-  for (let id = 1; id <= size; id += 1) members[id] = `127.0.0.1:${await freePort()}`;
-  return members;
+  const ports = new Set<number>();
+  while (ports.size < size) ports.add(await freePort());
+  return Object.fromEntries([...ports].map((port, at) => [at + 1, `127.0.0.1:${port}`]));
 }
 
 /** A cluster of one on a free port, serving. */

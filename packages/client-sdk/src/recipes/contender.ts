@@ -1,7 +1,7 @@
 import { isZklError, makeError } from '../api/zkl-error.js';
 import type { Session } from '../api/session.js';
 import { SessionHolding, type AcquireOptions, type Holding } from './holding.js';
-import { giveBack, PATIENTLY, Removal, type OwnZnode } from './own-znode.js';
+import { giveBack, PATIENTLY, Removal, type OnLoss, type OwnZnode } from './own-znode.js';
 import { PlacesAhead, type Ahead } from './places.js';
 import { takePlace, type OwnPlace, type PlaceTerms } from './take-place.js';
 import { limitIfAny, untilAborted, closedError } from './until-aborted.js';
@@ -106,6 +106,7 @@ export class Contender implements OwnZnode {
       this.#removal ??= new Removal(this.#session, this, this.#seenAt);
       const end = await this.#untilGone(`${this.#terms.folder}/${inTheWay.name}`, ahead.zxid, ahead === guess, signal);
       this.#session.signal.throwIfAborted();
+      if (this.#removal.failure !== undefined) throw this.#removal.failure;
       if (this.#removal.isKnown) return false;
       if (end === 'isUnknown' || (end === 'isGone' && !isSecond)) continue;
       this.#isFirst = isNext;
@@ -116,7 +117,7 @@ export class Contender implements OwnZnode {
 
   /** What it is to be first. */
   hold(): Holding {
-    const follow = (callback: () => void): (() => void) => {
+    const follow = (callback: OnLoss): (() => void) => {
       this.#removal ??= new Removal(this.#session, this, this.#seenAt);
       return this.#removal.tell(callback);
     };
@@ -130,7 +131,7 @@ export class Contender implements OwnZnode {
     await giveBack(this.#session, this);
   }
 
-  /** False when it was refused, as a `set` may be where a `delete` is not. */
+  /** False when it failed, as a `set` may where a `delete` does not. */
   async #leaveMarked(): Promise<boolean> {
     const { path, czxid } = this;
     const leaving = this.#session.transaction().when(path, { czxid });
@@ -141,7 +142,7 @@ export class Contender implements OwnZnode {
         .run(PATIENTLY);
       return committed;
     } catch (error) {
-      if (isZklError(error) && error.outcome === 'rejected') return false;
+      if (isZklError(error)) return false;
       throw error;
     }
   }

@@ -1,5 +1,6 @@
 import type { Session } from '../api/session.js';
 import { onAbort } from '../signals/on-abort.js';
+import type { OnLoss } from './own-znode.js';
 
 /** How long to wait until something is acquired. */
 export interface AcquireOptions {
@@ -27,7 +28,10 @@ export interface Holding extends AsyncDisposable {
    * hold it. Look at it again after every pause: it looks at the clock when it is read.
    */
   readonly signal: AbortSignal;
-  /** Gives it back. Resolves when others can have it. Releasing it again does nothing. */
+  /**
+   * Gives it back. Resolves when others can have it. Releasing it again does nothing. When the
+   * cluster refuses, it rejects, and the client goes on trying for as long as the session lasts.
+   */
   release(): Promise<void>;
 }
 
@@ -59,7 +63,7 @@ export class SessionHolding implements Holding {
     session: Session,
     token: bigint,
     giveBack: () => Promise<void>,
-    follow?: (callback: () => void) => () => void,
+    follow?: (callback: OnLoss) => () => void,
   ) {
     this.token = token;
     this.#session = session;
@@ -88,9 +92,9 @@ export class SessionHolding implements Holding {
     await this.release();
   }
 
-  #followLater(follow: (callback: () => void) => () => void): void {
+  #followLater(follow: (callback: OnLoss) => () => void): void {
     const timer = setTimeout(() => {
-      const stop = follow(() => this.#onTakenAway());
+      const stop = follow((failure) => this.#onTakenAway(failure));
       if (this.#ended === undefined) this.#stopFollowing = stop;
       else stop();
     }, FOLLOW_AFTER_MS);
@@ -98,9 +102,9 @@ export class SessionHolding implements Holding {
   }
 
   /** A session that ended took it along. */
-  #onTakenAway(): void {
+  #onTakenAway(failure: Error | undefined): void {
     if (this.#session.signal.aborted) this.#onSessionEnd();
-    else this.#end(new Error('It was taken away: its znode was deleted'));
+    else this.#end(failure ?? new Error('It was taken away: its znode was deleted'));
   }
 
   #onSessionEnd(): void {

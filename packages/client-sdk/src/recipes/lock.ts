@@ -79,9 +79,13 @@ export class Lock {
     const again = this.#options.reentrant === true ? this.#enter() : undefined;
     if (again !== undefined) return again;
     const contender = await Contender.join(this.#session, this.#terms, undefined);
-    if (await contender.isFree()) return contender.hold();
-    await contender.leave();
-    return undefined;
+    let holding: Holding | undefined;
+    try {
+      if (await contender.isFree()) holding = contender.hold();
+    } finally {
+      if (holding === undefined) await contender.leave();
+    }
+    return holding;
   }
 
   #enter(): Holding | undefined {

@@ -1,7 +1,9 @@
 import type { Calls } from '../api/calls.js';
 import { isZklError } from '../api/zkl-error.js';
 import type { CallOptions } from '../api/call-options.js';
+import type { Session } from '../api/session.js';
 import type { Watch } from '../api/watch.js';
+import { pause } from './lasting.js';
 
 /** Operations that must not be left half known are given all the time that their session has. */
 export const PATIENTLY = { timeoutMs: 3_600_000 } as const;
@@ -55,14 +57,25 @@ export async function removeOwn(
   return branch === 'then';
 }
 
-/** The same where it is as well that it is gone, with its session or otherwise. */
-export async function giveBack(calls: Pick<Calls, 'transaction'>, own: OwnZnode): Promise<void> {
+/**
+ * The same where it is as well that it is gone, with its session or otherwise. When that is
+ * refused, as by a mistake in the policy, the caller hears of it. It is then tried again for as
+ * long as the session lasts: a place that stayed would keep all others waiting.
+ */
+export async function giveBack(session: Session, own: OwnZnode): Promise<void> {
   try {
-    await removeOwn(calls, own, PATIENTLY);
+    await removeOwn(session, own, PATIENTLY);
   } catch (error) {
-    if (!isZklError(error, 'SESSION_EXPIRED') && !isZklError(error, 'CLIENT_CLOSED')) throw error;
+    if (isZklError(error, 'SESSION_EXPIRED') || isZklError(error, 'CLIENT_CLOSED')) return;
+    pause(session.signal)
+      .then(() => (session.signal.aborted ? undefined : giveBack(session, own)))
+      .catch(() => undefined);
+    throw error;
   }
 }
+
+/** Is told that a znode was removed, or why it can no longer be watched. */
+export type OnLoss = (failure?: Error) => void;
 
 /**
  * Hears when somebody removes a znode, or when it cannot be watched any more: a holder that would
@@ -73,28 +86,34 @@ export class Removal {
   readonly #watch: Watch;
   #isIgnored = false;
   #isKnown = false;
-  #callback: (() => void) | undefined;
+  #failure: Error | undefined;
+  #callback: OnLoss | undefined;
 
   /** @param from - A state in which it was there. */
   constructor(calls: Pick<Calls, 'watch'>, { path, czxid }: OwnZnode, from: bigint) {
-    const onEnd = (): void => this.#onEnd();
+    const onEnd = (): void => this.#onEnd(undefined);
     this.#watch = calls.watch(path, { types: ['deleted'], from });
     this.#watch
       .forEach((event) => {
         // A snapshot may show another one of its name.
         if (event.type !== 'reset' || event.nodes.every(({ stat }) => stat.czxid !== czxid)) onEnd();
       })
-      .then(onEnd, onEnd);
+      .then(onEnd, (error: Error) => this.#onEnd(error));
   }
 
   get isKnown(): boolean {
     return this.#isKnown;
   }
 
+  /** Why it cannot be watched, if that is what is known. Then the znode may still be there. */
+  get failure(): Error | undefined {
+    return this.#failure;
+  }
+
   /** Calls back when it is known. Returns how to listen no more, to anything. */
-  tell(callback: () => void): () => void {
+  tell(callback: OnLoss): () => void {
     this.#callback = callback;
-    if (this.#isKnown) callback();
+    if (this.#isKnown) callback(this.#failure);
     return () => this.ignore();
   }
 
@@ -104,11 +123,12 @@ export class Removal {
     this.#watch.close();
   }
 
-  #onEnd(): void {
+  #onEnd(failure: Error | undefined): void {
     if (this.#isIgnored) return;
     this.#isKnown = true;
+    this.#failure = failure;
     const callback = this.#callback;
     this.ignore();
-    callback?.();
+    callback?.(failure);
   }
 }

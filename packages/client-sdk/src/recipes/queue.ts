@@ -20,7 +20,7 @@ import type { Session } from '../api/session.js';
 import { joinSignals } from '../signals/join-signals.js';
 import { SessionHolding, type AcquireOptions, type Holding } from './holding.js';
 import { Lock } from './lock.js';
-import { ensureFolder, giveBack, PATIENTLY, Removal, type OwnZnode } from './own-znode.js';
+import { ensureFolder, giveBack, PATIENTLY, Removal, type OnLoss, type OwnZnode } from './own-znode.js';
 import { queueOf } from './places.js';
 import { limitOf, reasonOf, untilAborted } from './until-aborted.js';
 
@@ -158,7 +158,7 @@ class ClaimedItem implements QueueItem {
     this.#item = item;
     this.#claim = claim;
     this.data = data;
-    const follow = (callback: () => void) => new Removal(session, claim, claim.czxid).tell(callback);
+    const follow = (callback: OnLoss) => new Removal(session, claim, claim.czxid).tell(callback);
     this.#holding = new SessionHolding(session, claim.czxid, () => this.#putBack(), follow);
   }
 

@@ -41,6 +41,8 @@ export async function takePlace(session: Session, terms: PlaceTerms): Promise<Ow
       known.add(parent);
       return place;
     } catch (error) {
+      // There may be a place whose name nobody knows, and only the end of the session removes it.
+      if (isZklError(error) && error.outcome === 'unknown') await session.close();
       // With all folders in the write, it is the client's root that is missing.
       if (!isZklError(error, 'NO_NODE') || missing.length === foldersAbove(folder).length) throw error;
       missing = await missingAbove(session, folder);

@@ -1,0 +1,42 @@
+import { createClient } from '@zkl/client-sdk';
+import { Lock } from '@zkl/client-sdk/recipes/lock';
+import { expect, it } from 'vitest';
+import { Cleanup, until } from '../edge/support.js';
+import { APP_GRANT, POLICY, startGuarded, tokenOf } from './support.js';
+
+const PATH = '/top/app/lock';
+
+it('frees a lock whose holder and waiter had no grant for a moment', async () => {
+  await using cleanup = new Cleanup();
+  const { baseUrl, setPolicy } = await startGuarded(cleanup);
+  await using client = createClient({ endpoints: [baseUrl], credentials: { token: tokenOf('app') } });
+  const [holder, waiter] = await Promise.all([client.session(), client.session()]);
+  const held = await new Lock(holder, PATH).acquire();
+  const waiting = new Lock(waiter, PATH).acquire().catch((error: unknown) => error);
+  await until('the waiter to queue', async () => (await client.exists(PATH))?.numChildren === 2);
+
+  await setPolicy(POLICY.replace(APP_GRANT, ''));
+  await until('the holder to hear of it', () => held.signal.aborted);
+  expect(held.signal.reason).toMatchObject({ code: 'NO_AUTH' });
+  expect(await waiting).toMatchObject({ code: 'NO_AUTH' });
+  await expect(held.release()).rejects.toMatchObject({ code: 'NO_AUTH' });
+
+  await setPolicy(POLICY);
+  const next = await new Lock(waiter, PATH).acquire({ timeoutMs: 60_000 });
+  expect(next.token).toBeGreaterThan(held.token);
+  expect(holder.signal.aborted).toBe(false);
+});
+
+it('leaves no place of a waiter whose watches are refused', async () => {
+  await using cleanup = new Cleanup();
+  const { baseUrl } = await startGuarded(cleanup, { limits: { watchesPerStreamMax: 1 } });
+  await using client = createClient({ endpoints: [baseUrl], credentials: { token: tokenOf('app') } });
+  const [holder, waiter] = await Promise.all([client.session(), client.session()]);
+  await new Lock(holder, PATH).acquire();
+  // This leaves a gap in the numbers of the places.
+  await new Lock(waiter, PATH).tryAcquire();
+  await waiter.watch('/top/app/a').ready();
+
+  await expect(new Lock(waiter, PATH).acquire()).rejects.toMatchObject({ code: 'TOO_MANY_WATCHES' });
+  await until('the holder to be alone', async () => (await client.exists(PATH))?.numChildren === 1);
+});
