@@ -9,6 +9,7 @@ import { cpuTimeMs } from './cpu-time.js';
 export async function withCluster<T>(
   options: {
     readonly servers: number;
+    readonly tls?: boolean | undefined;
     readonly serverArgs?: readonly string[] | undefined;
     readonly environment?: Readonly<Record<string, string>> | undefined;
   },
@@ -21,6 +22,7 @@ export async function withCluster<T>(
     const cluster = await startProcessCluster({
       folder,
       size,
+      tls: options.tls,
       environment,
       serverProgram: server.program,
       serverArgs: ['--log-level', 'warn', ...serverArgs],

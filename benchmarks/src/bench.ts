@@ -2,6 +2,7 @@
 import { Command, InvalidArgumentError } from 'commander';
 import { benchProfile } from './bench-profile.js';
 import { benchRestart } from './bench-restart.js';
+import { benchTls } from './bench-tls.js';
 import { benchWrites } from './bench-writes.js';
 import { benchLocks } from './locks/bench-locks.js';
 import { compareCommand, reportCommand } from './compare/command.js';
@@ -62,5 +63,13 @@ program
   .option('--no-peers', 'measure zkl alone')
   .option('--no-install', 'leave out what is not installed')
   .action((options: Parameters<typeof benchLocks>[0]) => benchLocks(options, print));
+program
+  .command('tls')
+  .description('writes, failover and memory with TLS everywhere, beside clear text')
+  .option('--rounds <n>', 'of writes, in turns', positive, 11)
+  .option('--seconds <n>', 'of each turn', Number, 1)
+  .option('--clients <n>', 'that are idle, and that lose their leader', positive, 1_000)
+  .option('--kills <n>', 'of the leader', positive, 3)
+  .action((options: Parameters<typeof benchTls>[0]) => benchTls(options, print));
 program.addCommand(compareCommand()).addCommand(reportCommand());
 await program.parseAsync();

@@ -4,6 +4,8 @@ import { Latencies } from './latencies.js';
 /** A load of writes. */
 export interface WriteLoadOptions {
   readonly endpoints: readonly string[];
+  /** Default: a plain client of the endpoints. */
+  readonly makeClient?: () => Client;
   /** SDK clients that share the calls. */
   readonly clients: number;
   /** Calls under way at any time, of all clients together. */
@@ -22,8 +24,8 @@ export class WriteLoad implements AsyncDisposable {
 
   private constructor(options: WriteLoadOptions) {
     this.#options = options;
-    const { endpoints } = options;
-    this.#clients = Array.from({ length: options.clients }, () => createClient({ endpoints }));
+    const { endpoints, makeClient = () => createClient({ endpoints }) } = options;
+    this.#clients = Array.from({ length: options.clients }, makeClient);
     this.#value = new Uint8Array(options.valueBytes).map((_, index) => 32 + (index % 90));
   }
 

@@ -59,7 +59,7 @@ async function sendOnEach(connections: number, bytes: Buffer): Promise<void> {
 function through(raw: Socket, send: (bytes: Buffer) => unknown): Duplex {
   const write = (bytes: Buffer, _: unknown, done: () => void): void =>
     void Promise.resolve(send(bytes)).then(() => done());
-  const stream = new Duplex({ read: () => undefined, write });
+  const stream = new Duplex({ allowHalfOpen: false, read: () => undefined, write });
   raw.on('data', (bytes) => stream.push(bytes)).on('close', () => stream.push(null));
   return stream;
 }
@@ -124,10 +124,11 @@ it.each(OPENINGS)('a renegotiation within %s ends the connection', async (protoc
   const secure = await handshake(port, files, { maxVersion: 'TLSv1.2', ALPNProtocols: [protocol] });
   secure.resume().write(opening, 'latin1');
   await once(secure, 'data');
+  sockets.push(secure);
   let isRenegotiated = false;
   secure.renegotiate({}, (error) => (isRenegotiated = error === null));
   secure.write('\0');
-  await until('its end', () => secure.destroyed, 30_000);
+  await until('its end', () => secure.destroyed || secure.readableEnded, 30_000);
   expect(isRenegotiated).toBe(false);
 });
 
