@@ -10,6 +10,7 @@ import { peerTargets } from './targets/peer.js';
 import { peerWordTargets } from './targets/peer-words.js';
 import { stateMachineTargets } from './targets/state-machine.js';
 import { textTargets } from './targets/text.js';
+import { tlsTargets } from './targets/tls.js';
 import { wireTargets } from './targets/wire.js';
 
 /** Every target there is. */
@@ -21,6 +22,7 @@ export const allTargets: readonly FuzzTarget[] = [
   ...stateMachineTargets,
   ...textTargets,
   ...authTargets,
+  ...tlsTargets,
   ...clientTargets,
   ...hostileServerTargets,
   ...hostileWebTargets,

@@ -15,7 +15,7 @@ const SCALE = Number(process.env['ZKL_HOSTILE_SCALE'] ?? 1);
 // The servers run in this process, so an error that nobody handles fails the run.
 const cleanup = new Cleanup();
 const files = await (await newAuthority(cleanup)).server();
-const options = { tls: { ...files, mode: 'required' } } as const;
+const options = { tls: { ...files, mode: 'required', peers: 'required' } } as const;
 const cluster = await ChangingCluster.plan(cleanup, 2);
 const [server] = await Promise.all([cluster.start(1, options), cluster.start(2, options)]);
 const { port } = server.address;

@@ -2,7 +2,7 @@ import dns from 'node:dns';
 import { once } from 'node:events';
 import { copyFile, readdir, readFile, writeFile } from 'node:fs/promises';
 import { connect as connectHttp2 } from 'node:http2';
-import { connect, type AddressInfo } from 'node:net';
+import { connect, type AddressInfo, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { createServer as createTlsServer } from 'node:tls';
 import { createClient as createRpcClient } from '@connectrpc/connect';
@@ -179,6 +179,24 @@ describe('the SDK', () => {
     });
     expect(await outcomeOf(client.create('/by-proxy'))).toBe('served');
     expect(connections).toBeGreaterThanOrEqual(3);
+  });
+
+  it('lets the calls of a session wait while a certificate is wrong for a moment', async () => {
+    const files = await ours.server();
+    const { server, endpoints, log } = await start(files);
+    const sockets: Socket[] = [];
+    const dial = (to: { host: string; port: number }): Socket => sockets[sockets.push(connect(to)) - 1]!;
+    await using client = createClient({ endpoints, tls: { caFile }, connect: dial, timeoutMs: WAIT_MS });
+    await using session = await client.session({ timeoutMs: WAIT_MS });
+    await renew(files, await other.server());
+    await server.reload();
+    for (const socket of sockets.splice(0)) socket.destroy();
+    const outcome = outcomeOf(session.create('/patient'));
+    await log.says('tls_failed');
+    await until('several tries', () => sockets.length > 2, WAIT_MS);
+    await renew(files, await ours.server());
+    await server.reload();
+    expect(await outcome).toBe('served');
   });
 
   it('wants the name of the cluster with zkls+srv://, whatever DNS says', async () => {

@@ -19,7 +19,7 @@ afterAll(() => atEnd[Symbol.asyncDispose]());
 const [ours, other] = [await newAuthority(atEnd), await newAuthority(atEnd)];
 const { caFile } = ours;
 const good = await ours.server();
-const required = { ...good, mode: 'required' } as const;
+const required = { ...good, mode: 'required', peers: 'required' } as const;
 const optional = { ...good, mode: 'optional' } as const;
 
 async function pair(first: CreateServerOptions, second: CreateServerOptions): Promise<ChangingCluster> {
@@ -116,9 +116,34 @@ describe('links between servers', () => {
   });
 
   it('stay in clear text without a caFile, with a warning', async () => {
-    const cluster = await pair({ tls: { ...required, caFile: undefined } }, {});
+    const cluster = await pair({ tls: { ...good, mode: 'required', caFile: undefined } }, {});
     await cluster.whenWhole();
     expect(cluster.log.of('peers_in_clear_text')).toHaveLength(1);
+  });
+
+  it('go on with the options of the release before, and need TLS once there is a policy', async () => {
+    const tls = { ...good, mode: 'required', clientCertificates: 'required' } as const;
+    const cluster = await pair({ tls }, {});
+    await cluster.whenWhole();
+    expect(cluster.log.of('peer_tls_optional')).toHaveLength(1);
+    await cluster.start(1, {
+      tls,
+      auth: { policyFile: await fileWith('grants: [{ to: anyone, path: /, allow: [read] }]') },
+    });
+    await cluster.log.says('peer_dial_failed', 'over TLS only');
+  });
+
+  it('do not hide that a new certificate is wrong for the next ones', async () => {
+    const files = await ours.server();
+    const cluster = await pair({ tls: { ...required, ...files } }, { tls: required });
+    for (const next of [await ours.server(), await other.server(), await ours.server(['db1.example'])]) {
+      await renew(files, next);
+      await cluster.reload();
+    }
+    expect(cluster.log.of('certificate_invalid')).toEqual([
+      expect.stringContaining('no authority'),
+      expect.stringContaining('and not 127.0.0.1'),
+    ]);
   });
 
   it('carry a snapshot', async () => {

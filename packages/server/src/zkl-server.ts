@@ -80,7 +80,7 @@ export class ZklServer implements AsyncDisposable {
     this.#logger = logger;
     this.#dependencies = dependencies;
     this.#files = files;
-    this.#tls = options.tls.mode === 'off' ? undefined : new ServerTls(options.tls, logger, files);
+    this.#tls = options.tls.mode === 'off' ? undefined : new ServerTls(options, logger, files);
     this.#peers = peerSecurityOf(options, logger, files, this.#tls);
     this.#accessControl = new AccessControl(options, logger, files);
   }

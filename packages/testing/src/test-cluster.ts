@@ -101,7 +101,9 @@ export class TestCluster implements AsyncDisposable {
         initialClusterState: 'always',
         insecurePeers: true,
         ...options.server,
-        ...(certificates && { tls: { mode: 'required', ...certificates.server, ...options.server?.tls } }),
+        ...(certificates && {
+          tls: { mode: 'required', peers: 'required', ...certificates.server, ...options.server?.tls },
+        }),
         timing: { ...TIMING, ...options.server?.timing },
         limits: { ...LIMITS, ...options.server?.limits },
         serverId: id,

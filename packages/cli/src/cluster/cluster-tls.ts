@@ -59,7 +59,7 @@ export function tlsArgs(folder: string, { tls, policyFile }: ClusterFile, id: nu
   if (tls === undefined) return [];
   const own = resolve(folder, TLS_FOLDER, `server-${id}`);
   return [
-    ...['--tls-mode', 'required', '--tls-ca-file', resolve(folder, tls.caFile)],
+    ...['--tls-mode', 'required', '--tls-peers', 'required', '--tls-ca-file', resolve(folder, tls.caFile)],
     ...['--tls-cert-file', `${own}.pem`, '--tls-key-file', `${own}.key`],
     ...['--peer-secret-file', resolve(folder, SECRET_FILE)],
     ...(policyFile === undefined ? [] : ['--auth-policy-file', resolve(folder, policyFile)]),

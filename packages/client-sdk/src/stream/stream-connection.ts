@@ -187,7 +187,9 @@ export class StreamConnection {
       const { failure, address = '' } = this.#rounds.problem ?? {};
       // Credentials that have counted before may count again in a moment: those calls wait.
       const isTold =
-        isToldAtOnce(failure, !this.#everOpen && this.#rounds.pauses > 0) || this.#rounds.isAllTls(failure);
+        isToldAtOnce(failure, !this.#everOpen && this.#rounds.pauses > 0) ||
+        // Who was served before waits for the mistake to be mended: a lock must still be given back.
+        (!this.#everOpen && this.#rounds.isAllTls(failure));
       if (isTold && failure.detail !== undefined) this.#events.onRefused(failure.detail, address);
       this.#pause();
     } else this.#openAt(endpoint);

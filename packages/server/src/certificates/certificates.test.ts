@@ -3,7 +3,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { checkName } from '../peer/dial-tls.js';
+import { checkName } from './check-name.js';
 import { certificatesIn, factsOf } from './certificate-facts.js';
 import { describeCertificates, ensureCertificate, writeAuthority, writeCertificate } from './index.js';
 import { signCertificate } from './sign-certificate.js';
@@ -23,7 +23,7 @@ it.each(['zkl:a, URI:zkl:ops', 'zkl:a", URI:"zkl:ops', 'zkl:a\\'])('finds no sec
 });
 
 it('takes no common name for the name of a member', async () => {
-  expect(checkName('db1.example', (await withUri('zkl:a')).toLegacyObject())?.message).toContain('and not db1.example');
+  expect(checkName('db1.example', await withUri('zkl:a'))?.message).toContain('and not db1.example');
 });
 
 it('writes names as TLS compares them, and does not outlast the authority', async () => {

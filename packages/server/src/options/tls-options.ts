@@ -8,14 +8,24 @@ export interface TlsOptions extends Given {
   readonly clientCertificates: NonNullable<Given['clientCertificates']>;
 }
 
-/** Without a `caFile` a server has nothing to judge the certificates of others by. */
-export function settleTls(tls: Given): TlsOptions {
+/** Fills in these defaults. */
+export function settleTls({ tls, auth }: ParsedOptions): TlsOptions {
   const { mode, caFile } = tls;
   return {
     ...tls,
-    peers: tls.peers ?? (caFile === undefined || mode === 'auto' ? 'off' : mode),
+    peers: tls.peers ?? peersByDefault(tls, auth.policyFile !== undefined),
     clientCertificates: tls.clientCertificates ?? (caFile !== undefined || mode === 'auto' ? 'optional' : 'none'),
   };
+}
+
+/**
+ * Without a `caFile` a server has nothing to judge others by. And servers of the release before
+ * speak clear text to each other in every mode, so their options must not require TLS. They had no
+ * policy.
+ */
+function peersByDefault({ mode, caFile }: Given, hasPolicy: boolean): TlsOptions['peers'] {
+  if (caFile === undefined || mode === 'auto' || mode === 'off') return 'off';
+  return hasPolicy ? mode : 'optional';
 }
 
 const OWN_FILES = ['certFile', 'keyFile'] as const;

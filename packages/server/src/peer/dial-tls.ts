@@ -1,7 +1,8 @@
 import { X509Certificate } from 'node:crypto';
 import { isIP, type Socket } from 'node:net';
-import { checkServerIdentity, connect, type PeerCertificate, type SecureContext, type TLSSocket } from 'node:tls';
+import { connect, type SecureContext, type TLSSocket } from 'node:tls';
 import type { ServerId } from '@zkl/consensus';
+import { checkName } from '../certificates/check-name.js';
 import { PEER_MAGIC } from '../port/protocol-sniffer.js';
 import type { PeerError } from './peer-error.js';
 
@@ -22,18 +23,11 @@ export function startTls(socket: Socket, host: string, secureContext: SecureCont
   socket.on('error', () => undefined).write(PEER_MAGIC);
   const servername = isIP(host) === 0 ? host : '';
   const options = { socket, host, servername, secureContext, rejectUnauthorized: true };
-  const secure = connect({ ...options, checkServerIdentity: (_, certificate) => checkName(host, certificate) });
+  const secure = connect({
+    ...options,
+    checkServerIdentity: (_, { raw }) => checkName(host, new X509Certificate(raw)),
+  });
   return secure.on('error', () => secure.destroy());
-}
-
-/** A common name does not count, though Node.js would fall back on it. */
-export function checkName(host: string, certificate: PeerCertificate): Error | undefined {
-  const isNamed =
-    isIP(host) === 0
-      ? checkServerIdentity(host, { ...certificate, subject: { ...certificate.subject, CN: '' } }) === undefined
-      : new X509Certificate(certificate.raw).checkIP(host.replace(/%.*/, '')) !== undefined;
-  if (isNamed) return undefined;
-  return new Error(`its certificate names ${certificate.subjectaltname ?? 'no host'}, and not ${host} as in members`);
 }
 
 /** What the error of a handshake means for whoever runs the servers. */

@@ -35,6 +35,11 @@ export function peerSecurityOf(
     );
     return { secrets };
   }
+  if (peers === 'optional' && options.tls.mode === 'required') {
+    const message =
+      'clients need TLS, but links between servers may fall back to clear text: set tls.peers to required';
+    logger.warn({ event: 'peer_tls_optional' }, message);
+  }
   const told = new Map<number, string>();
   const onClearText: PeerTls['onClearText'] = (peer, { message }) => {
     if (told.get(peer) === message) return;

@@ -3,6 +3,7 @@ import type { Watched, WatchedFiles } from '../files/watched-files.js';
 import type { Logger } from '../observability/logger.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 import { CertifiedClients } from './certified-clients.js';
+import { whyUnfitForPeers } from './own-certificate.js';
 import { TlsDoor, type DoorRules, type Handshaken } from './tls-door.js';
 import { watchTlsFiles, type TlsMaterial } from './tls-files.js';
 
@@ -26,11 +27,13 @@ export class ServerTls {
   #toldSinceMs = 0;
 
   /** @throws {@link ServerError} `CONFIGURATION` when the files cannot be used. */
-  constructor(options: ServerOptions['tls'], logger: Logger, files: WatchedFiles) {
+  constructor(server: ServerOptions, logger: Logger, files: WatchedFiles) {
+    const options = server.tls;
     this.#options = options;
     this.#logger = logger;
     this.#material = watchTlsFiles(options, files, (renewed) => {
       for (const door of Object.values(this.#doors)) door.renew(renewed);
+      this.#warnIfUnfit(server);
     });
     const { material } = this;
     const certificates = options.clientCertificates;
@@ -41,6 +44,7 @@ export class ServerTls {
         certificates: certificates === 'required' ? 'required' : 'none',
       }),
     };
+    this.#warnIfUnfit(server);
     if (material.untimely !== undefined)
       logger.error({ event: 'certificate_invalid' }, `${material.untimely}: nobody will trust it`);
   }
@@ -64,6 +68,15 @@ export class ServerTls {
         this.#certified.add(result.secure, result.material.authorities);
       done(result);
     });
+  }
+
+  #warnIfUnfit(server: ServerOptions): void {
+    const reason = whyUnfitForPeers(this.material, server);
+    if (reason === undefined) return;
+    this.#logger.error(
+      { event: 'certificate_invalid' },
+      `other servers will refuse new TLS links with this one: ${reason}`,
+    );
   }
 
   #tell(reason: string, address: string): void {

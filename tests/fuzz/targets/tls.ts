@@ -1,0 +1,56 @@
+import { X509Certificate } from 'node:crypto';
+import type { Socket } from 'node:net';
+import { PassThrough } from 'node:stream';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import fc from 'fast-check';
+import { factsOf } from '../../../packages/server/src/certificates/certificate-facts.js';
+import { signCertificate } from '../../../packages/server/src/certificates/sign-certificate.js';
+import { whenFirstRecord } from '../../../packages/server/src/tls/first-record.js';
+import { bytesOfText, must, type FuzzTarget } from '../engine/target.js';
+
+const BLANK = 'x'.repeat(48);
+const blank = await signCertificate({
+  use: 'client',
+  commonName: 'a',
+  expiresAtMs: 0,
+  names: [{ type: 'url', value: BLANK }],
+});
+const BLANK_DER = new X509Certificate(blank.cert).raw;
+
+/** The input becomes the one name of a certificate. */
+const names: FuzzTarget = {
+  name: 'certificate-names',
+  covers: ['packages/server/src/certificates/certificate-facts.ts'],
+  valid: fc
+    .array(fc.constantFrom('zkl:ops', ', URI:', ', DNS:', '"', '\\'))
+    .map((parts) => bytesOfText(parts.join(''))),
+  runs: 300,
+  run: (input) => {
+    const name = Buffer.from(input).toString('latin1').slice(0, BLANK.length).padStart(BLANK.length, 'x');
+    const der = Buffer.from(BLANK_DER);
+    der.write(name, der.indexOf(BLANK), 'latin1');
+    const found = factsOf(new X509Certificate(der)).names;
+    must(found.length === 1 && found[0] === name, `it has the names ${JSON.stringify(found)}`);
+    return name.includes(',') ? 'with a comma' : 'without';
+  },
+};
+
+const firstRecord: FuzzTarget = {
+  name: 'tls-first-record',
+  covers: ['packages/server/src/tls/first-record.ts'],
+  valid: fc.uint8Array({ maxLength: 255 }).map((body) => Uint8Array.of(0x16, 3, 1, 0, body.length, ...body)),
+  inputBytesMax: 1_024,
+  run: async (input) => {
+    const stream = new PassThrough();
+    for (let at = 2; at < input.length; at += 3) stream.write(input.subarray(at, at + 3));
+    let calls = 0;
+    whenFirstRecord(stream as unknown as Socket, Buffer.from(input.subarray(0, 2)), () => (calls += 1));
+    await nextTurn();
+    if (calls === 0) return stream.destroyed ? 'too long' : 'waits';
+    must(calls === 1 && (stream.read() as Buffer).equals(input), 'the handshake gets other bytes than came');
+    return 'whole';
+  },
+};
+
+/** What zkl itself reads of TLS; the rest is read by OpenSSL. */
+export const tlsTargets: readonly FuzzTarget[] = [names, firstRecord];
