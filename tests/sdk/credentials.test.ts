@@ -32,13 +32,20 @@ describe.each(CHANNELS)('over %s', (channel) => {
     expect((await failure(client.cluster.status())).code).toBe('NO_AUTH');
   });
 
+  it('is the caller of a signed token', async () => {
+    await using client = cluster.client(channel, { credentials: { token: cluster.signed(600_000) } });
+    expect(await client.cluster.whoami()).toMatchObject({ caller: 'app', by: 'jwt' });
+  });
+
   it.each([
     ['a wrong token', { token: 'a-wrong-one' }, /^CREDENTIALS_REFUSED.*token/],
     ['no token', undefined, /^NO_AUTH/],
     ['an issuer that fails', { token: () => Promise.reject(new Error('sealed')) }, /^CREDENTIALS_REFUSED.*sealed/],
   ])('tells calls and watches of %s, and does not wait for the deadline', async (_, credentials, words) => {
     await using client = cluster.client(channel, { credentials, timeoutMs: 3_600_000 });
+    await using pinned = cluster.client(channel, { credentials, timeoutMs: 3_600_000, discover: true, server: 2 });
     const calls = [
+      pinned.get('/team/app'),
       client.set('/team/app', 'x'),
       client.cluster.members(),
       client.watch('/team/app').forEach(() => undefined),
@@ -69,7 +76,7 @@ describe.each(CHANNELS)('over %s', (channel) => {
 /** Writes under a lock and a watch, through several tokens. Returns the states that it met. */
 async function holdThroughTokens(channel: ChannelName, path: string, expiresInMs: number): Promise<Session['state'][]> {
   let asked = 0;
-  const token = (): string => ((asked += 1), cluster.signed(expiresInMs));
+  const token = (): string => cluster.signed((asked += 1) === 1 ? 2000 : expiresInMs);
   await using client = cluster.client(channel, { credentials: { token } });
   await using session = await client.session({ timeoutMs: 30_000 });
   await using held = await new Lock(session, `${path}-lock`).acquire();

@@ -14,7 +14,7 @@ export const authCommands: readonly CommandSpec[] = [
     teaches:
       'A server looks your token or certificate up in its policy; a token counts first. Without ' +
       'either you are "anyone". It answers everybody, also without a majority. Each server reads ' +
-      'its own policy file: ask a certain one with --server.',
+      'its own policy file: ask a certain one by naming only it in --endpoints.',
     examples: ['whoami'],
     run: whoami,
   },

@@ -1,15 +1,16 @@
 import { create } from '@bufbuild/protobuf';
-import { ErrorDetailSchema, Outcome } from '@zkl/protocol/lean';
+import { ErrorDetailSchema, Outcome, type ErrorDetail } from '@zkl/protocol/lean';
 import { ERROR_CODES, type ErrorOutcome, type ErrorResult, type RefusedReply } from '@zkl/wire';
 import {
   deadlineError,
   interruptedError,
   overloadedError,
+  ownRefusal,
   type CallHistory,
   type Problem,
 } from '../errors/call-failure.js';
 import { toBigint } from '../codec/zxid.js';
-import { makeError, type ZklError } from '../api/zkl-error.js';
+import { isZklError, makeError, type ZklError } from '../api/zkl-error.js';
 import type { Operation } from './operation.js';
 import type { Refusal } from '../channel/channel.js';
 
@@ -98,4 +99,10 @@ export function toRefusal(reply: ErrorResult | RefusedReply): {
     hint: entry.hint,
   });
   return { failure: { kind: 'refused', code: '', message: '', detail }, outcome, retryable };
+}
+
+/** The error of a question as a refusal of all calls, if it says that the client is not let in. */
+export function whyNotLetIn(error: unknown): ErrorDetail | undefined {
+  if (!isZklError(error) || !['NO_AUTH', 'CREDENTIALS_REFUSED', 'TLS_FAILED'].includes(error.code)) return undefined;
+  return ownRefusal(error.code, error.message.replace(`${error.code}: `, ''), error.retryable).detail;
 }

@@ -16,6 +16,7 @@ import type { TokenAnswer } from '../credentials/token-source.js';
 import { AttachStream } from './attach-stream.js';
 import { ExchangeStream } from './exchange-stream.js';
 import { IdleStream } from './idle-stream.js';
+import { whyNotLetIn } from './operation-errors.js';
 import type { StreamConnectionEvents, StreamConnectionDependencies } from './pipeline-dependencies.js';
 import type { Origin } from './operation.js';
 import type { SessionStream, SessionStreamEnd, SessionStreamListener } from './session-stream.js';
@@ -173,6 +174,11 @@ export class StreamConnection {
     return route.kind === 'server' ? route.serverId : undefined;
   }
 
+  /** No server has told this client of a leader's epoch yet, on whichever stream. */
+  get #isNewClient(): boolean {
+    return !this.#everOpen && this.#dependencies.router.epoch === 0;
+  }
+
   #connectIfWanted(): void {
     if (this.#state === 'idle' && this.#events.isWanted()) this.#connect();
   }
@@ -185,10 +191,9 @@ export class StreamConnection {
     if (endpoint === undefined) {
       this.#rounds.tried.clear();
       const { failure, address = '' } = this.#rounds.problem ?? {};
-      // Credentials that have counted before may count again in a moment: those calls wait.
+      // Who was served before waits for the mistake to be mended: a lock must still be given back.
       const isTold =
-        isToldAtOnce(failure, !this.#everOpen && this.#rounds.pauses > 0) ||
-        // Who was served before waits for the mistake to be mended: a lock must still be given back.
+        isToldAtOnce(failure, this.#isNewClient && this.#rounds.pauses > 0) ||
         (!this.#everOpen && this.#rounds.isAllTls(failure));
       if (isTold && failure.detail !== undefined) this.#events.onRefused(failure.detail, address);
       this.#pause();
@@ -204,7 +209,12 @@ export class StreamConnection {
       if (pinned === undefined || this.#dependencies.router.byServerId(pinned) !== undefined) this.#connectIfWanted();
       else this.#pause();
     };
-    this.#dependencies.learnMembers().then(goOn, goOn);
+    this.#dependencies.learnMembers().then(goOn, (error: unknown) => {
+      // Else a new client that is not let in would only hear that its server was not found.
+      const detail = this.#isNewClient && whyNotLetIn(error);
+      if (detail) this.#events.onRefused(detail, 'the cluster');
+      goOn();
+    });
   }
 
   #openAt(endpoint: Endpoint): void {

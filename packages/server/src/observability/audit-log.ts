@@ -34,8 +34,8 @@ interface Repeats {
 }
 
 /**
- * Writes the `audit` lines of the log, whatever its level is. The first refusal of a kind is written
- * at once, and its repeats as one line every 10 s. So the sum of `count` is the number of refusals.
+ * Writes the `audit` lines of the log, whatever its level is. The first refusal of a kind is
+ * written at once, and its repeats as one line every 10 s. So `count` adds up to all refusals.
  */
 export class AuditLog {
   /** Whether `changed` writes. The hot path asks before it makes an entry. */

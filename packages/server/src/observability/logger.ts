@@ -22,7 +22,7 @@ export interface Logger {
   warn(fields: LogFields, message?: string): void;
   error(fields: LogFields, message?: string): void;
   fatal(fields: LogFields, message?: string): void;
-  /** A logger that adds `bindings` to each of its lines. The audit log asks for a level of its own. */
+  /** A logger that adds `bindings` to each of its lines. The audit log asks for its own level. */
   child(bindings: Readonly<Record<string, unknown>>, options?: { readonly level: LogLevel }): Logger;
 }
 
