@@ -7,7 +7,8 @@ const SEED = 0x1505;
 const HASH_MASK = 0x3fff_ffff;
 
 interface GrantNode {
-  readonly name: Uint8Array;
+  /** Its bytes. A plain array is quicker to reach than a typed one with a buffer of its own. */
+  readonly name: readonly number[];
   /** Another child of the same parent with the same hash. */
   readonly next: GrantNode | undefined;
   rights: number;
@@ -19,7 +20,7 @@ interface GrantNode {
  * and makes nothing. Its cost does not depend on the number of grants.
  */
 export class GrantTree {
-  readonly #root: GrantNode = { name: new Uint8Array(0), next: undefined, rights: 0, children: undefined };
+  readonly #root: GrantNode = { name: [], next: undefined, rights: 0, children: undefined };
 
   /** Grants rights at a valid path, and below it. */
   add(path: string, rights: number): void {
@@ -30,7 +31,7 @@ export class GrantTree {
       const children = (node.children ??= new Map<number, GrantNode>());
       const first = children.get(key);
       const known = withName(first, name, 0, name.length);
-      node = known ?? { name, next: first, rights: 0, children: undefined };
+      node = known ?? { name: [...name], next: first, rights: 0, children: undefined };
       if (known === undefined) children.set(key, node);
     }
     node.rights |= rights;
@@ -48,7 +49,11 @@ export class GrantTree {
       if (at >= end) return rights | EXISTS;
       const first = at;
       let hash = SEED;
-      for (; at < end && bytes[at] !== SLASH; at++) hash = nameHashStep(hash, bytes[at] ?? 0);
+      for (; at < end; at++) {
+        const byte = bytes[at] ?? SLASH;
+        if (byte === SLASH) break;
+        hash = nameHashStep(hash, byte);
+      }
       const child = withName(node.children.get(hash & HASH_MASK), bytes, first, at);
       if (child === undefined) break;
       node = child;
