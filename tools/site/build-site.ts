@@ -6,8 +6,13 @@ import { bundle, ROOT } from '../lab/bundle.js';
 import { escapeHtml, renderMarkdown } from './render.js';
 
 const LAB = 'lab/index.html';
-const MENU = { Lab: LAB, Tour: 'docs/tour.html', Course: 'docs/course/index.html', Docs: 'docs/index.html' };
 const PICTURE = /\.(?:png|svg|gif|jpg)$/;
+const MENU = {
+  Lab: LAB,
+  Tour: placeOf('docs/tour.md'),
+  Course: placeOf('docs/course/README.md'),
+  Docs: placeOf('docs/README.md'),
+};
 
 /**
  * Returns the files of the site by their paths.

@@ -13,11 +13,6 @@ export function escapeHtml(text: string): string {
 export function renderMarkdown(text: string, resolve: (target: string) => string): string {
   const anchors = [...anchorsOf(text)];
   const marked = new Marked({
-    walkTokens(token) {
-      if (token.type !== 'link' && token.type !== 'image') return;
-      const target = token.href as string;
-      if (!/^(?:[a-z]+:|#)/.test(target)) token.href = resolve(target);
-    },
     renderer: {
       heading({ tokens, depth }) {
         return `<h${depth} id="${anchors.shift() ?? ''}">${this.parser.parseInline(tokens)}</h${depth}>\n`;
@@ -29,5 +24,11 @@ export function renderMarkdown(text: string, resolve: (target: string) => string
           .join(''),
     },
   });
-  return marked.parse(text, { async: false });
+  const tokens = marked.lexer(text);
+  void marked.walkTokens(tokens, (token) => {
+    if (token.type !== 'link' && token.type !== 'image') return;
+    const target = token.href as string;
+    if (!/^(?:[a-z]+:|#)/.test(target)) token.href = resolve(target);
+  });
+  return marked.parser(tokens);
 }

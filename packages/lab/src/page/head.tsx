@@ -44,7 +44,8 @@ export function Head({ above, title, text, isAlarm, offers, isQuestion, isBusy }
 export function playHead(lab: Lab, player: Player): HeadProps {
   if (lab.chance !== undefined) return chanceHead(lab, lab.chance);
   const { weather, seed } = player.run.setup;
-  const above = weather === 'storm' ? `Cluster ${seed}, with faults by chance` : undefined;
+  const ahead = player.run.breach === undefined || player.isAtEnd ? '' : '. It will break a rule.';
+  const above = weather === 'storm' ? `Run ${seed}, with faults by chance${ahead}` : undefined;
   return { ...headlineOf(player), above, offers: offersOf(lab, player) };
 }
 
@@ -86,7 +87,7 @@ function chanceHead(lab: Lab, { seed, faults, outcome, bugs }: NonNullable<Lab['
     return { title: 'Nothing was forgotten.', text, offers: [flaw, back] };
   }
   const watch: Offer = ['Watch how', () => lab.open(stormFragment(seed, { bugs }), true)];
-  return { title: `Cluster ${seed} broke a rule.`, text, isAlarm: true, offers: [watch, back] };
+  return { title: `Chance broke a rule in run ${seed}.`, text, isAlarm: true, offers: [watch, back] };
 }
 
 export function lessonHead(lab: Lab, { number, guess, player }: LessonRoute): HeadProps {

@@ -24,6 +24,17 @@ describe('a storm', () => {
     }
   });
 
+  it('does not blame the protocol for a server that a hand keeps dead', () => {
+    const player = open('#storm=2');
+    player.seek(player.run.end - 100);
+    player.act(['kill.1']);
+    player.seek(TIME_MAX);
+    expect([player.frame.servers[0]!.state, headlineOf(player).title]).toEqual([
+      'dead',
+      'The run is over. Nothing is lost.',
+    ]);
+  });
+
   it('ends as vopr does, with each planted bug', () => {
     for (const bugs of PLANTED_BUGS.map(({ switches }) => switches.join('+'))) {
       const { failure, traceHash } = runSeed(5, { servers: 3, plantedBugs: switchesOf(bugs) });

@@ -23,6 +23,7 @@ export class Run {
   #actionsDone = 0;
   #end = 0;
   #isOver = false;
+  #isHandledLate = false;
   #breach: Breach | undefined;
 
   /** @throws {BadLink} When the setup names what this cluster does not have. */
@@ -99,7 +100,9 @@ export class Run {
       this.#isOver = this.#events.next().done === true;
     } catch (error) {
       this.#isOver = true;
-      this.#breach = breachOf(error);
+      const breach = breachOf(error);
+      // A storm mends its own faults and then wants agreement. A later hand can prevent that.
+      if (breach.rule !== 'liveness' || !this.#isHandledLate) this.#breach = breach;
       // The turn has ended half-way, and nobody was told of it.
       servers.forEach(this.record.touch);
     }
@@ -109,7 +112,8 @@ export class Run {
   #do(deed: Deed): void {
     const [verb, rest] = deed.split('.') as [ServerVerb | 'cut' | 'mend' | 'bugs', string];
     if (verb === 'bugs') return this.#switchBugs(rest);
-    const { servers, network } = this.cluster;
+    const { servers, network, faults } = this.cluster;
+    this.#isHandledLate ||= faults.isOver;
     const [id, peer] = serversOf(deed) as [number, number?];
     const server = servers[id - 1]!;
     const peers = peer === undefined ? servers.filter((other) => other !== server).map((other) => other.id) : [peer];
