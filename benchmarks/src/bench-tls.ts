@@ -23,8 +23,8 @@ type Pair<T> = readonly [T, T];
 const WARM_UP_TURNS = 4;
 
 /**
- * What TLS costs: two clusters of three servers take turns. One speaks clear text; the other has TLS
- * between its servers and with its clients, which show a certificate.
+ * What TLS costs: two clusters of three servers take turns. One speaks clear text; the other has
+ * TLS between its servers and with its clients, which show a certificate.
  */
 export async function benchTls(options: BenchTlsOptions, print: (line: string) => void): Promise<void> {
   await using cleanup = new Cleanup();

@@ -81,19 +81,19 @@ describe('a port with TLS', () => {
     ['Connect', createConnectTransport, '1.1'],
     ['gRPC-Web', createGrpcWebTransport, '1.1'],
   ] as const)('serves %s only to a trusted certificate (%#)', async (_, transport, httpVersion) => {
-    const call = (files: Partial<Files>): Promise<string> => {
+    const registerOf = (files: Partial<Files>) => {
       const options = {
         baseUrl: `https://127.0.0.1:${mutual.port}`,
         httpVersion,
         nodeOptions: pemsOf({ ...files, caFile }),
       };
-      return outcomeOf(createRpcClient(RegisterService, transport(options)).write({ value: Buffer.from('x') }));
+      return createRpcClient(RegisterService, transport(options));
     };
-    expect(await call(billing)).toBe('served');
-    const { applied } = mutual.server.status();
-    expect(await call({})).toContain('ConnectError');
-    expect(await call(await other.client())).toContain('ConnectError');
-    expect(mutual.server.status().applied).toEqual(applied);
+    const trusted = registerOf(billing);
+    await trusted.write({ value: Buffer.from('trusted') });
+    for (const files of [{}, await other.client()])
+      expect(await outcomeOf(registerOf(files).write({ value: Buffer.from('refused') }))).toContain('ConnectError');
+    expect(new TextDecoder().decode((await trusted.read({})).value)).toBe('trusted');
   });
 
   it('tells clear text in each protocol what to write', async () => {

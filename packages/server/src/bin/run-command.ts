@@ -60,7 +60,9 @@ async function run({ options, unknownVariables, emptyFile }: LoadedOptions): Pro
   });
 }
 
-/** SIGHUP reloads the files. On a terminal it says that the terminal is gone, and ends the process. */
+/**
+ * SIGHUP reloads the files. On a terminal it says that the terminal is gone, and ends the process.
+ */
 function onHangUp(log: ProcessLogger, reload: () => void): void {
   if ([0, 1, 2].some((descriptor) => isatty(descriptor))) return;
   process.on('SIGHUP', () => {

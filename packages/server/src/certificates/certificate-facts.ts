@@ -13,8 +13,8 @@ export interface CertificateFacts {
 }
 
 /**
- * One entry of `subjectAltName`. Node.js writes a value with a comma or a quote as a JSON string, so
- * a split at commas could find a second name within one (CVE-2021-44532).
+ * One entry of `subjectAltName`. Node.js writes a value with a comma or a quote as a JSON string,
+ * so a split at commas could find a second name within one (CVE-2021-44532).
  */
 const ALT_NAME = /([^:,"]+):((?:"(?:[^"\\]|\\.)*"|[^,"])*)(?:, |$)/gy;
 

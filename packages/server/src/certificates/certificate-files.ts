@@ -155,7 +155,9 @@ async function writePair(
   return files;
 }
 
-/** By rename: a running server never reads half a file, and the mode of an old one does not stay. */
+/**
+ * By rename: a running server never reads half a file, and the mode of an old one does not stay.
+ */
 async function replaceFile(file: string, text: string, mode: number): Promise<void> {
   const temporary = `${file}.${randomBytes(4).toString('hex')}.tmp`;
   try {

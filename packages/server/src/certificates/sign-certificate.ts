@@ -55,7 +55,13 @@ export async function signCertificate(subject: Subject, authority?: Pems): Promi
 /** An authority that was made elsewhere may have another kind of key. */
 function importKey(pem: string, { publicKey }: X509.X509Certificate): Promise<webcrypto.CryptoKey> {
   const der = createPrivateKey(pem).export({ type: 'pkcs8', format: 'der' });
-  return webcrypto.subtle.importKey('pkcs8', der, { ...publicKey.algorithm, hash: 'SHA-256' }, false, ['sign']);
+  return webcrypto.subtle.importKey(
+    'pkcs8',
+    der,
+    { ...(publicKey.algorithm as webcrypto.Algorithm), hash: 'SHA-256' },
+    false,
+    ['sign'],
+  );
 }
 
 function extensionsOf(x509: typeof X509, { use, names }: Subject): X509.Extension[] {

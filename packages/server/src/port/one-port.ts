@@ -103,8 +103,9 @@ export interface OnePort {
 }
 
 /**
- * Opens one port for HTTP/1.1, HTTP/2 (with prior knowledge), direct connections and peers, told apart by their first bytes; whatever speaks anything else is
- * closed. Rejects with a `PortError`, or an `OptionRangeError` for a limit out of its range.
+ * Opens one port for HTTP/1.1, HTTP/2 (with prior knowledge), direct connections and peers, told
+ * apart by their first bytes; whatever speaks anything else is closed. Rejects with a `PortError`,
+ * or an `OptionRangeError` for a limit out of its range.
  */
 export async function listenOnePort(options: OnePortOptions): Promise<OnePort> {
   const port = new ListeningPort(options, resolvePortLimits(options.limits));

@@ -13,8 +13,8 @@ const DAYS = 820;
 const ALL_ADDRESSES = ['0.0.0.0', '::'];
 
 /**
- * For `tls.mode: auto`: makes what is missing in the data folder, and answers with options that name
- * these files.
+ * For `tls.mode: auto`: makes what is missing in the data folder, and answers with options that
+ * name these files.
  *
  * @throws {@link ServerError} when the data folder cannot be had.
  */

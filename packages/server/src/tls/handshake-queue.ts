@@ -32,7 +32,7 @@ export class HandshakeQueue {
   readonly #waiting = new Map<string, Set<Socket>>();
   readonly #underWay = new Map<Socket, UnderWay>();
   #timer: NodeJS.Timeout | undefined;
-  #turn: NodeJS.Immediate | undefined;
+  #isScheduled = false;
 
   constructor(begin: (socket: Socket) => void, limits = LIMITS) {
     this.#begin = begin;
@@ -56,9 +56,10 @@ export class HandshakeQueue {
   }
 
   #schedule(): void {
-    if (this.#waiting.size === 0 || this.#underWay.size >= this.#limits.underWayMax) return;
-    this.#turn ??= setImmediate(() => {
-      this.#turn = undefined;
+    if (this.#isScheduled || this.#waiting.size === 0 || this.#underWay.size >= this.#limits.underWayMax) return;
+    this.#isScheduled = true;
+    setImmediate(() => {
+      this.#isScheduled = false;
       const places = Math.min(BEGUN_PER_TURN_MAX, this.#limits.underWayMax - this.#underWay.size);
       for (let begun = 0; begun < places; begun++) this.#beginNext();
       this.#schedule();

@@ -14,8 +14,8 @@ const REASONS_MAX = 32;
 type Visitors = DoorRules['visitors'];
 
 /**
- * The TLS of a server's port, with the certificates of its files. Other servers have a door of their
- * own, so they never wait behind clients.
+ * The TLS of a server's port, with the certificates of its files. Other servers have a door of
+ * their own, so they never wait behind clients.
  */
 export class ServerTls {
   readonly #options: ServerOptions['tls'];

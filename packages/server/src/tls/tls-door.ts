@@ -7,7 +7,9 @@ import { HandshakeQueue } from './handshake-queue.js';
 import { markSecure } from './socket-security.js';
 import type { TlsMaterial } from './tls-files.js';
 
-/** How long the hello may take, and then the wait for a turn with the handshake; in milliseconds. */
+/**
+ * How long the hello may take, and then the wait for a turn with the handshake; in milliseconds.
+ */
 const HELLO_MS = 5_000;
 const HANDSHAKE_MS = 15_000;
 

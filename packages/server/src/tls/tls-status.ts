@@ -11,7 +11,9 @@ export interface ClearText {
 /** What a server tells of its TLS. */
 export interface TlsStatus {
   readonly mode: string;
-  /** When its certificate expires, and the first one in `tls.caFile`; in milliseconds since 1970. */
+  /**
+   * When its certificate expires, and the first one in `tls.caFile`; in milliseconds since 1970.
+   */
   readonly expiresAtMs: number | undefined;
   readonly authorityExpiresAtMs: number | undefined;
   readonly clearText: ClearText;

@@ -47,7 +47,9 @@ export class ClientTls {
     };
   }
 
-  /** A certificate and its key are renewed one after the other: until both are, the old ones count. */
+  /**
+   * A certificate and its key are renewed one after the other: until both are, the old ones count.
+   */
   #present(): SecureContext {
     try {
       return this.#read();

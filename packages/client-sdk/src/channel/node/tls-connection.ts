@@ -12,8 +12,8 @@ import { explainTlsError } from './tls-mistake.js';
 const HANDSHAKE_TIMEOUT_MS = 15_000;
 
 /**
- * A connection over TLS. The handshake says what follows on it: frames with a zkl server, and HTTP/2
- * with a proxy or a server of an earlier release.
+ * A connection over TLS. The handshake says what follows on it: frames with a zkl server, and
+ * HTTP/2 with a proxy or a server of an earlier release.
  */
 export class TlsConnection implements Connection {
   readonly #options: () => ConnectionOptions;
