@@ -66,6 +66,18 @@ it('gives the SDK the grants of its certificate', async () => {
   await expect(client.set('/top/apple', 'theirs')).rejects.toMatchObject({ code: 'NO_AUTH', outcome: 'rejected' });
 });
 
+it('tells the SDK when the certificate of the server expires, and what was not reloaded', async () => {
+  await using client = createSdk({
+    endpoints: [guarded.baseUrl],
+    credentials: { token: tokenOf('ops') },
+    timeoutMs: 60_000,
+  });
+  await guarded.setPolicy(POLICY.replace(/ {2}app: .*/, ''));
+  const { security } = await client.cluster.status();
+  expect(security?.reloadsFailed).toEqual(['policy']);
+  expect(security?.certificateExpiresAtMs).toBeGreaterThan(Date.now());
+});
+
 it('takes no page that came in clear text for its own over TLS', async () => {
   for (const transport of await transportsOf('zkl:app')) {
     const from = (origin: string) => codeOf(createClient(AuthService, transport).whoAmI({}, { headers: { origin } }));

@@ -119,11 +119,18 @@ it('keeps the policy when the file is broken or empty, and reads one that Window
   const policyDigest = hashOf(POLICY).slice(7, 15);
   for (const broken of ['', `${POLICY}  - { to: nobody }`]) {
     await guarded.setPolicy(broken);
-    expect((await cluster.status({})).security).toMatchObject({ policyDigest, policyEnforced: true });
+    expect((await cluster.status({})).security).toMatchObject({
+      policyDigest,
+      policyEnforced: true,
+      reloadsFailed: ['policy'],
+    });
   }
   expect(guarded.events('reload_failed')).toHaveLength(2);
   await guarded.setPolicy(Buffer.from(`\ufeff${NEW_TOKEN.replaceAll('\n', '\r\n')}`, 'utf16le'));
-  expect((await cluster.status({})).security?.policyDigest).toBe(hashOf(NEW_TOKEN).slice(7, 15));
+  expect((await cluster.status({})).security).toMatchObject({
+    policyDigest: hashOf(NEW_TOKEN).slice(7, 15),
+    reloadsFailed: [],
+  });
 });
 
 it('refuses nothing with "enforce: false", tells what it would, and enforces without a restart', async () => {

@@ -276,6 +276,7 @@ function statusReader(
       stateVerdict: events.stateMemory.verdict,
       policy: events.accessControl().status,
       tls: events.tls(),
+      reloadsFailed: events.reloads().flatMap(({ what, failed }) => (failed ? [what] : [])),
       history: view.history(),
       notServing: view.obstacle ?? '',
     };

@@ -9,6 +9,8 @@ const PLAIN = {
   tlsMode: 'off',
   clearTextClients: 0,
   clearTextFrom: [],
+  reloadsFailed: [],
+  certificateExpiresAtMs: 0,
 };
 const ENFORCED = { policyDigest: 'aaaaaaaa', policyEnforced: true };
 
@@ -37,4 +39,14 @@ it('shows who still speaks clear text during a change-over', () => {
     'server 2: TLS is optional, and 2 clients speak clear text, from 192.0.2.1',
     'server 3: TLS is optional, and no client speaks clear text',
   ]);
+});
+
+it('does not say that all is well while a changed file is not in force', () => {
+  const told = notes({ ...ENFORCED, reloadsFailed: ['policy', 'tls'] }, { ...ENFORCED, reloadsFailed: ['policy'] });
+  expect(told).toMatch(/^servers 1, 2: the changed policy is NOT in force.*\nserver 1: changed files \(tls\).*$/);
+});
+
+it('warns of a certificate in its last 14 days', () => {
+  const servers = [15, 13, -1].map((days) => ({ certificateExpiresAtMs: Date.now() + days * 86_400_000 }));
+  expect(notes(...servers)).toMatch(/^server 2: its certificate expires .*\nserver 3: its certificate has expired .*$/);
 });

@@ -4,9 +4,31 @@ import type { Style } from './style.js';
 type Server = Pick<ServerStatus, 'serverId' | 'security'>;
 type Note = [text: string, how: keyof Style];
 
+const EXPIRY_WARNING_MS = 14 * 86_400_000;
+
 /** What is open in a cluster, which is as open as its most open server. */
 export function securityNotes(servers: readonly Server[]): Note[] {
-  return [...policyNotes(servers), ...tlsNotes(servers)];
+  const stale = reloadNotes(servers);
+  const policy = policyNotes(servers).filter(([, how]) => how !== 'good' || stale.length === 0);
+  return [...stale, ...policy, ...tlsNotes(servers), ...servers.flatMap(expiryNotes)];
+}
+
+function reloadNotes(servers: readonly Server[]): Note[] {
+  return [...new Set(servers.flatMap(({ security }) => security?.reloadsFailed ?? []))].flatMap((what) => {
+    const text =
+      what === 'policy'
+        ? 'the changed policy is NOT in force, so nothing is revoked or granted by it: see "zkl-server policy check"'
+        : `changed files (${what}) are NOT in force: see reload_failed in the log`;
+    return about(servers, 'bad', text, (own) => own?.reloadsFailed.includes(what));
+  });
+}
+
+function expiryNotes({ serverId, security }: Server): Note[] {
+  const end = new Date(security?.certificateExpiresAtMs || NaN);
+  const leftMs = end.getTime() - Date.now();
+  if (Number.isNaN(leftMs) || leftMs >= EXPIRY_WARNING_MS) return [];
+  const text = `server ${serverId}: its certificate ${leftMs > 0 ? 'expires' : 'has expired'} at ${end.toISOString()}: renew it`;
+  return [[text, leftMs > 0 ? 'warn' : 'bad']];
 }
 
 function policyNotes(servers: readonly Server[]): Note[] {

@@ -58,4 +58,8 @@ export interface SecurityStatus extends Pick<Identity, 'policyDigest' | 'policyE
   /** Connections of clients without TLS, and up to 16 of their addresses. */
   readonly clearTextClients: number;
   readonly clearTextFrom: readonly string[];
+  /** What has changed on disk and cannot be used, such as `policy`. The version before counts. */
+  readonly reloadsFailed: readonly string[];
+  /** When its certificate expires, in milliseconds since 1970; 0 without one. */
+  readonly certificateExpiresAtMs: number;
 }

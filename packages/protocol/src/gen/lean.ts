@@ -188,6 +188,8 @@ const registry = /*@__PURE__*/ describeOutline({
       tlsMode: [4,9],
       clearTextClients: [5,13],
       clearTextFrom: [6,9,"repeated"],
+      reloadsFailed: [7,9,"repeated"],
+      certificateExpiresAtMs: [8,1],
     },
     Member: {
       serverId: [1,13],

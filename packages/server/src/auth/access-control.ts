@@ -6,7 +6,7 @@ import { securityOf } from '../tls/socket-security.js';
 import { ANYONE } from './caller.js';
 import type { Origin, Trust } from './identify.js';
 import { parseKeySet } from './key-set.js';
-import { parsePolicy } from './parse-policy.js';
+import { parsePolicy, parsePolicyInTurns } from './parse-policy.js';
 import { Permit, type PermitIssuer } from './permit.js';
 import { Policy } from './policy.js';
 import { statusOf, warningsOf, type PolicyStatus } from './policy-status.js';
@@ -69,17 +69,17 @@ export class AccessControl implements PermitIssuer {
   ofRequest(socket: ClientSocket, authorization: string | undefined): Permit | Promise<Permit> {
     const origin = originOf(socket);
     const text = this.hasPolicy ? bearerOf(authorization) : undefined;
-    const token = text === undefined ? undefined : this.check(text);
+    const token = text === undefined ? undefined : this.check(text, origin);
     if (token instanceof Promise) return token.then((checked) => new Permit(this, origin, checked));
     return new Permit(this, origin, token);
   }
 
-  check(text: string): ShownToken | Promise<ShownToken> {
+  check(text: string, { address }: Origin): ShownToken | Promise<ShownToken> {
     const { policy, signed } = this.#trust;
     const token = readToken(text);
     if (!('hash' in token) || policy.content.owners.token.has(token.hash) || !looksSigned(text)) return token;
     return (
-      signed?.check(text, token.hash) ?? {
+      signed?.check(text, token.hash, address) ?? {
         by: 'jwt',
         problem: 'This server takes no signed tokens: it has no auth.jwksFile.',
       }
@@ -97,6 +97,7 @@ export class AccessControl implements PermitIssuer {
       what: 'policy',
       files: { 'auth.policyFile': file },
       parse: (texts) => parsePolicy(texts['auth.policyFile'], file),
+      parseInTurns: (texts) => parsePolicyInTurns(texts['auth.policyFile'], file),
       onChange: (policy) => {
         this.#change({ ...this.#trust, policy }, 'ReloadPolicy', file);
         this.#warn();

@@ -1,10 +1,12 @@
 import { createHash } from 'node:crypto';
+import { setImmediate } from 'node:timers/promises';
 import { isValidPath } from '@zkl/wire';
 import { ServerError } from '../errors/server-error.js';
 import { ANYONE, type Grant, type PathGrant } from './caller.js';
 import { CREDENTIAL_KINDS, Policy, type CredentialKind } from './policy.js';
 import { CLUSTER_RIGHT_NAMES, PATH_RIGHT_NAMES } from './rights.js';
 import { quoted, YamlReader, type Mistake, type Part, type Word } from './yaml-reader.js';
+import { yamlSteps } from './yaml-syntax.js';
 
 const NAME = /^[A-Za-z0-9][\w.-]{0,63}$/;
 const TOKEN_HASH = /^sha256:[\da-f]{64}$/;
@@ -16,7 +18,22 @@ const MISTAKES_SHOWN_MAX = 20;
  * @throws {@link ServerError} `CONFIGURATION`, with a line `file:line: problem` for each mistake.
  */
 export function parsePolicy(text: string, file: string): Policy {
-  const yaml = new YamlReader(text);
+  for (const steps = policySteps(text, file); ;) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+  }
+}
+
+/** The same for a running server, which sends its heartbeats and serves in between. */
+export async function parsePolicyInTurns(text: string, file: string): Promise<Policy> {
+  for (const steps = policySteps(text, file); ; await setImmediate()) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+  }
+}
+
+function* policySteps(text: string, file: string): Generator<undefined, Policy> {
+  const yaml = new YamlReader(yield* yamlSteps(text));
   const policy = new PolicyParser(yaml).parse(createHash('sha256').update(text).digest('hex').slice(0, 8));
   if (yaml.mistakes.length > 0) throw new ServerError('CONFIGURATION', describe(yaml.mistakes, file));
   return policy;

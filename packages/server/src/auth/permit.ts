@@ -19,7 +19,7 @@ export interface PermitIssuer {
   readonly held: Set<Permit>;
   readonly hasPolicy: boolean;
   /** Checks the signature of a token, if it has one. Never rejects. */
-  check(token: string): ShownToken | Promise<ShownToken>;
+  check(token: string, origin: Origin): ShownToken | Promise<ShownToken>;
 }
 
 /** Who knows a client id gets the answers that are kept under it, so it must be hard to guess. */
@@ -113,7 +113,7 @@ export class Permit {
   /** Takes a token for all later calls. When a renewal is refused, the token before counts on. */
   async authenticate(text: string): Promise<Failure | undefined> {
     if (!this.#issuer.hasPolicy) return undefined;
-    const token = await this.#issuer.check(text);
+    const token = await this.#issuer.check(text, this.origin);
     this.refresh();
     const before = this.#identity;
     const next = identify(this.#trust, this.origin, token);

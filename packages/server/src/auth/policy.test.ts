@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { Caller } from './caller.js';
 import { doubtsOf } from './explain.js';
 import { CLASS_NEEDS, KIND_NEEDS, QUERY_NEEDS } from './needs.js';
-import { parsePolicy } from './parse-policy.js';
+import { parsePolicy, parsePolicyInTurns } from './parse-policy.js';
 import { EXISTS, PATH_RIGHT_NAMES, PATH_RIGHTS, READ, WRITE } from './rights.js';
 
 const parse = (text: string) => parsePolicy(text, 'p.yaml');
@@ -40,6 +40,19 @@ describe('a policy file', () => {
 
   it.each(['{ token: hunter2 }', '{ token:hunter2 }', 'hunter2'])('does not repeat the token in %s', (caller) => {
     expect(() => parse(`callers: { a: ${caller} }`)).toThrow(/^(?![^]*hunter2)/);
+  });
+
+  it('is read the same in turns, with other work in between', async () => {
+    const text = `grants:\n${'  - { to: anyone, path: /a, allow: read }\n'.repeat(300)}`;
+    let turns = 0;
+    let next = setImmediate(function count() {
+      turns++;
+      next = setImmediate(count);
+    });
+    const { content } = await parsePolicyInTurns(text, 'p.yaml');
+    clearImmediate(next);
+    expect(content).toEqual(parse(text).content);
+    expect(turns).toBeGreaterThan(5);
   });
 
   it('keeps all digits of a subject, and may be JSON', () => {

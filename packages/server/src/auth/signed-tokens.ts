@@ -1,4 +1,5 @@
 import type { JWTVerifyGetKey } from 'jose';
+import { FairQueue } from './fair-queue.js';
 import type { SigningKey } from './key-set.js';
 import type { ShownToken } from './tokens.js';
 
@@ -20,7 +21,6 @@ const ALGORITHMS = [
   'Ed25519',
 ];
 const REMEMBERED_MAX = 10_000;
-const WAITING_MAX = 2_048;
 
 export const RUN_OUT = 'The signed token has run out: get a new one.';
 export const NO_KEY = 'No key of auth.jwksFile has signed the token.';
@@ -41,7 +41,7 @@ export class SignedTokens {
   readonly #waiting = new Map<string, Promise<ShownToken>>();
   readonly #imported = new WeakMap<SigningKey, JWTVerifyGetKey>();
   #keys: readonly SigningKey[] = [];
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #queue = new FairQueue();
 
   constructor(issuer: string, audience: string) {
     this.#expected = { issuer, audience };
@@ -60,18 +60,17 @@ export class SignedTokens {
    * Never rejects. One signature is checked at a time, since that takes one of the threads that
    * also write the log.
    */
-  check(text: string, hash: string): ShownToken | Promise<ShownToken> {
+  check(text: string, hash: string, address = ''): ShownToken | Promise<ShownToken> {
     const known = this.#remembered.get(hash) ?? this.#waiting.get(hash);
     if (known !== undefined) return known;
-    if (this.#waiting.size >= WAITING_MAX) return { by: 'jwt', problem: BUSY };
-    const checked = this.#last.then(async () => {
+    const checked = this.#queue.add(address, async () => {
       const token = await this.#verify(text).catch((error: unknown) => refused(problemOf(error)));
       this.#waiting.delete(hash);
       if (!('problem' in token)) this.#remember(hash, token);
       return token;
     });
+    if (checked === undefined) return refused(BUSY);
     this.#waiting.set(hash, checked);
-    this.#last = checked;
     return checked;
   }
 

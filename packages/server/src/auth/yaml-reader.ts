@@ -1,4 +1,5 @@
-import { isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from 'yaml';
+import { isAlias, isMap, isNode, isScalar, isSeq, type LineCounter } from 'yaml';
+import type { YamlSyntax } from './yaml-syntax.js';
 
 /** A mistake in a file. */
 export interface Mistake {
@@ -25,15 +26,16 @@ export interface Word {
 export class YamlReader {
   readonly mistakes: Mistake[] = [];
   readonly root: Part;
-  readonly #lines = new LineCounter();
+  readonly #lines: LineCounter;
 
-  constructor(text: string) {
-    const options = { schema: 'failsafe', lineCounter: this.#lines, prettyErrors: false, uniqueKeys: false };
-    const { contents, errors, warnings } = parseDocument(text, options);
+  constructor({ documents: [document, second], lines }: YamlSyntax) {
+    this.#lines = lines;
+    if (second !== undefined)
+      this.note(lines.linePos(second.range[0]), 'this is no valid YAML here: a second document begins');
     // Later errors mostly follow from the first.
-    const first = errors[0] ?? warnings[0];
+    const first = document?.errors[0] ?? document?.warnings[0];
     if (first !== undefined) this.note(this.#lines.linePos(first.pos[0]), `this is no valid YAML: ${first.message}`);
-    this.root = this.#part(first === undefined ? contents : undefined, 1);
+    this.root = this.#part(first === undefined ? document?.contents : undefined, 1);
   }
 
   note({ line }: { readonly line: number }, problem: string): void {

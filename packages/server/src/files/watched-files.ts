@@ -21,6 +21,8 @@ export interface FileGroup<Files extends ByOption, Value> {
   readonly files: Files;
   /** Makes the value of the files' texts. Throws an error that names the file and its mistake. */
   readonly parse: (texts: Files) => Value;
+  /** Takes its place at a reload, for files that would hold up the event loop. */
+  readonly parseInTurns?: (texts: Files) => Promise<Value>;
   /** Is told of each value but the first, when it is in force. */
   readonly onChange?: (value: Value, before: Value) => void;
 }
@@ -41,7 +43,7 @@ export interface ReloadState {
 interface Entry {
   readonly what: string;
   readonly files: ByOption;
-  readonly take: (texts: ByOption) => void;
+  readonly take: (texts: ByOption) => Promise<void>;
   /** Those that are in force. */
   texts: ByOption;
   failure: string | undefined;
@@ -75,12 +77,14 @@ export class WatchedFiles {
    * @throws {@link ServerError} `CONFIGURATION` when they cannot be used now.
    */
   watch<Files extends ByOption, Value>(group: FileGroup<Files, Value>): Watched<Value> {
-    const { what, files, parse, onChange } = group;
+    const { what, files, parse, parseInTurns = parse, onChange } = group;
     const texts = Object.fromEntries(named(files).map(([option, file]) => [option, readTextFileSync(option, file)]));
     const watched = { value: parseAtStart(() => parse(texts as Files)), stop: () => void this.#entries.delete(entry) };
-    const take = (newTexts: ByOption): void => {
+    const take = async (newTexts: ByOption): Promise<void> => {
+      const value = await parseInTurns(newTexts as Files);
+      if (!this.#entries.has(entry)) return;
       const before = watched.value;
-      watched.value = parse(newTexts as Files);
+      watched.value = value;
       onChange?.(watched.value, before);
     };
     const entry: Entry = { what, files, take, texts, failure: undefined };
@@ -109,7 +113,7 @@ export class WatchedFiles {
     try {
       const texts = await readSettled(entry);
       if (!this.#entries.has(entry)) return;
-      if (!isDeepStrictEqual(texts, entry.texts)) entry.take(texts);
+      if (!isDeepStrictEqual(texts, entry.texts)) await entry.take(texts);
       else if (entry.failure === undefined) return;
       entry.texts = texts;
       entry.failure = undefined;

@@ -26,6 +26,7 @@ export const idleMetrics: MetricsSource = {
     watchResets: 0,
     watchesFellBehind: 0,
   }),
+  reloads: () => [{ what: 'policy', failed: false }],
   auth: { status: { digest: '', enforced: false, openToEverybody: false }, refusals: { counts: [] } },
   status: () => ({
     role: 'leading',

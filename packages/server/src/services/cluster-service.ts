@@ -57,6 +57,8 @@ export interface ServerStatus extends Omit<NodeStatus, 'peers'> {
   /** What a leader made of this server's state when it compared it last. */
   readonly stateVerdict: StateVerdict;
   readonly policy: PolicyStatus;
+  /** What has changed on disk and cannot be used, such as `policy`. */
+  readonly reloadsFailed: readonly string[];
 }
 
 /** What ClusterService needs of the server. */
@@ -112,6 +114,8 @@ function statusToProto(status: ServerStatus): StatusResponse {
       policyDigest: status.policy.digest,
       policyEnforced: status.policy.enforced,
       openToEverybody: status.policy.openToEverybody,
+      reloadsFailed: [...status.reloadsFailed],
+      certificateExpiresAtMs: status.tls.expiresAtMs ?? 0,
       tlsMode: status.tls.mode,
       clearTextClients: status.tls.clearText.clients,
       clearTextFrom: [...status.tls.clearText.from],
