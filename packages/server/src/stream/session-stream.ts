@@ -432,8 +432,8 @@ export class SessionStream {
       operation = this.#operations[this.#head];
     }
     this.#dropAnswered();
-    // Nobody waits for the end of a watch. That is told with the answer to the write behind it, such
-    // as the release of a lock, which a message of its own would hold up.
+    // Nobody waits for the end of a watch. That is told with the answer to the write behind it,
+    // such as the release of a lock, which a message of its own would hold up.
     if (isAwaited || !(operation instanceof StreamWrite) || !this.#mayAnswer()) this.#output.flushSoon();
     this.#watchGrace();
     if (!before && this.wantsMore) this.onWantsMore();
