@@ -2,6 +2,7 @@ import type { Session } from '@zkl/client-sdk/web';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Cleanup, startCluster, until, type EmbeddedCluster } from '../edge/support.js';
+import { startGuardedCluster, TOKENS } from '../sdk/guarded-cluster.js';
 import { chromiumPath, TestBrowser } from './browser.js';
 
 const missing = chromiumPath === undefined ? ' (skipped: this machine has no Chromium)' : '';
@@ -32,6 +33,20 @@ describe.skipIf(chromiumPath === undefined)(`the client in a page of Chromium${m
       return { first, second, code: error.code, outcome: error.outcome, path: error.path };
     });
     expect(told).toEqual({ first: 'one', second: 'two', code: 'BAD_VERSION', outcome: 'rejected', path: '/page' });
+  });
+
+  it('shows a token to servers of another origin, and has its grants', async () => {
+    await using own = new Cleanup();
+    const given = { addresses: (await startGuardedCluster(own)).endpoints, token: TOKENS.app };
+    const told = await page.evaluate(async ({ addresses, token }) => {
+      const app = zkl.createClient({ endpoints: addresses, credentials: { token } });
+      await app.set('/team/app', 'x');
+      const error: unknown = await app.set('/team', 'x').catch((thrown: unknown) => thrown);
+      const { caller } = await app.cluster.whoami();
+      await app.close();
+      return [caller, zkl.isZklError(error) && error.code];
+    }, given);
+    expect(told).toEqual(['app', 'NO_AUTH']);
   });
 
   it('reads what a znode held before', async () => {
