@@ -2,7 +2,9 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createClient, type Session } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
+import { withLock } from '@zkl/client-sdk/recipes/with-lock';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { zkl } from '../cli/run-zkl.js';
 import { Cleanup } from '../edge/support.js';
 import { CHANNELS, startGuardedCluster, TOKENS, type ChannelName, type GuardedCluster } from './guarded-cluster.js';
 import { failure, until } from './support.js';
@@ -45,6 +47,7 @@ describe.each(CHANNELS)('over %s', (channel) => {
     await using client = cluster.client(channel, { credentials, timeoutMs: 3_600_000 });
     await using pinned = cluster.client(channel, { credentials, timeoutMs: 3_600_000, discover: true, server: 2 });
     const calls = [
+      withLock(client, '/team/app/never', () => undefined),
       pinned.get('/team/app'),
       client.set('/team/app', 'x'),
       client.cluster.members(),
@@ -111,6 +114,26 @@ it('goes on with the old token while servers refuse the new ones', { timeout: 12
     await expect(client.set('/team/app', 'after')).resolves.toHaveProperty('zxid');
   });
   await Promise.all(trials);
+});
+
+it('names the refusal when watches and sessions end after a revocation', async () => {
+  await using client = cluster.client('frames', { timeoutMs: 500 });
+  await using other = cluster.client('frames');
+  await using session = await other.session({ timeoutMs: 4000 });
+  const watch = client.watch('/team/app');
+  await watch.ready({ timeoutMs: 30_000 });
+  await cluster.setRights({ token: 'another' });
+  expect((await failure(watch.forEach(() => undefined))).code).toBe('CREDENTIALS_REFUSED');
+  await until(() => session.state === 'expired');
+  expect(String(session.signal.reason)).toContain('refused with CREDENTIALS_REFUSED');
+});
+
+it('ends `zkl watch` and `zkl elect` when the token is wrong', async () => {
+  const environment = { ZKL_ENDPOINTS: cluster.endpoints.join(), ZKL_TOKEN: 'a-wrong-one' };
+  for (const command of ['watch', 'elect']) {
+    const { code, stderr } = await zkl([command, '/team/app', '--', 'true'], { environment, timeoutMs: 30_000 });
+    expect([code, stderr]).toEqual([1, expect.stringContaining('CREDENTIALS_REFUSED')]);
+  }
 });
 
 it('reads a token file of Windows, and reads it again when its token is replaced', async () => {

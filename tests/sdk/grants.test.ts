@@ -155,3 +155,12 @@ it.each(Object.entries(RECIPES))('%s needs only read and write at its own path',
   await using session = await client.session();
   expect(await endOf(use(path, session, client))).toBe('applied');
 });
+
+it('says so when a folder above the grant is missing', async () => {
+  await cluster.setRights({ paths: ['/teams/shop'] });
+  await using client = cluster.client('frames');
+  const calls = [withLock(client, '/teams/shop/lock', () => undefined), claim(client, '/teams/shop/job')];
+  for (const { message } of await Promise.all(calls.map(failure))) {
+    expect(message).toMatch(/^NO_AUTH.* \/teams, which is missing.*admin/);
+  }
+});

@@ -58,6 +58,8 @@ export async function workWithWatch<T>(context: Context, title: string, work: Wa
   return undefined;
 }
 
+const ENDS_A_WATCH: ReadonlySet<string> = new Set(['TOO_MANY_WATCHES', 'CREDENTIALS_REFUSED', 'TLS_FAILED']);
+
 /** Waits for as long as it takes, and says for what. */
 export async function untilStanding(watch: Watch, path: string, output: Output): Promise<void> {
   for (let isTold = false; ; isTold = true) {
@@ -67,7 +69,7 @@ export async function untilStanding(watch: Watch, path: string, output: Output):
       return;
     } catch (error) {
       // Anything else has ended the watch.
-      if (!isZklError(error) || !error.retryable || error.code === 'TOO_MANY_WATCHES') throw error;
+      if (!isZklError(error) || !error.retryable || ENDS_A_WATCH.has(error.code)) throw error;
       if (!isTold) output.note(output.style.warn(`Nobody watches yet, and this waits for a server. ${error.message}`));
     }
   }

@@ -24,6 +24,8 @@ export class Rounds {
   #refusedInRound = -2;
   /** The servers whose last failure was one of TLS, by address. */
   readonly #failedByTls = new Set<string>();
+  /** Since when the problem is that the credentials are refused. */
+  #shutOutSinceMs = Infinity;
   #garbled = 0;
 
   constructor(router: Router) {
@@ -51,6 +53,11 @@ export class Rounds {
     return isTlsFailure(failure) && this.#router.endpoints.every(({ address }) => this.#failedByTls.has(address));
   }
 
+  /** Whether the credentials were refused for this long, and a fresh token has had its round. */
+  isShutOutFor(ms: number): boolean {
+    return this.pauses > 0 && performance.now() - this.#shutOutSinceMs >= ms;
+  }
+
   note(address: string, failure: Failure): void {
     if (isTlsFailure(failure)) this.#failedByTls.add(address);
     else this.#failedByTls.delete(address);
@@ -58,5 +65,7 @@ export class Rounds {
     // What a server says of the cluster (NO_QUORUM) tells more than that another one is not there.
     else if (failure.kind === 'lost' && this.#refusedInRound >= this.pauses - 1) return;
     this.problem = { failure, address };
+    const isShutOut = failure.kind === 'refused' && failure.detail?.code === 'CREDENTIALS_REFUSED';
+    this.#shutOutSinceMs = isShutOut ? Math.min(this.#shutOutSinceMs, performance.now()) : Infinity;
   }
 }

@@ -1,5 +1,5 @@
 import type { Calls } from '../api/calls.js';
-import { isZklError } from '../api/zkl-error.js';
+import { isZklError, makeError } from '../api/zkl-error.js';
 import type { CallOptions } from '../api/call-options.js';
 import type { Session } from '../api/session.js';
 import type { Watch } from '../api/watch.js';
@@ -30,10 +30,18 @@ export async function ensureFolder(
     await calls.create(path, null, { ...options, mode: 'container', ifAbsent: true });
   } catch (error) {
     const parent = path.slice(0, path.lastIndexOf('/'));
-    if (!isZklError(error, 'NO_NODE') || parent === '') throw error;
+    if (!isZklError(error, 'NO_NODE') || parent === '') throw explainMissing(error, [path]);
     await ensureFolder(calls, parent, options);
     await ensureFolder(calls, path, options);
   }
+}
+
+/** Says why a refusal names a folder that the program never did. */
+export function explainMissing(error: unknown, missing: readonly string[]): unknown {
+  if (!isZklError(error, 'NO_AUTH') || !missing.includes(error.path ?? '')) return error;
+  const { code, path, outcome } = error;
+  const message = `The recipe needs ${path}, which is missing, and the caller has no grant to create it`;
+  return makeError({ code, path, outcome, message, hint: 'Have an admin create it', cause: error });
 }
 
 /** The folders above a path, the highest first. */

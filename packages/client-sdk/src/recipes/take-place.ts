@@ -1,6 +1,6 @@
 import type { Session } from '../api/session.js';
 import { isZklError } from '../api/zkl-error.js';
-import { foldersAbove, PATIENTLY, type OwnZnode } from './own-znode.js';
+import { explainMissing, foldersAbove, PATIENTLY, type OwnZnode } from './own-znode.js';
 import { placeOf, type Place } from './places.js';
 
 /** Where to queue. */
@@ -44,7 +44,8 @@ export async function takePlace(session: Session, terms: PlaceTerms): Promise<Ow
       // There may be a place whose name nobody knows, and only the end of the session removes it.
       if (isZklError(error) && error.outcome === 'unknown') await session.close();
       // With all folders in the write, it is the client's root that is missing.
-      if (!isZklError(error, 'NO_NODE') || missing.length === foldersAbove(folder).length) throw error;
+      if (!isZklError(error, 'NO_NODE') || missing.length === foldersAbove(folder).length)
+        throw explainMissing(error, missing);
       missing = await missingAbove(session, folder);
     }
   }

@@ -195,7 +195,9 @@ export class ZklSession extends ZklCalls implements Session {
 
   #checkClock(): void {
     if (!this.#isOver && this.#clock.nowMs() >= this.#expiry.expiresAtMs) {
-      this.#expire('SESSION_EXPIRED', `has expired: nothing was confirmed for ${this.timeoutMs} ms`);
+      const failure = this.caller.pipeline.problem?.failure;
+      const why = failure?.kind === 'refused' && failure.detail ? `; it was refused with ${failure.detail.code}` : '';
+      this.#expire('SESSION_EXPIRED', `has expired: nothing was confirmed for ${this.timeoutMs} ms${why}`);
     }
   }
 

@@ -338,7 +338,10 @@ export class OperationPipeline implements StreamConnectionEvents {
 
   onRefused(detail: ErrorDetail, address: string): boolean {
     if (this.#options.session?.onRefused(detail.code) === true) return true;
-    const failure = { kind: 'refused', code: '', message: '', detail } as const;
+    // Credentials that never counted are a mistake, which recipes must not wait out in silence.
+    const isMistake = detail.code === 'CREDENTIALS_REFUSED' && this.#options.router.epoch === 0;
+    const told = isMistake ? { ...detail, retryable: false } : detail;
+    const failure = { kind: 'refused', code: '', message: '', detail: told } as const;
     const errorOf = (operation: Operation): unknown => this.#refusalError(operation, failure, address);
     if (detail.code === 'NO_AUTH' || detail.code === 'CREDENTIALS_REFUSED') {
       // A session waits for the policy to be mended, for as long as it lives.

@@ -192,9 +192,8 @@ export class StreamConnection {
       this.#rounds.tried.clear();
       const { failure, address = '' } = this.#rounds.problem ?? {};
       // Who was served before waits for the mistake to be mended: a lock must still be given back.
-      const isTold =
-        isToldAtOnce(failure, this.#isNewClient && this.#rounds.pauses > 0) ||
-        (!this.#everOpen && this.#rounds.isAllTls(failure));
+      const isShutOut = this.#rounds.isShutOutFor(this.#isNewClient ? 0 : this.#dependencies.options.timeoutMs);
+      const isTold = isToldAtOnce(failure, isShutOut) || (!this.#everOpen && this.#rounds.isAllTls(failure));
       if (isTold && failure.detail !== undefined) this.#events.onRefused(failure.detail, address);
       this.#pause();
     } else this.#openAt(endpoint);
