@@ -81,6 +81,8 @@ async function holdThroughTokens(channel: ChannelName, path: string, expiresInMs
   let asked = 0;
   const token = (): string => cluster.signed((asked += 1) === 1 ? 2000 : expiresInMs);
   await using client = cluster.client(channel, { credentials: { token } });
+  // It learns the members first: a later move to the leader would suspend the session.
+  await client.cluster.statusAll({ timeoutMs: 30_000 });
   await using session = await client.session({ timeoutMs: 30_000 });
   await using held = await new Lock(session, `${path}-lock`).acquire();
   const states: Session['state'][] = [];

@@ -47,6 +47,8 @@ const endOf = (call: Promise<unknown>): Promise<string> =>
 describe('forbidden writes', () => {
   it.each(CHANNELS)('cost nothing over %s: 1,000 among allowed ones, which keep their order', async (channel) => {
     await using client = cluster.client(channel);
+    // It learns the members first: a later move to the leader would suspend the session.
+    await client.cluster.statusAll({ timeoutMs: 30_000 });
     await using session = await client.session({ timeoutMs: 60_000 });
     // Also as the first write of an id.
     const [first, { path }] = await Promise.all([
