@@ -33,7 +33,7 @@ const button = (name: string): Locator => page.getByRole('button', { name }).fir
 const headline = (name: string): Promise<void> => page.getByRole('heading', { name }).waitFor();
 const moment = async (): Promise<number> => Number(await page.getByRole('slider').inputValue());
 const canvas = (): Promise<string> => page.evaluate(`document.querySelector('canvas').toDataURL()`);
-const hurry = (): Promise<unknown> => page.getByLabel('Speed').selectOption('fast');
+const hurry = (): Promise<unknown> => page.getByLabel('Speed').selectOption('Speed 4×');
 
 async function type(...keys: string[]): Promise<void> {
   for (const key of keys) await page.keyboard.press(key);
@@ -216,6 +216,16 @@ describe.skipIf(chromiumPath === undefined)('the lab (needs Chromium)', () => {
       for (const name of ['ink', 'muted', 'alarm', ...[1, 2, 3, 4, 5, 6].map((epoch) => `epoch-${epoch}`)]) {
         expect(contrast(paper, await colour(name)), name).toBeGreaterThan(4.5);
       }
+    }
+  });
+
+  it('shows all five logs in every lesson on a short phone', async () => {
+    await open('', { viewport: { width: 375, height: 667 } });
+    for (const [index, { question }] of LESSONS.entries()) {
+      await page.goto(`${url}#lesson=${index + 1}`);
+      await headline(question);
+      const row = (await page.getByRole('img', { name: 'Log of server 5' }).boundingBox())!;
+      expect(row.y + row.height, question).toBeLessThanOrEqual((await page.locator('.time').boundingBox())!.y);
     }
   });
 

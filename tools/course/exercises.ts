@@ -5,6 +5,8 @@ export interface Exercise {
   readonly page: string;
   /** The planted bugs of its first half. */
   readonly bugs: string;
+  /** For one whose link does no harm. */
+  readonly nudge: string;
   /** The source that the learner gets a copy of, from the root. */
   readonly source: string;
   readonly judge: 'judgeChecker' | 'judgeCommit' | 'judgeElection';
@@ -37,6 +39,7 @@ export const EXERCISES: readonly Exercise[] = [
     title: 'What must hold',
     page: 'docs/course/1-what-must-hold.md',
     bugs: 'disk-loses-a-flush',
+    nudge: 'A dashed letter is in memory only. The next leader must have lost its memory.',
     source: 'packages/simulator/src/core/checkers/durable-on-quorum.ts',
     judge: 'judgeChecker',
     takeOut: () => EMPTY_CHECKER,
@@ -45,6 +48,7 @@ export const EXERCISES: readonly Exercise[] = [
     title: 'What is a majority',
     page: 'docs/course/2-what-is-a-majority.md',
     bugs: 'commit-without-quorum',
+    nudge: 'The leader must take a write that it can send to nobody. Then another must lead.',
     source: 'packages/consensus/src/core/leader.ts',
     judge: 'judgeCommit',
     takeOut: (source) =>
@@ -58,6 +62,7 @@ export const EXERCISES: readonly Exercise[] = [
     title: 'Who should lead',
     page: 'docs/course/3-who-should-lead.md',
     bugs: 'elect-by-id+skip-history-check',
+    nudge: 'A server that returns after the vote just follows. Leave the others no majority without it.',
     source: 'packages/consensus/src/core/election.ts',
     judge: 'judgeElection',
     takeOut: (source) =>

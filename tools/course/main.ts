@@ -67,10 +67,10 @@ function report({ claim, objection }: Verdict): void {
   process.exitCode = 1;
 }
 
-async function checkLink({ bugs }: Exercise, link: string): Promise<void> {
+async function checkLink({ bugs, nudge }: Exercise, link: string): Promise<void> {
   const objection = (await loadJudges()).judgeLink(link, bugs);
   report({ claim: 'the mistake costs a promised write', objection });
-  if (objection === undefined) console.log('\nYou broke it. Now mend it.');
+  console.log(objection === undefined ? '\nYou broke it. Now mend it.' : `A hint: ${nudge}`);
 }
 
 async function checkCode(exercise: Exercise): Promise<void> {

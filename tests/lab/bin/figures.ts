@@ -68,7 +68,7 @@ const crowded = `#seed=4&servers=7&do=${all(2_000, 'part')},${all(10_000, 'join'
 const messages = new Run(parseMoment(crowded)).advance(10_000).record.flightsAt(10_000).length;
 await measure(`7 servers, from ${messages} messages on, frames/s; script ms a frame`, async (page) => {
   await page.goto(url + crowded);
-  await page.getByLabel('Speed').selectOption('slow');
+  await page.getByLabel('Speed').selectOption({ index: 0 });
   await page.getByRole('button', { name: 'Play' }).click();
   const session = await page.context().newCDPSession(page);
   await session.send('Performance.enable');

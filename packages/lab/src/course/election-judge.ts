@@ -2,7 +2,7 @@
  * Exercise 3. The phases after an election make up for many a wrong one, so storms alone would let
  * it pass. Here one core is also given votes, and its decision is looked at.
  */
-import { ConsensusCore, ZXID_ZERO, type Standing, type Vote } from '@zkl/consensus';
+import { ConsensusCore, formatZxid, ZXID_ZERO, type Standing, type Vote } from '@zkl/consensus';
 import { drawSettings } from '@zkl/simulator/core';
 import { storms, type Stage } from './trial.js';
 
@@ -66,8 +66,7 @@ export function judgeElection(seeds: number): Stage[] {
 }
 
 function stageOf(given: Case): Stage {
-  const describe = ({ leader, epoch, zxid }: Vote): string =>
-    `${leader} (epoch ${epoch}, zxid ${zxid.epoch}.${zxid.counter})`;
+  const describe = ({ leader, epoch, zxid }: Vote): string => `${leader} (epoch ${epoch}, zxid ${formatZxid(zxid)})`;
   const heard = given.ballots.map(
     ([id, each, standing]) => `${id}${standing === undefined ? '' : ' (fresh)'} votes for ${describe(each)}`,
   );

@@ -1,4 +1,5 @@
 /** What `npm run course` bundles with a learner's code. */
+import { leadersOf } from '../run/frame.js';
 import { BadLink, parseMoment } from '../run/moment.js';
 import { Run } from '../run/run.js';
 import type { Objection } from './trial.js';
@@ -22,7 +23,11 @@ export function judgeLink(link: string, bugs: string): Objection | undefined {
     const last = Math.max(moment.at ?? 0, moment.actions.at(-1)?.at ?? 0);
     const { record, end, breach } = new Run({ ...moment, hasRules: false }).advance(last + GRACE_UNITS);
     const isHarmed = record.frameAt(end).lost.length > 0 || breach?.rule === 'assertion';
-    return isHarmed ? undefined : object('no leader in this run lacks a promised write');
+    if (isHarmed) return undefined;
+    const leaders = record.reigns
+      .filter(({ epoch }) => epoch > 0)
+      .map(({ at }) => leadersOf(record.frameAt(at))[0]!.id);
+    return object(`no leader in this run lacks a promised write (who led: ${leaders.join(', then ') || 'nobody'})`);
   } catch (error) {
     if (error instanceof BadLink) return object(`${error.message}. Give the whole link, in quotes`);
     throw error;

@@ -21,12 +21,16 @@ export interface Stage {
   readonly trials: readonly Trial[];
 }
 
-/** Seeds from 1 with all checkers. */
-export function storms(count: number): Trial[] {
+/** Seeds from 1 with all checkers. `advice` follows what a checker has said. */
+export function storms(count: number, advice = ''): Trial[] {
   return Array.from({ length: count }, (_, index) => () => {
-    const { failure, seed } = runSeed(index + 1);
+    const { failure, seed, cluster } = runSeed(index + 1);
     if (failure === undefined) return undefined;
     const { rule, message } = breachOf(failure);
-    return { rule, message: `in seed ${seed}, ${message}`, link: stormFragment(seed, {}) };
+    return {
+      rule,
+      message: `in seed ${seed}, ${message}${rule === 'error' ? '' : advice}`,
+      link: `${stormFragment(seed, {})}&at=${Math.ceil(cluster.queue.now)}`,
+    };
   });
 }

@@ -72,6 +72,9 @@ function PlayPage({ lab, player }: PlayProps) {
             <span>
               <b>·</b> a heartbeat
             </span>
+            <span>
+              <i class="cell arc" /> patience
+            </span>
           </p>
           <div class="hands" role="group" aria-label="What a press on a server does">
             Press a server to

@@ -54,6 +54,7 @@ function offersOf(lab: Lab, player: Player): Offer[] {
   const { setup, breach } = run;
   const restart: Offer = ['Start over', () => lab.startOver()];
   const time: Offer = [player.isPlaying ? 'Hold time' : 'Let time run', () => lab.togglePlay()];
+  if (frame.lost.length > 0) return [['Copy the link to this', () => void lab.copyLink()], restart];
   if (player.isAtEnd) {
     const back: Offer = ['Step back', () => lab.step(-1)];
     if (!setup.hasRules || breach === undefined || ['assertion', 'error', 'liveness'].includes(breach.rule))
@@ -63,7 +64,6 @@ function offersOf(lab: Lab, player: Player): Offer[] {
       back,
     ];
   }
-  if (frame.lost.length > 0) return [['Copy the link to this', () => void lab.copyLink()], restart];
   if (setup.weather === 'storm' || setup.bugs !== '' || setup.actions.some((action) => action.at > at))
     return [time, restart];
   const moves = suggestMoves(player).map(({ label, deeds }): Offer => [label, () => lab.act(deeds, true)]);

@@ -12,6 +12,7 @@ const COLUMNS = 12;
 export function Logs({ frame, hasClients = false }: { readonly frame: Frame; readonly hasClients?: boolean }) {
   const after = Math.max(COLUMNS, ...frame.servers.map(({ last }) => last?.place ?? 0)) - COLUMNS;
   const promised = useMemo(() => <Promised frame={frame} after={after} />, [frame.promised, frame.lost, after]);
+  const hasDashes = frame.promised.some(({ place }) => place > frame.promised.length);
   return (
     <section class={frame.servers.length > 5 ? 'logs many' : 'logs'} aria-label="The logs">
       {hasClients && promised}
@@ -28,6 +29,11 @@ export function Logs({ frame, hasClients = false }: { readonly frame: Frame; rea
         <span>
           <i class="cell kept">A</i> kept for ever
         </span>
+        {hasDashes && (
+          <span class="wide">
+            <b>“–”</b> never answered
+          </span>
+        )}
       </p>
     </section>
   );

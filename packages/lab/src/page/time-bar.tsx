@@ -2,7 +2,7 @@ import { UNITS_PER_MS } from '@zkl/simulator/core';
 import { tint } from './geometry.js';
 import { useLab, type PlayProps } from './use-lab.js';
 
-const SPEEDS = { slow: 0.35, normal: 1, fast: 4 };
+const SPEEDS = { 'Speed ⅓×': 1 / 3, 'Speed 1×': 1, 'Speed 4×': 4 };
 const ICONS = {
   back: 'M3 3h2v10H3zM13 3v10L6 8z',
   on: 'M11 3h2v10h-2zM3 3v10l7-5z',

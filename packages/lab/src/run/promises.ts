@@ -28,9 +28,18 @@ export class Promises {
     return fresh;
   }
 
+  /** A leader that does not serve yet has ordered a follower to drop these. */
+  onDisowned(writes: readonly Write[]): void {
+    this.#lose(writes.filter((write) => this.promised.includes(write)));
+  }
+
   #findLost(among: readonly Write[]): void {
     const { epoch, writes } = this.#newest;
-    const gone = among.filter((write) => write.zxid.epoch < epoch && !writes.has(write) && !this.lost.includes(write));
+    this.#lose(among.filter((write) => write.zxid.epoch < epoch && !writes.has(write)));
+  }
+
+  #lose(writes: readonly Write[]): void {
+    const gone = writes.filter((write) => !this.lost.includes(write));
     if (gone.length > 0) this.lost = [...this.lost, ...gone];
   }
 }

@@ -1,10 +1,10 @@
-import { endOf, type Block, type Message, type ServerId } from '@zkl/consensus';
+import { endOf, type Block, type CommittedLost, type Message, type ServerId } from '@zkl/consensus';
 import { isServingLeader, type Checker, type CoreServer, type NetworkObserver, type Way } from '@zkl/simulator/core';
 import { tellChanges, type TaleLine } from '../words/tale.js';
 import { CLIENTS, countUntil, EMPTY_FRAME, leadersOf, wayOf, type Flight, type Frame } from './frame.js';
 import { Promises } from './promises.js';
 import { stateOf, viewOf, type ServerView } from './server-view.js';
-import { letterOf, Writes } from './writes.js';
+import { letterOf, Writes, writesAfter } from './writes.js';
 
 /** How long a message takes between the clients and a server. */
 export const CLIENT_UNITS = 55;
@@ -82,13 +82,18 @@ export class Recorder implements Checker, NetworkObserver {
     this.#cuts = cuts;
   }
 
+  onCommittedLost({ kept, committed }: CommittedLost): void {
+    this.#promises.onDisowned(writesAfter(this.writes.at(committed), this.writes.placeOf(kept)));
+  }
+
   /** Makes a frame, if the event has changed anything that is shown. */
   afterEvent(running: readonly CoreServer[], bugs: string): void {
     const before = this.#frames.at(-1) ?? EMPTY_FRAME;
     const servers = running.map((server, index) => this.#view(server, before.servers[index]));
     const cuts = this.#cuts;
-    if (cuts === before.cuts && bugs === before.bugs && servers.every((view, i) => view === before.servers[i])) return;
     const { promised, lost } = this.#promises;
+    const isSame = cuts === before.cuts && bugs === before.bugs && lost === before.lost;
+    if (isSame && servers.every((view, index) => view === before.servers[index])) return;
     const at = this.#now();
     const frame = { at, servers, cuts, promised, lost, bugs };
     if (before !== EMPTY_FRAME) this.tale.push(...tellChanges(before, frame));

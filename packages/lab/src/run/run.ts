@@ -1,4 +1,4 @@
-import { ConsensusFault } from '@zkl/consensus';
+import { CommittedLost, ConsensusFault } from '@zkl/consensus';
 import { ALL_CHECKERS, CoreCluster, switchPlantedBugs, Violation, type Events, type Way } from '@zkl/simulator/core';
 import { startClients } from './clients.js';
 import { BadLink, serversOf, TIME_MAX, type Action, type Deed, type ServerVerb, type Setup } from './moment.js';
@@ -103,6 +103,7 @@ export class Run {
       const breach = breachOf(error);
       // A storm mends its own faults and then wants agreement. A later hand can prevent that.
       if (breach.rule !== 'liveness' || !this.#isHandledLate) this.#breach = breach;
+      if (error instanceof CommittedLost) this.record.onCommittedLost(error);
       // The turn has ended half-way, and nobody was told of it.
       servers.forEach(this.record.touch);
     }

@@ -3,7 +3,7 @@ import { leadersOf, quorumOf, reachesQuorum, type Frame } from '../run/frame.js'
 import type { Player } from '../run/player.js';
 import type { Breach } from '../run/run.js';
 import type { ServerView } from '../run/server-view.js';
-import type { Writes } from '../run/writes.js';
+import { commonLength, type Writes } from '../run/writes.js';
 import { MISTAKES } from './mistakes.js';
 import { capitalise, nameWrites } from './phrases.js';
 
@@ -33,6 +33,7 @@ const NUMBERS = ['two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine'
 
 export function headlineOf(player: Player): Headline {
   const { frame, run, isAtEnd } = player;
+  if (isAtEnd && run.breach?.rule === 'assertion' && frame.lost.length > 0) return describeRefusal(frame);
   if (isAtEnd && run.breach !== undefined) return describeBreach(run.breach, run.record.writes);
   if (frame.lost.length > 0) {
     const text = 'The clients had a promise, and the new leader knows nothing of it. That is what the mistake costs.';
@@ -106,6 +107,16 @@ function describeVacancy(frame: Frame): Headline {
     text: isById
       ? 'The highest number wins, whatever it has missed.'
       : 'The server with the newest history wins. In a tie, the highest number does.',
+  };
+}
+
+function describeRefusal({ servers, lost }: Frame): Headline {
+  const newest = lost.at(-1)!;
+  const leader = servers.find(({ role, last }) => role === 'leading' && commonLength(last, newest) < newest.place);
+  return {
+    title: `Stop! ${leader === undefined ? 'Their leader' : `Leader ${leader.id}`} forgot ${nameWrites(lost)}.`,
+    text: 'The cluster is broken. A follower still has what was promised, and the leader orders it to drop that. It refuses, and ends with an error.',
+    isAlarm: true,
   };
 }
 

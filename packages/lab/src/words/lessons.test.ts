@@ -45,7 +45,7 @@ const TRUTHS: Record<string, [asked: string[], answer: string, shown: string[]]>
   'Who should lead, with a mistake': [
     ['4 dead'],
     'It tells the others to forget',
-    ['4 is elected', 'A server refuses'],
+    ['4 is elected', 'Leader 4 forgot F, G, H, I.'],
   ],
 };
 
@@ -63,7 +63,7 @@ it.each(MISTAKES)('$bugs stops the picture and does harm, and the same hands alo
   const { title, text } = headlineOf(watch(new Player(moment)));
   expect(title).toMatch(/^Stop!/);
   expect(text).toMatch(/That is no majority|orders it to drop/);
-  expect(headlineOf(watch(new Player({ ...moment, hasRules: false }))).title).toMatch(/They forgot|refuses/);
+  expect(headlineOf(watch(new Player({ ...moment, hasRules: false }))).title).toMatch(/(They|Leader 4) forgot/);
   expect(headlineOf(new Player({ ...moment, actions: moment.actions.slice(1), at: 6_000 })).title).toMatch(
     /Nothing is lost/,
   );

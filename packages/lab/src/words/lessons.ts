@@ -22,7 +22,7 @@ export const LESSONS: readonly Lesson[] = [
     link: '#seed=4&do=2101:kill.1,2101:kill.2&at=2100',
     until: 2900,
     situation: 'Server 5 leads. It copies each write to the others before it promises a client that the write is kept.',
-    question: 'Servers 1 and 2 die. Can it still promise?',
+    question: 'Two servers die. What does the leader do?',
     answers: ['It goes on', 'It waits for them'],
     right: 0,
     why: 'Three of five are a majority, also called a quorum. Any two majorities share a server, so the next one will know what this one has kept.',
