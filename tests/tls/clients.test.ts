@@ -13,7 +13,7 @@ import type { CreateServerOptions } from '@zkl/server';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
 import { DirectPort } from '../../packages/server/src/direct/direct-port.js';
 import { PEER_MAGIC } from '../../packages/server/src/port/protocol-sniffer.js';
-import { zklServer } from '../edge/server-process.js';
+import { endOf, zklServer } from '../edge/server-process.js';
 import { Cleanup, startServer, temporaryFolder, until } from '../edge/support.js';
 import {
   answerTo,
@@ -98,6 +98,10 @@ describe('a port with TLS', () => {
 
   it('tells clear text in each protocol what to write', async () => {
     expect(await read(open.endpoints)).toContain('write zkls:// in place of zkl://');
+    for (const credentials of [undefined, { token: 'any' }]) {
+      await using client = createClient({ endpoints: open.endpoints, credentials, timeoutMs: WAIT_MS });
+      expect(await client.cluster.statusAll()).toMatchObject([{ error: { code: 'BAD_ARGUMENTS' } }]);
+    }
     const url = `http://127.0.0.1:${open.port}`;
     expect(await (await fetch(url)).text()).toContain('https://');
     const [, , words] = (await once(
@@ -149,8 +153,8 @@ describe('the SDK', () => {
     vi.stubEnv('NODE_TLS_REJECT_UNAUTHORIZED', '0');
     const failsWith = async (words: string, ...to: Parameters<typeof read>): Promise<void> =>
       expect(await read(...to)).toMatch(new RegExp(`^TLS_FAILED: TLS failed with .*${words}`));
-    await failsWith('give its caFile', [...open.endpoints, ...mutual.endpoints], {});
-    await failsWith('give its caFile', open.endpoints, { caFile: other.caFile });
+    await failsWith('caFile is missing', [...open.endpoints, ...mutual.endpoints], {});
+    await failsWith('of another authority', open.endpoints, { caFile: other.caFile });
     await failsWith('DNS:localhost.*and not db1.example', open.endpoints, { caFile, serverName: 'db1.example' });
     await failsWith('has expired', (await start(await ours.server(undefined, -1))).endpoints, { caFile });
     await failsWith('of a client', (await start(await ours.client('127.0.0.1'))).endpoints, { caFile });
@@ -212,6 +216,8 @@ describe('the SDK', () => {
     await using client = createClient({ endpoints: mutual.endpoints, tls, timeoutMs: WAIT_MS });
     await copyFile(billing.certFile, tls.certFile);
     expect(await outcomeOf(client.get('/'))).toBe('served');
+    const swapped = { certFile: tls.keyFile, keyFile: tls.certFile };
+    expect(() => createClient({ endpoints: open.endpoints, tls: swapped })).toThrow('swapped?');
     await trust(tls);
     expect(() => createClient({ endpoints: open.endpoints, tls })).toThrow('holds no CERTIFICATE');
   });
@@ -263,6 +269,20 @@ describe('the files of a server', () => {
     expect(await read(endpoints, billing)).toBe('served');
   });
 
+  it('are read by config check', async () => {
+    const config = join(await temporaryFolder(cleanup), 'config.json');
+    const own = await ours.server();
+    const check = async (wrong: Partial<Files>): Promise<string> => {
+      const tls = { mode: 'required', peers: 'required', ...own, ...wrong };
+      await writeFile(config, JSON.stringify({ tls, members: '1=127.0.0.1:7001,2=127.0.0.1:7002' }));
+      const { code, stderr } = await endOf(zklServer(cleanup, 'config', 'check', '--config', config));
+      return `${code} ${stderr}`;
+    };
+    expect(await check({})).toBe('0 ');
+    expect(await check({ certFile: own.keyFile, keyFile: own.certFile })).toMatch(/^2 .*swapped/s);
+    expect(await check({ caFile: other.caFile })).toMatch(/^2 .*no authority/s);
+  });
+
   it('are read at SIGHUP, and the process goes on', async () => {
     const files = await ours.server();
     const flags = ['--tls-mode', 'required', '--tls-cert-file', files.certFile, '--tls-key-file', files.keyFile];
@@ -281,7 +301,7 @@ describe('the files of a server', () => {
     [{ keyFile: `${caFile}.none` }, '.none cannot be read'],
     [{ keyFile: billing.keyFile }, 'not the one'],
     [{ keyFile: caFile }, 'no PEM text of a private key'],
-    [{ certFile: billing.keyFile }, 'no PEM text of a certificate'],
+    [{ certFile: billing.keyFile }, 'are the files swapped?'],
     [{ caFile: billing.keyFile }, 'no PEM text of a certificate'],
     [{ caFile: undefined, clientCertificates: 'required' }, 'tls.caFile'],
     [{ mode: 'auto' }, 'makes its own'],

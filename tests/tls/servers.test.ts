@@ -121,7 +121,7 @@ describe('links between servers', () => {
     expect(cluster.log.of('peers_in_clear_text')).toHaveLength(1);
   });
 
-  it('go on with the options of the release before, and need TLS once there is a policy', async () => {
+  it('go on with the options of the release before, also when a policy is added', async () => {
     const tls = { ...good, mode: 'required', clientCertificates: 'required' } as const;
     const cluster = await pair({ tls }, {});
     await cluster.whenWhole();
@@ -130,7 +130,7 @@ describe('links between servers', () => {
       tls,
       auth: { policyFile: await fileWith('grants: [{ to: anyone, path: /, allow: [read] }]') },
     });
-    await cluster.log.says('peer_dial_failed', 'over TLS only');
+    await cluster.whenWhole();
   });
 
   it('do not hide that a new certificate is wrong for the next ones', async () => {

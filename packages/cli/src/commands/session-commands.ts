@@ -75,7 +75,9 @@ async function status(context: Context): Promise<void> {
   const errors = reports.flatMap((report) => (report.kind === 'failed' ? report.error : []));
   const failures = errors.length === reports.length ? errors : [];
   // A table would show servers as down that only do not tell this caller.
-  const refusal = failures.find(({ code }) => ['NO_AUTH', 'CREDENTIALS_REFUSED', 'TLS_FAILED'].includes(code));
+  const refusal = failures.find(({ code }) =>
+    ['NO_AUTH', 'CREDENTIALS_REFUSED', 'TLS_FAILED', 'BAD_ARGUMENTS'].includes(code),
+  );
   if (refusal) throw refusal;
   showRows(output, 'status', rows);
   if (failures[0]) throw failures[0];

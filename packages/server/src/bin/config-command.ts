@@ -4,6 +4,8 @@ import { AccessControl } from '../auth/access-control.js';
 import { WatchedFiles } from '../files/watched-files.js';
 import { silentLogger } from '../observability/logger.js';
 import { printableOptions } from '../options/resolve-options.js';
+import { watchSecrets } from '../peer/peer-security.js';
+import { checkTls } from '../tls/check-tls.js';
 import { addOptionFlags, loadProcessOptions } from './option-flags.js';
 
 /** `zkl-server config print` and `config check`: what the server would run with, without running it. */
@@ -23,8 +25,12 @@ export function addConfigCommands(program: Command): void {
     .description('check the options; exits with 2 and says what is wrong when they cannot be used')
     .action((_flags: unknown, command: Command) => {
       const { options } = loadProcessOptions(command);
-      // It reads the policy and the keys as a start does.
-      new AccessControl(options, silentLogger, new WatchedFiles(silentLogger)).stop();
+      // It reads all files as a start does.
+      const files = new WatchedFiles(silentLogger);
+      const warning = checkTls(options, files);
+      if (warning !== undefined) console.error(`warning: ${warning}`);
+      if (options.peerSecretFile !== undefined) watchSecrets(options.peerSecretFile, files);
+      new AccessControl(options, silentLogger, files).stop();
       console.log('the options can be used');
     });
 }

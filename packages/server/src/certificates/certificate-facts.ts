@@ -56,6 +56,7 @@ export function certificatesIn(text: string, file: string): [X509Certificate, ..
       throw new Error(`certificate ${at + 1} of ${file} is damaged or cut off`, { cause });
     }
   });
-  if (first === undefined) throw new Error(`${file} holds no PEM text of a certificate (BEGIN CERTIFICATE)`);
+  const instead = text.includes('PRIVATE KEY-') ? ', but a key: are the files swapped?' : ' (BEGIN CERTIFICATE)';
+  if (first === undefined) throw new Error(`${file} holds no PEM text of a certificate${instead}`);
   return [first, ...rest];
 }

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { CALL_GREETING, encodeCallEnd } from '@zkl/wire';
+import { CALL_GREETING, encodeCallEnd, encodeGoing } from '@zkl/wire';
 import { toConnectError } from '../errors/connect-error.js';
 import { refusalOf } from '../rpc/rpc-calls.js';
 import type { LastWords } from '../port/last-words.js';
@@ -44,7 +44,8 @@ export class DirectPort {
     if (refused.detail !== undefined && failure.message !== undefined) refused.detail.hint = failure.message;
     const refusal = refusalIn(refused);
     const ends = Array.from({ length: FIRST_CALLS }, (_, at) => encodeCallEnd({ id: at + 1, refusal }));
-    socket.write(Buffer.concat([CALL_GREETING, ...ends]));
+    // Else a call that follows at once would take this connection, and only find it lost.
+    socket.write(Buffer.concat([CALL_GREETING, ...ends, encodeGoing()]));
   }
 
   /** No connection takes new calls; each ends when those under way have. */

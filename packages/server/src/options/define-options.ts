@@ -190,7 +190,7 @@ const tlsSchema = z.strictObject({
   caFile: optionalText(FILE, 'a path', 'none', 'The authorities that vouch for clients and other servers; PEM.'),
   peers: optionalChoice(
     ['off', 'optional', 'required'],
-    'off without a `caFile`; as `tls.mode` with a policy; else optional',
+    'optional with TLS and a `caFile`, else off',
     'TLS between servers. optional: a server is dialled in clear text when TLS fails. required: clear text is neither spoken nor taken.',
   ),
   clientCertificates: optionalChoice(

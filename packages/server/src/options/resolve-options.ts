@@ -41,7 +41,7 @@ function settle(parsed: ParsedOptions): ServerOptions {
   const [host, told] = given === '*' ? ['::', '0.0.0.0'] : [given, given];
   const port = parsed.port ?? own?.port ?? DEFAULT_PORT;
   const members: Members = parsed.members ?? new Map([[parsed.serverId, { host: told, port }]]);
-  return { ...parsed, members, host, port, peerSecret: parsed.peerSecret, tls: settleTls(parsed) };
+  return { ...parsed, members, host, port, peerSecret: parsed.peerSecret, tls: settleTls(parsed.tls) };
 }
 
 function problemsOf(issue: z.core.$ZodIssue, input: unknown, origins: OptionOrigins): OptionProblem[] {

@@ -9,23 +9,22 @@ export interface TlsOptions extends Given {
 }
 
 /** Fills in these defaults. */
-export function settleTls({ tls, auth }: ParsedOptions): TlsOptions {
+export function settleTls(tls: Given): TlsOptions {
   const { mode, caFile } = tls;
   return {
     ...tls,
-    peers: tls.peers ?? peersByDefault(tls, auth.policyFile !== undefined),
+    peers: tls.peers ?? peersByDefault(tls),
     clientCertificates: tls.clientCertificates ?? (caFile !== undefined || mode === 'auto' ? 'optional' : 'none'),
   };
 }
 
 /**
  * Without a `caFile` a server has nothing to judge others by. And servers of the release before
- * speak clear text to each other in every mode, so their options must not require TLS. They had no
- * policy.
+ * speak clear text to each other in every mode, so their options must not require TLS.
  */
-function peersByDefault({ mode, caFile }: Given, hasPolicy: boolean): TlsOptions['peers'] {
+function peersByDefault({ mode, caFile }: Given): TlsOptions['peers'] {
   if (caFile === undefined || mode === 'auto' || mode === 'off') return 'off';
-  return hasPolicy ? mode : 'optional';
+  return 'optional';
 }
 
 const OWN_FILES = ['certFile', 'keyFile'] as const;

@@ -49,7 +49,8 @@ export function peerSecurityOf(
   return { secrets, tls: { isRequired: peers === 'required', context: () => tls.material.context, onClearText } };
 }
 
-function watchSecrets(file: string, files: WatchedFiles): () => PeerSecrets {
+/** Reads `peerSecretFile`, now and whenever it changes. */
+export function watchSecrets(file: string, files: WatchedFiles): () => PeerSecrets {
   const watched = files.watch({
     what: 'peerSecret',
     files: { peerSecretFile: file },

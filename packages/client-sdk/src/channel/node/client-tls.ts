@@ -105,7 +105,9 @@ function read(name: string, file: string | undefined): string {
     const text = readFileSync(file, 'latin1').replaceAll(/[^\n -~]/g, '');
     // Node.js takes an empty file for none, and would trust its own authorities.
     const kind = name === 'keyFile' ? 'PRIVATE KEY' : 'CERTIFICATE';
-    if (!new RegExp(`-----END [A-Z0-9 ]*${kind}-----`).test(text)) throw new Error(`${file} holds no ${kind} as PEM`);
+    const instead = text.includes('-----END ') ? ' (are certificate and key swapped?)' : '';
+    if (!new RegExp(`-----END [A-Z0-9 ]*${kind}-----`).test(text))
+      throw new Error(`${file} holds no ${kind} as PEM${instead}`);
     return text;
   } catch (error) {
     throw badArguments(`tls.${name} cannot be read: ${(error as Error).message}`, 'Give the path of a PEM file');

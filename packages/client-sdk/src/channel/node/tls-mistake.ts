@@ -29,7 +29,8 @@ function cureOf({ code = '', message, host = '', cert, reason }: TlsError, isDis
     const names = cert?.subjectaltname ?? 'no host';
     return `The server's certificate names ${names}, and not ${host}: reach it by one of its names, or give tls.serverName`;
   }
-  if (isDistrusted) return `No known authority vouches for the server's certificate (${message}): give its caFile`;
+  if (isDistrusted)
+    return `No known authority vouches for the server's certificate (${message}): caFile is missing, or is of another authority`;
   if (!code.startsWith('ERR_SSL_')) return undefined;
   return `The handshake failed (${reason ?? code}): check that a zkl server, or a proxy with HTTP/2, is at this port`;
 }
