@@ -40,10 +40,12 @@ async function start() {
 
 describe('the state of a session', () => {
   it('stays as it is when a write is refused for good', async () => {
-    const { server, session, states, until } = await start();
+    const { server, session, states } = await start();
     server.fill('MEMORY_FULL');
     await expect(session.delete('/a')).rejects.toMatchObject({ code: 'MEMORY_FULL', outcome: 'rejected' });
-    await until(() => expect(server.waiting.size).toBe(1));
+    // The stream stays too: a new one would not be welcomed, and so bring no answer.
+    await expect(session.delete('/a')).rejects.toMatchObject({ code: 'MEMORY_FULL', outcome: 'rejected' });
+    expect(server.waiting.size).toBe(0);
     expect(session.state).toBe('connected');
     server.recover();
     await session.delete('/b');
@@ -65,11 +67,15 @@ describe('the state of a session', () => {
   it('tells when no stream comes to stand after a refusal', async () => {
     const { server, session, states, until } = await start();
     server.fill('MEMORY_FULL');
-    await expect(session.delete('/a')).rejects.toMatchObject({ code: 'MEMORY_FULL' });
+    // The write behind the refused one goes again, on a new stream.
+    const [refused, behind] = [session.delete('/a'), session.delete('/b')];
+    await expect(refused).rejects.toMatchObject({ code: 'MEMORY_FULL' });
     await until(() => expect(server.waiting.size).toBe(1));
     server.cut();
     await until(() => expect(states).toEqual(['suspended']));
     server.recover();
     await until(() => expect(states).toEqual(['suspended', 'connected']));
+    await behind;
+    expect(server.applied).toEqual(['/b']);
   });
 });

@@ -69,16 +69,24 @@ describe('loadOptions', () => {
       members: '1=127.0.0.1:7001',
       peerSecret: '0123456789abcdef',
       host: '::1',
+      'tls.peers': 'off',
+      'tls.clientCertificates': 'none',
+      adminAddress: '127.0.0.1:7070',
       'limits.dataBytesMax': '1048576',
     };
     for (const option of describeOptions()) {
       const sample =
         samples[option.key] ??
         (option.kind === 'integer' ? option.fallback.replace(/\D.*/, '') || '5' : option.fallback);
-      const fromFlag = loadOptions({ ...none, flags: new Map([[option.key, sample]]) });
-      const fromVariable = loadOptions({ ...none, environment: { [option.environment]: sample } });
+      // Those for signed tokens go only with all others of their group.
+      const given = option.key.startsWith('auth.jw')
+        ? describeOptions().filter(({ key }) => key.startsWith('auth.'))
+        : [option];
+      const fromFlag = loadOptions({ ...none, flags: new Map(given.map(({ key }) => [key, sample])) });
+      const environment = Object.fromEntries(given.map((one) => [one.environment, sample]));
+      const fromVariable = loadOptions({ ...none, environment });
       expect(fromVariable.options, option.key).toEqual(fromFlag.options);
-      expect([...fromFlag.origins], option.key).toEqual([[option.key, option.flag]]);
+      expect([...fromFlag.origins], option.key).toEqual(given.map(({ key, flag }) => [key, flag]));
     }
   });
 

@@ -187,7 +187,7 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
   ),
   bug('limits-not-compared', 10, ['slips-are-noticed'], { ...MISTAKEN, slips: ['otherLimits'] }),
   bug('id-drawn-while-one-is-away', 10, ['no-unexplained-end', 'no-unexpected-error', 'liveness'], UPGRADED),
-  bug('snapshot-without-its-id', 10, ['no-unexplained-end', 'liveness'], { ...UPGRADED, upgrades: false }, 9),
+  bug('snapshot-without-its-id', 10, ['no-unexplained-end', 'liveness'], { ...UPGRADED, upgrades: false }, 12),
   bug('id-told-before-it-is-committed', 5, ['no-unexplained-end', 'liveness'], FOUNDER_LOST),
   bug('marks-without-time', 5, ['histories-never-mix'], {
     servers: 3,
