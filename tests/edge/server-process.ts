@@ -40,11 +40,11 @@ export class ServerProcess {
   }
 
   async event(name: string): Promise<LogLine> {
-    return until(
-      `the event ${name} (stderr: ${this.stderr})`,
-      () => this.lines().find(({ event }) => event === name),
-      30_000,
-    );
+    try {
+      return await until(`the event ${name}`, () => this.lines().find(({ event }) => event === name), 30_000);
+    } catch (cause) {
+      throw new Error(`There was no event ${name}. The server wrote:\n${this.stdout}${this.stderr}`, { cause });
+    }
   }
 
   async client(): Promise<Client<typeof RegisterService>> {
