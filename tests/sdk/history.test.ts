@@ -1,11 +1,13 @@
 import { createClient } from '@zkl/client-sdk';
 import { describe, expect, test } from 'vitest';
-import { EmbeddedCluster, failure } from './support.js';
+import { EmbeddedCluster, failure, until } from './support.js';
 
 describe.each([{ stream: true }, { stream: false }])('with %o', (how) => {
   test('earlier values are read whole, and one is put back', async () => {
     await using cluster = await EmbeddedCluster.start(1);
     await using client = createClient({ endpoints: cluster.endpoints, ...how });
+    // The rise of a new cluster is a write of its own, which must not come in between.
+    await until(async () => (await client.cluster.level()).level === 1);
     const bytes = Uint8Array.of(0, 255, 10, 13);
     await client.create('/app');
     await using app = createClient({ endpoints: cluster.endpoints, chroot: '/app', ...how });
