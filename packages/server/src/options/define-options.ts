@@ -8,6 +8,7 @@ import {
   boolean,
   choice,
   integer,
+  integerOr,
   list,
   optionalChoice,
   optionalInteger,
@@ -244,11 +245,12 @@ const ORIGIN = /^(?:\*|loopback|https?:\/\/[^/\s]+)$/;
  * valueBytesMax: ... }`) and `createServer({ limits: { valueBytesMax } })`.
  */
 export const optionsSchema = z.strictObject({
-  serverId: integer(
+  serverId: integerOr(
+    'hostname',
     1,
     SERVER_ID_MAX,
     1,
-    'The id of this server, one of those in `members`. Never use it again for another data folder.',
+    'The id of this server, one of those in `members`. Never use it again for another data folder. hostname: the member whose host has the same first label as the name of this machine.',
   ),
   clusterId: text(
     /^[A-Za-z0-9._-]{1,64}$/,

@@ -39,6 +39,14 @@ export const integer = (min: number, max: number, fallback: number, doc: string)
     doc,
   });
 
+/** A whole number in `min .. max`, or a word that stands for one. */
+export const integerOr = <const W extends string>(word: W, min: number, max: number, fallback: number, doc: string) =>
+  described(z.union([z.int().min(min).max(max), z.literal(word)]).default(fallback), {
+    kind: 'integer',
+    allowed: `a whole number, ${grouped(min)} .. ${grouped(max)}, or ${word}`,
+    doc,
+  });
+
 /** A whole number in `min .. max`, or nothing. */
 export const optionalInteger = (min: number, max: number, fallback: string, doc: string) =>
   described(z.int().min(min).max(max).optional(), {

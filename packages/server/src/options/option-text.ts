@@ -9,7 +9,7 @@ export function fromText(option: OptionDescription, value: string | boolean): un
   const trimmed = value.trim();
   switch (option.kind) {
     case 'integer':
-      return /^-?\d[\d_]*$/.test(trimmed) ? Number(trimmed.replaceAll('_', '')) : value;
+      return /^-?\d[\d_]*$/.test(trimmed) ? Number(trimmed.replaceAll('_', '')) : trimmed;
     case 'boolean':
       return trimmed === 'true' || trimmed === '1' ? true : trimmed === 'false' || trimmed === '0' ? false : value;
     case 'list':

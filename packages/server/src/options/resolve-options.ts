@@ -1,13 +1,16 @@
+import { hostname } from 'node:os';
 import type { ServerId } from '@zkl/consensus';
 import type { z } from 'zod';
 import { optionsSchema, type ParsedOptions, type ServerOptionsInput } from './define-options.js';
 import { describeOptions } from './describe-options.js';
 import { formatAddress, isLoopback, type Members } from './members.js';
 import { OptionError, type OptionProblem } from './option-error.js';
+import { ownMember } from './own-member.js';
 import { settleTls, tlsContradiction, type TlsOptions } from './tls-options.js';
 
 /** Options that fit together: what a server runs with. */
-export interface ServerOptions extends Omit<ParsedOptions, 'members' | 'host' | 'port' | 'peerSecret' | 'tls'> {
+export interface ServerOptions extends Omit<ParsedOptions, 'serverId' | 'members' | 'host' | 'port' | 'peerSecret' | 'tls'> {
+  readonly serverId: ServerId;
   readonly members: Members;
   readonly host: string;
   readonly port: number;
@@ -28,13 +31,20 @@ const DEFAULT_PORT = 7001;
 export function resolveOptions(input: ServerOptionsInput, origins: OptionOrigins = new Map()): ServerOptions {
   const result = optionsSchema.safeParse(input);
   if (!result.success) throw new OptionError(result.error.issues.flatMap((issue) => problemsOf(issue, input, origins)));
-  const options = settle(result.data);
+  const options = settle({ ...result.data, serverId: serverIdOf(result.data, origins) });
   const problems = contradictions(options, origins);
   if (problems.length > 0) throw new OptionError(problems);
   return options;
 }
 
-function settle(parsed: ParsedOptions): ServerOptions {
+function serverIdOf({ serverId, members }: ParsedOptions, origins: OptionOrigins): ServerId {
+  const found = serverId === 'hostname' ? ownMember(members, hostname()) : serverId;
+  if (typeof found === 'number') return found;
+  const key = 'serverId';
+  throw new OptionError([{ key, value: showValue(serverId), ...found, allowed: undefined, origin: origins.get(key) }]);
+}
+
+function settle(parsed: ParsedOptions & { readonly serverId: ServerId }): ServerOptions {
   const own = parsed.members?.get(parsed.serverId);
   const given = parsed.host ?? own?.host ?? DEFAULT_HOST;
   // No star goes further: among the trusted host names it would stand for every name.
