@@ -9,7 +9,7 @@ import { parseKeySet } from './key-set.js';
 import { parsePolicy, parsePolicyInTurns } from './parse-policy.js';
 import { Permit, type PermitIssuer } from './permit.js';
 import { Policy } from './policy.js';
-import { statusOf, warningsOf, type PolicyStatus } from './policy-status.js';
+import { logWarnings, statusOf, type PolicyStatus } from './policy-status.js';
 import { Refusals } from './refusals.js';
 import { SignedTokens } from './signed-tokens.js';
 import { bearerOf, looksSigned, readToken, type ShownToken } from './tokens.js';
@@ -129,9 +129,7 @@ export class AccessControl implements PermitIssuer {
   }
 
   #warn(): void {
-    for (const { event, message } of warningsOf(this.#options, this.#trust.policy.content)) {
-      this.#logger.warn({ event }, message);
-    }
+    logWarnings(this.#logger, this.#options, this.#trust.policy.content);
   }
 }
 

@@ -1,3 +1,4 @@
+import type { Logger } from '../observability/logger.js';
 import { isLoopback } from '../options/members.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 import type { PolicyContent } from './policy.js';
@@ -26,28 +27,23 @@ export function statusOf(options: ServerOptions, { digest, enforce }: PolicyCont
 }
 
 /** What a server says at each start and each new policy: what is open, and who cannot get in. */
-export function warningsOf(
-  options: ServerOptions,
-  { enforce, owners }: PolicyContent,
-): { readonly event: string; readonly message: string }[] {
+export function logWarnings(logger: Logger, options: ServerOptions, { enforce, owners }: PolicyContent): void {
   const { host, tls, auth } = options;
   const hasPolicy = auth.policyFile !== undefined;
-  const warnings = [];
   if (!enforce && !isLoopback(host)) {
     const needsCertificate = tls.clientCertificates === 'required' && tls.mode !== 'off' && tls.mode !== 'optional';
     const who = needsCertificate ? 'anyone with a certificate of tls.caFile' : 'anyone who reaches this server';
     const cure = hasPolicy ? 'take "enforce: false" out of the policy' : 'give it an auth.policyFile';
-    warnings.push({ event: 'open_to_everybody', message: `${who} may do everything: ${cure}` });
+    logger.warn({ event: 'open_to_everybody' }, `${who} may do everything: ${cure}`);
   }
   if (hasPolicy && takesAnyPeer(options)) {
     const message =
       'anyone who reaches this server can pose as another server, and so pass by the policy: give all servers a peerSecretFile';
-    warnings.push({ event: 'peers_without_secret', message });
+    logger.warn({ event: 'peers_without_secret' }, message);
   }
-  return [
-    ...warnings,
-    ...unusableCredentials(options, owners).map((message) => ({ event: 'credentials_do_not_count', message })),
-  ];
+  for (const message of unusableCredentials(options, owners)) {
+    logger.warn({ event: 'credentials_do_not_count' }, message);
+  }
 }
 
 function unusableCredentials({ host, tls, auth }: ServerOptions, owners: PolicyContent['owners']): string[] {
