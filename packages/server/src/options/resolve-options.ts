@@ -9,7 +9,10 @@ import { ownMember } from './own-member.js';
 import { settleTls, tlsContradiction, type TlsOptions } from './tls-options.js';
 
 /** Options that fit together: what a server runs with. */
-export interface ServerOptions extends Omit<ParsedOptions, 'serverId' | 'members' | 'host' | 'port' | 'peerSecret' | 'tls'> {
+export interface ServerOptions extends Omit<
+  ParsedOptions,
+  'serverId' | 'members' | 'host' | 'port' | 'peerSecret' | 'tls'
+> {
   readonly serverId: ServerId;
   readonly members: Members;
   readonly host: string;
