@@ -4,6 +4,7 @@ import { commandLine, library } from '../../tools/tsup.js';
 export default defineConfig([
   library({
     index: 'src/index.ts',
+    'backup/index': 'src/backup/index.ts',
     'certificates/index': 'src/certificates/index.ts',
     'testing/index': 'src/testing/index.ts',
   }),

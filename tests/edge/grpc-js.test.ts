@@ -91,6 +91,7 @@ const NAMES = [
   'grpc.reflection.v1.ServerReflection',
   'grpc.reflection.v1alpha.ServerReflection',
   'zkl.v1.AuthService',
+  'zkl.v1.BackupService',
   'zkl.v1.ClusterService',
   'zkl.v1.HistoryService',
   'zkl.v1.RegisterService',

@@ -1,5 +1,6 @@
 import type { FuzzTarget } from './engine/target.js';
 import { authTargets } from './targets/auth.js';
+import { backupTargets } from './targets/backup.js';
 import { clientTargets } from './targets/client.js';
 import { directDoorTargets } from './targets/direct-door.js';
 import { doorTargets } from './targets/doors.js';
@@ -20,6 +21,7 @@ export const allTargets: readonly FuzzTarget[] = [
   ...peerWordTargets,
   ...logStoreTargets,
   ...stateMachineTargets,
+  ...backupTargets,
   ...textTargets,
   ...authTargets,
   ...tlsTargets,

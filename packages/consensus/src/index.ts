@@ -6,6 +6,7 @@ export type * from './core/messages.js';
 export type * from './core/core-io.js';
 export type * from './node/ports.js';
 export { ConsensusNode } from './node/consensus-node.js';
+export type { CopySource } from './node/copy-source.js';
 export { InputQueue } from './node/input-queue.js';
 export type { NodeStatus } from './node/node-status.js';
 export type { ReadDone } from './node/read-queue.js';

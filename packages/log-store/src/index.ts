@@ -7,6 +7,7 @@ export { nodeDisk } from './node-disk.js';
 export type { DiskOperation, DiskOperationKind } from './disk-operation.js';
 export { MemoryDisk, type MemoryDiskOptions } from './memory-disk.js';
 export { openDataFolder, type DataFolderOptions } from './data-folder.js';
+export { lockFolder, type FolderLock } from './folder-lock.js';
 export type { FolderIdentity } from './identity.js';
 export {
   inspectFolder,

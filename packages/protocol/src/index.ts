@@ -1,4 +1,5 @@
 export * from './gen/zkl/v1/auth_pb.js';
+export * from './gen/zkl/v1/backup_pb.js';
 export * from './gen/zkl/v1/cluster_pb.js';
 export * from './gen/zkl/v1/common_pb.js';
 export * from './gen/zkl/v1/history_pb.js';

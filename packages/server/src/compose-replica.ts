@@ -2,6 +2,8 @@ import { randomInt } from 'node:crypto';
 import { ConsensusNode, type LogStore, type StateMachine } from '@zkl/consensus';
 import { ChangeHistory, ZnodeStateMachine, type Result } from '@zkl/state-machine';
 import { LEVEL_MAX } from '@zkl/wire';
+import { backupPages } from './backup/backup-pages.js';
+import { BackupSender } from './backup/backup-sender.js';
 import type { LeaderDuty } from './coordination.js';
 import { composeHistory } from './history/compose-history.js';
 import type { HistoryKeeper } from './history/history-keeper.js';
@@ -25,6 +27,7 @@ export interface Replica {
   readonly node: ConsensusNode<Result>;
   readonly keeper: HistoryKeeper;
   readonly levels: LevelKeeper;
+  readonly backups: BackupSender;
   readonly duties: readonly LeaderDuty[];
 }
 
@@ -55,7 +58,8 @@ export function composeReplica(
   digested.afterRestore = () => levels.checkRoom();
   const machine = dependencies.aroundState?.(digested, state) ?? digested;
   const node = createNode(options, { logStore, dependencies, transport, state: machine, keeper, levels, onFatal });
-  return { state, history, digested, transport, node, keeper, levels, duties: [past.namer, levels] };
+  const backups = new BackupSender((isFresh) => backupPages({ options, state, node }, isFresh), logger);
+  return { state, history, digested, transport, node, keeper, levels, backups, duties: [past.namer, levels] };
 }
 
 /** The replicated state, empty, and the history of its changes. */

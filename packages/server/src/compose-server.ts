@@ -104,7 +104,7 @@ function putTogether(
     security: events.peers(),
     onFatal: events.onFatal,
   });
-  const { history, state, digested, transport, node, keeper, levels, duties } = replica;
+  const { history, state, digested, transport, node, keeper, levels, duties, backups } = replica;
   const view = new ClusterView();
   connectView(view, state, keeper);
   const admission = new Admission(options.limits);
@@ -128,7 +128,7 @@ function putTogether(
   const shutdownSignal = shutdown.signal;
   const members = (): Members => reachableMembers(options, events.ownAddress());
   const asked = { status, members, view, levels, reflection, sessionTimeouts, memory: { state, history } };
-  const services = { options, unary, coordination, shutdownSignal, ...asked };
+  const services = { options, unary, coordination, shutdownSignal, node, backups, ...asked };
   const waysIn = waysInto(services, logger, accessControl, metrics);
   dependencies.onCalls?.(waysIn.direct.services);
   return {
@@ -146,6 +146,7 @@ function putTogether(
     shutdown: () => shutdown.abort(toConnectError(rejected('SHUTTING_DOWN'), view.leaderId)),
     close: async () => {
       coordination.stop();
+      backups.giveUp('the server stops');
       metrics?.stop();
       await logStore.close();
     },

@@ -67,11 +67,11 @@ export class Connection implements AsyncDisposable {
   }
 
   /** A client of its own, with its own connection; whoever asked for it closes it. @throws UsageError as `client` does. */
-  async another(): Promise<Client> {
+  async another(options: Pick<NodeClientOptions, 'messageBytesMax'> = {}): Promise<Client> {
     const { server, timeoutMs } = this.settings;
     const target = await this.#target();
     if (server !== undefined) await requireMember(target, server, timeoutMs);
-    return createClient({ ...target, server, timeoutMs });
+    return createClient({ ...target, ...options, server, timeoutMs });
   }
 
   /** The session that is open, or was; undefined when none ever was. */

@@ -117,6 +117,7 @@ function addCommand(
 
 const GROUP_SUMMARIES: Readonly<Record<string, string>> = {
   auth: 'make tokens for callers',
+  backup: 'save and check backups',
   cert: 'make and show certificates',
   cluster: 'run the servers of a local cluster',
 };

@@ -1,4 +1,5 @@
 import { authCommands } from './auth-commands.js';
+import { backupCommands } from './backup-commands.js';
 import { benchCommand } from './bench-command.js';
 import { certCommands } from './cert-commands.js';
 import { clusterCommands } from './cluster-commands.js';
@@ -36,6 +37,7 @@ export const commandTable: readonly CommandSpec[] = [
   ...sessionCommands.filter(({ name }) => name !== 'exit'),
   ...authCommands,
   ...levelCommands,
+  ...backupCommands,
   ...clusterCommands.slice(0, 2),
   ...clusterFaultCommands,
   ...clusterCommands.slice(2),

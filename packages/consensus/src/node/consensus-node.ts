@@ -6,6 +6,7 @@ import type { ServerId } from '../core/server-id.js';
 import { compareZxid, maxZxid, ZXID_ZERO, type Zxid } from '../core/zxid.js';
 import { AppliedWaiters } from './applied-waiters.js';
 import { Applier } from './applier.js';
+import { copySourceOf, type CopySource } from './copy-source.js';
 import { InputQueue } from './input-queue.js';
 import {
   DEFAULT_LIMITS,
@@ -249,6 +250,11 @@ export class ConsensusNode<R> {
   /** True once the log is read and this server takes part. */
   get isTakingPart(): boolean {
     return this.#core !== undefined;
+  }
+
+  /** For backups. It is there once this server takes part. */
+  get copySource(): CopySource {
+    return copySourceOf(this.#core!, this.#options.logStore, this.#snapshots, this.#pacer);
   }
 
   /** Where its log ended when it was opened. */

@@ -109,6 +109,17 @@ export class Snapshots {
     if (this.#saving === undefined && !this.#isPausing() && this.#isDue()) void this.#take();
   }
 
+  /**
+   * Takes one that is not due, after the one that is being saved. `onCut` is called while the state
+   * is the one that it holds. Resolves without a snapshot when the disk has no room.
+   */
+  async takeNow(onCut: () => void): Promise<void> {
+    while (this.#saving !== undefined && !this.#abandon) await this.#saving;
+    if (this.#abandon || this.#isPausing()) return;
+    onCut();
+    await this.#take();
+  }
+
   #isPausing(): boolean {
     return this.#noRoomAtMs !== undefined && this.#options.clock.monotonicMs() < this.#noRoomAtMs + NO_ROOM_PAUSE_MS;
   }

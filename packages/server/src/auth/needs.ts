@@ -38,6 +38,7 @@ export const METHOD_NEEDS: ReadonlyMap<string, Need> = new Map([
   ...methods('zkl.v1.ClusterService', 'any grant', 'ListMembers', 'GetLimits'),
   ...methods('zkl.v1.ClusterService', 'observe', 'Status', 'GetLevel'),
   ...methods('zkl.v1.ClusterService', 'operate', 'PlanLevel', 'SetLimits'),
+  ...methods('zkl.v1.BackupService', 'operate', 'Backup', 'ReadLog'),
   ...methods('zkl.v1.AuthService', 'nothing', 'Authenticate', 'WhoAmI'),
   ...methods('grpc.health.v1.Health', 'nothing', 'Check', 'List', 'Watch'),
   ...methods('grpc.reflection.v1.ServerReflection', 'any grant', 'ServerReflectionInfo'),
@@ -99,6 +100,8 @@ export const NEEDS = {
   /** Of any scope: grants have no holes, so the top answers for the subtree. */
   watch: { method: 'Watch', rights: READ },
   history: { method: 'GetHistory', rights: READ },
+  backup: { method: 'Backup', rights: READ, path: '/' },
+  readLog: { method: 'ReadLog', rights: READ, path: '/' },
   comparison: { method: 'Transact', rights: READ },
   streamWithoutSession: { method: 'Attach', need: 'any grant' },
   /** No secret can be checked any more, and the write would still go into the log. */

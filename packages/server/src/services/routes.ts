@@ -1,6 +1,7 @@
 import type { ConnectRouter } from '@connectrpc/connect';
 import {
   AuthService,
+  BackupService,
   ClusterService,
   grpcHealthV1,
   HistoryService,
@@ -18,6 +19,7 @@ import type { SessionTimeouts } from '../session/granted-timeout.js';
 import { VERSION } from '../version.js';
 import { attachService } from './attach-service.js';
 import { authService } from './auth-service.js';
+import { backupService, type BackupServiceDependencies } from './backup-service.js';
 import { clusterService, type ClusterServiceDependencies } from './cluster-service.js';
 import type { UnaryRequests } from './unary-requests.js';
 import { healthService } from './health-service.js';
@@ -30,7 +32,7 @@ import { historyService, type Memory } from './history-service.js';
 import { znodeService } from './znode-service.js';
 
 /** What the services need. */
-export interface RoutesDependencies extends ClusterServiceDependencies {
+export interface RoutesDependencies extends ClusterServiceDependencies, BackupServiceDependencies {
   readonly unary: UnaryRequests;
   readonly coordination: Coordination;
   readonly memory: Memory;
@@ -57,12 +59,15 @@ export function addServices(router: ConnectRouter, dependencies: RoutesDependenc
   router.service(SessionService, session, { shutdownSignal });
   router.service(WatchService, watchService(unary, hub), { shutdownSignal });
   router.service(ClusterService, { ...clusterService(dependencies), ...levelService(levelCalls(dependencies)) });
+  router.service(BackupService, backupService(dependencies));
   router.service(
     AuthService,
     authService(() => dependencies.status().policy),
   );
   const health = healthService(view, {
-    withQuorum: [ZnodeService.typeName, HistoryService.typeName, RegisterService.typeName, SessionService.typeName],
+    withQuorum: [ZnodeService, HistoryService, RegisterService, SessionService, BackupService].map(
+      ({ typeName }) => typeName,
+    ),
     withData: [WatchService.typeName],
     always: [ClusterService.typeName],
   });
@@ -76,6 +81,7 @@ export function addServices(router: ConnectRouter, dependencies: RoutesDependenc
       WatchService,
       ClusterService,
       AuthService,
+      BackupService,
       grpcHealthV1.Health,
     ];
     addReflection(router, all, { shutdownSignal });

@@ -1,0 +1,81 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { CallOptions } from '../api/call-options.js';
+import type { Client } from '../api/client.js';
+import { isZklError, type ZklError } from '../api/zkl-error.js';
+import type { Caller } from '../client/caller.js';
+import { backoffMs } from '../cluster/backoff.js';
+import type { ClusterAccess } from '../cluster/cluster-access.js';
+import type { Endpoint } from '../cluster/endpoint.js';
+import { badArguments } from '../options/validate.js';
+
+/** Chooses the server that backups are read from: a follower where one can do it. */
+export class BackupServers {
+  readonly access: ClusterAccess;
+  readonly #client: Client;
+  /** The one that did the last work. It is asked first, so a silent one costs its timeout once. */
+  #chosen: Endpoint | undefined;
+
+  constructor(client: Client) {
+    // A method of the client would put all this into the bundles of browsers.
+    const access = (client as { caller?: Caller } | undefined)?.caller?.clusterAccess;
+    if (access === undefined || !('cluster' in client)) {
+      throw badArguments('A backup needs a client', 'Give what createClient returns');
+    }
+    this.access = access;
+    this.#client = client;
+  }
+
+  /**
+   * Tries one server after another, and all again until the timeout of a call has passed.
+   *
+   * @param work - Undefined as its result says that this server lacks what is asked for.
+   * @returns Undefined when all servers that answer lack it.
+   */
+  async onAny<T>(
+    work: (endpoint: Endpoint) => Promise<T>,
+    options: CallOptions,
+    mayRetry: () => boolean = () => true,
+  ): Promise<T | undefined> {
+    let untilMs: number | undefined;
+    for (let round = 1; ; round++) {
+      const errors: ZklError[] = [];
+      let isLacking = false;
+      for await (const endpoint of this.#inOrder(options)) {
+        try {
+          const result = await work(endpoint);
+          this.#chosen = endpoint;
+          if (result !== undefined) return result;
+          isLacking = true;
+        } catch (error) {
+          if (!isZklError(error) || ['ABORTED', 'CLIENT_CLOSED'].includes(error.code) || !mayRetry()) throw error;
+          errors.push(error);
+        }
+      }
+      this.#chosen = undefined;
+      const answered = errors.filter(({ code }) => code !== 'CONNECTION_LOSS' && code !== 'TIMEOUT');
+      const transient = answered.find(({ retryable }) => retryable);
+      untilMs ??= performance.now() + (options.timeoutMs ?? this.access.options.timeoutMs);
+      const isFinal = transient === undefined && (isLacking || answered.length > 0);
+      if (isFinal || performance.now() >= untilMs) {
+        if (isLacking) return undefined;
+        throw transient ?? answered[0] ?? errors[0]!;
+      }
+      // The next call tells of an abort.
+      await sleep(backoffMs(round), undefined, { signal: options.signal }).catch(() => undefined);
+    }
+  }
+
+  async *#inOrder(options: CallOptions): AsyncGenerator<Endpoint> {
+    const { access } = this;
+    const chosen = this.#chosen;
+    if (chosen !== undefined && access.router.endpoints.includes(chosen)) yield chosen;
+    // Also what makes the client go on with a cluster that was restored.
+    const { leaderId } = await this.#client.cluster.members(options);
+    const { route, router } = access;
+    if (route.kind === 'server') return yield await access.find(route.serverId, options);
+    if (access.options.discover) await access.learnMembers(options);
+    const others = router.endpoints.filter((endpoint) => endpoint !== chosen);
+    const rank = ({ serverId }: Endpoint): number => (serverId === leaderId ? 2 : serverId === undefined ? 1 : 0);
+    yield* others.sort((a, b) => rank(a) - rank(b));
+  }
+}

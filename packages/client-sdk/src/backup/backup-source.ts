@@ -1,0 +1,29 @@
+import { BackupService, type ReadLogResponse } from '@zkl/protocol';
+import type { Client } from '../api/client.js';
+import { isZklError } from '../api/zkl-error.js';
+import { historyText } from '../cluster/told-history.js';
+import { BackupServers } from './backup-servers.js';
+import { saveBackup } from './save-backup.js';
+
+/**
+ * The cluster of a client, as `followCluster` of `@zkl/server/backup` wants it. The client's
+ * `messageBytesMax` must be above the largest write and `limits.blockBytesMax`.
+ */
+export function backupSource(client: Client) {
+  const servers = new BackupServers(client);
+  const { access } = servers;
+  return {
+    save: (file: string, signal: AbortSignal) => saveBackup(client, file, { signal }),
+    readLog: (from: { readonly history: string | undefined; readonly after: bigint }, signal: AbortSignal) => {
+      const question = {
+        method: BackupService.method.readLog,
+        isNew: true,
+        request: () => ({ afterZxid: from.after, history: access.histories.id }),
+        result: ({ history, gone, records, digest }: ReadLogResponse) =>
+          gone || historyText(history) !== from.history ? undefined : { records, digest: digest || undefined },
+      };
+      return servers.onAny((endpoint) => access.ask(endpoint, question, { signal }), { signal });
+    },
+    isTransient: (error: unknown): boolean => isZklError(error) && error.retryable,
+  };
+}

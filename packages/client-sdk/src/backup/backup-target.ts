@@ -1,0 +1,140 @@
+// Where a backup goes: a file, a folder in which it is named, or a stream.
+import { randomBytes } from 'node:crypto';
+import { mkdir, open, readdir, realpath, rename, rm, stat } from 'node:fs/promises';
+import { basename, dirname, join, sep } from 'node:path';
+import { ZklError } from '../api/zkl-error.js';
+import { badArguments } from '../options/validate.js';
+import type { BackupFacts } from './download.js';
+
+/** What a `Writable` of Node.js has. */
+export interface BackupStream {
+  write(bytes: Uint8Array, done: (error?: Error | null) => void): unknown;
+  on(event: 'error', listener: (error: Error) => void): unknown;
+  off(event: 'error', listener: (error: Error) => void): unknown;
+}
+
+/** A backup that is whole. */
+export interface SavedBackup extends BackupFacts {
+  /** The file; undefined for a stream. */
+  readonly path: string | undefined;
+  /** The older backups that `keep` has removed. */
+  readonly removed: readonly string[];
+}
+
+/** Takes the bytes of one attempt, and keeps them if it succeeds. */
+export type Target = (
+  attempt: (write: (bytes: Uint8Array) => Promise<void>) => Promise<BackupFacts>,
+) => Promise<SavedBackup>;
+
+/** A `.part` that nobody has written to for so long is of a process that was killed. */
+const ABANDONED_MS = 3_600_000;
+/** One large sync at the end would stall a server that shares the disk. */
+const SYNC_EVERY_BYTES = 2 << 20;
+const PART_ENDING = /^\.[0-9a-f]{12}\.part$/;
+const BACKUP_ENDING = /^\d{8}T\d{6}Z-[0-9a-f]{16}\.zklb$/;
+
+export function streamTarget(stream: BackupStream, signal: AbortSignal | undefined): Target {
+  const write = (bytes: Uint8Array): Promise<void> =>
+    new Promise((resolve, reject) => {
+      const onAbort = (): void =>
+        reject(new ZklError({ code: 'ABORTED', outcome: 'rejected', message: 'The backup was aborted' }));
+      if (signal?.aborted === true) return onAbort();
+      signal?.addEventListener('abort', onAbort, { once: true });
+      // A stream that fails emits the error after the callback, so the listener stays then.
+      stream.on('error', reject);
+      stream.write(bytes, (error) => {
+        signal?.removeEventListener('abort', onAbort);
+        if (error) return reject(error);
+        stream.off('error', reject);
+        resolve();
+      });
+    });
+  return async (attempt) => ({ ...(await attempt(write)), path: undefined, removed: [] });
+}
+
+export async function pathTarget(path: string, keep: number | undefined): Promise<Target> {
+  const found = await stat(path).catch(() => undefined);
+  if (path.endsWith('/') || path.endsWith(sep) || found?.isDirectory() === true) return folderTarget(path, keep);
+  if (keep !== undefined) throw badArguments(`keep needs a folder, and ${path} is none`, 'End its name with a slash');
+  // A rename would put a file in the place of a device, a pipe or a link.
+  if (found?.isFile() === false) throw badArguments(`${path} is no regular file`, 'Give a file, a folder or a stream');
+  const file = found === undefined ? path : await realpath(path);
+  return async (attempt) => ({ ...(await saveFile(file, attempt, () => file)), path, removed: [] });
+}
+
+async function folderTarget(folder: string, keep: number | undefined): Promise<Target> {
+  await mkdir(folder, { recursive: true, mode: 0o700 });
+  return async (attempt) => {
+    const saved = await saveFile(join(folder, 'zkl'), attempt, (facts) => join(folder, nameOf(facts)));
+    if (keep === undefined) return { ...saved, removed: [] };
+    // The new one stays, whatever the clock has said of the others.
+    const others = (await filesLike(folder, prefixOf(saved), BACKUP_ENDING)).filter((path) => path !== saved.path);
+    const removed = others.sort().slice(0, Math.max(0, others.length - (keep - 1)));
+    for (const path of removed) await rm(path, { force: true });
+    return { ...saved, removed };
+  };
+}
+
+/** With the history in it, a cluster that has come back empty prunes none of the good backups. */
+function prefixOf({ clusterId, history = '00000000' }: BackupFacts): string {
+  return `zkl-${clusterId}-${history.slice(0, 8)}-`;
+}
+
+function nameOf(facts: BackupFacts): string {
+  const time = new Date().toISOString().replace(/[-:]|\.\d+/g, '');
+  return `${prefixOf(facts)}${time}-${facts.zxid.toString(16).padStart(16, '0')}.zklb`;
+}
+
+/** Only a whole and synced file gets its name. */
+async function saveFile(
+  stem: string,
+  attempt: Parameters<Target>[0],
+  pathOf: (facts: BackupFacts) => string,
+): Promise<BackupFacts & { readonly path: string }> {
+  // Whoever may write to a folder need not be allowed to clean it.
+  await removeAbandoned(stem).catch(() => undefined);
+  const part = `${stem}.${randomBytes(6).toString('hex')}.part`;
+  const file = await open(part, 'ax', 0o600);
+  try {
+    let unsynced = 0;
+    const facts = await attempt(async (bytes) => {
+      await file.appendFile(bytes);
+      unsynced += bytes.byteLength;
+      if (unsynced < SYNC_EVERY_BYTES) return;
+      unsynced = 0;
+      await file.datasync();
+    });
+    await file.sync();
+    await file.close();
+    const path = pathOf(facts);
+    await rename(part, path);
+    await syncFolder(dirname(path));
+    return { ...facts, path };
+  } catch (error) {
+    await file.close().catch(() => undefined);
+    await rm(part, { force: true });
+    throw error;
+  }
+}
+
+async function removeAbandoned(stem: string): Promise<void> {
+  for (const path of await filesLike(dirname(stem), basename(stem), PART_ENDING)) {
+    if (Date.now() - (await stat(path)).mtimeMs > ABANDONED_MS) await rm(path);
+  }
+}
+
+async function filesLike(folder: string, prefix: string, ending: RegExp): Promise<string[]> {
+  const entries = await readdir(folder, { withFileTypes: true });
+  return entries
+    .filter((entry) => entry.isFile() && entry.name.startsWith(prefix) && ending.test(entry.name.slice(prefix.length)))
+    .map(({ name }) => join(folder, name));
+}
+
+async function syncFolder(folder: string): Promise<void> {
+  if (process.platform === 'win32') return;
+  await using handle = await open(folder, 'r');
+  await handle.sync().catch((error: NodeJS.ErrnoException) => {
+    // Some network file systems cannot sync a folder.
+    if (error.code !== 'EINVAL' && error.code !== 'ENOTSUP') throw error;
+  });
+}

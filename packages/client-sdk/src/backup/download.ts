@@ -1,0 +1,75 @@
+import { createHash } from 'node:crypto';
+import type { MessageInitShape } from '@bufbuild/protobuf';
+import { BackupService, type BackupRequestSchema, type BackupResponse } from '@zkl/protocol';
+import type { CallOptions } from '../api/call-options.js';
+import { ZklError } from '../api/zkl-error.js';
+import type { ClusterAccess } from '../cluster/cluster-access.js';
+import type { Endpoint } from '../cluster/endpoint.js';
+import { historyText } from '../cluster/told-history.js';
+
+/** What a backup holds. */
+export interface BackupFacts {
+  readonly clusterId: string;
+  /** The id of the cluster's history, 32 hexadecimal digits; undefined where servers name none. */
+  readonly history: string | undefined;
+  /** The server that sent it. */
+  readonly serverId: number;
+  /** Its last write. */
+  readonly zxid: bigint;
+  /** Whether it holds writes since a snapshot, and so values that were replaced or deleted. */
+  readonly hasLog: boolean;
+  readonly znodes: number;
+  /** Of the state at `zxid`. */
+  readonly digest: string;
+  readonly bytes: number;
+  /** Of the whole file, as `sha256sum` prints it. */
+  readonly sha256: string;
+}
+
+/** How long a server may take to hear that a transfer is given up. It finds out by itself, too. */
+const CANCEL_MS = 500;
+
+/** Reads one backup from one server. The next page is asked for when `write` has resolved. */
+export async function download(
+  access: ClusterAccess,
+  endpoint: Endpoint,
+  write: (bytes: Uint8Array) => Promise<void>,
+  { fresh, ...options }: CallOptions & { readonly fresh: boolean },
+): Promise<BackupFacts> {
+  const question = { method: BackupService.method.backup, isNew: true, result: (reply: BackupResponse) => reply };
+  const ask = (request: MessageInitShape<typeof BackupRequestSchema>, call = options): Promise<BackupResponse> =>
+    access.ask(endpoint, { ...question, request: () => request }, call);
+  const hash = createHash('sha256');
+  let bytes = 0;
+  let page = await ask({ fresh, history: access.histories.id });
+  const { transfer } = page;
+  try {
+    for (; ; page = await ask({ transfer, offset: BigInt(bytes) })) {
+      hash.update(page.data);
+      bytes += page.data.byteLength;
+      if (page.data.byteLength > 0) await write(page.data);
+      if (page.summary !== undefined) break;
+    }
+  } catch (error) {
+    await ask({ transfer, cancel: true }, { timeoutMs: CANCEL_MS }).catch(() => undefined);
+    throw error;
+  }
+  const { clusterId, history, serverId, zxid, snapshotZxid, znodes, digest } = page.summary;
+  const sha256 = hash.digest();
+  // The name of the cluster becomes part of the name of a file.
+  if (!sha256.equals(page.summary.sha256) || !/^[\w.-]{1,64}$/.test(clusterId)) {
+    const message = `The backup from ${endpoint.address} was damaged on its way`;
+    throw new ZklError({ code: 'PROTOCOL', outcome: 'rejected', retryable: true, message });
+  }
+  return {
+    clusterId,
+    history: historyText(history),
+    serverId,
+    zxid,
+    hasLog: snapshotZxid !== zxid,
+    znodes: Number(znodes),
+    digest,
+    bytes,
+    sha256: sha256.toString('hex'),
+  };
+}

@@ -1,0 +1,21 @@
+import { expect, it, vi } from 'vitest';
+import type { Block } from '../core/block.js';
+import { ZXID_ZERO } from '../core/zxid.js';
+import { copySourceOf } from './copy-source.js';
+
+const blocks = [1, 2, 3].map((firstCounter) => ({ epoch: 1, firstCounter, count: 1 }) as Block);
+const sourceWith = (kind: 'gone' | 'blocks') =>
+  copySourceOf(
+    { memoryStart: { epoch: 1, counter: 1 }, blocksAfter: () => ({ kind, blocks }) },
+    { read: () => Promise.resolve({ kind: 'blocks', blocks }), openSnapshot: vi.fn() },
+    { takeNow: vi.fn() },
+    { pay: vi.fn() },
+  );
+
+it('hands out no block that is only proposed', async () => {
+  expect(await sourceWith('blocks').read(ZXID_ZERO, { epoch: 1, counter: 2 }, 1_000)).toEqual(blocks.slice(0, 2));
+});
+
+it('hands out no block of a tail that is yet to be cut off the disk', async () => {
+  expect(await sourceWith('gone').read(ZXID_ZERO, { epoch: 2, counter: 5 }, 1_000)).toEqual(blocks.slice(0, 1));
+});

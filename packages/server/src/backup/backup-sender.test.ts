@@ -1,0 +1,53 @@
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { BackupSender } from './backup-sender.js';
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+function start(ready: () => Promise<unknown> = () => Promise.resolve()) {
+  const pages = { made: 0, closed: 0 };
+  async function* pagesOf() {
+    try {
+      for (await ready(); ;) yield { data: Uint8Array.of(++pages.made) };
+    } finally {
+      pages.closed += 1;
+    }
+  }
+  const sender = new BackupSender(pagesOf, { info: vi.fn(), warn: vi.fn() });
+  return { sender, pages, id: sender.begin(false, 'ops') as string };
+}
+
+it('keeps the place of a slow reader, and gives that of a silent one to the next', async () => {
+  const { sender, pages, id } = start();
+  for (let offset = 0; offset < 100; offset++) {
+    await sender.page(id, offset);
+    await vi.advanceTimersByTimeAsync(4_000);
+    expect(sender.begin(false, 'ops')).toMatchObject({ code: 'THROTTLED' });
+  }
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(sender.begin(false, 'ops')).toBeTypeOf('string');
+  expect(await sender.page(id, 100)).toMatchObject({ code: 'NOT_SYNCED' });
+  expect([pages, sender.sentAtMs]).toEqual([{ made: 100, closed: 1 }, 0]);
+});
+
+it('frees what a silent reader holds, though nobody else asks', async () => {
+  const { sender, pages, id } = start();
+  await sender.page(id, 0);
+  await vi.advanceTimersByTimeAsync(300_000);
+  expect(pages).toEqual({ made: 1, closed: 1 });
+});
+
+it('answers without bytes while a snapshot is taken, and hands out each page once', async () => {
+  const { sender, id } = start(() => new Promise((resolve) => setTimeout(resolve, 20_000)));
+  const asked = [sender.page(id, 0), sender.page(id, 0)];
+  await vi.advanceTimersByTimeAsync(20_000);
+  expect(await Promise.all(asked)).toMatchObject([{ data: new Uint8Array() }, { code: 'BAD_ARGUMENTS' }]);
+  expect(await sender.page(id, 0)).toEqual({ data: Uint8Array.of(1) });
+  expect(await sender.page(id, 0)).toMatchObject({ code: 'BAD_ARGUMENTS' });
+});
+
+it('tells the reader of a failure, and is free for the next', async () => {
+  const { sender, id } = start(() => Promise.reject(new Error('the snapshot is damaged')));
+  expect(await sender.page(id, 0)).toMatchObject({ message: 'The backup cannot go on: the snapshot is damaged.' });
+  expect(sender.begin(true, 'ops')).toBeTypeOf('string');
+});

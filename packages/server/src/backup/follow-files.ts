@@ -1,0 +1,58 @@
+// The names in a follow folder. A *chain* is a log without a gap, with backups along it.
+import { readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { compareZxid, type Zxid } from '@zkl/consensus';
+import { unreadable } from './backup-error.js';
+
+/** A backup that ends at `zxid`, or a log that begins after it. */
+export interface FollowFile {
+  readonly path: string;
+  readonly chain: number;
+  readonly zxid: Zxid;
+}
+
+/** Both with the oldest first. */
+export interface FollowFiles {
+  readonly backups: readonly FollowFile[];
+  readonly logs: readonly FollowFile[];
+}
+
+const NAME = /^follow-(\d{8})-([0-9a-f]{8})([0-9a-f]{8})\.zkl[bw]$/;
+
+export function followPath(folder: string, chain: number, { epoch, counter }: Zxid, ending: 'zklb' | 'zklw'): string {
+  const digits = (number: number, radix: number): string => number.toString(radix).padStart(8, '0');
+  return join(folder, `follow-${digits(chain, 10)}-${digits(epoch, 16)}${digits(counter, 16)}.${ending}`);
+}
+
+export async function listFollowFiles(folder: string): Promise<FollowFiles> {
+  const names = await readdir(folder).catch(unreadable(folder));
+  const files = names.sort().flatMap((name) => {
+    const [, chain, epoch = '', counter = ''] = NAME.exec(name) ?? [];
+    if (chain === undefined) return [];
+    const zxid = { epoch: parseInt(epoch, 16), counter: parseInt(counter, 16) };
+    return { path: join(folder, name), chain: Number(chain), zxid };
+  });
+  return {
+    backups: files.filter(({ path }) => path.endsWith('.zklb')),
+    logs: files.filter(({ path }) => path.endsWith('.zklw')),
+  };
+}
+
+/** Whether this is a folder that `zkl backup follow` has written to. */
+export async function isFollowFolder(path: string): Promise<boolean> {
+  const names = await readdir(path).catch(() => []);
+  return names.some((name) => NAME.test(name));
+}
+
+/** The logs that hold what was written after a backup, up to the next gap. */
+export function logsAfter(backup: FollowFile, { logs }: FollowFiles): readonly FollowFile[] {
+  const ofChain = logs.filter(({ chain }) => chain === backup.chain);
+  const first = ofChain.findLastIndex(({ zxid }) => compareZxid(zxid, backup.zxid) <= 0);
+  return ofChain.slice(Math.max(first, 0));
+}
+
+/** What the newest `keep` backups do not need. Backups come first, so that none lacks its log. */
+export function dispensable(files: FollowFiles, keep: number): readonly FollowFile[] {
+  const needed = new Set(files.backups.slice(-keep).flatMap((backup) => [backup, ...logsAfter(backup, files)]));
+  return [...files.backups, ...files.logs].filter((file) => !needed.has(file));
+}

@@ -1,0 +1,82 @@
+import { gzipSync } from 'node:zlib';
+import { compareZxid } from '@zkl/consensus';
+import { describe, expect, it } from 'vitest';
+import { decodeBackup, encodeBackup } from './backup-file.js';
+import { openingOf } from './frames.js';
+import { beginLog, type BackupHead } from './heads.js';
+import { loadBackup } from './load-backup.js';
+import { decodeLog } from './log-file.js';
+import { framesOf, recorded, RECORDED } from './test-frames.js';
+
+const [BACKUP, LOG] = [recorded('zklb'), recorded('zklw')];
+const logHead = await beginLog(framesOf(LOG));
+const readBackup = (bytes: Uint8Array) => decodeBackup(framesOf(bytes));
+const readLog = (bytes: Uint8Array) => decodeLog(framesOf(bytes), logHead);
+
+describe('format 1', () => {
+  it('restores to the state that it was recorded of', async () => {
+    const { head, state } = await readBackup(BACKUP);
+    expect(head.snapshotZxid.counter).toBeGreaterThan(0);
+    expect(head.snapshotZxid.counter).toBeLessThan(head.zxid.counter);
+    expect([state.digest, state.sessionCount]).toEqual(['7572a85523045dfc', 1]);
+    const followed = await loadBackup(RECORDED);
+    expect(followed.state.digest).toBe('743b7c7f409f1bff');
+    expect(followed.state.get('/config')).toMatchObject({ data: new TextEncoder().encode('followed') });
+  });
+
+  it.each([
+    ['a backup', BACKUP, readBackup],
+    ['a log', LOG, readLog],
+  ] as const)(
+    'refuses %s with a flipped bit in any byte, and names the place',
+    async (_, bytes, read) => {
+      for (let at = 0; at < bytes.length; at++) {
+        const flipped = Buffer.from(bytes);
+        flipped[at]! ^= 1 << (at % 8);
+        const told = await read(flipped).then(() => 'whole', String);
+        const [, from, to] = /damaged in bytes (\d+) to (\d+)/.exec(told) ?? [];
+        expect(Number(from) <= at && at <= Number(to), `byte ${at}: ${told}`).toBe(true);
+      }
+    },
+    60_000,
+  );
+
+  it('refuses a backup that is cut off, or has more behind its end', async () => {
+    const cuts = Array.from({ length: BACKUP.length >> 4 }, (_, index) => BACKUP.subarray(0, -16 * index || -1));
+    for (const bytes of [...cuts, Buffer.concat([BACKUP, Buffer.alloc(1)])]) {
+      await expect(readBackup(bytes)).rejects.toMatchObject({ code: 'BACKUP_DAMAGED' });
+    }
+  });
+
+  it('reads a log up to a write that was cut off, or left as zeros', async () => {
+    const last = await readLog(LOG);
+    expect(await readLog(Buffer.concat([LOG, Buffer.alloc(100)]))).toEqual(last);
+    // The last frame is a digest of 24 bytes.
+    for (let cut = 1; cut < 200; cut++) {
+      expect(compareZxid(await readLog(LOG.subarray(0, -cut)), last) < 0).toBe(cut > 24);
+    }
+  });
+
+  it.each<[Partial<BackupHead>, RegExp]>([
+    [{ digest: '0123456789abcdef' }, /the server had 0123456789abcdef/],
+    [{ zxid: { epoch: 9, counter: 9 } }, /does not end at 0x900000009/],
+    [{ level: 99, release: '9.0.0' }, /level 99.*use release 9.0.0/],
+    [{ clusterId: '\u001b[2J' }, /head is malformed/],
+  ])('refuses right checksums around a head with %j', async (wrong, told) => {
+    const { head, state } = await readBackup(BACKUP);
+    const pieces: Buffer[] = [];
+    const content = { head: { ...head, ...wrong }, snapshot: state.snapshot(), blocks: [] };
+    for await (const piece of encodeBackup(content)) pieces.push(Buffer.from(piece));
+    await expect(readBackup(Buffer.concat(pieces))).rejects.toThrow(told);
+  });
+
+  it.each([
+    ['empty', Buffer.alloc(0)],
+    ['compressed', gzipSync(BACKUP)],
+    ['UTF-16', Buffer.from('\ufeffZKLB and so on', 'utf16le')],
+    ['followed log', LOG],
+    ['format 2', openingOf('backup', 2)],
+  ])('says what another file is: %s', async (told, bytes) => {
+    await expect(readBackup(bytes)).rejects.toThrow(told);
+  });
+});

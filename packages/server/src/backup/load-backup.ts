@@ -1,0 +1,142 @@
+import {
+  compareZxid,
+  endOf,
+  endsAfter,
+  formatZxid,
+  maxZxid,
+  minZxid,
+  sameZxid,
+  ZXID_ZERO,
+  type Block,
+  type Zxid,
+} from '@zkl/consensus';
+import { BackupError, unusable } from './backup-error.js';
+import { decodeBackup, readBackupHead, requireDigest, type RestoredFile } from './backup-file.js';
+import { isFollowFolder, listFollowFiles, logsAfter, type FollowFile, type FollowFiles } from './follow-files.js';
+import { withFrames } from './frames.js';
+import { beginLog } from './heads.js';
+import { decodeLog, type LogVisitor } from './log-file.js';
+
+/** The last write that is wanted: by its zxid, or by its time in milliseconds since 1970. */
+export type Until = { readonly zxid: Zxid } | { readonly timeMs: number };
+
+/** A state, and the head of the backup file that it began with. */
+export interface LoadedBackup extends RestoredFile {
+  /** The latest zxid anywhere in the file or folder, also beyond `until`. */
+  readonly latestZxid: Zxid;
+}
+
+/**
+ * Makes the state that a backup file or a follow folder holds, and checks all that it reads.
+ *
+ * @throws BackupError
+ */
+export async function loadBackup(path: string, until?: Until): Promise<LoadedBackup> {
+  const loaded = (await isFollowFolder(path)) ? await loadFolder(path, until) : await loadFile(path, until);
+  const { appliedZxid: zxid, timeMs } = loaded.state;
+  if (until === undefined || !('zxid' in until) || sameZxid(zxid, until.zxid)) return loaded;
+  throw unusable(`${path} has no write ${formatZxid(until.zxid)}: the last one before it is ${show({ zxid, timeMs })}`);
+}
+
+async function loadFile(path: string, until: Until | undefined): Promise<LoadedBackup> {
+  const restored = await withFrames(path, decodeBackup);
+  const { head } = restored;
+  if (isAfter(head, until)) throw unusable(`${path} holds the state at ${show(head)}, and no earlier one`);
+  return { ...restored, latestZxid: head.zxid };
+}
+
+async function loadFolder(folder: string, until: Until | undefined): Promise<LoadedBackup> {
+  const files = await listWhole(folder);
+  const backup = await newestBackup(folder, files, until);
+  const restored = await withFrames(backup.path, decodeBackup);
+  const isReached = await replayLogs(restored, logsAfter(backup, files), until);
+  const next = files.backups[files.backups.indexOf(backup) + 1];
+  if (!isReached && next !== undefined) {
+    const from = show({ zxid: restored.state.appliedZxid, timeMs: restored.state.timeMs });
+    const to = show(await readBackupHead(next.path));
+    throw unusable(`${folder} has no log between ${from} and ${to}: ask for one of these two zxids`);
+  }
+  return { ...restored, latestZxid: maxZxid(await latestIn(files), restored.state.appliedZxid) };
+}
+
+/** The files of a follow folder whose newest log has its backup. @throws BackupError */
+export async function listWhole(folder: string): Promise<FollowFiles> {
+  const files = await listFollowFiles(folder);
+  const log = files.logs.at(-1);
+  if (log === undefined || log.chain <= (files.backups.at(-1)?.chain ?? -1)) return files;
+  throw new BackupError('BACKUP_DAMAGED', `the backup that ${log.path} goes on from is missing`);
+}
+
+async function newestBackup(folder: string, { backups }: FollowFiles, until: Until | undefined): Promise<FollowFile> {
+  for (const backup of [...backups].reverse()) {
+    const timeMs = until !== undefined && 'timeMs' in until ? (await readBackupHead(backup.path)).timeMs : 0;
+    if (!isAfter({ zxid: backup.zxid, timeMs }, until)) return backup;
+  }
+  throw unusable(`${folder} begins with ${show(await readBackupHead(backups[0]!.path))}, and has no earlier state`);
+}
+
+/** Applies logs to the state of a backup. @returns Whether they reach up to `until`. */
+export async function replayLogs(
+  { head, state }: RestoredFile,
+  logs: readonly FollowFile[],
+  until?: Until,
+): Promise<boolean> {
+  const isAtZxid = (): boolean => until !== undefined && 'zxid' in until && sameZxid(state.appliedZxid, until.zxid);
+  let isReached = isAtZxid();
+  const visitor: LogVisitor = {
+    onBlock: (block) => {
+      if (!endsAfter(block, head.zxid)) return true;
+      const count = writesWanted(block, until);
+      if (count > 0) state.apply({ ...block, count }, false);
+      isReached = count < block.count || isAtZxid();
+      return !isReached;
+    },
+    onDigest: (digest, zxid, frames) => {
+      if (sameZxid(zxid, state.appliedZxid)) requireDigest(frames, state, digest);
+    },
+  };
+  let after = minZxid(head.zxid, logs[0]?.zxid ?? head.zxid);
+  for (const { path } of logs) {
+    if (isReached) break;
+    after = await withFrames(path, (frames) => decodeLog(frames, { history: head.history, after }, visitor));
+  }
+  return isReached;
+}
+
+function writesWanted(block: Block, until: Until | undefined): number {
+  if (until === undefined || !isAfter({ zxid: endOf(block), timeMs: block.timeMs }, until)) return block.count;
+  return 'zxid' in until && until.zxid.epoch === block.epoch ? until.zxid.counter - block.firstCounter + 1 : 0;
+}
+
+async function latestIn({ backups, logs }: FollowFiles): Promise<Zxid> {
+  let latest = [...backups, ...logs].map(({ zxid }) => zxid).reduce(maxZxid, ZXID_ZERO);
+  const onBlock = (block: Block): boolean => {
+    latest = maxZxid(latest, endOf(block));
+    return true;
+  };
+  for (const { path } of logs.filter(({ chain }, at) => logs[at + 1]?.chain !== chain)) {
+    try {
+      const head = await withFrames(path, beginLog);
+      await withFrames(path, (frames) => decodeLog(frames, head, { onBlock }));
+    } catch (error) {
+      // Damage in what was not asked for must not stand in the way of a restore.
+      if (!(error instanceof BackupError)) throw error;
+    }
+  }
+  return latest;
+}
+
+/** A write, by its zxid and its time in milliseconds since 1970. */
+export interface Moment {
+  readonly zxid: Zxid;
+  readonly timeMs: number;
+}
+
+function isAfter({ zxid, timeMs }: Moment, until: Until | undefined): boolean {
+  if (until === undefined) return false;
+  return 'zxid' in until ? compareZxid(zxid, until.zxid) > 0 : timeMs > until.timeMs;
+}
+
+function show({ zxid, timeMs }: Moment): string {
+  return `${formatZxid(zxid)} (${new Date(timeMs).toISOString()})`;
+}

@@ -1,0 +1,108 @@
+// One file of a followed log.
+import { open, rename, writeFile, type FileHandle } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { endOf, formatZxid, sameZxid, type Block, type Zxid } from '@zkl/consensus';
+import { nodeDisk } from '@zkl/log-store';
+import { FRAME, FrameWriter, openingOf, withFrames, type FrameReader } from './frames.js';
+import { beginLog, encodeHead, type LogHead } from './heads.js';
+import { splitRecords } from './records.js';
+
+/** Is told what a log holds, in order. */
+export interface LogVisitor {
+  /** False ends the reading. */
+  onBlock?(block: Block): boolean;
+  /** The server had this digest at this zxid. */
+  onDigest?(digest: string, zxid: Zxid, frames: FrameReader): void;
+}
+
+/**
+ * Reads a log that must have this head. A last write that was cut off is left out.
+ *
+ * @returns The end of the last block that was read.
+ * @throws BackupError
+ */
+export async function decodeLog(frames: FrameReader, wanted: LogHead, visitor: LogVisitor = {}): Promise<Zxid> {
+  const head = await beginLog(frames);
+  if (head.history !== wanted.history) throw frames.damaged('it is of another history than the backup before it');
+  if (!sameZxid(head.after, wanted.after)) {
+    throw frames.damaged(`the log between ${formatZxid(wanted.after)} and ${formatZxid(head.after)} is missing`);
+  }
+  return frames.decoding(async () => {
+    let last = head.after;
+    for (let frame = await frames.next(); frame !== undefined; frame = await frames.next()) {
+      if (frame.kind === FRAME.digest) {
+        visitor.onDigest?.(frame.body.toString('hex'), last, frames);
+        continue;
+      }
+      if (frame.kind !== FRAME.blocks) throw frames.damaged('a frame is out of place');
+      for (const block of splitRecords(frame.body, last)) {
+        last = endOf(block);
+        if (visitor.onBlock?.(block) === false) return last;
+      }
+    }
+    return last;
+  });
+}
+
+/** A log file that is being written. After a failure it must be opened again. */
+export class LogAppender {
+  readonly head: LogHead;
+  readonly #file: FileHandle;
+  readonly #writer: FrameWriter;
+  #last: Zxid;
+  #bytes: number;
+
+  private constructor(file: FileHandle, head: LogHead, last: Zxid, { bytes, checksum }: FrameReader['position']) {
+    this.head = head;
+    this.#file = file;
+    this.#writer = new FrameWriter(checksum);
+    this.#last = last;
+    this.#bytes = bytes;
+  }
+
+  /** The file gets its name when its head is durable. */
+  static async create(path: string, head: LogHead): Promise<LogAppender> {
+    const bytes = Buffer.concat([openingOf('log'), ...new FrameWriter().frame(FRAME.head, encodeHead(head))]);
+    await writeFile(`${path}.part`, bytes, { mode: 0o600, flush: true });
+    await rename(`${path}.part`, path);
+    await nodeDisk().syncFolder(dirname(path));
+    return LogAppender.open(path, head);
+  }
+
+  /** Goes on behind the last whole frame. @throws BackupError */
+  static async open(path: string, head: LogHead): Promise<LogAppender> {
+    const { last, position } = await withFrames(path, async (frames) => {
+      return { last: await decodeLog(frames, head), position: frames.position };
+    });
+    await using cut = await open(path, 'r+');
+    await cut.truncate(position.bytes);
+    await cut.sync();
+    return new LogAppender(await open(path, 'a'), head, last, position);
+  }
+
+  get last(): Zxid {
+    return this.#last;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** Checks the records, and resolves when they are durable. */
+  async append(records: Uint8Array, digest: string | undefined): Promise<void> {
+    const block = splitRecords(records, this.#last).at(-1);
+    if (block === undefined) return;
+    const bytes = Buffer.concat([
+      ...this.#writer.frame(FRAME.blocks, records),
+      ...(digest === undefined ? [] : this.#writer.frame(FRAME.digest, Buffer.from(digest, 'hex'))),
+    ]);
+    await this.#file.appendFile(bytes);
+    await this.#file.datasync();
+    this.#last = endOf(block);
+    this.#bytes += bytes.length;
+  }
+
+  close(): Promise<void> {
+    return this.#file.close();
+  }
+}

@@ -1,0 +1,53 @@
+import { createHash } from 'node:crypto';
+import { BackupError } from '@zkl/server/backup';
+import fc from 'fast-check';
+import { decodeBackup } from '../../../packages/server/src/backup/backup-file.js';
+import { FRAME, FrameWriter } from '../../../packages/server/src/backup/frames.js';
+import { beginLog } from '../../../packages/server/src/backup/heads.js';
+import { decodeLog } from '../../../packages/server/src/backup/log-file.js';
+import { framesOf, recorded } from '../../../packages/server/src/backup/test-frames.js';
+import { codeOf, must, type FuzzTarget } from '../engine/target.js';
+
+const [BACKUP, LOG] = [recorded('zklb'), recorded('zklw')];
+
+function seal(input: Uint8Array): Uint8Array {
+  const bytes = Buffer.from(input);
+  const writer = new FrameWriter();
+  for (let at = 12; at + 16 <= bytes.length;) {
+    const kind = bytes.readUInt32LE(at);
+    const body = bytes.subarray(at + 16, at + 16 + bytes.readUInt32LE(at + 4));
+    if (kind === FRAME.foot) createHash('sha256').update(bytes.subarray(0, at)).digest().copy(body);
+    bytes.set(writer.frame(kind, body)[0]!, at);
+    at += 16 + body.length;
+  }
+  return new Uint8Array(bytes);
+}
+
+function target(name: string, file: string, valid: Buffer, read: (input: Uint8Array) => Promise<void>): FuzzTarget {
+  return {
+    name,
+    covers: ['frames', 'heads', 'records', file].map((one) => `packages/server/src/backup/${one}.ts`),
+    valid: fc.constant(new Uint8Array(valid)),
+    seal,
+    runs: 300,
+    run: (input) =>
+      read(input).then(
+        () => 'ok',
+        (error: unknown) => codeOf(error, BackupError),
+      ),
+  };
+}
+
+export const backupTargets: readonly FuzzTarget[] = [
+  target('backup-file', 'backup-file', BACKUP, async (input) => {
+    const { state } = await decodeBackup(framesOf(input));
+    must(BACKUP.includes(`"digest":"${state.digest}"`), 'a state was restored that was never saved');
+  }),
+  target('followed-log', 'log-file', LOG, async (input) => {
+    const records: Uint8Array[] = [];
+    await decodeLog(framesOf(input), await beginLog(framesOf(LOG)), {
+      onBlock: ({ record }) => records.push(record!) > 0,
+    });
+    for (const record of records) must(LOG.includes(Buffer.from(record)), 'a block was read that was never written');
+  }),
+];
