@@ -1,8 +1,8 @@
-import { createHash, randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import type { Identity } from '@zkl/client-sdk';
 import { showLines } from '../output/bytes.js';
 import { CommandError, UsageError } from '../output/explain-error.js';
+import { newToken } from '../secrets/new-token.js';
 import type { CommandSpec } from './command.js';
 import { callOptions, type Context } from './context.js';
 
@@ -74,9 +74,7 @@ async function makeToken(
     throw new UsageError(`"${caller}" cannot be the name of a caller`, hint);
   }
   const file = options['out'] as string | undefined;
-  // The prefix lets scanners for leaked secrets find it.
-  const token = `zkl_${randomBytes(32).toString('base64url')}`;
-  const hash = `sha256:${createHash('sha256').update(token).digest('hex')}`;
+  const { token, hash } = newToken();
   // YAML would read these names as something else than text.
   const key = /^(?:\d.*|true|false|null)$/i.test(caller) ? `"${caller}"` : caller;
   const line = `${key}: { token: "${hash}" }`;

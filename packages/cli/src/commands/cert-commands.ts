@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import {
   authorityFilesIn,
   CertificateError,
@@ -12,6 +12,7 @@ import {
 import { TLS_FOLDER } from '../cluster/cluster-tls.js';
 import { showName } from '../output/bytes.js';
 import { UsageError } from '../output/explain-error.js';
+import { renewClusterCertificate, writeClusterSecrets } from '../secrets/cluster-secrets.js';
 import type { CommandSpec, OptionSpec } from './command.js';
 import type { Context } from './context.js';
 import { integerIn } from './option-parsers.js';
@@ -20,9 +21,15 @@ type Options = Readonly<Record<string, unknown>>;
 
 const CALLER_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 
+const daysFlag = (days: number): OptionSpec => ({
+  flags: '--days <n>',
+  summary: `how long it is valid (default: ${days})`,
+  parse: integerIn('--days', 1, 36_500),
+});
+
 const writeFlags = (days: number): OptionSpec[] => [
   { flags: '--out <folder>', summary: 'where the files go (default: here)' },
-  { flags: '--days <n>', summary: `how long it is valid (default: ${days})`, parse: integerIn('--days', 1, 36_500) },
+  daysFlag(days),
   { flags: '--force', summary: 'replace files that are there' },
 ];
 
@@ -71,6 +78,23 @@ export const certCommands: readonly CommandSpec[] = [
     run: explained(client),
   },
   {
+    name: 'cert cluster',
+    args: '[names...]',
+    summary: 'make all that servers need: certificate, peer secret, policy and tokens',
+    teaches:
+      'All servers share one certificate, so give every name by which one of them is reached. The ' +
+      'policy has two callers: ops may do everything, and backup may save backups. The key of the ' +
+      'authority goes into another folder, which no server needs. An authority that is there is used.',
+    examples: ['cert cluster db1.example db2.example db3.example localhost', 'cert cluster --renew'],
+    options: [
+      { flags: '--out <folder>', summary: 'where the files for the servers go (default: secrets)' },
+      { flags: '--authority <folder>', summary: 'where ca.key is kept (default: authority, beside --out)' },
+      daysFlag(365),
+      { flags: '--renew', summary: 'replace only the certificate and its key; without names it keeps its own' },
+    ],
+    run: explained(cluster),
+  },
+  {
     name: 'cert show',
     args: '<file>',
     summary: 'show the names, the uses and the last day of the certificates in a file',
@@ -93,6 +117,30 @@ async function client(context: Context, [caller = '']: readonly string[], option
     { command: 'cert client', ...files, caFile: authority.certFile, line },
     () => `${wrote(files, authority)}\nits line for the policy, below callers:\n  ${line}`,
   );
+}
+
+async function cluster({ output }: Context, names: readonly string[], options: Options): Promise<void> {
+  const {
+    out: folder = 'secrets',
+    authority = join(folder, '..', 'authority'),
+    days,
+  } = options as {
+    out?: string;
+    authority?: string;
+    days?: number;
+  };
+  const write = options.renew === true ? renewClusterCertificate : writeClusterSecrets;
+  const files = await write({ folder, authorityFolder: authority, names, days });
+  const [certificate] = await describeCertificates(join(folder, 'server.pem'));
+  const facts = { names: certificate!.names, validUntil: certificate!.validUntil.toISOString() };
+  const authorityKeyFile = authorityFilesIn(authority).keyFile;
+  output.answer({ command: 'cert cluster', folder: resolve(folder), files, authorityKeyFile, ...facts }, () =>
+    [
+      `wrote into ${resolve(folder)}: ${files.join(', ')}`,
+      `the certificate names ${facts.names.join(', ')}, and is valid until ${facts.validUntil.slice(0, 10)}`,
+    ].join('\n'),
+  );
+  output.note(`keep ${authorityKeyFile} for --renew, and away from the servers: it can vouch for anybody`);
 }
 
 async function show({ output }: Context, [file = '']: readonly string[]): Promise<void> {

@@ -1,3 +1,4 @@
+export { altNameOf, type AltName } from './alt-names.js';
 export { CertificateError } from './certificate-error.js';
 export {
   authorityFilesIn,

@@ -1,0 +1,123 @@
+/** One folder with all secrets of a cluster. The files in `deploy/` know the names in it. */
+import { randomBytes } from 'node:crypto';
+import { existsSync, realpathSync } from 'node:fs';
+import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { basename, dirname, join, resolve, sep } from 'node:path';
+import {
+  altNameOf,
+  authorityFilesIn,
+  describeCertificates,
+  writeAuthority,
+  writeCertificate,
+} from '@zkl/server/certificates';
+import { UsageError } from '../output/explain-error.js';
+import { newToken } from './new-token.js';
+
+export interface ClusterSecretsOptions {
+  /** All that is in it may go to the servers. */
+  readonly folder: string;
+  readonly authorityFolder: string;
+  /** The host names and addresses of all servers. */
+  readonly names: readonly string[];
+  /** How long the servers' certificate is valid. Default: 365. */
+  readonly days?: number | undefined;
+}
+
+const SERVER = { use: 'server', fileName: 'server' } as const;
+const SERVER_FILES = ['server.pem', 'server.key'];
+
+/**
+ * Writes all files, or none. It never replaces one: a running cluster may depend on it.
+ *
+ * @returns The names of the files.
+ * @throws UsageError, CertificateError
+ */
+export async function writeClusterSecrets(options: ClusterSecretsOptions): Promise<readonly string[]> {
+  const { folder, authorityFolder, names, days } = options;
+  if (names.length === 0)
+    throw new UsageError('the names of the servers are missing', 'Give them all: db1.example db2.example db3.example');
+  for (const name of names) altNameOf(name, 'server');
+  checkKeyIsElsewhere(options);
+  const texts = newSecrets();
+  const files = [...SERVER_FILES, 'ca.pem', ...Object.keys(texts)];
+  const paths = files.map((file) => resolve(folder, file));
+  const present = paths.find((path) => existsSync(path));
+  if (present !== undefined) {
+    const hint = 'For a new certificate add --renew. For another cluster name another folder with --out.';
+    throw new UsageError(`${present} exists; nothing was written`, hint);
+  }
+
+  const unwritable = (error: unknown): UsageError =>
+    new UsageError(`${folder} cannot be written: ${(error as Error).message}`, 'Name another folder with --out.');
+  await mkdir(folder, { recursive: true, mode: 0o700 }).catch((error: unknown) => Promise.reject(unwritable(error)));
+  const authority = authorityFilesIn(authorityFolder);
+  if (![authority.certFile, authority.keyFile].some(existsSync)) await writeAuthority({ folder: authorityFolder });
+  await writeCertificate({ ...SERVER, folder, authority, names, days });
+  try {
+    await writeFile(join(folder, 'ca.pem'), await readFile(authority.certFile), { flush: true });
+    for (const [file, text] of Object.entries(texts))
+      await writeFile(join(folder, file), `${text}\n`, { flag: 'wx', mode: 0o600, flush: true });
+  } catch (error) {
+    await Promise.allSettled(paths.map((path) => rm(path)));
+    throw unwritable(error);
+  }
+  return files;
+}
+
+/**
+ * Replaces the servers' certificate and its key. Without `names` it keeps those of the old one.
+ *
+ * @returns The names of the files.
+ * @throws UsageError, CertificateError
+ */
+export async function renewClusterCertificate(options: ClusterSecretsOptions): Promise<readonly string[]> {
+  const { folder, authorityFolder, days } = options;
+  const [certFile, caFile] = [resolve(folder, 'server.pem'), resolve(folder, 'ca.pem')];
+  if (!existsSync(certFile))
+    throw new UsageError(`there is no ${certFile} to renew`, 'Name the folder of the secrets with --out.');
+  checkKeyIsElsewhere(options);
+  const authority = authorityFilesIn(authorityFolder);
+  const hint = "Name the folder of this cluster's ca.key with --authority.";
+  if (!existsSync(authority.keyFile)) throw new UsageError(`there is no ${authority.keyFile} to sign with`, hint);
+  // Servers would take a certificate of another authority, and then refuse each other.
+  const trusted = new Set((await describeCertificates(caFile)).map(({ fingerprint }) => fingerprint));
+  if (!(await describeCertificates(authority.certFile)).every(({ fingerprint }) => trusted.has(fingerprint)))
+    throw new UsageError(`${caFile} does not hold the authority ${authority.certFile}; nothing was written`, hint);
+  const names = options.names.length > 0 ? options.names : ((await describeCertificates(certFile))[0]?.names ?? []);
+  await writeCertificate({ ...SERVER, folder, authority, names, days, force: true });
+  return SERVER_FILES;
+}
+
+function checkKeyIsElsewhere({ folder, authorityFolder }: ClusterSecretsOptions): void {
+  const isWithin = join(realPath(authorityFolder), sep).startsWith(join(realPath(folder), sep));
+  if (!isWithin && !existsSync(authorityFilesIn(folder).keyFile)) return;
+  throw new UsageError(
+    `the key of the authority would go to the servers with ${resolve(folder)}; nothing was written`,
+    'Keep ca.key in a folder outside of --out, and name that with --authority.',
+  );
+}
+
+/** Follows links, also when the end of the path is not there yet. */
+function realPath(path: string): string {
+  if (existsSync(path)) return realpathSync(path);
+  return dirname(path) === path ? path : join(realPath(dirname(path)), basename(path));
+}
+
+function newSecrets(): Record<string, string> {
+  const [ops, backup] = [newToken(), newToken()];
+  const policy = `# \`zkl auth token NAME\` makes another caller. \`zkl-server policy check\` checks this file.
+callers:
+  ops: { token: "${ops.hash}" }
+  backup: { token: "${backup.hash}" }
+grants:
+  - { to: ops, path: /, allow: [admin] }
+  - { to: backup, path: /, allow: [read] }
+cluster:
+  - { to: [ops, backup], allow: [operate] }`;
+  return {
+    'peer.secret': randomBytes(32).toString('hex'),
+    'policy.yaml': policy,
+    'ops.token': ops.token,
+    'backup.token': backup.token,
+  };
+}
