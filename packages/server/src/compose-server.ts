@@ -118,7 +118,7 @@ function putTogether(
   compareStates({ ...shared, logger, events, ring: digested.ring });
   connectState(digested, { keeper, levels, coordination });
   const status = statusReader(options, { node, view, transport, state, digested, coordination, events });
-  const counted = { admission, status, events, coordination };
+  const counted = { admission, status, events, coordination, backups };
   const metrics = options.metrics ? createMetrics(options, counted) : undefined;
   const unary = createUnary({ ...shared, propose: coordination.propose, metrics });
   const shutdown = new AbortController();
@@ -343,7 +343,13 @@ function createUnary(parts: {
 
 function createMetrics(
   options: ServerOptions,
-  parts: { admission: Admission; status: () => ServerStatus; events: ServerEvents; coordination: Coordination },
+  parts: {
+    admission: Admission;
+    status: () => ServerStatus;
+    events: ServerEvents;
+    coordination: Coordination;
+    backups: { readonly sentAtMs: number };
+  },
 ): ServerMetrics {
   return new ServerMetrics({
     serverId: options.serverId,
@@ -354,6 +360,7 @@ function createMetrics(
     connections: parts.events.connections,
     reloads: parts.events.reloads,
     tls: parts.events.tls,
+    backupSentAtMs: () => parts.backups.sentAtMs,
     auth: parts.events.accessControl(),
     coordination: () => parts.coordination.counts,
     status: () => {

@@ -76,6 +76,9 @@ export class BackupServers {
     if (access.options.discover) await access.learnMembers(options);
     const others = router.endpoints.filter((endpoint) => endpoint !== chosen);
     const rank = ({ serverId }: Endpoint): number => (serverId === leaderId ? 2 : serverId === undefined ? 1 : 0);
-    yield* others.sort((a, b) => rank(a) - rank(b));
+    for (const endpoint of others.sort((a, b) => rank(a) - rank(b))) {
+      // From here, an address that the cluster has told may lead nowhere, or to another cluster.
+      if (endpoint.isProven || (await access.histories.prove(endpoint)) === undefined) yield endpoint;
+    }
   }
 }

@@ -18,6 +18,7 @@ export interface MetricsSource {
   readonly coordination: () => CoordinationCounts;
   readonly reloads?: () => readonly ReloadState[];
   readonly tls?: () => TlsStatus;
+  readonly backupSentAtMs?: () => number;
   readonly auth: AuthMetricsSource;
   readonly status: () => MetricsStatus;
 }
@@ -161,6 +162,11 @@ export class ServerMetrics {
       'zkl_state_diverged',
       '1 while the state of this server differs from that of most servers, or while no state has a majority.',
       () => Number(source.status().stateDiverged),
+    );
+    gauge(
+      'zkl_backup_sent_timestamp_seconds',
+      'When this server last sent a whole backup; 0 if it has sent none since its start.',
+      () => (source.backupSentAtMs?.() ?? 0) / 1000,
     );
     this.#addCoordination(gauge);
     this.#addPeerGauges();

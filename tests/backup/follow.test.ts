@@ -1,0 +1,130 @@
+import { readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Client } from '@zkl/client-sdk';
+import { backupSource } from '@zkl/client-sdk/backup';
+import { followCluster, loadBackup, verifyBackup, type FollowEvent, type FollowOptions } from '@zkl/server/backup';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { Cleanup, startServer, temporaryFolder } from '../edge/support.js';
+import { clientOf, SHORT_LOG, soon, textIn, zxidOf } from './support.js';
+
+vi.setConfig({ testTimeout: 120_000 });
+let cleanup: Cleanup;
+let folder: string;
+beforeEach(async () => {
+  cleanup = new Cleanup();
+  folder = await temporaryFolder(cleanup);
+});
+afterEach(() => cleanup[Symbol.asyncDispose]());
+
+async function start(limits = {}) {
+  const dataFolder = await temporaryFolder(cleanup);
+  const { server } = await startServer(cleanup, { dataFolder, limits });
+  const client = clientOf(cleanup, server.address.port);
+  await client.create('/a', 'first');
+  return { server, client, dataFolder };
+}
+
+/** Resolves when it has caught up. */
+async function follow(client: Client, options: Partial<FollowOptions> = {}) {
+  const abort = new AbortController();
+  const events: FollowEvent[] = [];
+  let done: Promise<void>;
+  await new Promise<void>((resolve, reject) => {
+    const onEvent = (event: FollowEvent): void => {
+      events.push(event);
+      if (event.kind === 'following') resolve();
+    };
+    done = followCluster(backupSource(client), folder, { ...options, pollMs: 5, signal: abort.signal, onEvent });
+    done.catch(reject);
+  });
+  const stop = async (): Promise<string[]> => {
+    abort.abort();
+    await done;
+    return events.map(({ kind }) => kind);
+  };
+  cleanup.add(stop);
+  return { stop, saves: () => events.filter(({ kind }) => kind === 'saved').length };
+}
+
+const catchUp = async (client: Client) => (await follow(client)).stop();
+const filesOf = async (ending: string) =>
+  (await readdir(folder)).sort().flatMap((name) => (name.endsWith(ending) ? join(folder, name) : []));
+
+it('goes back to each write by its zxid, also within a block, and by time', async () => {
+  const { client } = await start();
+  await catchUp(client);
+  const writes = await Promise.all(['0', '1', '2', '3'].map((text) => client.set('/a', text)));
+  const timeMs = Date.now();
+  await soon('the clock to move', () => Date.now() > timeMs);
+  const { zxid: last } = await client.delete('/a');
+  expect(await catchUp(client)).toEqual(['following']);
+  for (const [at, { zxid }] of writes.entries())
+    expect(await textIn(folder, '/a', { zxid: zxidOf(zxid) })).toBe(`${at}`);
+  expect([await textIn(folder, '/a', { timeMs }), await textIn(folder, '/a')]).toEqual(['3', 'NO_NODE']);
+  expect((await loadBackup(folder, { timeMs })).latestZxid).toEqual(zxidOf(last));
+  await expect(loadBackup(folder, { timeMs: 1 })).rejects.toThrow('has no earlier state');
+  await expect(loadBackup(folder, { zxid: zxidOf(last + 1n) })).rejects.toThrow('has no write');
+  for (const file of await filesOf('')) expect((await stat(file)).mode & 0o777).toBe(0o600);
+});
+
+it('fetches again what a crash has cut off, and begins anew after damage', async () => {
+  const { client } = await start();
+  await catchUp(client);
+  await client.set('/a', 'second');
+  await catchUp(client);
+  const [log = ''] = await filesOf('.zklw');
+  await truncate(log, (await stat(log)).size - 30);
+  expect(await textIn(folder, '/a')).toBe('first');
+  expect(await catchUp(client)).toEqual(['following']);
+  expect(await textIn(folder, '/a')).toBe('second');
+  const bytes = await readFile(log);
+  bytes[bytes.length - 30]! ^= 1;
+  await writeFile(log, bytes);
+  expect(await catchUp(client)).toEqual(['gap', 'saved', 'following']);
+  expect(await textIn(folder, '/a')).toBe('second');
+  await expect(verifyBackup(folder)).rejects.toThrow(`${log} is damaged in bytes`);
+});
+
+it('goes on after the log was purged, and does not hide the gap', async () => {
+  const { client, dataFolder } = await start(SHORT_LOG);
+  await catchUp(client);
+  const { zxid } = await client.set('/a', 'missed');
+  await soon('the log to be purged', async () => {
+    await client.set('/a', new Uint8Array(1 << 18));
+    return (await readdir(dataFolder)).every((name) => !/^log-0+[12]\./.test(name));
+  });
+  await client.set('/a', 'last');
+  expect(await catchUp(client)).toEqual(['gap', 'saved', 'following']);
+  expect(await verifyBackup(folder)).toHaveLength(2);
+  expect(await textIn(folder, '/a')).toBe('last');
+  await expect(loadBackup(folder, { zxid: zxidOf(zxid) })).rejects.toThrow('has no log between');
+});
+
+it('keeps so many backups with an unbroken log, and notices a file that is missing', async () => {
+  const { client, server } = await start();
+  const follower = await follow(client, { keep: 3, everyBytes: 4_096 });
+  await soon('six backups', async () => {
+    await client.set('/a', new Uint8Array(2_048));
+    return follower.saves() >= 6;
+  });
+  expect(await follower.stop()).not.toContain('gap');
+  expect(await filesOf('.zklb')).toHaveLength(3);
+  const logs = await filesOf('.zklw');
+  expect(logs.length).toBeLessThanOrEqual(4);
+  await catchUp(client);
+  expect(await verifyBackup(folder)).toMatchObject([{ digest: server.status().digest }]);
+  await rm(logs[1]!);
+  await expect(verifyBackup(folder)).rejects.toThrow(/the log between .* is missing/);
+});
+
+it('refuses a folder that is in use, of another cluster, or of other files', async () => {
+  const { client, dataFolder } = await start();
+  const follower = await follow(client);
+  await expect(follow(client)).rejects.toThrow('another process follows');
+  await follower.stop();
+  const before = await filesOf('');
+  await expect(follow((await start()).client, { keep: 1 })).rejects.toThrow('was not restored from it');
+  expect(await filesOf('')).toEqual(before);
+  folder = dataFolder;
+  await expect(follow(client)).rejects.toThrow('holds other files');
+});

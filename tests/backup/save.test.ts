@@ -1,0 +1,161 @@
+import { lstat, readdir, readFile, stat, symlink, utimes, writeFile } from 'node:fs/promises';
+import { basename, join } from 'node:path';
+import { backupSource, saveBackup } from '@zkl/client-sdk/backup';
+import { loadBackup, verifyBackup } from '@zkl/server/backup';
+import { startTestCluster } from '@zkl/testing';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { POLICY, startGuarded, tokenOf, untilRisen } from '../auth/support.js';
+import { Cleanup, startServer, temporaryFolder } from '../edge/support.js';
+import { addBulk, clientOf, SHORT_LOG, soon, stallingStream, textIn, zxidOf } from './support.js';
+
+vi.setConfig({ testTimeout: 120_000 });
+let cleanup: Cleanup;
+let folder: string;
+let file: string;
+beforeEach(async () => {
+  cleanup = new Cleanup();
+  folder = await temporaryFolder(cleanup);
+  file = join(folder, 'orders.zklb');
+});
+afterEach(() => cleanup[Symbol.asyncDispose]());
+
+describe('a backup', () => {
+  it.each([0, 1])('of level %i has the last write, with no snapshot, a fresh one or an old one', async (levelMax) => {
+    const limits = { valueBytesMax: 2_048 };
+    await using cluster = await startTestCluster({
+      servers: 1,
+      server: { limits },
+      surroundings: () => ({ levelMax }),
+    });
+    const client = cluster.client();
+    await soon('the level', async () => (await client.cluster.level()).level === levelMax);
+    await client.create('/a', '');
+    for (const [round, fresh] of [false, true, false].entries()) {
+      await client.set('/a', `${round}`);
+      const saved = await saveBackup(client, file, { fresh });
+      const { digest, history } = cluster.server(1).status!;
+      expect(saved).toMatchObject({ hasLog: !fresh, digest });
+      expect(await textIn(file, '/a')).toBe(`${round}`);
+      const { rules } = (await loadBackup(file)).state;
+      expect(rules).toMatchObject({ level: levelMax, limits, historyId: Uint8Array.from(history.id!) });
+    }
+    expect((await stat(file)).mode & 0o777).toBe(0o600);
+  });
+
+  it('comes from a follower, but never from one that is cut off', async () => {
+    await using cluster = await startTestCluster({ server: { timing: { electionTimeoutMs: 1_500 } } });
+    const client = cluster.client();
+    const { serverId } = await saveBackup(client, file);
+    const leader = await cluster.leader();
+    expect(serverId).not.toBe(leader.id);
+    const before = await readFile(file);
+    cluster.isolate(serverId);
+    await cluster.client({ of: [leader.id] }).create('/late', 'here');
+    const stale = saveBackup(cluster.client({ server: serverId }), file, { timeoutMs: 300 });
+    await expect(stale).rejects.toMatchObject({ retryable: true });
+    expect(await readFile(file)).toEqual(before);
+    expect((await saveBackup(client, file, { timeoutMs: 1_000 })).serverId).not.toBe(serverId);
+    expect(await textIn(file, '/late')).toBe('here');
+    expect(await readdir(folder)).toEqual(['orders.zklb']);
+  });
+
+  it('is made by a server whose disk is full', async () => {
+    await using cluster = await startTestCluster({ servers: 1, surroundings: () => ({ levelMax: 0 }) });
+    const client = cluster.client();
+    await client.create('/a', 'kept');
+    cluster.server(1).failDisk('ENOSPC');
+    expect(await saveBackup(client, file, { fresh: true })).toMatchObject({ hasLog: true });
+    expect(await textIn(file, '/a')).toBe('kept');
+  });
+
+  it('is whole or fails when the server replaces its snapshot and purges its log meanwhile', async () => {
+    const dataFolder = join(folder, 'data');
+    const { server } = await startServer(cleanup, { dataFolder, limits: SHORT_LOG });
+    const client = clientOf(cleanup, server.address.port);
+    await addBulk(client, 6);
+    const dataFiles = async () => (await readdir(dataFolder)).filter((name) => name.endsWith('.zkl'));
+    const replaceAll = async (): Promise<void> => {
+      const old = await dataFiles();
+      await soon('all files to be replaced', async () => {
+        await client.set('/bulk-0', new Uint8Array(1 << 18));
+        return (await dataFiles()).every((name) => !old.includes(name));
+      });
+    };
+    const { zxid } = await client.set('/bulk-0', 'before');
+    const stream = stallingStream(replaceAll);
+    await saveBackup(client, stream, { fresh: true });
+    await stream.saveAs(file);
+    expect(await textIn(file, '/bulk-0', { zxid: zxidOf(zxid) })).toBe('before');
+
+    await saveBackup(client, file, { fresh: true });
+    await client.set('/bulk-0', 'only in the log');
+    await expect(saveBackup(client, stallingStream(replaceAll))).rejects.toThrow('the log was purged');
+  });
+
+  it('has the server to itself, and leaves it when it fails or is aborted', async () => {
+    await using cluster = await startTestCluster({ servers: 1 });
+    const client = cluster.client();
+    await addBulk(client, 2);
+    const second = stallingStream(() => saveBackup(client, file, { timeoutMs: 500 }));
+    await expect(saveBackup(client, second)).rejects.toMatchObject({ code: 'THROTTLED' });
+    const abort = new AbortController();
+    const stuck = stallingStream(() => new Promise(() => abort.abort()));
+    const options = { signal: abort.signal, timeoutMs: 3_000 };
+    await expect(saveBackup(client, stuck, options)).rejects.toMatchObject({ code: 'ABORTED' });
+    expect(await saveBackup(client, file, { timeoutMs: 3_000 })).toMatchObject({ znodes: 3 });
+  });
+
+  it('needs its grants up to the last page, and is told in log and metrics', async () => {
+    const guarded = await startGuarded(cleanup);
+    await untilRisen(guarded.as('ops'));
+    const client = clientOf(cleanup, guarded.server.address.port, { credentials: { token: tokenOf('ops') } });
+    const sentAt = async () => Number(/^zkl_backup_sent_timestamp_seconds\S* (.*)/m.exec(await guarded.metrics())?.[1]);
+    await addBulk(client, 2);
+    expect(await sentAt()).toBe(0);
+    const startedS = Date.now() / 1_000;
+    await saveBackup(client, file);
+    expect(await sentAt()).toBeGreaterThanOrEqual(startedS);
+    expect(await verifyBackup(file)).toMatchObject([{ head: { level: 2 }, digest: guarded.server.status().digest }]);
+    const narrowed = stallingStream(() => guarded.setPolicy(POLICY.replace('ops, path: /,', 'ops, path: /top,')));
+    await expect(saveBackup(client, narrowed)).rejects.toThrow(/NO_AUTH.*needs read/);
+    expect(guarded.events('backup_sent')).toMatchObject([{ caller: 'ops' }]);
+    const log = backupSource(client).readLog({ history: undefined, after: 0n }, new AbortController().signal);
+    await expect(log).rejects.toThrow(/NO_AUTH.*needs read/);
+  });
+});
+
+describe('the place of a backup', () => {
+  it('is rid of its own older backups and abandoned parts, and of nothing else', async () => {
+    await using cluster = await startTestCluster({ servers: 1 });
+    await using namesake = await startTestCluster({ servers: 1 });
+    const client = cluster.client();
+    await namesake.client().create('/other', '');
+    const foreign = basename((await saveBackup(namesake.client(), folder)).path!);
+    const save = async (round: number, keep?: number): Promise<string> => {
+      await client.create(`/${round}`, '');
+      return basename((await saveBackup(client, folder, { keep })).path!);
+    };
+    const first = await save(0);
+    const others = [`${first}.gpg`, 'orders.zklb', 'zkl.000000000000.part'];
+    for (const name of [...others, 'zkl.111111111111.part']) await writeFile(join(folder, name), '');
+    await utimes(join(folder, 'zkl.111111111111.part'), 1, 1);
+    const kept = [await save(1, 2), await save(2, 2)];
+    expect((await readdir(folder)).sort()).toEqual([foreign, ...others, ...kept].sort());
+    await cluster.server(1).kill();
+    await expect(saveBackup(client, folder, { keep: 1, timeoutMs: 100 })).rejects.toMatchObject({ retryable: true });
+    expect(await readdir(folder)).toHaveLength(6);
+  });
+
+  it('stays a link, and is refused when it does not fit the options', async () => {
+    await using cluster = await startTestCluster({ servers: 1 });
+    const client = cluster.client();
+    const link = join(folder, 'link');
+    await writeFile(file, '');
+    await symlink(file, link);
+    const { bytes } = await saveBackup(client, link);
+    expect([(await lstat(link)).isSymbolicLink(), (await stat(file)).size]).toEqual([true, bytes]);
+    await expect(saveBackup(client, file, { keep: 7 })).rejects.toThrow('keep needs a folder');
+    await expect(saveBackup(client, folder, { keep: 0 })).rejects.toMatchObject({ code: 'BAD_ARGUMENTS' });
+    await expect(saveBackup(client, '')).rejects.toMatchObject({ code: 'BAD_ARGUMENTS' });
+  });
+});

@@ -1,0 +1,40 @@
+import { writeFile } from 'node:fs/promises';
+import { Writable } from 'node:stream';
+import { createClient, type Client, type NodeClientOptions } from '@zkl/client-sdk';
+import { loadBackup, type Until } from '@zkl/server/backup';
+import { until, type Cleanup } from '../edge/support.js';
+
+/** With these a few MiB of writes bring snapshots, and purge the log. */
+export const SHORT_LOG = { snapshotEveryBytes: 65_536, logSegmentBytes: 1 << 20, logRetainedBytes: 0 };
+
+export const zxidOf = (zxid: bigint) => ({ epoch: Number(zxid >> 32n), counter: Number(zxid & 0xffff_ffffn) });
+export const soon = (what: string, holds: () => boolean | Promise<boolean>) => until(what, holds, 60_000);
+
+export function clientOf(cleanup: Cleanup, port: number, options: Partial<NodeClientOptions> = {}): Client {
+  const client = createClient({ ...options, endpoints: [`127.0.0.1:${port}`] });
+  cleanup.add(() => client.close());
+  return client;
+}
+
+/** The text of a znode in a backup, or the code of the error. */
+export async function textIn(backup: string, path: string, at?: Until): Promise<string> {
+  const answer = (await loadBackup(backup, at)).state.get(path);
+  return answer.kind === 'error' ? answer.code : Buffer.from(answer.data ?? []).toString();
+}
+
+/** Makes so many znodes of 256 KiB. */
+export async function addBulk(client: Client, count: number): Promise<void> {
+  for (let made = 0; made < count; made++) await client.create(`/bulk-${made}`, new Uint8Array(1 << 18).fill(made));
+}
+
+/** A stream that stalls at its first page until `meanwhile` is done. */
+export function stallingStream(meanwhile: () => Promise<unknown>) {
+  const pages: Buffer[] = [];
+  const stream = new Writable({
+    write: (page: Buffer, _, done) => {
+      if (pages.push(page) > 1) done();
+      else meanwhile().then(() => done(), done);
+    },
+  });
+  return Object.assign(stream, { saveAs: (file: string) => writeFile(file, pages) });
+}
