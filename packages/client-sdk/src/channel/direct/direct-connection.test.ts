@@ -1,6 +1,7 @@
 import { SessionService } from '@zkl/protocol';
+import { encodeSelect, FRAME_MESSAGE } from '@zkl/wire';
 import { Duplex } from 'node:stream';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { Call } from '../node/call.js';
 import { DirectConnection } from './direct-connection.js';
 
@@ -34,5 +35,18 @@ it('tells a writer that waits for room when there is some, whatever else was sen
   stream.send(new Uint8Array(1));
   while (socket.writableLength > 0) await writeOne();
   expect(drained).toBe(1);
+  socket.destroy();
+});
+
+it('changes to another call and sends its message by one write', () => {
+  const socket = new Duplex({ read: nothing, write: (_chunk, _encoding, done) => done() });
+  const owner = { onConnected: nothing, onReady: nothing, onGoing: nothing, onAlive: nothing, onClosed: nothing };
+  const connection = new DirectConnection(socket, 1_000, owner);
+  const listener = { onMessage: nothing, onDrain: nothing, onEnd: nothing };
+  const calls = [1, 2].map(() => new Call(SessionService.method.attach, listener));
+  for (const call of calls) connection.start(call);
+  const write = vi.spyOn(socket, 'write');
+  calls[0]!.send(Uint8Array.of(7));
+  expect(write.mock.calls).toEqual([[Buffer.from([...encodeSelect(1), FRAME_MESSAGE, 0, 0, 0, 1, 7])]]);
   socket.destroy();
 });

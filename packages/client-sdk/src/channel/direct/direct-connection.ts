@@ -30,6 +30,7 @@ import { ResetPacer } from '../node/reset-pacer.js';
 
 /** Smaller messages are copied, to go with their head in one piece. */
 const COPY_BYTES_MAX = 65_536;
+const NO_BYTES = new Uint8Array(0);
 
 /** Calls of a client as frames on one connection: see docs/direct-connections.md. */
 export class DirectConnection implements Connection {
@@ -99,15 +100,16 @@ export class DirectConnection implements Connection {
 
   /** Sends a message of a call, which must not be changed after. Returns how many bytes wait. */
   #send(id: number, message: Uint8Array): number {
-    if (this.#outgoing !== id) {
-      this.#outgoing = id;
-      this.#write(encodeSelect(id));
-    }
+    const select = this.#outgoing === id ? NO_BYTES : encodeSelect(id);
+    this.#outgoing = id;
     const isCopied = message.byteLength <= COPY_BYTES_MAX;
-    const frame = new Uint8Array(FRAME_HEAD_BYTES + (isCopied ? message.byteLength : 0));
-    writeFrameHead(frame, FRAME_MESSAGE, message.byteLength);
+    const headBytes = select.byteLength + FRAME_HEAD_BYTES;
+    // In one piece: each write is a call of the system, and wakes the server.
+    const frame = Buffer.allocUnsafe(headBytes + (isCopied ? message.byteLength : 0));
+    frame.set(select);
+    writeFrameHead(frame.subarray(select.byteLength), FRAME_MESSAGE, message.byteLength);
     if (isCopied) {
-      frame.set(message, FRAME_HEAD_BYTES);
+      frame.set(message, headBytes);
       this.#write(frame);
       return this.#waiting;
     }
