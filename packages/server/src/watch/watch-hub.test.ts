@@ -62,6 +62,20 @@ describe('the watch hub', () => {
     expect(sink.log).toEqual(['1 created /a + 1 set /a + 1 created /b + 1 deleted /a']);
   });
 
+  it('is up to date at once when the few changes that it is behind are of other paths', async () => {
+    const tree = new TestTree();
+    for (const path of ['/a', '/b', '/b/c']) tree.create(path);
+    expect(start(tree, 'subtree', '/a', { from: zxid(1) }).watcher.upToDate).toBe(true);
+    const from = zxid(2);
+    const concerned = [
+      start(tree, 'node', '/b/c', { from }),
+      start(tree, 'children', '/b', { from }),
+      start(tree, 'subtree', '/', { from }),
+    ];
+    await turns(2);
+    for (const { sink } of concerned) expect(sink.log).toEqual(['3 created /b/c']);
+  });
+
   it('tells nothing of what failed', () => {
     const tree = new TestTree();
     const { sink } = start(tree, 'subtree', '/');

@@ -1,5 +1,6 @@
 import type { Zxid } from '@zkl/consensus';
 import { compareZxid, ZXID_ZERO } from '@zkl/consensus';
+import { ChangeView } from '@zkl/state-machine';
 import { DeadlineWheel } from '../session/deadline-wheel.js';
 import { CatchUp } from './catch-up.js';
 import type { ChangeSource } from './change-source.js';
@@ -35,6 +36,8 @@ const PROGRESS_TICK_MS = 50;
 const SLICE_MS = 1;
 /** Who is behind by no more changes than this is brought on apart from the others, and so does not wait for those who have much to read. */
 const NEAR_CHANGES = 1_024;
+/** So many changes are looked at when a watch begins. */
+const GLANCE_CHANGES = 16;
 
 /** Counts since the server started. */
 export interface WatchCounts {
@@ -60,6 +63,7 @@ export class WatchHub {
   readonly #near: CatchUp;
   readonly #far: CatchUp;
   readonly #resets: Resets;
+  readonly #view = new ChangeView();
   readonly #all = new Set<Watcher>();
   readonly #progress = new DeadlineWheel<Watcher>();
   #timer: NodeJS.Timeout | undefined;
@@ -130,7 +134,7 @@ export class WatchHub {
     const cursor = start.from === undefined ? this.#source.end : this.#source.positionAfter(start.from);
     if (start.withSnapshot) this.#lose(watcher, 'requested');
     else if (cursor === undefined) this.#lose(watcher, 'historyGone');
-    else if (cursor < this.#source.end) this.#goOnFrom(watcher, cursor);
+    else if (this.#mayHaveMissed(start.spec, cursor)) this.#goOnFrom(watcher, cursor);
     else {
       watcher.state = 'synced';
       this.#present.index.add(watcher);
@@ -179,6 +183,20 @@ export class WatchHub {
     // Nobody may be left in the midst.
     present.position = end;
     this.#pumping = false;
+  }
+
+  /**
+   * False when no change from `cursor` on concerns the watch. A watch from the zxid of a reply is
+   * mostly a few changes behind. To bring it on would hold the next replies back for a turn.
+   */
+  #mayHaveMissed({ path }: WatchSpec, cursor: number): boolean {
+    const { end } = this.#source;
+    if (end - cursor > GLANCE_CHANGES) return true;
+    for (let at = cursor; at < end; at += 1) {
+      this.#source.read(at, this.#view);
+      if (this.#view.path.startsWith(path)) return true;
+    }
+    return false;
   }
 
   #fallBehind(watcher: Watcher, position: number): void {
