@@ -199,6 +199,16 @@ describe('the folders above a lock', () => {
     expect(await placesOf('/above/it/one')).toHaveLength(1);
   });
 
+  it('are made again when the lock was in use a moment ago', async () => {
+    const lock = new Lock(await client.session(), '/recent/lock');
+    for (const removed of ['/recent/lock', '/recent']) {
+      for (let turn = 0; turn < 3; turn += 1) await (await lock.acquire()).release();
+      await client.deleteRecursive(removed);
+      await using held = await lock.acquire();
+      expect(await client.exists('/recent/lock')).toMatchObject({ czxid: held.token, numChildren: 1 });
+    }
+  });
+
   it('do not include the root of the client', async () => {
     await using rooted = createClient({ endpoints: cluster.endpoints, chroot: '/not-there' });
     const lock = new Lock(await rooted.session(), '/locks/one');

@@ -161,7 +161,7 @@ export class Contender implements OwnZnode {
     const events = this.#session.watch(path, { types: ['deleted'], from, stat: true })[Symbol.asyncIterator]();
     try {
       if (isGuess && !(await untilAborted(this.#ahead.isThere(path), signal))) return 'isUnknown';
-      const next = await untilAborted(untilAborted(events.next(), this.#session.signal), signal);
+      const next = await untilAborted(untilAborted(events.next(), endOf(this.#session)), signal);
       if (next.done === true) throw closedError();
       const event = next.value;
       if (event.type === 'reset') return 'isUnknown';
@@ -174,6 +174,15 @@ export class Contender implements OwnZnode {
       void events.return?.();
     }
   }
+}
+
+const ends = new WeakMap<Session, AbortSignal>();
+
+/** The signal of a session, to wait for. Each read of `session.signal` asks the system's clock. */
+function endOf(session: Session): AbortSignal {
+  const end = ends.get(session) ?? session.signal;
+  ends.set(session, end);
+  return end;
 }
 
 /**

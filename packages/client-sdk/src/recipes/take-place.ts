@@ -1,4 +1,5 @@
 import type { Session } from '../api/session.js';
+import type { Transaction, TransactionResult } from '../api/transaction.js';
 import { isZklError } from '../api/zkl-error.js';
 import { explainMissing, foldersAbove, PATIENTLY, type OwnZnode } from './own-znode.js';
 import { placeOf, type Place } from './places.js';
@@ -19,9 +20,18 @@ export interface OwnPlace extends Place, OwnZnode {
   readonly countBefore: number;
 }
 
-/** The parents of queues that a session has found to be there. They may be gone again. */
-const knownParents = new WeakMap<Session, Set<string>>();
-const KNOWN_PARENTS_MAX = 256;
+/** What a session has found to be there. It may be gone again. */
+interface Known {
+  /** The parents of queues. */
+  readonly parents: Set<string>;
+  /** The folders of queues, and when a join found them last. */
+  readonly folders: Map<string, number>;
+}
+
+const knownBy = new WeakMap<Session, Known>();
+const KNOWN_MAX = 256;
+/** A folder that was in use so recently is hardly gone: empty ones stay for ten seconds. */
+const RECENT_MS = 1_000;
 const SEQUENTIAL = { mode: 'ephemeralSequential' } as const;
 
 /**
@@ -31,16 +41,20 @@ const SEQUENTIAL = { mode: 'ephemeralSequential' } as const;
 export async function takePlace(session: Session, terms: PlaceTerms): Promise<OwnPlace> {
   const { folder } = terms;
   const parent = folder.slice(0, folder.lastIndexOf('/'));
-  const known = knownParents.get(session) ?? new Set();
-  knownParents.set(session, known);
-  let missing = known.has(parent) ? [] : await missingAbove(session, folder);
-  for (;;) {
+  const known: Known = knownBy.get(session) ?? { parents: new Set(), folders: new Map() };
+  knownBy.set(session, known);
+  const { parents, folders } = known;
+  let missing = parents.has(parent) ? [] : await missingAbove(session, folder);
+  for (let isRecent = performance.now() < (folders.get(folder) ?? -Infinity) + RECENT_MS; ; isRecent = false) {
     try {
-      const place = await write(session, terms, missing);
-      if (known.size === KNOWN_PARENTS_MAX) known.clear();
-      known.add(parent);
-      return place;
+      const result = await joining(session, terms, isRecent ? undefined : missing).commit(PATIENTLY);
+      for (const each of [parents, folders]) if (each.size === KNOWN_MAX) each.clear();
+      parents.add(parent);
+      if (result.results[0]?.kind === 'existed') folders.set(folder, performance.now());
+      return placeIn(result, terms);
     } catch (error) {
+      folders.delete(folder);
+      if (isRecent && isZklError(error, 'NO_NODE')) continue;
       // There may be a place whose name nobody knows, and only the end of the session removes it.
       if (isZklError(error) && error.outcome === 'unknown') await session.close();
       // With all folders in the write, it is the client's root that is missing.
@@ -64,14 +78,20 @@ async function missingAbove(session: Session, folder: string): Promise<string[]>
   return missing;
 }
 
-async function write(session: Session, terms: PlaceTerms, missing: readonly string[]): Promise<OwnPlace> {
+/** @param missing - Undefined when the folder is expected to be there: that write is half as long. */
+function joining(session: Session, terms: PlaceTerms, missing: readonly string[] | undefined): Transaction {
   const { folder, prefix, data = null } = terms;
   const path = `${folder}/${prefix}`;
-  const joining = session.transaction().when(folder, { exists: false });
-  for (const above of missing) joining.create(above, null, { mode: 'container', ifAbsent: true });
-  joining.create(folder, null, { mode: 'container' }).create(path, data, SEQUENTIAL);
-  joining.otherwise().exists(folder).create(path, data, SEQUENTIAL);
-  const { results, zxid } = await joining.commit(PATIENTLY);
+  const steps = session.transaction();
+  if (missing !== undefined) {
+    steps.when(folder, { exists: false });
+    for (const above of missing) steps.create(above, null, { mode: 'container', ifAbsent: true });
+    steps.create(folder, null, { mode: 'container' }).create(path, data, SEQUENTIAL).otherwise();
+  }
+  return steps.exists(folder).create(path, data, SEQUENTIAL);
+}
+
+function placeIn({ results, zxid }: TransactionResult, { folder, prefix }: PlaceTerms): OwnPlace {
   const [found, created] = [results[0], results.at(-1)];
   const place = created?.kind === 'created' ? placeOf(created.path.slice(folder.length + 1)) : undefined;
   if (created?.kind !== 'created' || place === undefined) throw new Error(`There is no place in ${folder}`);
