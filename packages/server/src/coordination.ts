@@ -10,6 +10,7 @@ import type { TcpPeerTransport } from './peer/tcp-peer-transport.js';
 import type { Admission } from './request/admission.js';
 import type { ClusterView } from './request/cluster-view.js';
 import { DataBound } from './request/data-bound.js';
+import { JoinBatcher } from './request/join-batcher.js';
 import { ProposalGate } from './request/proposal-gate.js';
 import type { ProposalReply } from './request/proposal.js';
 import { connectionEndedWord, lostStreamOf } from './session/connection-ended.js';
@@ -61,6 +62,8 @@ export class Coordination {
   readonly #dependencies: CoordinationDependencies;
   readonly #expirer: SessionExpirer;
   readonly #endings: SessionEndings;
+  /** All writes from here pass it, so that none overtakes another. */
+  readonly #joins: JoinBatcher;
   readonly #bound: DataBound;
   readonly #ages: NodeAges;
   readonly #reaper: Reaper;
@@ -84,18 +87,19 @@ export class Coordination {
         pieceBytes: bounds?.snapshotPieceBytes,
       },
     });
+    this.#joins = new JoinBatcher(state, (operation, done) => node.propose(operation, done), bounds?.joinWaitMs);
     this.#attachments = new Attachments((session) => state.session(session) !== undefined);
     this.#expirer = this.#makeExpirer();
     this.#endings = new SessionEndings({
       state,
-      propose: (operation, done) => node.propose(operation, done),
+      propose: this.#joins.propose,
       onEnding: (session) => this.#expirer.onEnding(session),
       togetherMax: options.limits.ephemeralsTogetherMax,
       mayStep: () => transport.allSpeak(2),
     });
     this.#bound = this.#makeBound();
     const gate = new ProposalGate({
-      propose: (operation, done) => node.propose(operation, done),
+      propose: this.#joins.propose,
       endings: this.#endings,
       bound: this.#bound,
       isLeading: () => this.#expirer.leading,
@@ -106,7 +110,7 @@ export class Coordination {
       },
     });
     this.propose = gate.propose;
-    this.#ages = new NodeAges({ state, propose: (operation) => node.propose(operation, () => undefined) });
+    this.#ages = new NodeAges({ state, propose: (operation) => this.#joins.propose(operation, () => undefined) });
     this.#reaper = this.#makeReaper();
     this.toucher = new SessionToucher({
       view,
@@ -229,6 +233,7 @@ export class Coordination {
   #endLeading(): void {
     this.#term += 1;
     clearTimeout(this.#retry);
+    this.#joins.flush();
     this.#expirer.end();
     this.#endings.end();
     this.#ages.end();
@@ -273,7 +278,7 @@ export class Coordination {
       return !isTaken;
     });
     if (together.length === 0) settle({ kind: 'applied' });
-    else this.#dependencies.node.propose(commandOf(together), settle);
+    else this.#joins.propose(commandOf(together), settle);
   }
 
   #makeBound(): DataBound {
@@ -287,15 +292,15 @@ export class Coordination {
   }
 
   #makeReaper(): Reaper {
-    const { node, options } = this.#dependencies;
+    const { options } = this.#dependencies;
     const { emptyContainerMs } = options.timing;
     return new Reaper({
       emptyContainers: (limit) => this.#ages.emptyContainers(limit, emptyContainerMs),
       reapsAtOnce: emptyContainerMs === 0,
       expiredTtl: (limit) => this.#ages.expiredTtl(limit),
       reap: (nodes, done) =>
-        node.propose(encodeCommand({ kind: 'reap', nodes }), ({ kind }) => done(kind === 'applied')),
-      expire: (found, done) => node.propose(encodeCommand(deleteUnchanged(found)), () => done()),
+        this.#joins.propose(encodeCommand({ kind: 'reap', nodes }), ({ kind }) => done(kind === 'applied')),
+      expire: (found, done) => this.#joins.propose(encodeCommand(deleteUnchanged(found)), () => done()),
     });
   }
 }

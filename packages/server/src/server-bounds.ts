@@ -9,6 +9,8 @@ export interface ServerBounds {
   readonly snapshotPieceBytes: number;
   /** Signs of life that go to the leader in one batch. */
   readonly touchesMax: number;
+  /** How long a join of a busy lock waits for another write, in milliseconds. */
+  readonly joinWaitMs?: number;
   /** On the links with other servers. */
   readonly peers: PeerLimits;
 }
