@@ -8,6 +8,7 @@ import { builtSdk } from './built-sdk.js';
 import { Cleanup } from './cleanup.js';
 import { CONTENDERS, type Contestant, type Surroundings, type Turn } from './contestant.js';
 import { etcdLocks } from './etcd.js';
+import { killedHolders } from './killed-holder.js';
 import { postgresLocks } from './postgres.js';
 import { redisLocks } from './redis.js';
 import { zklLocks, type Sdk } from './zkl.js';
@@ -75,6 +76,9 @@ export async function benchLocks(options: BenchLocksOptions, print: (line: strin
       }
       print(`${options.rounds} rounds of ${options.seconds} s each, in turns: taken and given back, a second`);
       for (const row of ROWS) await measure(row, contestants, options, print);
+      const freeAfterMs = spread(await killedHolders(sdk, endpoints, options.rounds));
+      print('\nfrom kill -9 of a holder with endsWithConnection to the next holder, min / median / max');
+      print(`  ${freeAfterMs.map((ms) => ms.toFixed(1)).join(' / ')} ms`);
     });
   } finally {
     await rm(folder, { recursive: true, force: true });
