@@ -215,7 +215,7 @@ describe('health', () => {
       [grpcHealthV1.HealthListRequestSchema, grpcHealthV1.HealthListResponseSchema],
       {},
     );
-    expect(Object.keys(list.statuses)).toHaveLength(7);
+    expect(Object.keys(list.statuses)).toHaveLength(8);
   });
 
   it('follows the quorum, tells watchers of each change, and of the end', async () => {

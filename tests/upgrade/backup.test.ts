@@ -1,0 +1,29 @@
+import { join } from 'node:path';
+import { createClient } from '@zkl/client-sdk';
+import { saveBackup } from '@zkl/client-sdk/backup';
+import { verifyBackup } from '@zkl/server/backup';
+import { expect, it } from 'vitest';
+import { Cleanup, temporaryFolder } from '../edge/support.js';
+import { MixedCluster } from './mixed-cluster.js';
+import { LastRelease, thisRelease } from './programs.js';
+import { isInHistory, LAST_RELEASE } from './release-source.js';
+
+it.skipIf(!isInHistory(LAST_RELEASE.commit))(
+  `a cluster of release ${LAST_RELEASE.name} can be saved as soon as one server is upgraded`,
+  async () => {
+    await using cleanup = new Cleanup();
+    const file = join(await temporaryFolder(cleanup), 'old.zklb');
+    const release = await LastRelease.build();
+    cleanup.add(() => release.remove());
+    await using cluster = await MixedCluster.start(release.server);
+    await using client = createClient({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
+    await client.create('/a', 'old');
+    await expect(saveBackup(client, file)).rejects.toThrow(/UNIMPLEMENTED.*earlier release/);
+    await cluster.stop(2);
+    await cluster.spawn(2, thisRelease(process.env['ZKL_SERVER_PROGRAM']!));
+    await cluster.counts(2);
+    expect(await saveBackup(client, file)).toMatchObject({ serverId: 2, history: undefined });
+    expect(await verifyBackup(file)).toMatchObject([{ head: { level: 0 }, znodes: 2 }]);
+  },
+  300_000,
+);
