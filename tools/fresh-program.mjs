@@ -7,6 +7,11 @@ import { mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } 
 import { dirname, join, relative, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
+if (Number.parseInt(process.versions.node, 10) < 20) {
+  console.error(`zkl: Node.js ${process.versions.node} is too old: install Node.js 20.19, 22.2 or later`);
+  process.exit(2);
+}
+
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const cache = join(root, 'node_modules', '.cache', 'zkl');
 

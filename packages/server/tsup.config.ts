@@ -8,5 +8,5 @@ export default defineConfig([
     'certificates/index': 'src/certificates/index.ts',
     'testing/index': 'src/testing/index.ts',
   }),
-  commandLine({ 'bin/zkl-server': 'src/bin/zkl-server.ts' }),
+  commandLine({ 'bin/zkl-server': 'src/bin/launch.ts' }),
 ]);

@@ -16,6 +16,7 @@ import { checkEngines } from './check-engines.js';
 import { checkTypes } from './check-types.js';
 import { packageManagers, type PackageManager } from './package-managers.js';
 import { allPackages, gitPackage, onePackage, type Product } from './products.js';
+import { tryOldNode } from './try-old-node.js';
 import { tryServer } from './try-server.js';
 
 const execute = promisify(execFile);
@@ -67,6 +68,7 @@ async function tryApp(app: string, product: Product, name: string): Promise<void
   if (name === 'npm') {
     await step('every entry has types in each kind of project', () => checkTypes(app, product.entries(app)));
     await step('no dependency wants a newer Node.js', () => Promise.resolve().then(() => checkEngines(app)));
+    await step('Node.js 18 is told that it is too old', () => Promise.resolve(app).then(tryOldNode));
   }
   await step('npx zkl-server serves, and stops when asked', () => tryServer(app));
 }

@@ -51,6 +51,6 @@ export function userName(name: string): string {
 }
 
 export const COMMANDS: readonly Entry[] = [
-  { name: 'bin/zkl', source: 'packages/cli/src/bin/zkl.ts', peers: [] },
-  { name: 'bin/zkl-server', source: 'packages/server/src/bin/zkl-server.ts', peers: [] },
+  { name: 'bin/zkl', source: 'packages/cli/src/bin/launch.ts', peers: [] },
+  { name: 'bin/zkl-server', source: 'packages/server/src/bin/launch.ts', peers: [] },
 ];
