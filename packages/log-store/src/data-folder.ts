@@ -1,7 +1,8 @@
-import { access, constants, mkdir, readdir, stat } from 'node:fs/promises';
+import { mkdir, readdir, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { FileLogStore } from './file-log-store.js';
 import { LogStoreError, NO_ROOM, systemCodeOf } from './errors.js';
+import { checkFiles, checkFolder, explainDenial } from './folder-access.js';
 import { lockFolder } from './folder-lock.js';
 import {
   FLAG_NAME,
@@ -36,15 +37,25 @@ export interface DataFolderOptions extends FolderIdentity, Omit<FileLogStoreOpti
  */
 export async function openDataFolder(path: string, options: DataFolderOptions): Promise<FileLogStore> {
   const folder = resolve(path);
-  await reach(folder);
+  try {
+    await reach(folder);
+    return await take(folder, options);
+  } catch (error) {
+    if (NO_ROOM.has(systemCodeOf(error) ?? '')) throw noRoom(folder, error);
+    throw (await explainDenial(folder, error)) ?? error;
+  }
+}
+
+async function take(folder: string, options: DataFolderOptions): Promise<FileLogStore> {
   const lock = await lockFolder(folder);
   try {
     if (lock.weakness !== undefined) options.onUnguarded?.(unguarded(folder, lock.weakness));
+    await checkFiles(folder);
     await identify(folder, options);
     return new FileLogStore({ ...options, folder, release: () => lock.release() });
   } catch (error) {
     await lock.release();
-    throw NO_ROOM.has(systemCodeOf(error) ?? '') ? noRoom(folder, error) : error;
+    throw error;
   }
 }
 
@@ -61,14 +72,14 @@ async function reach(folder: string): Promise<void> {
   try {
     await makeFolders(folder);
     if (!(await stat(folder)).isDirectory()) throw notAFolder(folder);
-    await access(folder, constants.R_OK | constants.W_OK | constants.X_OK);
+    await checkFolder(folder);
   } catch (error) {
     const code = systemCodeOf(error);
     if (code === 'EEXIST' || code === 'ENOTDIR') throw notAFolder(folder);
-    if (code === 'EACCES' || code === 'EPERM' || code === 'EROFS' || code === 'ENOENT') {
+    if (code === 'ELOOP' || code === 'ENAMETOOLONG' || code === 'ENOENT') {
       throw new LogStoreError(
         'FOLDER_NOT_WRITABLE',
-        `The data folder ${folder} cannot be written (${code}): give its owner this user, or choose another folder.`,
+        `The data folder ${folder} cannot be written (${code}): check the path and its links, or choose another folder.`,
         { cause: error },
       );
     }

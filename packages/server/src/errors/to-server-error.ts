@@ -50,8 +50,14 @@ function lossProblem({ kept, committed }: CommittedLost): string {
   );
 }
 
+/** Files that options name have errors of their own, so this one holds data. */
+function isDeniedFile(error: unknown): boolean {
+  return error instanceof Error && 'path' in error && 'code' in error && error.code === 'EACCES';
+}
+
 function codeOf(error: unknown): ServerErrorCode {
   if (error instanceof PortError) return PORT_CODES[error.code];
+  if (isDeniedFile(error)) return 'DATA_FOLDER_UNUSABLE';
   if (error instanceof OptionRangeError) return 'CONFIGURATION';
   if (error instanceof LogStoreError) {
     const code = LOG_STORE_CODES[error.code];
