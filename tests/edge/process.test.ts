@@ -89,6 +89,8 @@ describe('zkl-server run', () => {
     expect(await server.event('waits_for_address')).toMatchObject({ level: 40, host: '203.0.113.7' });
     server.child.kill('SIGTERM');
     expect(await endOf(server)).toMatchObject({ code: 0, stderr: '' });
+    expect(server.lines().map(({ event }) => event)).toContain('stopped');
+    expect(await readdir(folder)).not.toContain('lock');
   });
 
   it('exits with 3 at the first write that the disk refuses, and loses nothing that it acknowledged', async () => {

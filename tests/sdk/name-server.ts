@@ -3,20 +3,24 @@ import dns from 'node:dns';
 import { once } from 'node:events';
 
 const HEAD_BYTES = 12;
+const TYPE_A = 1;
 const TYPE_SRV = 33;
 /** Flags of an answer: of one that is there, and of a name that nobody knows. */
 const [ANSWERED, UNKNOWN_NAME] = [0x8180, 0x8183];
 
-/** A DNS server on loopback that knows SRV records and nothing else. */
+/** A DNS server on loopback that knows SRV records and IPv4 addresses. */
 export class NameServer implements AsyncDisposable {
   /** The ports on this machine that each name stands for. */
   readonly records = new Map<string, readonly number[]>();
+  readonly addresses = new Map<string, string>();
+  /** True: it takes questions, and answers none. */
+  isSilent = false;
   /** The names that were asked for, in order. */
   readonly asked: string[] = [];
   readonly #socket: Socket;
   readonly #before = dns.getServers();
 
-  private constructor(socket: Socket) {
+  constructor(socket: Socket) {
     this.#socket = socket;
     socket.on('message', (question, from) => this.#answer(question, from));
   }
@@ -45,14 +49,23 @@ export class NameServer implements AsyncDisposable {
   #answer(question: Buffer, from: RemoteInfo): void {
     const { name, end } = readName(question);
     this.asked.push(name);
-    const ports = question.readUInt16BE(end) === TYPE_SRV ? this.records.get(name) : undefined;
+    if (this.isSilent) return;
+    const records = this.#recordsOf(name, question.readUInt16BE(end));
     const head = Buffer.alloc(HEAD_BYTES);
     head.writeUInt16BE(question.readUInt16BE(0), 0);
-    head.writeUInt16BE(ports === undefined ? UNKNOWN_NAME : ANSWERED, 2);
+    head.writeUInt16BE(records === undefined ? UNKNOWN_NAME : ANSWERED, 2);
     head.writeUInt16BE(1, 4);
-    head.writeUInt16BE(ports?.length ?? 0, 6);
+    head.writeUInt16BE(records?.length ?? 0, 6);
     const asked = question.subarray(HEAD_BYTES, end + 4);
-    this.#socket.send(Buffer.concat([head, asked, ...(ports ?? []).map(srvRecord)]), from.port, from.address);
+    this.#socket.send(Buffer.concat([head, asked, ...(records ?? [])]), from.port, from.address);
+  }
+
+  #recordsOf(name: string, type: number): Buffer[] | undefined {
+    if (type === TYPE_SRV) return this.records.get(name)?.map(srvRecord);
+    const bytes = this.addresses.get(name)?.split('.').map(Number);
+    // The name of the question, the type, the class, no time to live, and the length.
+    const head = [0xc0, HEAD_BYTES, 0, TYPE_A, 0, 1, 0, 0, 0, 0, 0, 4];
+    return bytes && (type === TYPE_A ? [Buffer.from([...head, ...bytes])] : []);
   }
 }
 

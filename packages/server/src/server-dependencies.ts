@@ -1,4 +1,4 @@
-import type { Socket } from 'node:net';
+import { isIP, type Socket } from 'node:net';
 import { systemClock, type Clock, type LogStore, type StateMachine } from '@zkl/consensus';
 import { openDataFolder } from '@zkl/log-store';
 import type { Result, ZnodeStateMachine } from '@zkl/state-machine';
@@ -9,6 +9,7 @@ import type { MemberAddress, Members } from './options/members.js';
 import type { ServerOptions } from './options/resolve-options.js';
 import type { PeerAddress } from './peer/dial.js';
 import type { VersionRange } from './peer/handshake-codec.js';
+import { memberLookup } from './peer/member-lookup.js';
 import type { OnePortOptions } from './port/one-port.js';
 import type { ServerBounds } from './server-bounds.js';
 
@@ -28,6 +29,8 @@ export interface ServerDependencies {
    * its machine should. Default: it is an error.
    */
   readonly waitForAddress?: boolean | undefined;
+  /** Is given what stops the server while it waits so, and undefined when the wait is over. */
+  readonly onAddressWait?: ((stop: (() => Promise<void>) | undefined) => void) | undefined;
   /** Connects to another server. The socket emits `connect` or `error`. Default: TCP. */
   readonly connect?: ((address: MemberAddress) => Socket) | undefined;
   /** The versions of the peer protocol that it speaks: another release's. Default: this one's. */
@@ -81,6 +84,9 @@ export function openStoreOf(
 
 /** The members, and how they are reached. */
 export function addressesOf({ connect }: ServerDependencies, members: Members): ReadonlyMap<number, PeerAddress> {
-  if (connect === undefined) return members;
-  return new Map([...members].map(([id, address]) => [id, { ...address, connect: () => connect(address) }]));
+  const reached = (address: MemberAddress): PeerAddress => {
+    if (connect !== undefined) return { ...address, connect: () => connect(address) };
+    return isIP(address.host) === 0 ? { ...address, lookup: memberLookup() } : address;
+  };
+  return new Map([...members].map(([id, address]) => [id, reached(address)]));
 }

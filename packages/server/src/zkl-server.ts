@@ -226,11 +226,18 @@ export class ZklServer implements AsyncDisposable {
     await this.#openAt(address.host, () => admin.listen(address));
   }
 
-  #openAt<T>(host: string, listen: () => Promise<T>): Promise<T> {
-    if (this.#dependencies.waitForAddress !== true) return listen();
-    return waitForAddress(listen, ({ message }) =>
-      this.#logger.warn({ event: 'waits_for_address', host }, `${message}; it is tried again each second`),
-    );
+  async #openAt<T>(host: string, listen: () => Promise<T>): Promise<T> {
+    const { waitForAddress: waits, onAddressWait } = this.#dependencies;
+    if (waits !== true) return listen();
+    onAddressWait?.(() => this.stop());
+    const opened = await waitForAddress(listen, ({ message }) => {
+      if (this.#admin !== undefined) this.#admin.obstacle = `This server waits for its address: ${message}.`;
+      this.#logger.warn({ event: 'waits_for_address', host }, `${message}; it is tried again each second`);
+    });
+    if (this.#isStopping()) throw new ServerError('INTERNAL', 'the server was stopped before it listened');
+    onAddressWait?.(undefined);
+    if (this.#admin !== undefined) this.#admin.obstacle = undefined;
+    return opened;
   }
 
   /** What comes in goes to the run that there is at that moment. */

@@ -25,6 +25,8 @@ const SILENCE_MS = 10_000;
 export class AdminPort {
   /** Where it listens; undefined before it does. */
   address: MemberAddress | undefined;
+  /** Why the server is not ready, where its parts cannot know. */
+  obstacle: string | undefined;
   readonly #source: () => AdminSource;
   readonly #logger: Logger;
   readonly #server: Server;
@@ -44,7 +46,7 @@ export class AdminPort {
   /** Rejects with a `PortError`, and may then be called again. */
   async listen({ host, port }: MemberAddress): Promise<void> {
     // Without a host Node.js takes `::`, or `0.0.0.0` on a machine without IPv6.
-    this.#server.listen({ host: host === '*' ? undefined : host, port });
+    this.#server.listen({ host: host === '*' || host === '::' ? undefined : host, port });
     await once(this.#server, 'listening').catch((cause: unknown) => {
       const { code, message } = portErrorOf(cause as NodeJS.ErrnoException, host, port);
       throw new PortError(code, `adminAddress: ${message}`, { cause });
@@ -78,7 +80,7 @@ export class AdminPort {
       case '/livez':
         return say(response, 200, 'ok');
       case '/readyz':
-        return this.#answerReady(response, whyNotReady());
+        return this.#answerReady(response, this.obstacle ?? whyNotReady());
       case '/metrics':
         if (metrics === undefined) return say(response, 404, 'The option `metrics` is off.');
         return void metrics().then(

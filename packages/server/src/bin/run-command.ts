@@ -5,6 +5,7 @@ import type { LoadedOptions } from '../options/load-options.js';
 import { ZklServer } from '../zkl-server.js';
 import { exitWith } from './exit.js';
 import { addOptionFlags, loadProcessOptions } from './option-flags.js';
+import { tuneResolver } from './tune-resolver.js';
 
 /** What a second signal exits with. */
 const EXIT_FORCED = 1;
@@ -18,6 +19,7 @@ export function addRunCommand(program: Command): void {
 
 /** Runs until a signal or a failure ends it; then the process ends. */
 async function run({ options, unknownVariables, emptyFile }: LoadedOptions): Promise<void> {
+  tuneResolver();
   const log = createProcessLogger({ level: options.logLevel, format: options.logFormat });
   for (const variable of unknownVariables) {
     log.logger.warn(
@@ -33,11 +35,14 @@ async function run({ options, unknownVariables, emptyFile }: LoadedOptions): Pro
     process.exit(code);
   };
   let server: ZklServer | undefined;
+  let stop: (() => Promise<void>) | undefined;
+  let stopping: Promise<void> | undefined;
   onSignals(
     log,
     async () => {
-      await server?.stop();
-      // Before it listens there is nothing to hand over, and recovery may be cut off at any point.
+      // While the log is read there is nothing to stop: recovery may be cut off at any point.
+      stopping = server?.stop() ?? stop?.();
+      await stopping;
       exit(0);
     },
     () => exit(EXIT_FORCED),
@@ -48,8 +53,9 @@ async function run({ options, unknownVariables, emptyFile }: LoadedOptions): Pro
     exit(1);
   });
   try {
-    server = await ZklServer.start(options, log.logger, { waitForAddress: true });
+    server = await ZklServer.start(options, log.logger, { waitForAddress: true, onAddressWait: (how) => (stop = how) });
   } catch (error) {
+    if (stopping !== undefined) return;
     log.flush();
     exitWith(error);
   }

@@ -25,6 +25,12 @@ describe('loadOptions', () => {
     expect(loadOptions({ ...none, environment }).unknownVariables).toEqual(['ZKL_PROT']);
   });
 
+  it('takes each secret from a file, too', () => {
+    const files = describeOptions().flatMap(({ key, secret }) => (secret ? `${key}File` : []));
+    expect(files).toContain('peerSecretFile');
+    expect(describeOptions().map(({ key }) => key)).toEqual(expect.arrayContaining(files));
+  });
+
   it('prefers flags to the environment, that to the file, and that to the default', () => {
     const file = fileOf(
       'a.yaml',

@@ -1,4 +1,4 @@
-import { connect, type Socket } from 'node:net';
+import { connect, type LookupFunction, type Socket } from 'node:net';
 import type { SecureContext } from 'node:tls';
 import type { ServerId } from '@zkl/consensus';
 import { explainTlsError, startTls } from './dial-tls.js';
@@ -13,6 +13,8 @@ import type { ResolvedPeerLimits } from './peer-limits.js';
 export interface PeerAddress {
   readonly host: string;
   readonly port: number;
+  /** Set where the host is a name. Default: that of node:net. */
+  readonly lookup?: LookupFunction | undefined;
   /** Makes a connection to it that is not by TCP: in tests that need no ports. It emits `connect` or `error`, as a socket of node:net does. */
   readonly connect?: (() => Socket) | undefined;
 }
@@ -94,7 +96,8 @@ async function shakeHands(socket: Socket, { peer, purpose, local, limits, signal
 
 function connectTo(dial: Dial): Promise<Socket> {
   const { address, limits } = dial;
-  const socket = address.connect?.() ?? connect({ host: address.host, port: address.port, noDelay: true });
+  const { host, port, lookup } = address;
+  const socket = address.connect?.() ?? connect({ host, port, lookup, noDelay: true });
   return whenOpen(socket, 'connect', limits.connectTimeoutMs, dial);
 }
 

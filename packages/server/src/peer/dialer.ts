@@ -28,6 +28,7 @@ export class Dialer {
   #timer: NodeJS.Timeout | undefined;
   #failures = 0;
   #linkedAtMs = 0;
+  #dialledAtMs = 0;
   #logged: string | undefined;
   #dial: Promise<void> = Promise.resolve();
 
@@ -75,10 +76,10 @@ export class Dialer {
     await this.#dial;
   }
 
-  #dialLater(): void {
+  #dialLater(waitedMs = 0): void {
     const { redialMinMs, redialMaxMs } = this.#limits;
     const growing = Math.min(redialMaxMs, redialMinMs * 2 ** Math.min(30, this.#failures - 1));
-    const delayMs = this.#failures === 0 ? FIRST_REDIAL_MS : growing;
+    const delayMs = this.#failures === 0 ? FIRST_REDIAL_MS : Math.max(0, growing - waitedMs);
     this.#failures += 1;
     this.#state = 'waiting';
     this.#timer = setTimeout(() => this.#dialNow(), delayMs * (0.5 + Math.random() / 2));
@@ -86,6 +87,7 @@ export class Dialer {
 
   #dialNow(): void {
     this.#state = 'dialling';
+    this.#dialledAtMs = performance.now();
     this.#dial = this.#dialOnce();
   }
 
@@ -124,7 +126,8 @@ export class Dialer {
     if (this.#state === 'stopped') return;
     this.lastError = error;
     this.#log(error);
-    this.#dialLater();
+    // A name may lead elsewhere by now, so the wait for its old address counts as the pause.
+    this.#dialLater(this.#address.lookup === undefined ? 0 : performance.now() - this.#dialledAtMs);
   }
 
   /** The same failure again is not news. */

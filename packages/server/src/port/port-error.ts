@@ -40,6 +40,12 @@ export function portErrorOf(error: NodeJS.ErrnoException, host: string, port: nu
           cause: error,
         },
       );
+    case 'EAFNOSUPPORT':
+      return new PortError(
+        'ADDRESS_NOT_AVAILABLE',
+        `${host} needs IPv6, which this machine does not have: listen on an IPv4 address, or on *`,
+        { cause: error },
+      );
     case 'EACCES':
     case 'EPERM':
       return new PortError('PERMISSION_DENIED', `this user may not listen on ${where}: choose a port from 1024 up`, {

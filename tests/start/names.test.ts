@@ -1,0 +1,97 @@
+import { expect, it } from 'vitest';
+import { NODE_ARGS, type ServerProcess } from '../edge/server-process.js';
+import { Cleanup, until } from '../edge/support.js';
+import { OwnNetwork, stop, whyNoNetwork } from './own-network.js';
+
+const obstacle = whyNoNetwork();
+const PATIENCE_MS = 120_000;
+
+const GET = 'http.get(process.argv[1], (reply) => { console.log(reply.statusCode); reply.pipe(process.stdout); })';
+const probe = (network: OwnNetwork, path: string): Promise<string> =>
+  network.run(process.execPath, '-e', GET, `http://127.0.0.1:7071${path}`);
+
+const zkl = (network: OwnNetwork, id: number, ...args: string[]): Promise<string> =>
+  network.run(process.execPath, process.env['CLI_PROGRAM_UNDER_TEST']!, '--endpoints', `127.0.0.1:700${id}`, ...args);
+
+const says = (server: ServerProcess, words: string): Promise<unknown> =>
+  until(words, () => server.stdout.includes(words), PATIENCE_MS);
+
+/** Three servers that listen on every address, as in pods. */
+async function serve(network: OwnNetwork): Promise<[ServerProcess, ServerProcess, ServerProcess]> {
+  const start = async (id: number): Promise<ServerProcess> => {
+    await network.address('add', 10 + id);
+    network.name(id, 10 + id);
+    const server = network.start(id, '--host', '*');
+    await says(server, 'level_raised');
+    expect(await server.event('serving')).toMatchObject({ serverId: id });
+    return server;
+  };
+  return Promise.all([start(1), start(2), start(3)]);
+}
+
+it('waits for its name and then for its interface, and tells probes so', async ({ skip }) => {
+  skip(obstacle !== undefined, obstacle);
+  await using cleanup = new Cleanup();
+  const network = await OwnNetwork.make(cleanup, NODE_ARGS[0]!);
+  const server = network.start(1, '--members', '1=zkl-1.zkl.test:7001');
+  await says(server, 'leads to no address');
+  expect(await probe(network, '/livez')).toBe('200\nok\n');
+  expect(await probe(network, '/readyz')).toMatch(/^503\n.*waits for its address.*zkl-1/);
+  expect((await server.event('not_ready'))['msg']).toContain('waits for its address');
+  network.name(1, 11);
+  await says(server, 'is no address of this machine');
+  await network.address('add', 11);
+  expect(await server.event('serving')).toMatchObject({ address: '10.77.0.11:7001' });
+  expect(await probe(network, '/readyz')).toBe('200\nok\n');
+});
+
+it('finds a member that has moved, and shows its leader through a tunnel', async ({ skip }) => {
+  skip(obstacle !== undefined, obstacle);
+  await using cleanup = new Cleanup();
+  const network = await OwnNetwork.make(cleanup, NODE_ARGS[0]!);
+  const [first] = await serve(network);
+  await stop(first);
+  await network.address('delete', 11);
+  await network.address('add', 21);
+  const moved = network.start(1, '--host', '*');
+  await moved.event('listening');
+  expect(await probe(network, '/readyz')).toMatch(/^503\n.*quorum/);
+  network.name(1, 21);
+  await moved.event('serving');
+  // At the other end of a tunnel the names of the members mean nothing.
+  network.dns.addresses.clear();
+  const believes = /server 1 follows server [23].* 1 of 3 answer/;
+  await expect.poll(() => zkl(network, 1, 'status'), { timeout: PATIENCE_MS }).toMatch(believes);
+});
+
+it('goes on writing while DNS is silent, and ends soon after it has stopped', async ({ skip }) => {
+  skip(obstacle !== undefined, obstacle);
+  await using cleanup = new Cleanup();
+  const network = await OwnNetwork.make(cleanup, NODE_ARGS[0]!);
+  const [first, second] = await serve(network);
+  network.dns.isSilent = true;
+  await stop(first);
+  // It reaches the others by their addresses. They reach it by the one that its name had.
+  const members = '1=zkl-1.zkl.test:7001,2=10.77.0.12:7002,3=10.77.0.13:7003';
+  await network.start(1, '--host', '*', '--members', members).event('serving');
+  const write = `fetch('http://127.0.0.1:7002/zkl.v1.ZnodeService/Create', {
+    method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ path: '/' + Date.now() }),
+  }).then(({ status }) => process.stdout.write(String(status)))`;
+  await expect.poll(() => network.run(process.execPath, '-e', write), { timeout: 10_000 }).toBe('200');
+  expect(await stop(second)).toBe(0);
+  // With glibc's own times the lookup that is under way takes 20 s.
+  expect(Date.now() - Date.parse(String((await second.event('stopped'))['time']))).toBeLessThan(8_000);
+});
+
+it('has its disk while more lookups hang than Node.js has threads', async ({ skip }) => {
+  skip(obstacle !== undefined, obstacle);
+  await using cleanup = new Cleanup();
+  const network = await OwnNetwork.make(cleanup, NODE_ARGS[0]!);
+  network.dns.isSilent = true;
+  network.resolverOptions = 'timeout:30 attempts:5';
+  const members = [1, 2, 3, 4, 5, 6, 7].map((id) => `${id}=zkl-${id}.zkl.test:700${id}`);
+  // It asks the others, and then syncs a note, before it says this.
+  await network.start(1, '--host', '*', '--members', members.join()).event('listening');
+  await until('two questions', () => new Set(network.dns.asked).size >= 2);
+  expect(new Set(network.dns.asked).size).toBe(2);
+});

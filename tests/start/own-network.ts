@@ -1,0 +1,105 @@
+import { execFile, spawn, spawnSync } from 'node:child_process';
+import type { Socket } from 'node:dgram';
+import { once } from 'node:events';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { ServerProcess } from '../edge/server-process.js';
+import { temporaryFolder, type Cleanup } from '../edge/support.js';
+import { NameServer } from '../sdk/name-server.js';
+
+/** Without ARP, what is sent to an address that nobody has gets no answer at all. */
+const SET_UP = `set -e
+ip link set lo up
+ip link add eth0 type veth peer name nowhere
+ip address add 10.77.0.1/24 dev eth0
+ip link set eth0 arp off up
+ip link set nowhere up
+mount -t tmpfs none /mnt
+printf 'nameserver 127.0.0.1\nsearch svc.test\noptions ndots:5\n' >/mnt/resolv.conf
+echo 'hosts: files dns' >/mnt/nsswitch.conf
+for file in resolv.conf nsswitch.conf; do mount --bind /mnt/$file /etc/$file; done
+umount /mnt
+if [ -d /run/nscd ]; then mount -t tmpfs none /run/nscd; fi
+exec "$@"`;
+const UNSHARE = ['--map-root-user', '--net', '--mount', 'sh', '-c', SET_UP, 'sh'];
+
+/** Hands the port of DNS to its parent, and keeps the namespaces for as long as that lives. */
+const HOLDER = `const socket = require('dgram').createSocket('udp4');
+socket.bind(53, '127.0.0.1', () => process.send('', socket, () => socket.close()));
+process.on('disconnect', () => process.exit());`;
+
+/** Why this machine cannot make an `OwnNetwork`; undefined when it can. */
+export function whyNoNetwork(): string | undefined {
+  const { status, error, stderr } = spawnSync('unshare', [...UNSHARE, 'nsenter', '--version'], { encoding: 'utf8' });
+  return status === 0 ? undefined : `network and mount namespaces cannot be made: ${error?.message ?? stderr}`;
+}
+
+/**
+ * A network that nothing leaves, with its own DNS, for a cluster of three. Server n runs on a
+ * machine called `zkl-n`, with the port 700n and the admin port 707n.
+ */
+export class OwnNetwork {
+  readonly dns: NameServer;
+  /** `RES_OPTIONS` of the servers that start from now on. */
+  resolverOptions: string | undefined;
+  readonly #cleanup: Cleanup;
+  readonly #enter: readonly string[];
+  readonly #folder: string;
+  readonly #program: string;
+
+  private constructor(cleanup: Cleanup, parts: { pid: number; socket: Socket; folder: string; program: string }) {
+    this.dns = new NameServer(parts.socket);
+    cleanup.add(() => this.dns[Symbol.asyncDispose]());
+    this.#cleanup = cleanup;
+    this.#enter = ['--target', `${parts.pid}`, '--user', '--preserve-credentials', '--net', '--mount'];
+    this.#folder = parts.folder;
+    this.#program = parts.program;
+  }
+
+  /** @param program - The file of `zkl-server`. */
+  static async make(cleanup: Cleanup, program: string): Promise<OwnNetwork> {
+    const folder = await temporaryFolder(cleanup);
+    await writeFile(join(folder, 'secret'), 'only for this network\n');
+    const holder = spawn('unshare', [...UNSHARE, process.execPath, '-e', HOLDER], {
+      stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+    });
+    cleanup.add(() => void holder.kill());
+    const [, socket] = (await once(holder, 'message')) as [string, Socket];
+    return new OwnNetwork(cleanup, { pid: holder.pid!, socket, folder, program });
+  }
+
+  /** What a command within the network prints. Rejects when it fails. */
+  async run(...command: string[]): Promise<string> {
+    return (await promisify(execFile)('nsenter', [...this.#enter, ...command])).stdout;
+  }
+
+  /** Gives the interface the address 10.77.0.`host`, or takes it away. */
+  async address(change: 'add' | 'delete', host: number): Promise<void> {
+    await this.run('ip', 'address', change, `10.77.0.${host}/24`, 'dev', 'eth0');
+  }
+
+  /** Lets the name of a server lead to 10.77.0.`host`. */
+  name(id: number, host: number): void {
+    this.dns.addresses.set(`zkl-${id}.zkl.test`, `10.77.0.${host}`);
+  }
+
+  start(id: number, ...flags: string[]): ServerProcess {
+    const machine = ['unshare', '--uts', 'sh', '-c', `hostname zkl-${id} && exec "$@"`, 'sh'];
+    const command = ['nsenter', ...this.#enter, ...machine, process.execPath, this.#program, ...flags];
+    return new ServerProcess(this.#cleanup, command, {
+      RES_OPTIONS: this.resolverOptions,
+      ZKL_SERVER_ID: 'hostname',
+      ZKL_MEMBERS: [1, 2, 3].map((n) => `${n}=zkl-${n}.zkl.test:700${n}`).join(),
+      ZKL_PEER_SECRET_FILE: join(this.#folder, 'secret'),
+      ZKL_DATA_FOLDER: join(this.#folder, `${id}`),
+      ZKL_ADMIN_ADDRESS: `*:707${id}`,
+    });
+  }
+}
+
+/** Stops a server in good order. Resolves with its exit code. */
+export function stop(server: ServerProcess): Promise<number | null> {
+  server.child.kill('SIGTERM');
+  return server.ended;
+}
