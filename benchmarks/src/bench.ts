@@ -1,7 +1,9 @@
 /** `npm run bench -- <what>`: measures clusters of server processes on this machine. */
 import { Command, InvalidArgumentError } from 'commander';
+import { benchNames } from './bench-names.js';
 import { benchProfile } from './bench-profile.js';
 import { benchRestart } from './bench-restart.js';
+import { benchRolling } from './bench-rolling.js';
 import { benchTls } from './bench-tls.js';
 import { benchWrites } from './bench-writes.js';
 import { benchLocks } from './locks/bench-locks.js';
@@ -43,6 +45,17 @@ program
   .option('--value-bytes <n>', 'of each write', positive, 128)
   .option('--snapshots', 'let servers take snapshots; otherwise all of the log is replayed', false)
   .action((options: Parameters<typeof benchRestart>[0]) => benchRestart(options, print));
+program
+  .command('rolling')
+  .description('what clients notice when three servers are restarted one by one')
+  .option('--rate <n>', 'writes a second', positive, 5_000)
+  .option('--rounds <n>', 'restarts of each server', positive, 5)
+  .action((options: Parameters<typeof benchRolling>[0]) => benchRolling(options, print));
+program
+  .command('names')
+  .description('from a right name in DNS to a server that serves; needs namespaces of Linux')
+  .option('--rounds <n>', 'each with a new cluster', positive, 3)
+  .action((options: Parameters<typeof benchNames>[0]) => benchNames(options, print));
 program
   .command('profile')
   .description('where the time of leader, follower and client goes at full load')
