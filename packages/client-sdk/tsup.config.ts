@@ -25,6 +25,7 @@ export default defineConfig(
   library({
     index: 'src/index.ts',
     'web/index': 'src/web/index.ts',
+    'web/telemetry': 'src/web/telemetry.ts',
     'backup/index': 'src/backup/index.ts',
     'channels/index': 'src/channels/index.ts',
     'signals/index': 'src/signals/index.ts',

@@ -10,6 +10,7 @@ import { logStoreTargets } from './targets/log-store.js';
 import { peerTargets } from './targets/peer.js';
 import { peerWordTargets } from './targets/peer-words.js';
 import { stateMachineTargets } from './targets/state-machine.js';
+import { telemetryTargets } from './targets/telemetry.js';
 import { textTargets } from './targets/text.js';
 import { tlsTargets } from './targets/tls.js';
 import { wireTargets } from './targets/wire.js';
@@ -24,6 +25,7 @@ export const allTargets: readonly FuzzTarget[] = [
   ...backupTargets,
   ...textTargets,
   ...authTargets,
+  ...telemetryTargets,
   ...tlsTargets,
   ...clientTargets,
   ...hostileServerTargets,

@@ -9,8 +9,11 @@ import { splitCredentials, withTokenOfFile } from './credentials/token-file.js';
 import { parseConnectionString } from './options/connection-string.js';
 import { resolveOptions } from './options/resolve-options.js';
 import { badArguments, show } from './options/validate.js';
+import type { TelemetryOptions } from './api/telemetry-options.js';
+import { splitTelemetry } from './telemetry/open-telemetry.js';
 
 export * from './surface.js';
+export type { TelemetryOptions };
 export type { TlsOptions } from './channel/node/client-tls.js';
 export type { Dial, DialedConnection } from './channel/node/dial.js';
 
@@ -27,6 +30,11 @@ export interface NodeClientOptions extends ClientOptions {
    * string has the same by their names: `zkls://host:7001/?caFile=ca.pem`.
    */
   readonly tls?: TlsOptions | undefined;
+  /**
+   * A tracer and a meter of OpenTelemetry, for calls and locks. In browsers take `createClient` of
+   * `@zkl/client-sdk/web/telemetry`. Default: none.
+   */
+  readonly telemetry?: TelemetryOptions | undefined;
 }
 
 /**
@@ -48,7 +56,8 @@ export interface NodeClientOptions extends ClientOptions {
  * ```
  */
 export function createClient(input: string | NodeClientOptions): Client {
-  const { connect, tls, options } = splitNode(input);
+  const { rest, observer } = splitTelemetry(input);
+  const { connect, tls, options } = splitNode(rest);
   const noClusterNames = connect === undefined ? undefined : NOT_ON_TCP;
   const protocol = tls === undefined ? 'http:' : 'https:';
   const resolved = resolveOptions(options, { discover: true, noClusterNames, protocol });
@@ -59,7 +68,7 @@ export function createClient(input: string | NodeClientOptions): Client {
       'Write https://, or leave tls away',
     );
   }
-  return new ZklClient(resolved, nodeChannels(connect, tls));
+  return new ZklClient({ ...resolved, observer }, nodeChannels(connect, tls));
 }
 
 /** What is of Node.js alone, and the rest. */

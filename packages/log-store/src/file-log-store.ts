@@ -146,12 +146,14 @@ export class FileLogStore implements LogStore {
     const parts = this.#running();
     invariant(!this.#isWriting, 'calls of write do not overlap');
     this.#isWriting = true;
+    const startedMs = performance.now();
     try {
       const truncateTo = await this.#checkTruncation(write.truncateTo);
       this.#checkChain(write.blocks, truncateTo ?? this.#map.last);
       let plan = this.#plan(parts.writer, write.blocks, truncateTo);
       if (plan instanceof Promise) plan = await plan;
       await this.#fatal('writing the log', () => this.#commit(parts, plan, write, truncateTo));
+      if (write.blocks.length > 0) this.#settings.onSynced(performance.now() - startedMs);
     } finally {
       this.#isWriting = false;
     }

@@ -40,6 +40,8 @@ export interface FileLogStoreOptions {
    * nobody.
    */
   readonly onNotice?: ((notice: string) => void) | undefined;
+  /** Is told how long each write of blocks took, with its sync. Default: nobody. */
+  readonly onSynced?: ((durationMs: number) => void) | undefined;
 }
 
 /** The options with every default filled in. */
@@ -62,6 +64,7 @@ export function settingsOf(options: FileLogStoreOptions): StoreSettings {
     logRetainedBytes: options.logRetainedBytes ?? 64 * MEBIBYTE,
     indexEveryBytes: options.indexEveryBytes ?? 65_536,
     release: options.release ?? ((): Promise<void> => Promise.resolve()),
+    onSynced: options.onSynced ?? ((): void => undefined),
     onNotice: options.onNotice ?? ((): void => undefined),
   };
   invariant(SEGMENT_BYTES_MIN > SEGMENT_HEADER_BYTES + CONTROL_RESERVE_BYTES, 'the smallest segment has no room');

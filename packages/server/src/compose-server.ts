@@ -21,10 +21,13 @@ import type { DirectOptions } from './direct/direct-connection.js';
 import { PlainGrpc } from './grpc/plain-grpc.js';
 import { addToBoth } from './rpc/both-routers.js';
 import { serveWatch } from './rpc/watch-rpc.js';
+import { wrapped, type WrapHandler } from './rpc/wrapped-router.js';
 import { LevelGate } from './levels/level-gate.js';
 import type { LevelKeeper } from './levels/level-keeper.js';
 import type { Logger } from './observability/logger.js';
-import { ServerMetrics } from './observability/metrics.js';
+import { composeMetrics } from './observability/compose-metrics.js';
+import { Measures } from './observability/measures.js';
+import type { ServerMetrics } from './observability/metrics.js';
 import type { MemberAddress, Members } from './options/members.js';
 import type { ServerOptions } from './options/resolve-options.js';
 import type { TcpPeerTransport } from './peer/tcp-peer-transport.js';
@@ -39,7 +42,7 @@ import type { Propose } from './session/session-endings.js';
 import { SessionAccess } from './session/session-access.js';
 import { compareStates } from './state/compare-states.js';
 import type { DigestedState } from './state/digested-state.js';
-import { isTroubled } from './state/state-marks.js';
+import { serverSpans } from './telemetry/server-spans.js';
 import type { ServerEvents } from './server-events.js';
 import { openStoreOf, type ServerDependencies } from './server-dependencies.js';
 import { VERSION } from './version.js';
@@ -61,6 +64,7 @@ export interface ServerParts {
   readonly handleStream: (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => boolean;
   readonly status: () => ServerStatus;
   readonly admin: AdminSource;
+  readonly measures: Measures | undefined;
   /** Why this server has not served yet, as far as it knows. */
   readonly withoutVotes: () => string | undefined;
   /** The state is recovered: requests may be served from it. */
@@ -80,9 +84,11 @@ export async function composeServer(
   events: ServerEvents,
   dependencies: ServerDependencies,
 ): Promise<ServerParts> {
-  const logStore = await openStoreOf(dependencies, options, logger);
+  const spans = dependencies.telemetry && (await serverSpans(options, dependencies.telemetry));
+  const measures = options.metrics || dependencies.telemetry?.meter !== undefined ? new Measures() : undefined;
+  const logStore = await openStoreOf(dependencies, options, logger, (ms) => measures?.syncs.observe(ms));
   try {
-    return putTogether(options, logger, events, { logStore, dependencies });
+    return putTogether(options, logger, events, { logStore, dependencies, measures, spans });
   } catch (error) {
     await logStore.close();
     throw error;
@@ -93,9 +99,12 @@ function putTogether(
   options: ServerOptions,
   logger: Logger,
   events: ServerEvents,
-  around: { readonly logStore: LogStore; readonly dependencies: ServerDependencies },
+  around: Pick<ServerParts, 'logStore' | 'measures'> & {
+    dependencies: ServerDependencies;
+    spans: WrapHandler | undefined;
+  },
 ): ServerParts {
-  const { logStore, dependencies } = around;
+  const { logStore, dependencies, measures } = around;
   const accessControl = events.accessControl();
   const isEnforcing = (): boolean => accessControl.status.enforced;
   const replica = composeReplica(options, logger, {
@@ -113,13 +122,14 @@ function putTogether(
   const levelGate = gateOf(options, state, levels);
   const shared = { options, node, transport, state, view, admission, access, levelGate, quorumReachable };
   const { bounds } = dependencies;
-  const coordination = new Coordination({ ...shared, logger, history, duties, bounds });
+  const coordination = new Coordination({ ...shared, logger, history, duties, measures, bounds });
   forwardHere(transport, coordination.propose);
   compareStates({ ...shared, logger, events, ring: digested.ring });
   connectState(digested, { keeper, levels, coordination });
   const status = statusReader(options, { node, view, transport, state, digested, coordination, events });
-  const counted = { admission, status, events, coordination, backups };
-  const metrics = options.metrics ? createMetrics(options, counted) : undefined;
+  const counted = { replica, admission, status, events, coordination, dependencies };
+  const metrics = measures && composeMetrics(options, measures, counted);
+  const render = options.metrics ? metrics?.render.bind(metrics) : undefined;
   const unary = createUnary({ ...shared, propose: coordination.propose, metrics });
   const shutdown = new AbortController();
   // One listener for each open stream is no leak.
@@ -129,7 +139,7 @@ function putTogether(
   const members = (): Members => reachableMembers(options, events.ownAddress());
   const asked = { status, members, view, levels, reflection, sessionTimeouts, memory: { state, history } };
   const services = { options, unary, coordination, shutdownSignal, node, backups, ...asked };
-  const waysIn = waysInto(services, logger, accessControl, metrics);
+  const waysIn = waysInto(services, logger, accessControl, render, around.spans);
   dependencies.onCalls?.(waysIn.direct.services);
   return {
     logStore,
@@ -138,7 +148,8 @@ function putTogether(
     view,
     coordination,
     status,
-    admin: { whyNotReady: () => whyNotReady(view, node.status.standing), metrics: metrics?.render.bind(metrics) },
+    admin: { whyNotReady: () => whyNotReady(view, node.status.standing), metrics: render },
+    measures,
     withoutVotes: () => keeper.obstacle,
     ...waysIn,
     open: () => view.open(),
@@ -186,7 +197,8 @@ function waysInto(
   services: RoutesDependencies,
   logger: Logger,
   accessControl: AccessControl,
-  metrics: ServerMetrics | undefined,
+  metrics: AdminSource['metrics'],
+  spans: WrapHandler | undefined,
 ): Pick<ServerParts, 'handleHttp' | 'handleStream' | 'direct'> {
   const { options, view } = services;
   const readMaxBytes = messageBytesMax(options.limits);
@@ -204,8 +216,8 @@ function waysInto(
     corsAllowedOrigins: options.corsAllowedOrigins,
     hosts: [...options.allowedHosts, options.host, ...[...options.members.values()].map(({ host }) => host)],
     logger,
-    metrics: metrics === undefined ? undefined : () => metrics.render(),
-    routes: (router) => addServices(guarded(addToBoth(router, grpc), accessControl), services),
+    metrics,
+    routes: (router) => addServices(guarded(wrapped(addToBoth(router, grpc), spans), accessControl), services),
   });
   return {
     handleHttp: (request, response) => {
@@ -338,36 +350,6 @@ function createUnary(parts: {
       leaderGraceMs,
     },
     readPath: { view, readBarrier: (done) => node.readBarrier(done), whenApplied, quorumReachable, leaderGraceMs },
-  });
-}
-
-function createMetrics(
-  options: ServerOptions,
-  parts: {
-    admission: Admission;
-    status: () => ServerStatus;
-    events: ServerEvents;
-    coordination: Coordination;
-    backups: { readonly sentAtMs: number };
-  },
-): ServerMetrics {
-  return new ServerMetrics({
-    serverId: options.serverId,
-    clusterId: options.clusterId,
-    version: VERSION,
-    requestsInFlight: () => parts.admission.requests,
-    requestBytesInFlight: () => parts.admission.bytes,
-    connections: parts.events.connections,
-    reloads: parts.events.reloads,
-    tls: parts.events.tls,
-    backupSentAtMs: () => parts.backups.sentAtMs,
-    auth: parts.events.accessControl(),
-    coordination: () => parts.coordination.counts,
-    status: () => {
-      const status = parts.status();
-      const stateDiverged = isTroubled({ verdict: status.stateVerdict });
-      return { ...status, writesRefused: status.writesRefused !== undefined, stateDiverged };
-    },
   });
 }
 

@@ -3,6 +3,7 @@ import type { ChangeHistory, Result, ZnodeStateMachine } from '@zkl/state-machin
 import { encodeCommand } from '@zkl/wire';
 import type { LevelGate } from './levels/level-gate.js';
 import type { Logger } from './observability/logger.js';
+import type { Measures } from './observability/measures.js';
 import type { CoordinationCounts } from './observability/metrics.js';
 import { dataBytesByMemory } from './options/memory.js';
 import type { ServerOptions } from './options/resolve-options.js';
@@ -43,6 +44,7 @@ export interface CoordinationDependencies {
   readonly quorumReachable: () => boolean;
   /** What else a leader does, once it has applied all that its epoch began with. */
   readonly duties: readonly LeaderDuty[];
+  readonly measures: Measures | undefined;
   readonly bounds?: Partial<ServerBounds> | undefined;
 }
 
@@ -75,7 +77,8 @@ export class Coordination {
   constructor(dependencies: CoordinationDependencies) {
     this.#dependencies = dependencies;
     const { state, history, options, node, transport, view, admission, access, quorumReachable, bounds } = dependencies;
-    const { levelGate } = dependencies;
+    const { levelGate, measures } = dependencies;
+    const propose: Propose = (operation, done) => node.propose(operation, done);
     const { watchesMax, watchSnapshotBytesMax, watchesPerStreamMax } = options.limits;
     this.hub = new WatchHub({
       source: history,
@@ -87,7 +90,7 @@ export class Coordination {
         pieceBytes: bounds?.snapshotPieceBytes,
       },
     });
-    this.#joins = new JoinBatcher(state, (operation, done) => node.propose(operation, done), bounds?.joinWaitMs);
+    this.#joins = new JoinBatcher(state, measures?.timingCommits(propose) ?? propose, bounds?.joinWaitMs);
     this.#attachments = new Attachments((session) => state.session(session) !== undefined);
     this.#expirer = this.#makeExpirer();
     this.#endings = new SessionEndings({
@@ -138,7 +141,7 @@ export class Coordination {
       endsWithConnectionMs: ELECTIONS_SURVIVED * options.timing.electionTimeoutMs,
       limits: { ...options.timing, watchesPerStreamMax, writeBytesMax: writeBytesMax(options.limits) },
       bounds: { ...STREAM_BOUNDS, ...bounds?.stream },
-      counts: { streams: 0, operations: 0 },
+      counts: { streams: 0, operations: 0, ended: measures?.operations },
     };
   }
 

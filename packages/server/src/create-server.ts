@@ -1,3 +1,5 @@
+import { telemetryProblem, type Telemetry } from '@zkl/wire';
+import { ServerError } from './errors/server-error.js';
 import { createProcessLogger, silentLogger, type Logger } from './observability/logger.js';
 import type { ServerOptionsInput } from './options/define-options.js';
 import { resolveOptions } from './options/resolve-options.js';
@@ -10,6 +12,8 @@ export interface CreateServerOptions extends ServerOptionsInput {
    * on standard output.
    */
   readonly logger?: Logger | false | undefined;
+  /** A tracer and a meter of OpenTelemetry: see docs/operating/telemetry.md. Default: none. */
+  readonly telemetry?: Telemetry | undefined;
 }
 
 /**
@@ -27,9 +31,16 @@ export interface CreateServerOptions extends ServerOptionsInput {
  *   DATA_FOLDER_UNUSABLE, DISK, DAMAGE. Then nothing is left running.
  */
 export async function createServer(options: CreateServerOptions): Promise<ZklServer> {
-  const { logger, ...input } = options;
+  const { logger, telemetry, ...input } = options;
   const resolved = resolveOptions(input);
-  return ZklServer.start(resolved, logger === false ? silentLogger : (logger ?? processLogger(resolved)));
+  const problem = telemetry === undefined ? undefined : telemetryProblem(telemetry);
+  if (problem !== undefined) throw new ServerError('CONFIGURATION', problem);
+  if (resolved.telemetryModule !== undefined) {
+    throw new ServerError('CONFIGURATION', 'telemetryModule is for zkl-server: give telemetry: { tracer, meter }');
+  }
+  return ZklServer.start(resolved, logger === false ? silentLogger : (logger ?? processLogger(resolved)), {
+    telemetry,
+  });
 }
 
 function processLogger(options: {

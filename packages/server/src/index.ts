@@ -18,5 +18,6 @@ export { resolveOptions, type ServerOptions } from './options/resolve-options.js
 export type { PeerView, ServerStatus } from './services/cluster-service.js';
 export type { DigestPoint } from './state/digest-ring.js';
 export { addReflection } from './services/reflection/reflection-service.js';
+export type { Telemetry } from '@zkl/wire';
 export { VERSION } from './version.js';
 export { type StopOptions, ZklServer } from './zkl-server.js';

@@ -2,6 +2,7 @@ import { isIP, type Socket } from 'node:net';
 import { systemClock, type Clock, type LogStore, type StateMachine } from '@zkl/consensus';
 import { openDataFolder } from '@zkl/log-store';
 import type { Result, ZnodeStateMachine } from '@zkl/state-machine';
+import type { Telemetry } from '@zkl/wire';
 import type { HistoryNamerDependencies } from './history/history-namer.js';
 import type { RpcCalls } from './rpc/rpc-calls.js';
 import type { Logger } from './observability/logger.js';
@@ -54,6 +55,8 @@ export interface ServerDependencies {
    * much data does elsewhere.
    */
   readonly settle?: ((options: ServerOptions) => ServerOptions) | undefined;
+  /** Where spans and metrics go. Default: nowhere. */
+  readonly telemetry?: Telemetry | undefined;
   /** How often watched files are read, in milliseconds. Default: every 10 s. */
   readonly reloadEveryMs?: number | undefined;
   /** What may wait within the server. Default: as for everybody. */
@@ -70,6 +73,7 @@ export function openStoreOf(
   { openStore }: ServerDependencies,
   options: ServerOptions,
   logger: Logger,
+  onSynced?: (durationMs: number) => void,
 ): Promise<LogStore> {
   if (openStore !== undefined) return openStore();
   return openDataFolder(options.dataFolder, {
@@ -77,6 +81,7 @@ export function openStoreOf(
     clusterId: options.clusterId,
     segmentBytes: options.limits.logSegmentBytes,
     logRetainedBytes: options.limits.logRetainedBytes,
+    onSynced,
     onNotice: (notice) => logger.warn({ event: 'log_recovered', notice }, notice),
     onUnguarded: (notice) => logger.warn({ event: 'folder_unguarded', notice }, notice),
   });

@@ -272,6 +272,7 @@ export class ZklServer implements AsyncDisposable {
       onRefused: (reason, address) => {
         this.#logger.debug({ event: 'connection_refused', reason, address }, 'a connection was closed unserved');
         this.#run.conditions.onRefused(reason);
+        parts().measures?.onRefused(reason);
       },
     });
   }

@@ -226,3 +226,4 @@ export {
 } from './rule-commands.js';
 export { compareZxids, ZXID_ZERO, type SessionId, type Stat, type Zxid } from './stat.js';
 export { countCodePoints, readUtf8, utf8Length, writeUtf8 } from './utf8.js';
+export * from './telemetry.js';

@@ -82,7 +82,7 @@ export class ClusterAccess {
 
   /** Asks one server after another, until one answers. */
   read<I extends DescMessage, O extends DescMessage, T>(question: Question<I, O, T>, options: CallOptions): Promise<T> {
-    return this.#within(question.path, options, async (context) => {
+    return this.#observed(question, options, async (context) => {
       const route = this.#routeOf(question.route ?? { kind: 'any' });
       if (route.kind === 'server' && this.router.byServerId(route.serverId) === undefined) {
         await this.#find(route.serverId, context);
@@ -100,7 +100,7 @@ export class ClusterAccess {
     // It may be of another cluster altogether.
     const isForeign = !this.router.endpoints.includes(endpoint);
     const shared = { ...this.#runOptions(), ...(isForeign && { onView: () => true }) };
-    return this.#within(question.path, options, (context) => new CallRun(question, context, shared).askOnce(endpoint));
+    return this.#observed(question, options, (context) => new CallRun(question, context, shared).askOnce(endpoint));
   }
 
   /** The endpoint of a server, found out by asking others if it is not known. @throws {@link BadArgumentsError} */
@@ -122,6 +122,16 @@ export class ClusterAccess {
     this.histories.close();
     this.#discovery.close();
     this.router.close();
+  }
+
+  /** Runs a call that the program has made, and tells the telemetry of it. */
+  #observed<T>(
+    { method, path }: { readonly method: { readonly name: string }; readonly path?: string },
+    options: CallOptions,
+    body: (context: CallContext) => Promise<T>,
+  ): Promise<T> {
+    const answer = this.#within(path, options, body);
+    return this.options.observer?.onQuestion(method.name, path, answer) ?? answer;
   }
 
   /** Runs a call with its deadline and its signal. */

@@ -1,5 +1,6 @@
 import { requireEndpoint, type EndpointAddress } from '../cluster/endpoint-address.js';
 import { TokenSource } from '../credentials/token-source.js';
+import type { ClientObserver } from '../telemetry/client-observer.js';
 import { CLIENT_BOUNDS, type ClientBounds } from './client-bounds.js';
 import type { ClientOptions } from '../api/client-options.js';
 import { parseConnectionString } from './connection-string.js';
@@ -31,6 +32,7 @@ export interface ResolvedOptions {
   readonly chroot: string;
   readonly tokens: TokenSource | undefined;
   readonly bounds: ClientBounds;
+  readonly observer?: ClientObserver | undefined;
 }
 
 /** The names of all options. */

@@ -1,6 +1,7 @@
 import { isZklError, makeError } from '../api/zkl-error.js';
 import type { Session } from '../api/session.js';
 import { SessionHolding, type AcquireOptions, type Holding } from './holding.js';
+import { observedHolding, observedWait } from './observed-locks.js';
 import { giveBack, PATIENTLY, Removal, type OnLoss, type OwnZnode } from './own-znode.js';
 import { PlacesAhead, type Ahead } from './places.js';
 import { takePlace, type OwnPlace, type PlaceTerms } from './take-place.js';
@@ -121,7 +122,8 @@ export class Contender implements OwnZnode {
       this.#removal ??= new Removal(this.#session, this, this.#seenAt);
       return this.#removal.tell(callback);
     };
-    return new SessionHolding(this.#session, this.czxid, () => this.leave(), follow);
+    const holding = new SessionHolding(this.#session, this.czxid, () => this.leave(), follow);
+    return observedHolding(this.#session, this.#terms.folder, holding);
   }
 
   /** Gives the place back. Does nothing when it is gone. */
@@ -190,7 +192,11 @@ function endOf(session: Session): AbortSignal {
  * more: the place is given back behind its back. When somebody removes the place while it waits,
  * another one is taken, at the end.
  */
-export async function untilFirst(session: Session, terms: QueueTerms, options: AcquireOptions): Promise<Contender> {
+export function untilFirst(session: Session, terms: QueueTerms, options: AcquireOptions): Promise<Contender> {
+  return observedWait(session, terms.folder, queue(session, terms, options));
+}
+
+async function queue(session: Session, terms: QueueTerms, options: AcquireOptions): Promise<Contender> {
   using limit = limitIfAny('acquire', options);
   const signal = limit?.signal;
   for (;;) {

@@ -126,4 +126,5 @@ export class SessionHolding implements Holding {
   }
 }
 
-const RELEASED = new Error('It was released');
+/** The reason of the signal of what was given back. */
+export const RELEASED = new Error('It was released');

@@ -7,6 +7,7 @@ import { isZklError, makeError, type ZklError } from '../api/zkl-error.js';
 import type { CallOptions } from '../api/call-options.js';
 import type { HistoryChange } from '../cluster/histories.js';
 import type { PipelineSession } from '../stream/pipeline-session.js';
+import type { ClientObserver } from '../telemetry/client-observer.js';
 import { ExpiryClock } from './expiry-clock.js';
 import { pingDelayMs } from './ping-delay.js';
 import type { Session, SessionState } from '../api/session.js';
@@ -67,6 +68,11 @@ export class ZklSession extends ZklCalls implements Session {
     this.#armExpiry();
     this.#armPing();
     this.caller.pipeline.want();
+  }
+
+  /** For recipes. */
+  get observer(): ClientObserver | undefined {
+    return this.#clusterAccess.options.observer;
   }
 
   get state(): SessionState {

@@ -127,6 +127,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     return new Promise<T>((resolve, reject) => {
       const operation = new Operation(body, path, bytes, toResult, resolve, reject);
       operation.timeoutMs = timeoutMs;
+      operation.observed = this.#options.options.observer?.onOperation(operation);
       this.#admit(operation, options.signal);
     });
   }
@@ -290,6 +291,7 @@ export class OperationPipeline implements StreamConnectionEvents {
       const operation = held === undefined ? this.#queue.inFlight.first : held.next;
       if (operation === undefined) return this.#connection.garbled('There are more replies than operations');
       seen.note(reply.zxid);
+      operation.observed?.onReply(reply, origin);
       if (this.#holdsBack(operation, reply)) continue;
       if (reply.kind === 'refused' || reply.kind === 'error') {
         if (!this.#onFailure(operation, reply)) return;

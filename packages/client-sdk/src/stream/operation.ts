@@ -17,6 +17,14 @@ export type OperationBody =
 /** Makes of a reply what the caller gets. @throws GarbledReply when it does not fit what was asked. */
 export type ToResult = (reply: Reply, origin: Origin) => unknown;
 
+/** Whom an operation tells how it fares, for telemetry. */
+export interface ObservedOperation {
+  /** An attempt was answered. */
+  onReply(reply: Reply, origin: Origin): void;
+  /** The caller is told the end. @param error - Undefined when it succeeded. */
+  onEnd(attempts: number, error: unknown): void;
+}
+
 /**
  * One operation of a pipeline, from its call to its end. It is its own place in two lists: that of
  * the operations in order, and that of the deadlines; so it is found and taken out at no cost.
@@ -32,6 +40,7 @@ export class Operation {
   timeoutMs = 0;
   deadlineAtMs = 0;
   signal: AbortSignal | undefined;
+  observed: ObservedOperation | undefined;
   /** Of a write that was sent: its number, the same for every time. 0: never sent. */
   requestId = 0;
   /** How often it was sent. */

@@ -49,6 +49,7 @@ export class PendingCalls {
   /** Tells the end of an operation that never came to wait. */
   refuse(operation: Operation, error: unknown): void {
     operation.settled = true;
+    operation.observed?.onEnd(operation.attempts, error);
     operation.reject(error);
   }
 
@@ -73,7 +74,7 @@ export class PendingCalls {
 
   /** Tells the end of an operation without an answer. */
   reject(operation: Operation, error: unknown): void {
-    this.#settle(operation);
+    this.#settle(operation, error);
     operation.reject(error);
   }
 
@@ -81,8 +82,9 @@ export class PendingCalls {
     this.#deadlines.close();
   }
 
-  #settle(operation: Operation): void {
+  #settle(operation: Operation, error?: unknown): void {
     operation.settled = true;
+    operation.observed?.onEnd(operation.attempts, error);
     this.#deadlines.remove(operation);
     if (operation.signal !== undefined) {
       this.#leaveSignal.get(operation)?.();

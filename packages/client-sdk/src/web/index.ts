@@ -1,15 +1,8 @@
-import { openFetchChannel } from '../channel/fetch/fetch-channel.js';
 import type { Client } from '../api/client.js';
-import { ZklClient } from '../client/zkl-client.js';
 import type { ClientOptions } from '../api/client-options.js';
-import { resolveOptions } from '../options/resolve-options.js';
+import { createWebClient } from './web-client.js';
 
 export * from '../surface.js';
-
-const noClusterNames = {
-  reason: 'browsers cannot ask DNS for the servers',
-  hint: 'Give an address, such as https://example.org/zkl',
-};
 
 /**
  * Makes a client for browsers, over `fetch`. It is the same client, but that `discover` is off by
@@ -29,9 +22,5 @@ const noClusterNames = {
  * ```
  */
 export function createClient(input: string | ClientOptions): Client {
-  // Browsers cannot stream requests.
-  return new ZklClient(
-    { ...resolveOptions(input, { discover: false, noClusterNames }), stream: false },
-    openFetchChannel,
-  );
+  return createWebClient(input);
 }

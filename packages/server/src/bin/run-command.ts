@@ -5,6 +5,7 @@ import type { LoadedOptions } from '../options/load-options.js';
 import { ZklServer } from '../zkl-server.js';
 import { exitWith } from './exit.js';
 import { addOptionFlags, loadProcessOptions } from './option-flags.js';
+import { loadTelemetry } from './telemetry-module.js';
 import { tuneResolver } from './tune-resolver.js';
 
 /** What a second signal exits with. */
@@ -34,6 +35,7 @@ async function run({ options, unknownVariables, emptyFile }: LoadedOptions): Pro
     log.flush();
     process.exit(code);
   };
+  const telemetry = await loadTelemetry(options.telemetryModule, log.logger);
   let server: ZklServer | undefined;
   let stop: (() => Promise<void>) | undefined;
   let stopping: Promise<void> | undefined;
@@ -43,6 +45,7 @@ async function run({ options, unknownVariables, emptyFile }: LoadedOptions): Pro
       // While the log is read there is nothing to stop: recovery may be cut off at any point.
       stopping = server?.stop() ?? stop?.();
       await stopping;
+      await telemetry?.shutdown();
       exit(0);
     },
     () => exit(EXIT_FORCED),
@@ -53,7 +56,11 @@ async function run({ options, unknownVariables, emptyFile }: LoadedOptions): Pro
     exit(1);
   });
   try {
-    server = await ZklServer.start(options, log.logger, { waitForAddress: true, onAddressWait: (how) => (stop = how) });
+    server = await ZklServer.start(options, log.logger, {
+      waitForAddress: true,
+      telemetry,
+      onAddressWait: (how) => (stop = how),
+    });
   } catch (error) {
     if (stopping !== undefined) return;
     log.flush();

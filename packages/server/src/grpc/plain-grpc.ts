@@ -100,7 +100,7 @@ export class PlainGrpc implements RpcCalls {
       queueMicrotask(() => done({ kind: 'unimplemented' }));
       return () => undefined;
     }
-    const call = new RpcCall(method.desc, timeoutMs, permit, true);
+    const call = new RpcCall(method.desc, timeoutMs, permit);
     this.#answer(method, message, call).then(
       (reply) => done({ kind: 'answer', message: reply }),
       (error: unknown) => done(refusalOf(error as ConnectError)),
@@ -138,7 +138,7 @@ export class PlainGrpc implements RpcCalls {
     if (timeout.error !== undefined) return false;
     // A stream that fails ends the call, and nothing else: its caller is gone.
     stream.on('error', ignore);
-    const call = new RpcCall(method.desc, timeout.timeoutMs, permit, false);
+    const call = new RpcCall(method.desc, timeout.timeoutMs, permit, headers);
     // Not `aborted`, which does not come when the caller had sent all it had to send. After the answer nobody listens any more.
     const onClose = (): void => call.signal.abort();
     readMessage(stream, this.#options.readMaxBytes, this.#options.arrivals, onClose, (message, error) => {

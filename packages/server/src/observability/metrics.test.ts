@@ -1,10 +1,11 @@
 import { setImmediate as turn, setTimeout as delay } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
 import { idleMetrics } from '../reference/idle-metrics.js';
+import { Measures } from './measures.js';
 import { ServerMetrics } from './metrics.js';
 
 describe('the delay of the event loop', () => {
-  const metrics = new ServerMetrics(idleMetrics);
+  const metrics = new ServerMetrics(idleMetrics, new Measures());
   afterEach(() => metrics.stop());
 
   async function longest(): Promise<number> {

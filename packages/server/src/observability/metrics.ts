@@ -1,8 +1,12 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import type { Zxid } from '@zkl/consensus';
-import { Counter, Gauge, Histogram, Registry } from 'prom-client';
+import { quietly, type TelemetryMeter } from '@zkl/wire';
+import { Counter, Gauge, Registry } from 'prom-client';
 import type { ReloadState } from '../files/watched-files.js';
 import { addAuthMetrics, type AuthMetricsSource } from './auth-metrics.js';
+import { addDiskMetrics, type DiskRoom } from './disk-metrics.js';
+import type { Measures } from './measures.js';
+import { bridgeToMeter } from '../telemetry/meter-bridge.js';
 import { addFileMetrics } from './file-metrics.js';
 import type { TlsStatus } from '../tls/tls-status.js';
 import { addTlsMetrics } from './tls-metrics.js';
@@ -16,6 +20,9 @@ export interface MetricsSource {
   readonly requestBytesInFlight: () => number;
   readonly connections: () => number;
   readonly coordination: () => CoordinationCounts;
+  readonly membersCounting: () => number;
+  readonly level: () => number;
+  readonly disk: () => Promise<DiskRoom>;
   readonly reloads?: () => readonly ReloadState[];
   readonly tls?: () => TlsStatus;
   readonly backupSentAtMs?: () => number;
@@ -58,9 +65,6 @@ interface MetricsStatus {
   readonly peers: readonly { readonly id: number; readonly connected: boolean; readonly lagBytes: number }[];
 }
 
-/** Histogram buckets in seconds: a write takes about half a millisecond, an election a second. */
-const DURATION_BUCKETS_S = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
-
 /** How often the event loop's delay is looked at. */
 const LOOP_SAMPLE_MS = 10;
 
@@ -70,36 +74,35 @@ export class ServerMetrics {
   readonly #source: MetricsSource;
   readonly #eventLoopDelay = monitorEventLoopDelay({ resolution: LOOP_SAMPLE_MS });
   readonly #requests: Counter<'method' | 'code'>;
-  readonly #durations: Histogram<'method'>;
+  readonly #measures: Measures;
+  readonly #leaveMeter: (() => void) | undefined;
 
-  constructor(source: MetricsSource) {
+  constructor(source: MetricsSource, measures: Measures, meter?: TelemetryMeter) {
+    this.#measures = measures;
     this.#source = source;
-    this.#registry.setDefaultLabels({ server_id: String(source.serverId), cluster_id: source.clusterId });
+    const common = { server_id: String(source.serverId), cluster_id: source.clusterId };
+    this.#registry.setDefaultLabels(common);
     const registers = [this.#registry];
     this.#requests = new Counter({
       name: 'zkl_requests_total',
-      help: 'Calls that ended, by method and code (OK, or an error code). What the SDK sends on its stream is in zkl_stream_operations_total.',
+      help: 'Unary calls that ended, by method and code (OK, or an error code). What the SDK sends on its stream is in zkl_operations_total.',
       labelNames: ['method', 'code'],
       registers,
     });
-    this.#durations = new Histogram({
-      name: 'zkl_request_duration_seconds',
-      help: 'How long these calls took, by method.',
-      labelNames: ['method'],
-      buckets: DURATION_BUCKETS_S,
-      registers,
-    });
+    measures.addTo(this.#registry);
     this.#addGauges();
+    addDiskMetrics(this.#registry, source.disk);
     addTlsMetrics(this.#registry, () => source.tls?.());
     addAuthMetrics(this.#registry, source.auth);
     addFileMetrics(this.#registry, () => source.reloads?.() ?? []);
     this.#eventLoopDelay.enable();
+    this.#leaveMeter = meter && quietly(() => bridgeToMeter(meter, this.#registry, measures.histograms, common));
   }
 
   /** Counts a request that ended. */
   onRequestEnd(method: string, code: string, durationMs: number): void {
     this.#requests.inc({ method, code });
-    this.#durations.observe({ method }, durationMs / 1000);
+    this.#measures.requests.observe(durationMs, method);
   }
 
   /** All metrics in Prometheus' text format. */
@@ -110,6 +113,7 @@ export class ServerMetrics {
   /** Stops measuring. */
   stop(): void {
     this.#eventLoopDelay.disable();
+    this.#leaveMeter?.();
     this.#registry.clear();
   }
 
@@ -168,6 +172,13 @@ export class ServerMetrics {
       'When this server last sent a whole backup; 0 if it has sent none since its start.',
       () => (source.backupSentAtMs?.() ?? 0) / 1000,
     );
+    gauge('zkl_members', 'Servers in the list of members.', () => source.status().peers.length + 1);
+    gauge(
+      'zkl_members_counting',
+      'On the leader: the servers that count towards its quorum now, itself included. Elsewhere 0.',
+      source.membersCounting,
+    );
+    gauge('zkl_level', 'The level of the cluster, as far as this server has applied the log.', source.level);
     this.#addCoordination(gauge);
     this.#addPeerGauges();
     this.#addProcessGauges(gauge);

@@ -329,6 +329,12 @@ export const optionsSchema = z.strictObject({
     'More host names of this server, such as the one that a proxy keeps. By any other public name GET requests and pages are refused, because anybody could make such a name point here.',
   ),
   metrics: boolean(true, 'Serves Prometheus metrics at GET /metrics.'),
+  telemetryModule: optionalText(
+    FILE,
+    'a path',
+    'none',
+    'A JavaScript file that `zkl-server` runs at its start. It sets OpenTelemetry up, and exports `tracer`, `meter` or both.',
+  ),
   reflection: boolean(true, 'Serves gRPC server reflection.'),
   logLevel: choice(LOG_LEVELS, 'info', 'The least severe log lines that are written.'),
   logFormat: choice(

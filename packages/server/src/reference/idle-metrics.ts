@@ -26,6 +26,15 @@ export const idleMetrics: MetricsSource = {
     watchResets: 0,
     watchesFellBehind: 0,
   }),
+  membersCounting: () => 2,
+  level: () => 1,
+  disk: async () => ({ freeBytes: 1, sizeBytes: 2 }),
+  tls: () => ({
+    mode: 'required',
+    expiresAtMs: 0,
+    authorityExpiresAtMs: 0,
+    clearText: { clients: 0, from: [], total: 0 },
+  }),
   reloads: () => [{ what: 'policy', failed: false }],
   auth: { status: { digest: '', enforced: false, openToEverybody: false }, refusals: { counts: [] } },
   status: () => ({

@@ -1,3 +1,4 @@
+import { Measures } from '../observability/measures.js';
 import { ServerMetrics } from '../observability/metrics.js';
 import { idleMetrics } from './idle-metrics.js';
 import { markdownTable } from './markdown-table.js';
@@ -7,7 +8,9 @@ const COMMON_LABELS = new Set(['server_id', 'cluster_id', 'le']);
 
 /** docs/reference/metrics.md, made from what a server answers to `GET /metrics`. */
 export async function metricsPage(): Promise<string> {
-  const metrics = new ServerMetrics(idleMetrics);
+  const measures = new Measures();
+  const metrics = new ServerMetrics(idleMetrics, measures);
+  measures.operations.durations.observe(1, 'get');
   metrics.onRequestEnd('zkl.v1.ZnodeService/Get', 'OK', 1);
   const { text } = await metrics.render();
   metrics.stop();

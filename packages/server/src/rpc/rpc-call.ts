@@ -1,3 +1,4 @@
+import type { IncomingHttpHeaders } from 'node:http2';
 import { createContextKey, type HandlerContext } from '@connectrpc/connect';
 import type { Permit } from '../auth/permit.js';
 
@@ -7,6 +8,11 @@ export const PERMIT = createContextKey<Permit | undefined>(undefined);
 /** What the caller may do. Undefined on a server that checks and audits nothing. */
 export function permitOf(context: HandlerContext): Permit | undefined {
   return context instanceof RpcCall ? context.permit : context.values.get(PERMIT);
+}
+
+/** A header of the request, by its name in lower case; empty when there is none. */
+export function headerOf(context: HandlerContext, name: string): string {
+  return String((context instanceof RpcCall ? context.headers?.[name] : context.requestHeader.get(name)) ?? '');
 }
 
 /** What services use of Connect's context, made without an AbortController: that costs more than all the rest of a call. */
@@ -21,6 +27,8 @@ export class RpcCall implements RpcContext {
   readonly permit: Permit | undefined;
   /** It came on a direct connection, whose calls share one permit. */
   readonly isDirect: boolean;
+  /** Undefined on a direct connection. */
+  readonly headers: IncomingHttpHeaders | undefined;
   readonly #timeoutMs: number | undefined;
 
   /** `timeoutMs`: what the caller gave, undefined for no limit. */
@@ -28,10 +36,11 @@ export class RpcCall implements RpcContext {
     method: HandlerContext['method'],
     timeoutMs: number | undefined,
     permit: Permit | undefined,
-    isDirect: boolean,
+    headers?: IncomingHttpHeaders,
   ) {
     this.permit = permit;
-    this.isDirect = isDirect;
+    this.headers = headers;
+    this.isDirect = headers === undefined;
     this.method = method;
     this.#timeoutMs = timeoutMs;
   }

@@ -13,12 +13,14 @@ import {
   CommandReader,
   errorCodeIn,
   OperationReader,
+  type ErrorCode,
   type Reply,
 } from '@zkl/wire';
 import { CLASS_NEEDS, NEEDS } from '../auth/needs.js';
 import type { Permit } from '../auth/permit.js';
 import { WriteNamer } from '../auth/write-namer.js';
 import type { LevelGate } from '../levels/level-gate.js';
+import { countedKind, type OperationCounts } from '../observability/operation-counts.js';
 import type { Admission } from '../request/admission.js';
 import { answerQuery, refusedReply } from '../request/answer-query.js';
 import { rejected, type Failure } from '../request/failure.js';
@@ -59,6 +61,8 @@ export interface SessionStreamDependencies extends AttachmentDependencies, Write
 export interface StreamCounts {
   streams: number;
   operations: number;
+  /** Undefined on a server without metrics. */
+  readonly ended: OperationCounts | undefined;
 }
 
 /** How long a stream may say nothing before its hello. */
@@ -119,6 +123,8 @@ export class SessionStream {
   #toldLeaderId = 0;
   #toldEpoch = 0;
   #toldHistory = false;
+  /** The code of the last reply; undefined for a success. */
+  #repliedCode: ErrorCode | undefined;
 
   constructor(dependencies: SessionStreamDependencies, port: StreamPort, permit: Permit | undefined) {
     this.#dependencies = dependencies;
@@ -237,6 +243,7 @@ export class SessionStream {
     const unanswered = this.#operations.slice(this.#head) as StreamOperation[];
     for (const operation of unanswered) {
       leave(admission, operation.ticket);
+      counts.ended?.onEnd(operation.counted, failure?.code ?? 'CANCELLED', operation.ticket.arrivedAtMs);
       if (operation.kind === 'write') operation.audit();
     }
     this.#operations = [];
@@ -287,20 +294,21 @@ export class SessionStream {
 
   #take(bytes: Uint8Array): void {
     const reader = operationReader;
-    const ticket: OperationsTicket = { bytes: bytes.byteLength, left: 1 };
+    const ticket: OperationsTicket = { bytes: bytes.byteLength, arrivedAtMs: performance.now(), left: 1 };
     this.#bytes += bytes.byteLength;
     let asked = false;
     reader.reset(bytes);
     for (let start = 0; reader.next(); start = reader.bodyEnd) {
       ticket.left += 1;
+      const counted = countedKind(reader);
       if (reader.operationClass === CLASS_WRITE) {
-        this.#operations.push(this.#write(reader, ticket));
+        this.#operations.push(this.#write(reader, counted, ticket));
         continue;
       }
       const { operationClass } = reader;
       const refusal = this.#permit?.check(CLASS_NEEDS.get(operationClass));
       if (refusal !== undefined) {
-        this.#operations.push({ kind: 'refused', code: refusal.code, ticket });
+        this.#operations.push({ kind: 'refused', code: refusal.code, counted, ticket });
         continue;
       }
       const linearizable = operationClass === CLASS_SYNC || (operationClass === CLASS_READ && reader.linearizable);
@@ -314,6 +322,7 @@ export class SessionStream {
         operationClass,
         bytes: bytes.subarray(start, reader.bodyEnd),
         barrier,
+        counted,
         ticket,
       });
     }
@@ -323,21 +332,23 @@ export class SessionStream {
     else this.#advanceSoon();
   }
 
-  #write({ bytes, bodyStart, bodyEnd }: OperationReader, ticket: OperationsTicket): StreamOperation {
+  #write({ bytes, bodyStart, bodyEnd }: OperationReader, counted: number, ticket: OperationsTicket): StreamOperation {
     const { limits, levelGate } = this.#dependencies;
-    if (bodyEnd - bodyStart > limits.writeBytesMax) return { kind: 'refused', code: 'MESSAGE_TOO_LARGE', ticket };
+    if (bodyEnd - bodyStart > limits.writeBytesMax)
+      return { kind: 'refused', code: 'MESSAGE_TOO_LARGE', counted, ticket };
     const command = commandReader;
     const early = levelGate.refusal(bytes[bodyStart]) === undefined ? undefined : 'UNIMPLEMENTED';
     const code = command.read(bytes, bodyStart, bodyEnd)
       ? (commandFailure(command, this.#attachment.session) ?? early)
       : (early ?? 'MARSHALLING_ERROR');
-    if (code !== undefined) return { kind: 'refused', code, ticket };
+    if (code !== undefined) return { kind: 'refused', code, counted, ticket };
     const refusal = this.#permit?.checkCommand(command);
-    if (refusal !== undefined) return { kind: 'refused', code: refusal.code, path: refusal.path, ticket };
+    if (refusal !== undefined) return { kind: 'refused', code: refusal.code, path: refusal.path, counted, ticket };
     const granted = asGranted(command, bytes.subarray(bodyStart, bodyEnd), limits);
     const named = this.#namer?.named(granted, this.#dependencies.state.rules.level) ?? granted;
-    if (named.length > limits.writeBytesMax) return { kind: 'refused', code: 'MESSAGE_TOO_LARGE', ticket };
+    if (named.length > limits.writeBytesMax) return { kind: 'refused', code: 'MESSAGE_TOO_LARGE', counted, ticket };
     const write = new StreamWrite(named, command.hasWriteId, command.ordered, ticket);
+    write.counted = counted;
     if (this.#permit?.auditsWrites === true) write.auditedFor = this.#permit;
     this.#pipeline.submit(write);
     return write;
@@ -416,7 +427,7 @@ export class SessionStream {
   /** Answers, in order, all that can be answered now. */
   #advance(): void {
     if (this.#state !== 'open') return;
-    const { hub } = this.#dependencies;
+    const { hub, counts } = this.#dependencies;
     const before = this.wantsMore;
     // A new cluster has its history before the first write that can be answered.
     if (!this.#toldHistory) this.#tellLeader();
@@ -428,6 +439,7 @@ export class SessionStream {
     while (operation !== undefined && this.#mayAnswer() && this.#answer(operation)) {
       isAwaited ||= operation.kind !== 'other' || operation.operationClass !== CLASS_CANCEL_WATCH;
       this.#operations[this.#head++] = undefined;
+      counts.ended?.onEnd(operation.counted, this.#repliedCode, operation.ticket.arrivedAtMs);
       this.#answered(operation.ticket);
       operation = this.#operations[this.#head];
     }
@@ -467,6 +479,7 @@ export class SessionStream {
       return true;
     }
     if (!this.#hasApplied(operation.zxid!)) return false;
+    this.#repliedCode = operation.resultCode;
     if (result instanceof Uint8Array) appendEncodedResult(result, this.#output.replies);
     else appendReply(result, this.#output.replies);
     return true;
@@ -543,6 +556,7 @@ export class SessionStream {
   }
 
   #reply(reply: Reply): void {
+    this.#repliedCode = reply.kind === 'refused' ? reply.code : undefined;
     appendReply(reply, this.#output.replies);
   }
 

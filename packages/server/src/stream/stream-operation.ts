@@ -4,7 +4,7 @@ import type { OperationsTicket, StreamWrite } from './stream-write.js';
 /** Why a write is refused before it is sent. */
 export type RefusedCode = 'BAD_ARGUMENTS' | 'AUTH_FAILED' | 'MARSHALLING_ERROR' | 'MESSAGE_TOO_LARGE' | 'UNIMPLEMENTED';
 
-/** An operation of a stream that was not answered yet. */
+/** An operation of a stream that was not answered yet. For `counted` see `countedKind`. */
 export type StreamOperation =
   | StreamWrite
   | {
@@ -14,6 +14,7 @@ export type StreamOperation =
       readonly bytes: Uint8Array;
       /** The number of the barrier that must be passed first; 0 for none. */
       readonly barrier: number;
+      readonly counted: number;
       readonly ticket: OperationsTicket;
     }
   /** It was refused as it came. */
@@ -21,5 +22,6 @@ export type StreamOperation =
       readonly kind: 'refused';
       readonly code: ErrorCode;
       readonly path?: string | undefined;
+      readonly counted: number;
       readonly ticket: OperationsTicket;
     };

@@ -5,7 +5,11 @@ import { StreamWrite } from './stream-write.js';
 it('knows when an id went to another caller between two attempts of a write', () => {
   const forgotten: Result = { kind: 'error', code: 'CLIENT_FORGOTTEN', zxid: { epoch: 2, counter: 1 }, path: '/' };
   const verdictOf = (result: Result | Uint8Array, mayBeApplied: boolean): boolean => {
-    const write = new StreamWrite(asCaller(Uint8Array.of(), Uint8Array.of(0x82)), true, true, { bytes: 0, left: 1 });
+    const write = new StreamWrite(asCaller(Uint8Array.of(), Uint8Array.of(0x82)), true, true, {
+      bytes: 0,
+      arrivedAtMs: 0,
+      left: 1,
+    });
     return Object.assign(write, { result, mayBeApplied }).hasLostItsId;
   };
   expect(verdictOf(forgotten, true)).toBe(true);

@@ -5,6 +5,7 @@ import type { Permit } from '../auth/permit.js';
 /** What is under way of one message of operations, for the bounds. */
 export interface OperationsTicket {
   readonly bytes: number;
+  readonly arrivedAtMs: number;
   left: number;
 }
 
@@ -16,11 +17,15 @@ export class StreamWrite {
   readonly hasWriteId: boolean;
   readonly ordered: boolean;
   readonly ticket: OperationsTicket;
+  /** See `countedKind`. */
+  counted = 0;
   state: 'waiting' | 'underWay' | 'done' = 'waiting';
   /** Once done: its result, as bytes when it came from another server, and where it was ordered; or why there is none. */
   result: Result | Uint8Array | undefined;
   zxid: Zxid | undefined;
   failure: ErrorCode | undefined;
+  /** The code of a result that is an error. */
+  resultCode: ErrorCode | undefined;
   /** It may have been applied, though there is no result. */
   mayBeApplied = false;
   /** Whose write it is, while its line in the audit log is due. */

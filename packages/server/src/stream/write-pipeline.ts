@@ -126,7 +126,10 @@ export class WritePipeline {
     if (tooEarly && this.#followsUnanswered(write)) {
       write.state = 'waiting';
       this.#holding = true;
-    } else this.#succeed(write, answer, result.zxid);
+    } else {
+      if (result.kind === 'error') write.resultCode = result.code;
+      this.#succeed(write, answer, result.zxid);
+    }
     this.#settle();
   }
 

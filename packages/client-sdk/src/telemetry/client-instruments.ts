@@ -1,0 +1,67 @@
+import { DURATION_BUCKETS_S, type TelemetryMeter } from '@zkl/wire';
+
+/** A lock is held for a millisecond, or for a day. */
+const LOCK_BUCKETS_S = [0.001, 0.005, 0.025, 0.1, 0.5, 2.5, 10, 60, 300, 3_600, 86_400];
+
+/** A call that ends so has spent its time in search of a leader. */
+const LEADERLESS: ReadonlySet<string> = new Set(['NO_LEADER', 'NO_QUORUM', 'CONNECTION_LOSS', 'SHUTTING_DOWN']);
+
+/** Kinds of what is observed that are no calls. */
+export const LOCK_WAIT = 'lock wait';
+export const LOCK_HOLD = 'lock hold';
+
+/** What is known of a call, a wait or a holding at its end. */
+export interface Ended {
+  readonly kind: string;
+  readonly startedMs: number;
+  readonly attempts: number | undefined;
+  /** Of the last reply. */
+  readonly epoch: number | undefined;
+}
+
+type Histogram = ReturnType<TelemetryMeter['createHistogram']>;
+type Counter = ReturnType<TelemetryMeter['createCounter']>;
+
+/** The metrics of one client. Their attributes are kinds and codes, and never paths. */
+export class ClientInstruments {
+  readonly #calls: Histogram;
+  readonly #locks: ReadonlyMap<string, Histogram>;
+  readonly #retries: Counter;
+  readonly #leaderless: Counter;
+  #epoch: number | undefined;
+  /** Calls wait side by side, and their time counts once. */
+  #countedUntilMs = 0;
+
+  constructor(meter: TelemetryMeter) {
+    const histogram = (name: string, description: string, explicitBucketBoundaries: number[]): Histogram =>
+      meter.createHistogram(name, { description, unit: 's', advice: { explicitBucketBoundaries } });
+    this.#calls = histogram('zkl.client.operation.duration', 'How long calls took.', DURATION_BUCKETS_S);
+    this.#locks = new Map([
+      [LOCK_WAIT, histogram('zkl.client.lock.wait.duration', 'How long locks were waited for.', LOCK_BUCKETS_S)],
+      [LOCK_HOLD, histogram('zkl.client.lock.hold.duration', 'How long locks were held.', LOCK_BUCKETS_S)],
+    ]);
+    this.#retries = meter.createCounter('zkl.client.operation.retries', {
+      description: 'Attempts of calls after their first one.',
+      unit: '{attempt}',
+    });
+    this.#leaderless = meter.createCounter('zkl.client.leaderless.time', {
+      description: 'Time in which calls waited for a leader.',
+      unit: 's',
+    });
+  }
+
+  record({ kind, startedMs, attempts = 1, epoch }: Ended, code: string): void {
+    const nowMs = performance.now();
+    const seconds = (nowMs - startedMs) / 1000;
+    const lock = this.#locks.get(kind);
+    if (lock !== undefined) return lock.record(seconds, { 'zkl.code': code });
+    this.#calls.record(seconds, { 'db.operation.name': kind, 'zkl.code': code });
+    if (attempts > 1) this.#retries.add(attempts - 1, { 'db.operation.name': kind });
+    // A follower holds a call through an election and says nothing: only the epoch tells of it.
+    const hasNewLeader = epoch !== undefined && epoch > (this.#epoch ?? epoch);
+    this.#epoch = epoch ?? this.#epoch;
+    if (!hasNewLeader && !LEADERLESS.has(code)) return;
+    this.#leaderless.add((nowMs - Math.max(startedMs, this.#countedUntilMs)) / 1000);
+    this.#countedUntilMs = nowMs;
+  }
+}

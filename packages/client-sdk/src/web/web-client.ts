@@ -1,0 +1,19 @@
+import type { Client } from '../api/client.js';
+import { openFetchChannel } from '../channel/fetch/fetch-channel.js';
+import { ZklClient } from '../client/zkl-client.js';
+import { resolveOptions } from '../options/resolve-options.js';
+import type { ClientObserver } from '../telemetry/client-observer.js';
+
+const noClusterNames = {
+  reason: 'browsers cannot ask DNS for the servers',
+  hint: 'Give an address, such as https://example.org/zkl',
+};
+
+/** The client of both entries for browsers. */
+export function createWebClient(input: unknown, observer?: ClientObserver): Client {
+  // Browsers cannot stream requests.
+  return new ZklClient(
+    { ...resolveOptions(input, { discover: false, noClusterNames }), stream: false, observer },
+    openFetchChannel,
+  );
+}

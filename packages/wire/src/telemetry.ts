@@ -1,0 +1,87 @@
+// What client and server use of OpenTelemetry. It is declared here, so that their types compile
+// for programs that do not have @opentelemetry/api.
+
+/** Attributes of a span or a measurement. Those that are undefined are left out. */
+export type TelemetryAttributes = Record<string, string | number | boolean | undefined>;
+
+/** The part of OpenTelemetry's `Span` that zkl uses. */
+export interface TelemetrySpan {
+  isRecording(): boolean;
+  setAttributes(attributes: TelemetryAttributes): unknown;
+  setStatus(status: { code: number }): unknown;
+  end(): void;
+}
+
+/** The part of OpenTelemetry's `Tracer` that zkl uses. */
+export interface TelemetryTracer {
+  startSpan(name: string, options?: { kind?: number }, context?: unknown): TelemetrySpan;
+}
+
+interface InstrumentOptions {
+  description?: string;
+  unit?: string;
+  advice?: { explicitBucketBoundaries?: number[] };
+}
+
+type BatchCallback = (result: {
+  observe(instrument: unknown, value: number, attributes?: TelemetryAttributes): void;
+}) => void | Promise<void>;
+
+/** The part of OpenTelemetry's `Meter` that zkl uses. */
+export interface TelemetryMeter {
+  createHistogram(
+    name: string,
+    options?: InstrumentOptions,
+  ): { record(value: number, attributes?: TelemetryAttributes): void };
+  createCounter(
+    name: string,
+    options?: InstrumentOptions,
+  ): { add(value: number, attributes?: TelemetryAttributes): void };
+  createObservableGauge(name: string, options?: InstrumentOptions): unknown;
+  createObservableCounter(name: string, options?: InstrumentOptions): unknown;
+  addBatchObservableCallback(callback: BatchCallback, instruments: unknown[]): void;
+  removeBatchObservableCallback(callback: BatchCallback, instruments: unknown[]): void;
+}
+
+/** Where spans and metrics go. They never hold values, credentials or write ids. */
+export interface Telemetry {
+  /** Such as `trace.getTracer('zkl')` of `@opentelemetry/api`. Default: no spans. */
+  readonly tracer?: TelemetryTracer | undefined;
+  /** Such as `metrics.getMeter('zkl')` of `@opentelemetry/api`. Default: no metrics. */
+  readonly meter?: TelemetryMeter | undefined;
+  /** Puts paths on spans. They may name your customers. Default: false. */
+  readonly paths?: boolean | undefined;
+}
+
+/** Histogram buckets in seconds: a write takes about half a millisecond, an election a second. */
+export const DURATION_BUCKETS_S = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
+
+/** OpenTelemetry's `SpanStatusCode.ERROR`. */
+const STATUS_ERROR = 2;
+
+/** Marks a span as failed. It gets no message, because messages name paths. */
+export function failSpan(span: TelemetrySpan, code: string): void {
+  span.setAttributes({ 'error.type': code });
+  span.setStatus({ code: STATUS_ERROR });
+}
+
+/** Calls a tracer or a meter. What that throws must not break the work that it observes. */
+export function quietly<T>(work: () => T): T | undefined {
+  try {
+    return work();
+  } catch {
+    return undefined;
+  }
+}
+
+/** What is wrong with something that was given as {@link Telemetry}; undefined when nothing is. */
+export function telemetryProblem(given: unknown, moreNames: readonly string[] = []): string | undefined {
+  if (typeof given !== 'object' || given === null) return 'telemetry is no object';
+  const names = ['tracer', 'meter', 'paths', ...moreNames];
+  const unknown = Object.keys(given).find((name) => !names.includes(name));
+  if (unknown !== undefined) return `telemetry has no option ${unknown}, only ${names.join(', ')}`;
+  const { tracer, meter, paths } = given as Telemetry;
+  if (tracer !== undefined && typeof tracer?.startSpan !== 'function') return 'tracer is not what getTracer returns';
+  if (meter !== undefined && typeof meter?.createHistogram !== 'function') return 'meter is not what getMeter returns';
+  return paths === undefined || typeof paths === 'boolean' ? undefined : 'paths is neither true nor false';
+}

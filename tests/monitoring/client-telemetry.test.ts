@@ -1,0 +1,176 @@
+import { SpanKind, SpanStatusCode, trace } from '@opentelemetry/api';
+import { NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
+import { createClient, type TelemetryOptions } from '@zkl/client-sdk';
+import { Lock } from '@zkl/client-sdk/recipes/lock';
+import { withLock } from '@zkl/client-sdk/recipes/with-lock';
+import { createClient as createWebClient } from '@zkl/client-sdk/web/telemetry';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { Cleanup, startCluster, startServer, until } from '../edge/support.js';
+import { METHODS, recordedTelemetry, throwingAt } from './support.js';
+
+// For its context manager, by which a tracer finds the active span.
+new NodeTracerProvider().register();
+
+const cleanup = new Cleanup();
+let endpoints: string[];
+let started: Awaited<ReturnType<typeof startServer>>;
+beforeAll(async () => {
+  started = await startServer(cleanup);
+  endpoints = [started.baseUrl];
+});
+afterAll(() => cleanup[Symbol.asyncDispose]());
+
+function observed(more: TelemetryOptions = {}, create: typeof createWebClient = createClient) {
+  const recorded = recordedTelemetry();
+  const client = create({ endpoints, attemptTimeoutMs: 60_000, telemetry: { ...recorded.telemetry, ...more } });
+  cleanup.add(() => client.close());
+  return {
+    ...recorded,
+    client,
+    codes: (name: string) => recorded.spans(name).map(({ attributes }) => attributes['zkl.code']),
+    /** Resolves with the names of the spans below the one in which the work was done. */
+    childrenOf: (work: () => Promise<unknown>) =>
+      recorded.telemetry.tracer.startActiveSpan('work', async (span) => {
+        await work();
+        const children = recorded.spans().filter((one) => one.parentSpanContext?.spanId === span.spanContext().spanId);
+        return children.map(({ name }) => name);
+      }),
+  };
+}
+
+describe.each([
+  ['Node.js', createClient],
+  ['browsers', createWebClient],
+])('calls of the client for %s', (name, create) => {
+  it('have spans and metrics that hold nothing of the data', async () => {
+    const { client, spans, total, text } = observed({}, create);
+    const { zxid } = await client.create(`/private-${name}`, 'private');
+    await expect(client.get('/private')).rejects.toThrow('/private');
+    await withLock(client, '/private-lock', () => undefined);
+    expect(spans()[0]).toMatchObject({
+      name: 'zkl create',
+      kind: SpanKind.CLIENT,
+      status: { code: SpanStatusCode.UNSET },
+    });
+    expect(spans()[0]?.attributes).toEqual({
+      'db.system.name': 'zkl',
+      'db.operation.name': 'create',
+      'zkl.code': 'OK',
+      'zkl.attempts': 1,
+      'zkl.server.id': 1,
+      'zkl.zxid': `0x${zxid.toString(16)}`,
+    });
+    expect(spans('zkl get')).toMatchObject([
+      { status: { code: SpanStatusCode.ERROR }, attributes: { 'error.type': 'NO_NODE', 'zkl.outcome': 'rejected' } },
+    ]);
+    expect(await total('zkl.client.operation.duration', { 'db.operation.name': 'get', 'zkl.code': 'NO_NODE' })).toBe(1);
+    expect(await total('zkl.client.leaderless.time')).toBe(0);
+    expect(await text()).not.toContain('private');
+  });
+
+  it('are children of their own callers, though they travel together', async () => {
+    const { client, childrenOf } = observed({}, create);
+    const children = await Promise.all([
+      childrenOf(() => client.get('/').then(() => client.cluster.status())),
+      childrenOf(() => client.exists('/').then(() => client.register.write('x'))),
+    ]);
+    expect(children).toEqual([
+      ['zkl get', 'zkl status'],
+      ['zkl exists', 'zkl registerWrite'],
+    ]);
+  });
+});
+
+describe('the telemetry of a client', () => {
+  it('has paths on request, on spans alone, and nothing of what keeps `state` up to date', async () => {
+    const { client, spans, metrics } = observed({ paths: true });
+    await until('the state', () => client.state === 'connected');
+    await client.exists('/shown');
+    expect(spans().map(({ attributes }) => attributes['zkl.path'])).toEqual(['/shown']);
+    expect(JSON.stringify(await metrics())).not.toContain('shown');
+  });
+
+  it('ends the spans of calls that get no answer', async () => {
+    const { client, codes } = observed();
+    await Promise.allSettled([client.get('/', { signal: AbortSignal.abort() }), client.get('/'), client.close()]);
+    expect(codes('zkl get')).toEqual(['ABORTED', 'CLIENT_CLOSED']);
+  });
+
+  it('asks shouldTrace for spans, and not for metrics', async () => {
+    const { client, spans, total, childrenOf } = observed({ shouldTrace: () => trace.getActiveSpan() !== undefined });
+    await client.exists('/');
+    await childrenOf(() => client.get('/'));
+    expect(spans().map(({ name }) => name)).toEqual(['zkl get']);
+    expect(await total('zkl.client.operation.duration')).toBe(2);
+  });
+
+  it('tells of each waiter and holder of a lock in its own trace', async () => {
+    const { client, childrenOf, total } = observed();
+    const work = () => childrenOf(() => withLock(client, '/turns', () => client.get('/')));
+    for (const names of await Promise.all([work(), work(), work()])) {
+      expect(names.filter((name) => /lock|get/.test(name))).toEqual(['zkl lock wait', 'zkl get', 'zkl lock hold']);
+    }
+    expect(await total('zkl.client.lock.wait.duration')).toBe(3);
+    expect(await total('zkl.client.lock.hold.duration', { 'zkl.code': 'OK' })).toBe(3);
+  });
+
+  it('tells a lock that was lost from one that was given back, and a wait that was given up', async () => {
+    const { client, codes } = observed();
+    const [one, other] = await Promise.all([client.session(), client.session()]);
+    await new Lock(one, '/ends').acquire();
+    await expect(new Lock(other, '/ends').acquire({ timeoutMs: 10 })).rejects.toThrow();
+    expect(codes('lock hold')).toEqual([]);
+    await started.server.expireSession(one.id);
+    await until('the loss', () => codes('lock hold').length === 1, 30_000);
+    await new Lock(other, '/ends').acquire();
+    await other.close();
+    expect(codes('lock wait')).toEqual(['OK', 'TIMEOUT', 'OK']);
+    expect(codes('lock hold')).toEqual(['LOCK_LOST', 'OK']);
+  });
+
+  it('counts retries, and the time without a leader once for all calls', async () => {
+    const cluster = await startCluster(cleanup, 3);
+    const leader = await cluster.leader();
+    const { telemetry, spans, total } = recordedTelemetry();
+    await using client = createClient({ endpoints: Object.values(cluster.members), timeoutMs: 60_000, telemetry });
+    await until('a stream to the leader', async () => {
+      await client.register.write('x');
+      return spans().at(-1)?.attributes['zkl.server.id'] === leader.status().serverId;
+    });
+    const startedMs = performance.now();
+    const writes = Array.from({ length: 50 }, (_, at) => client.create(`/${at}`));
+    await Promise.all([leader.stop({ graceful: false }), ...writes]);
+    const retries = spans('zkl create').reduce(
+      (sum, { attributes }) => sum + Number(attributes['zkl.attempts']) - 1,
+      0,
+    );
+    expect(spans('zkl create')).toHaveLength(50);
+    expect(retries).toBeGreaterThan(0);
+    expect(await total('zkl.client.operation.retries', { 'db.operation.name': 'create' })).toBe(retries);
+    const elected = await total('zkl.client.leaderless.time');
+    expect(elected).toBeGreaterThan(0);
+    await Promise.all([...cluster.servers.values()].map((server) => server.stop({ graceful: false })));
+    await Promise.allSettled(writes.map(() => client.get('/', { timeoutMs: 500 })));
+    expect(await total('zkl.client.leaderless.time')).toBeGreaterThan(elected + 0.4);
+    expect(await total('zkl.client.leaderless.time')).toBeLessThan((performance.now() - startedMs) / 1000);
+  });
+
+  it.each([...METHODS, 'setStatus'])('breaks no call when %s throws', async (method) => {
+    const { telemetry, thrown } = throwingAt(method);
+    await using client = createClient({ endpoints, telemetry });
+    expect(await withLock(client, '/thrown', () => client.cluster.status())).toMatchObject({ serverId: 1 });
+    await expect(client.get('/none')).rejects.toMatchObject({ code: 'NO_NODE' });
+    expect(thrown()).toBeGreaterThan(0);
+  });
+
+  it.each([
+    [true, 'no object'],
+    [{ tracer: trace }, 'getTracer'],
+    [{ meter: null }, 'getMeter'],
+    [{ paths: 'false' }, 'neither true nor false'],
+    [{ path: true }, 'no option path'],
+    [{ shouldTrace: 0.01 }, 'no function'],
+  ])('refuses what is malformed (%#)', (telemetry, words) => {
+    expect(() => createClient({ endpoints, telemetry: telemetry as never })).toThrow(words);
+  });
+});

@@ -1,0 +1,69 @@
+import { MeterProvider, MetricReader, type DataPoint, type Histogram } from '@opentelemetry/sdk-metrics';
+import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node';
+
+class AskedReader extends MetricReader {
+  protected async onShutdown(): Promise<void> {}
+  protected async onForceFlush(): Promise<void> {}
+}
+
+/** The real SDK of OpenTelemetry, which keeps what it gets. */
+export function recordedTelemetry() {
+  const exporter = new InMemorySpanExporter();
+  const tracer = new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).getTracer('zkl');
+  const reader = new AskedReader();
+  const meter = new MeterProvider({ readers: [reader] }).getMeter('zkl');
+  const metrics = async () => {
+    const { resourceMetrics, errors } = await reader.collect();
+    if (errors.length > 0) throw new AggregateError(errors);
+    return resourceMetrics.scopeMetrics.flatMap((scope) => scope.metrics);
+  };
+  const spans = (name = '') => exporter.getFinishedSpans().filter((span) => span.name.endsWith(name));
+  return {
+    telemetry: { tracer, meter },
+    metrics,
+    spans,
+    /** The sum of the points that have these attributes; of a histogram, its count. */
+    total: async (name: string, wanted: Record<string, string> = {}): Promise<number> =>
+      (await metrics())
+        .filter(({ descriptor }) => descriptor.name === name)
+        .flatMap(({ dataPoints }) => dataPoints as DataPoint<number | Histogram>[])
+        .filter(({ attributes }) => Object.entries(wanted).every(([key, value]) => attributes[key] === value))
+        .reduce((sum, { value }) => sum + (typeof value === 'number' ? value : value.count), 0),
+    /** All that would leave the process. */
+    text: async () =>
+      JSON.stringify([spans().map((span) => [span.name, span.attributes, span.status, span.events]), await metrics()]),
+  };
+}
+
+/** The methods of OpenTelemetry that both client and server call. */
+export const METHODS = ['startSpan', 'isRecording', 'setAttributes', 'end', 'createHistogram', 'record'];
+
+/** A tracer and a meter that throw from one method, also of their spans and instruments. */
+export function throwingAt(method: string) {
+  let thrown = 0;
+  const anything = new Proxy(
+    {},
+    {
+      get: (_, name) => (): unknown => {
+        if (name !== method) return anything;
+        thrown += 1;
+        throw new Error(`${method} is broken`);
+      },
+    },
+  ) as never;
+  return { telemetry: { tracer: anything, meter: anything }, thrown: () => thrown };
+}
+
+export async function scrape(url: string): Promise<string> {
+  return (await fetch(`${url}/metrics`)).text();
+}
+
+/** The sum of the samples of a metric whose labels hold a text. */
+export function sumOf(text: string, name: string, labels = ''): number {
+  const lines = text.split('\n').filter((line) => line.startsWith(`${name}{`) && line.includes(labels));
+  return lines.reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0);
+}
+
+export function typesOf(text: string): Map<string, string> {
+  return new Map([...text.matchAll(/^# TYPE (\S+) (\S+)$/gm)].map(([, name, type]) => [name!, type!]));
+}
