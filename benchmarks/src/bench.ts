@@ -7,6 +7,8 @@ import { benchRolling } from './bench-rolling.js';
 import { benchTls } from './bench-tls.js';
 import { benchWrites } from './bench-writes.js';
 import { benchLocks } from './locks/bench-locks.js';
+import { benchMetrics } from './telemetry/bench-metrics.js';
+import { benchTracer } from './telemetry/bench-tracer.js';
 import { compareCommand, reportCommand } from './compare/command.js';
 
 const print = (line: string): void => console.log(line);
@@ -84,5 +86,19 @@ program
   .option('--clients <n>', 'that are idle, and that lose their leader', positive, 1_000)
   .option('--kills <n>', 'of the leader', positive, 3)
   .action((options: Parameters<typeof benchTls>[0]) => benchTls(options, print));
+program
+  .command('metrics')
+  .description('what the metrics of the servers cost a write')
+  .option('--rounds <n>', 'in turns', positive, 61)
+  .option('--seconds <n>', 'of each turn', Number, 0.2)
+  .action((options: Parameters<typeof benchMetrics>[0]) => benchMetrics(options, print));
+program
+  .command('tracer')
+  .description("what OpenTelemetry costs a client's calls")
+  .option('--rounds <n>', 'in turns', positive, 61)
+  .option('--seconds <n>', 'of each turn', Number, 0.1)
+  .option('--in-flight <n>', 'calls under way', positive, 256)
+  .option('--beside <commit>', 'measure the client of this commit, too')
+  .action((options: Parameters<typeof benchTracer>[0]) => benchTracer(options, print));
 program.addCommand(compareCommand()).addCommand(reportCommand());
 await program.parseAsync();
