@@ -1,0 +1,190 @@
+# promtool test rules alerts.test.yaml
+rule_files: [alerts.yaml]
+evaluation_interval: 1m
+tests:
+  - interval: 1m
+    name: all servers die at once, and their metrics with them
+    input_series:
+      - { series: 'zkl_leading{cluster_id="a",server_id="1"}', values: '1x5 stale _x30' }
+      - { series: 'zkl_serving{cluster_id="a",server_id="1"}', values: '1x5 stale _x30' }
+      - { series: 'zkl_leading{cluster_id="a",server_id="2"}', values: '0x5 stale _x30' }
+      - { series: 'zkl_serving{cluster_id="a",server_id="2"}', values: '1x5 stale _x30' }
+      - { series: 'zkl_leading{cluster_id="b",server_id="1"}', values: '1x40' }
+      - { series: 'zkl_serving{cluster_id="b",server_id="1"}', values: '1x40' }
+    alert_rule_test:
+      - { eval_time: 5m, alertname: ZklNoLeader }
+      - eval_time: 10m
+        alertname: ZklNoLeader
+        exp_alerts:
+          - exp_labels: { severity: critical, cluster_id: a }
+            exp_annotations: { summary: 'a: nobody leads, writes fail' }
+  - interval: 1m
+    name: one of three is away; one of five is away; a cluster of one; one without a leader
+    input_series:
+      - { series: 'zkl_members{cluster_id="unled",server_id="1"}', values: '3x20' }
+      - { series: 'zkl_members_counting{cluster_id="unled",server_id="1"}', values: '0x20' }
+      - { series: 'zkl_members{cluster_id="three",server_id="1"}', values: '3x20' }
+      - { series: 'zkl_members_counting{cluster_id="three",server_id="1"}', values: '2x20' }
+      - { series: 'zkl_members{cluster_id="five",server_id="1"}', values: '5x20' }
+      - { series: 'zkl_members_counting{cluster_id="five",server_id="1"}', values: '4x20' }
+      - { series: 'zkl_members{cluster_id="one",server_id="1"}', values: '1x20' }
+      - { series: 'zkl_members_counting{cluster_id="one",server_id="1"}', values: '1x20' }
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: ZklNextLossStops
+        exp_alerts:
+          - exp_labels: { severity: critical, cluster_id: three }
+            exp_annotations: { summary: 'three: one more loss and it stops' }
+      - eval_time: 6m
+        alertname: ZklServerAway
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster_id: three }
+            exp_annotations: { summary: 'three: a server is away, or does not count' }
+          - exp_labels: { severity: warning, cluster_id: five }
+            exp_annotations: { summary: 'five: a server is away, or does not count' }
+  - interval: 1m
+    name: five elections in ten minutes; then a restore
+    input_series:
+      - { series: 'zkl_epoch{cluster_id="a",server_id="1"}', values: '3x10 4 5 6 7 8x30 65540x30' }
+      - { series: 'zkl_epoch{cluster_id="restarted",server_id="1"}', values: '0x5 40x70' }
+    alert_rule_test:
+      - { eval_time: 12m, alertname: ZklLeaderChanges }
+      - eval_time: 15m
+        alertname: ZklLeaderChanges
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster_id: a }
+            exp_annotations: { summary: 'a: 5 new leaders in 10 minutes' }
+      - { eval_time: 50m, alertname: ZklLeaderChanges }
+  - interval: 5m
+    name: a backup, then all servers restart, then none for two days; one never had any; one is new
+    input_series:
+      - { series: 'zkl_backup_sent_timestamp_seconds{cluster_id="a",server_id="1"}', values: '0x48 14400x12 0x400' }
+      - { series: 'zkl_backup_sent_timestamp_seconds{cluster_id="never",server_id="1"}', values: '0x400' }
+      - { series: 'zkl_backup_sent_timestamp_seconds{cluster_id="new",server_id="1"}', values: '_x200 0x200' }
+    alert_rule_test:
+      - eval_time: 29h
+        alertname: ZklNoBackup
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster_id: never }
+            exp_annotations: { summary: 'never: no backup for a day' }
+      - eval_time: 31h
+        alertname: ZklNoBackup
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster_id: a }
+            exp_annotations: { summary: 'a: no backup for a day' }
+          - exp_labels: { severity: warning, cluster_id: never }
+            exp_annotations: { summary: 'never: no backup for a day' }
+  - interval: 1m
+    name: a slow disk; an idle one
+    input_series:
+      - { series: 'zkl_log_sync_seconds_bucket{cluster_id="a",server_id="1",le="0.05"}', values: '0+10x30' }
+      - { series: 'zkl_log_sync_seconds_bucket{cluster_id="a",server_id="1",le="0.1"}', values: '0+100x30' }
+      - { series: 'zkl_log_sync_seconds_bucket{cluster_id="a",server_id="1",le="+Inf"}', values: '0+100x30' }
+      - { series: 'zkl_log_sync_seconds_bucket{cluster_id="idle",server_id="1",le="0.1"}', values: '7x30' }
+      - { series: 'zkl_log_sync_seconds_bucket{cluster_id="idle",server_id="1",le="+Inf"}', values: '7x30' }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: ZklSlowDisk
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster_id: a, server_id: '1' }
+            exp_annotations: { summary: 'a: the disk of 1 is slow' }
+  - interval: 1m
+    name: a server beyond each threshold, and one within
+    input_series:
+      - { series: 'zkl_state_diverged{cluster_id="ill",server_id="1"}', values: '1x15' }
+      - { series: 'zkl_state_diverged{cluster_id="well",server_id="1"}', values: '0x15' }
+      - { series: 'zkl_writes_refused{cluster_id="ill",server_id="1"}', values: '1x15' }
+      - { series: 'zkl_writes_refused{cluster_id="well",server_id="1"}', values: '0x15' }
+      - { series: 'zkl_disk_free_bytes{cluster_id="ill",server_id="1"}', values: '19x15' }
+      - { series: 'zkl_disk_free_bytes{cluster_id="well",server_id="1"}', values: '21x15' }
+      - { series: 'zkl_disk_size_bytes{cluster_id="ill",server_id="1"}', values: '100x15' }
+      - { series: 'zkl_disk_size_bytes{cluster_id="well",server_id="1"}', values: '100x15' }
+      - {
+          series: 'zkl_certificate_expiry_timestamp_seconds{cluster_id="ill",server_id="1",of="server"}',
+          values: '1123200x15',
+        }
+      - {
+          series: 'zkl_certificate_expiry_timestamp_seconds{cluster_id="well",server_id="1",of="server"}',
+          values: '1296000x15',
+        }
+      - { series: 'zkl_serving{cluster_id="ill",server_id="1"}', values: '0x15' }
+      - { series: 'zkl_serving{cluster_id="well",server_id="1"}', values: '1x15' }
+      - { series: 'zkl_leading{cluster_id="ill",server_id="1"}', values: '1x15' }
+      - { series: 'zkl_leading{cluster_id="well",server_id="1"}', values: '1x15' }
+      - { series: 'zkl_data_bytes{cluster_id="ill",server_id="1"}', values: '81x15' }
+      - { series: 'zkl_data_bytes{cluster_id="well",server_id="1"}', values: '79x15' }
+      - { series: 'zkl_data_bytes_max{cluster_id="ill",server_id="1"}', values: '100x15' }
+      - { series: 'zkl_data_bytes_max{cluster_id="well",server_id="1"}', values: '100x15' }
+      - { series: 'zkl_peer_lag_bytes{cluster_id="ill",server_id="1",peer="2"}', values: '9000000x15' }
+      - { series: 'zkl_peer_lag_bytes{cluster_id="well",server_id="1",peer="2"}', values: '100000x15' }
+      - { series: 'zkl_event_loop_delay_p99_seconds{cluster_id="ill",server_id="1"}', values: '0.2x15' }
+      - { series: 'zkl_event_loop_delay_p99_seconds{cluster_id="well",server_id="1"}', values: '0.05x15' }
+      - { series: 'zkl_reload_failed{cluster_id="ill",server_id="1",what="tls"}', values: '1x15' }
+      - { series: 'zkl_reload_failed{cluster_id="well",server_id="1",what="tls"}', values: '0x15' }
+      - { series: 'zkl_auth_open_to_everybody{cluster_id="ill",server_id="1"}', values: '1x15' }
+      - { series: 'zkl_auth_open_to_everybody{cluster_id="well",server_id="1"}', values: '0x15' }
+      - { series: 'up{job="zkl",instance="db1:7070"}', values: '0x15' }
+      - { series: 'up{job="zkl",instance="db2:7070"}', values: '1x15' }
+      - { series: 'up{job="other",instance="web:80"}', values: '0x15' }
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: ZklScrapeFails
+        exp_alerts:
+          - exp_labels: { severity: warning, job: zkl, instance: 'db1:7070' }
+            exp_annotations: { summary: 'db1:7070 gives no metrics' }
+      - eval_time: 0m
+        alertname: ZklStateDiverged
+        exp_alerts:
+          - exp_labels: { severity: critical, cluster_id: ill, server_id: '1' }
+            exp_annotations: { summary: 'ill: server 1 differs' }
+      - eval_time: 0m
+        alertname: ZklWritesRefused
+        exp_alerts:
+          - exp_labels: { severity: critical, cluster_id: ill, server_id: '1' }
+            exp_annotations: { summary: 'ill: the disk of 1 is full' }
+      - { eval_time: 9m, alertname: ZklDiskFillsUp }
+      - eval_time: 10m
+        alertname: ZklDiskFillsUp
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster_id: ill, server_id: '1' }
+            exp_annotations: { summary: 'ill: the disk of 1 fills up' }
+      - eval_time: 0m
+        alertname: ZklCertificateEnds
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster_id: ill, server_id: '1', of: server }
+            exp_annotations: { summary: 'ill: the server certificate of 1 ends soon' }
+      - { eval_time: 4m, alertname: ZklNotServing }
+      - eval_time: 5m
+        alertname: ZklNotServing
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster_id: ill, server_id: '1' }
+            exp_annotations: { summary: 'ill: server 1 does not serve' }
+      - { eval_time: 9m, alertname: ZklMemoryFillsUp }
+      - eval_time: 10m
+        alertname: ZklMemoryFillsUp
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster_id: ill, server_id: '1' }
+            exp_annotations: { summary: 'ill: the memory for data fills up' }
+      - { eval_time: 9m, alertname: ZklFollowerLags }
+      - eval_time: 10m
+        alertname: ZklFollowerLags
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster_id: ill, server_id: '1', peer: '2' }
+            exp_annotations: { summary: 'ill: server 2 lags behind the leader' }
+      - { eval_time: 9m, alertname: ZklOverloaded }
+      - eval_time: 10m
+        alertname: ZklOverloaded
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster_id: ill, server_id: '1' }
+            exp_annotations: { summary: 'ill: server 1 lacks processor time' }
+      - { eval_time: 0m, alertname: ZklReloadFailed }
+      - eval_time: 1m
+        alertname: ZklReloadFailed
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster_id: ill, server_id: '1', what: tls }
+            exp_annotations: { summary: 'ill: server 1 cannot use its new tls files' }
+      - eval_time: 0m
+        alertname: ZklOpenToEverybody
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster_id: ill, server_id: '1' }
+            exp_annotations: { summary: 'ill: server 1 is open to everybody' }

@@ -1,0 +1,80 @@
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { createClient } from '@zkl/client-sdk';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
+import { fileWith } from '../auth/support.js';
+import { Cleanup, startServer } from '../edge/support.js';
+import { scrape, typesOf } from './support.js';
+
+const folder = new URL('../../deploy/monitoring/', import.meta.url);
+const read = (name: string): string => readFileSync(new URL(name, folder), 'utf8');
+
+const { groups } = parse(read('alerts.yaml')) as { groups: { rules: { alert: string; expr: string }[] }[] };
+const alerts = groups.flatMap(({ rules }) => rules);
+const { panels } = JSON.parse(read('dashboard.json')) as { panels: { targets: { expr: string }[] }[] };
+const queries = panels.flatMap(({ targets }) => targets.map(({ expr }) => expr));
+
+function promtool(args: string[], input = ''): { status: number | null; said: string } {
+  const { status, stdout, stderr } = spawnSync('promtool', args, {
+    cwd: fileURLToPath(folder),
+    input,
+    encoding: 'utf8',
+  });
+  return { status, said: stdout + stderr };
+}
+
+const cleanup = new Cleanup();
+let output = '';
+beforeAll(async () => {
+  const { baseUrl } = await startServer(cleanup);
+  await using client = createClient({ endpoints: [baseUrl] });
+  await client.create('/a');
+  output = await scrape(baseUrl);
+});
+afterAll(() => cleanup[Symbol.asyncDispose]());
+
+describe('alerts and dashboard', () => {
+  it('name only metrics that a server has, and take rates only of what grows', () => {
+    const types = typesOf(output);
+    const named = [...(read('alerts.yaml') + read('dashboard.json')).matchAll(/(rate\()?\b((?:zkl|process)_\w+)/g)];
+    expect(named.length).toBeGreaterThan(alerts.length + queries.length);
+    for (const [, rate, name = ''] of named) {
+      const type = name.endsWith('_bucket') ? 'histogram' : rate ? 'counter' : 'gauge';
+      expect(types.get(name.replace(/_bucket$/, '')), name).toBe(type);
+    }
+  });
+
+  it('show one cluster in each panel', () => {
+    expect(queries.filter((query) => /\b(?:zkl|process)_\w+\b(?!\{cluster_id="\$cluster")/.test(query))).toEqual([]);
+  });
+
+  it('have for each alert a test in which it fires, and a row in the manual', () => {
+    const names = (text: string, pattern: RegExp) => new Set([...text.matchAll(pattern)].map(([, name]) => name));
+    const all = new Set(alerts.map(({ alert }) => alert));
+    expect(names(read('alerts.test.yaml'), /alertname: (\w+)\s+exp_alerts/g)).toEqual(all);
+    expect(names(read('../../docs/operating/monitor.md'), /^\| `(Zkl\w+)` \|/gm)).toEqual(all);
+  });
+});
+
+describe.skipIf(promtool(['--version']).status !== 0)('promtool, where it is installed', () => {
+  it.each(['check config prometheus.yaml', 'check rules alerts.yaml', 'test rules alerts.test.yaml'])('%s', (words) => {
+    const { status, said } = promtool(words.split(' '));
+    expect(status, said).toBe(0);
+  });
+
+  it('takes each query of the dashboard', async () => {
+    const rules = queries.map((query, at) => ({
+      record: `query${at}`,
+      expr: query.replaceAll('$__rate_interval', '1m'),
+    }));
+    const file = await fileWith(cleanup, JSON.stringify({ groups: [{ name: 'dashboard', rules }] }));
+    expect(promtool(['check', 'rules', file]).said).toContain(`SUCCESS: ${queries.length} rules found`);
+  });
+
+  it("takes a server's output, but for two names that are released", () => {
+    const remarks = promtool(['check', 'metrics'], output).said.split('\n');
+    expect(remarks.filter((line) => !/^$|^zkl_(?:applied|committed)_counter metric name/.test(line))).toEqual([]);
+  });
+});
