@@ -9,6 +9,8 @@ import {
   HARD_STATE_FILE,
   LOCK_FILE,
   META_FILE,
+  RESTORE_FILE,
+  RESTORE_FOLDER,
   sequenceOf,
   snapshotZxidOf,
   TEMPORARY_SUFFIX,
@@ -68,7 +70,8 @@ function unguarded(folder: string, why: string): string {
   return `The data folder ${folder} takes no socket (${why}), so a server in another container would not notice that it is in use: never mount it into two containers.`;
 }
 
-async function reach(folder: string): Promise<void> {
+/** Makes the folder if it is missing, and checks that it can be written. */
+export async function reach(folder: string): Promise<void> {
   try {
     await makeFolders(folder);
     if (!(await stat(folder)).isDirectory()) throw notAFolder(folder);
@@ -119,11 +122,23 @@ async function identify(folder: string, { clusterId, serverId }: FolderIdentity)
   const found = await readIdentity(disk, folder);
   if (found === undefined) {
     const names = await readdir(folder);
+    refuseUnfinishedRestore(folder, names);
     refuseForeign(folder, names);
     // The identity comes last: where it stands, a missing hard state is damage.
     if (!names.includes(HARD_STATE_FILE)) await createHardState(disk, folder, HARD_STATE_ZERO);
     return writeIdentity(disk, folder, { clusterId, serverId });
   }
+  checkIdentity(folder, found, { clusterId, serverId });
+}
+
+/** @throws LogStoreError FOLDER_FOREIGN when files of these names are half of a restore. */
+export function refuseUnfinishedRestore(folder: string, names: readonly string[]): void {
+  if (names.includes(META_FILE) || !(names.includes(RESTORE_FILE) || names.includes(RESTORE_FOLDER))) return;
+  throw new LogStoreError('FOLDER_FOREIGN', `A restore into ${folder} was interrupted: run that restore again.`);
+}
+
+/** @throws LogStoreError FOLDER_OF_OTHER_CLUSTER, FOLDER_OF_OTHER_SERVER. */
+export function checkIdentity(folder: string, found: FolderIdentity, { clusterId, serverId }: FolderIdentity): void {
   if (found.clusterId !== clusterId) {
     throw new LogStoreError(
       'FOLDER_OF_OTHER_CLUSTER',
@@ -142,7 +157,7 @@ async function identify(folder: string, { clusterId, serverId }: FolderIdentity)
  * A folder without an identity is taken only when nothing of anybody's is in it: what zkl left
  * there before its identity was durable is its own.
  */
-function refuseForeign(folder: string, names: readonly string[]): void {
+export function refuseForeign(folder: string, names: readonly string[]): void {
   if (names.some((name) => sequenceOf(name) !== undefined || snapshotZxidOf(name) !== undefined)) {
     throw new LogStoreError(
       'FOLDER_DAMAGED',

@@ -72,6 +72,9 @@ export const HARD_STATE_FILE = 'hard-state';
 export const DAMAGE_FILE = 'damage';
 /** Where damaged files are kept aside. */
 export const DAMAGED_FOLDER = 'damaged';
+/** Where a restore prepares its data, and the file that is present while it moves them in. */
+export const RESTORE_FOLDER = 'restore-new';
+export const RESTORE_FILE = 'restore-step';
 /** Files that were not finished: removed when the folder is opened. */
 export const TEMPORARY_SUFFIX = '.tmp';
 

@@ -6,8 +6,7 @@ export type { Disk, DiskFile, OpenMode } from './disk.js';
 export { nodeDisk } from './node-disk.js';
 export type { DiskOperation, DiskOperationKind } from './disk-operation.js';
 export { MemoryDisk, type MemoryDiskOptions } from './memory-disk.js';
-export { openDataFolder, type DataFolderOptions } from './data-folder.js';
-export { lockFolder, type FolderLock } from './folder-lock.js';
+export { openDataFolder, refuseUnfinishedRestore, type DataFolderOptions } from './data-folder.js';
 export type { FolderIdentity } from './identity.js';
 export {
   inspectFolder,
@@ -17,3 +16,6 @@ export {
   type InspectOptions,
 } from './inspect.js';
 export type { LogPosition } from './segment-file.js';
+export { lockFolder, type FolderLock } from './folder-lock.js';
+export { isDataFolder, RestoreTarget, type RestoredData } from './restore-target.js';
+export { readStoppedFolder, type StoppedFolder } from './stopped-folder.js';

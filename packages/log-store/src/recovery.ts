@@ -202,7 +202,8 @@ function joinWithSnapshot(
   return { outcome: 'obsolete' };
 }
 
-function salvageable(survey: Survey): readonly Block[] {
+/** Whole blocks at the beginning of the first frame that is not whole. */
+export function salvageable(survey: Survey): readonly Block[] {
   const source = survey.log.fault?.blocks ?? (survey.log.torn?.tail.kind === 'torn' ? survey.log.torn.tail.blocks : []);
   return source;
 }

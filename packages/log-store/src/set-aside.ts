@@ -81,7 +81,8 @@ async function makeRoom(disk: Disk, folder: string): Promise<string> {
   return later;
 }
 
-async function namesIn(disk: Disk, path: string): Promise<readonly string[]> {
+/** None for a folder that is not there. */
+export async function namesIn(disk: Disk, path: string): Promise<readonly string[]> {
   try {
     return await disk.list(path);
   } catch (error) {

@@ -113,7 +113,7 @@ function createNode(
     random: Math.random,
     timing: { tickMs, heartbeatMs, electionTimeoutMs },
     limits: { blockBytesMax, pendingBytesMax, snapshotEveryBytes, snapshotBytesPerSecond },
-    emptyFolderVotes: options.initialClusterState,
+    emptyFolderVotes: options.initialClusterState === 'always' ? 'always' : 'auto',
     beforeVoting: (found) => {
       parts.levels.recall();
       return parts.keeper.beforeVoting(found);

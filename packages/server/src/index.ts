@@ -15,6 +15,8 @@ export { loadOptions, type LoadedOptions, type OptionSources } from './options/l
 export { formatAddress, parseAddress, parseMembers, type MemberAddress, type Members } from './options/members.js';
 export { OptionError, type OptionProblem } from './options/option-error.js';
 export { resolveOptions, type ServerOptions } from './options/resolve-options.js';
+export { restoreServer, type RestoreServerOptions } from './restore/restore-server.js';
+export type { RestoreReport, RestoreRequest } from './restore/restore-types.js';
 export type { PeerView, ServerStatus } from './services/cluster-service.js';
 export type { DigestPoint } from './state/digest-ring.js';
 export { addReflection } from './services/reflection/reflection-service.js';

@@ -2,6 +2,7 @@ import {
   CommandReader,
   LEVEL_OF_CALLERS,
   type ClusterLimits,
+  type HistoryName,
   type Result,
   type SessionId,
   type WriteId,
@@ -119,6 +120,11 @@ export class ZnodeStateMachine {
       plan: plan ?? current.plan,
       ...(historyId === undefined ? {} : { historyId, parentId }),
     });
+  }
+
+  /** Makes this state the beginning of another history. Only for a state that no log leads to. */
+  renameHistory({ id, parent }: HistoryName): void {
+    this.#state.rules.set({ historyId: id, parentId: parent });
   }
 
   /** The last write applied; zero before the first. */

@@ -103,7 +103,8 @@ export async function replayLogs(
   return isReached;
 }
 
-function writesWanted(block: Block, until: Until | undefined): number {
+/** How many writes of a block are not after `until`; 0 or less for none. */
+export function writesWanted(block: Block, until: Until | undefined): number {
   if (until === undefined || !isAfter({ zxid: endOf(block), timeMs: block.timeMs }, until)) return block.count;
   return 'zxid' in until && until.zxid.epoch === block.epoch ? until.zxid.counter - block.firstCounter + 1 : 0;
 }

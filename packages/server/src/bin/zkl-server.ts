@@ -5,6 +5,7 @@ import { tuneV8 } from './tune-v8.js';
 import { addConfigCommands } from './config-command.js';
 import { addInspectCommand } from './inspect-command.js';
 import { addPolicyCommands } from './policy-command.js';
+import { addRestoreCommand } from './restore-command.js';
 import { addRunCommand } from './run-command.js';
 import { exitWith } from './exit.js';
 
@@ -17,6 +18,7 @@ const program = new Command('zkl-server')
   .exitOverride();
 addRunCommand(program);
 addInspectCommand(program);
+addRestoreCommand(program);
 addConfigCommands(program);
 addPolicyCommands(program);
 

@@ -3,10 +3,12 @@ import type { Result, ZnodeStateMachine } from '@zkl/state-machine';
 import type { ServerError } from '../errors/server-error.js';
 import type { Logger } from '../observability/logger.js';
 import type { ServerOptions } from '../options/resolve-options.js';
+import { PeerError } from '../peer/peer-error.js';
 import type { TcpPeerTransport } from '../peer/tcp-peer-transport.js';
 import type { ServerDependencies } from '../server-dependencies.js';
 import { HistoryKeeper } from './history-keeper.js';
 import { HistoryNamer, type HistoryNamerDependencies } from './history-namer.js';
+import { Pace } from './pace.js';
 
 /** Which history this server belongs to: who knows it, and who gives it its id. */
 export interface HistoryParts {
@@ -29,6 +31,7 @@ export function composeHistory(parts: {
   readonly onEnd: (reason: ServerError) => void;
 }): HistoryParts {
   const { levelMax, options, logger, logStore, state, node, transport, onEnd, aroundNaming } = parts;
+  const told = new Pace();
   const keeper = new HistoryKeeper({
     options,
     logger,
@@ -43,6 +46,12 @@ export function composeHistory(parts: {
     // Release 0.1 speaks version 1 alone. It takes the id for an empty write and keeps no note of
     // it, so it would have no proof that it belongs here, once that write is purged from its log.
     isNaming: () => transport().speaks(2) && transport().linkedSpeak(2),
+    onRestored: (reason) => {
+      if (told.isDue(reason)) logger.info({ event: 'waits_for_restored' }, reason);
+      // Release 0.1 does not tell its history, and cannot hold a restored one.
+      transport().speakFrom(2);
+      for (const id of options.members.keys()) transport().part(id, new PeerError('WAITS_FOR_DATA', reason));
+    },
     onEnd,
   });
   const known: HistoryNamerDependencies = {

@@ -8,7 +8,7 @@ it('names who has no vote, and who has the data', () => {
     { id: 1, empty: true },
   ]);
   expect(words).toMatch(/^no vote for servers 1, 2: their data folders are empty, and server 3 can be seen with data/);
-  expect(words).toContain('initialClusterState "always"');
+  expect(words).toContain('zkl-server restore');
 });
 
 it('is silent where all are empty, or none is', () => {

@@ -20,6 +20,6 @@ export function describeEmptyFolders(servers: readonly Holding[]): string | unde
   return (
     `no vote for ${named(empty)}: ${folders} empty, and ${named(holding)} can be seen with data. ` +
     `Put the missing folders back; or, if they are lost, ` +
-    'start as many empty servers as a majority lacks with initialClusterState "always"'
+    'stop all servers and run "zkl-server restore" with a folder that is left'
   );
 }

@@ -1,7 +1,9 @@
 import { compareZxid, ZXID_ZERO, type LogStore, type ServerId } from '@zkl/consensus';
+import { ServerError } from '../errors/server-error.js';
 import { PeerError } from '../peer/peer-error.js';
 import type { Introduction } from './introduction.js';
 import type { Party } from './judge.js';
+import { RESTORED_NOTE, RestoredHistory } from './restored-history.js';
 
 /** The notes that outlast a restart: what was heard of others while the folder was empty. */
 const LISTS = 'lists-elsewhere';
@@ -15,6 +17,10 @@ export interface FoundingOptions {
   readonly logStore: Pick<LogStore, 'note' | 'notes'>;
   /** The operator has said that empty folders vote. */
   readonly isForced: boolean;
+  /** The operator has said that the cluster has begun already. Default: no. */
+  readonly isExisting?: boolean | undefined;
+  /** A restored history was found: the links that there are must end, for this reason. */
+  readonly onRestored?: ((reason: string) => void) | undefined;
 }
 
 /**
@@ -24,7 +30,8 @@ export interface FoundingOptions {
  *   have the members 1 to 3, servers 3 to 5 have 1 to 5; 2. server 3 ends, or is restarted with a
  *   corrected list; 3. the first two see no other list, and begin a cluster of their own;
  * - once it has seen data of its cluster that nobody serves: 1. the folders of two of three servers
- *   are lost; 2. the third one is stopped; 3. the two begin without the data that it has.
+ *   are lost; 2. the third one is stopped; 3. the two begin without the data that it has;
+ * - when the operator has said that the cluster exists, or once it has found a restored history.
  *
  * A cluster begins among servers that have nothing, and only then do these need links with each
  * other: so it has none with them. What it knows is in its folder, so that a restart changes
@@ -35,13 +42,26 @@ export class Founding {
   /** Other lists, as heard last, by who has them. */
   readonly #lists = new Map<ServerId, string>();
   readonly #data = new Set<ServerId>();
+  readonly #restored: RestoredHistory;
 
   constructor(options: FoundingOptions) {
     this.#options = options;
+    this.#restored = new RestoredHistory(options.id, options.logStore);
   }
 
-  /** What this folder knows from earlier runs. It has no data. */
+  /**
+   * What this folder knows from earlier runs. It has no data.
+   *
+   * @throws ServerError when it must get data, and has nobody to get them from.
+   */
   recall(): void {
+    if (this.#options.isExisting === true && this.#options.members.length === 1) {
+      throw new ServerError(
+        'CONFIGURATION',
+        'the data folder is empty, initialClusterState is "existing", and there is no other member: check dataFolder and members, or restore a backup',
+      );
+    }
+    this.#restored.recall();
     const { notes } = this.#options.logStore;
     for (const entry of wordsOf(notes?.get(LISTS))) {
       const [id = '', list = ''] = entry.split('=');
@@ -54,7 +74,7 @@ export class Founding {
   forget(): Record<string, undefined> {
     this.#lists.clear();
     this.#data.clear();
-    return { [LISTS]: undefined, [DATA]: undefined };
+    return { [LISTS]: undefined, [DATA]: undefined, [RESTORED_NOTE]: undefined };
   }
 
   /**
@@ -62,6 +82,11 @@ export class Founding {
    * there is a new reason not to begin.
    */
   onFound(theirs: Party, belongs: boolean): boolean {
+    const mustPart = belongs && this.#restored.onFound(theirs);
+    if (this.#restored.reason !== undefined) {
+      if (mustPart) this.#options.onRestored?.(this.#restored.reason);
+      return false;
+    }
     const before = this.#noted();
     const list = theirs.members.join(',');
     const isOther = theirs.members.length > 0 && list !== this.#options.members.join(',');
@@ -79,6 +104,7 @@ export class Founding {
 
   /** Why there is no link between this server, which has no data, and that one. */
   refuse(theirs: Introduction): PeerError | undefined {
+    if (this.#restored.reason !== undefined) return this.#restored.refuse(theirs);
     const { reason } = this;
     if (reason === undefined || !theirs.knowsItself || !theirs.empty || theirs.currentEpoch > 0) return undefined;
     return new PeerError(this.#lists.size > 0 ? 'MEMBERS_DIFFER' : 'WAITS_FOR_DATA', reason);
@@ -86,11 +112,15 @@ export class Founding {
 
   /** Why this server begins no cluster; undefined when it may. */
   get reason(): string | undefined {
-    const { id, members, isForced } = this.#options;
+    if (this.#restored.reason !== undefined) return this.#restored.reason;
+    const { id, members, isForced, isExisting } = this.#options;
     const [other] = this.#lists;
     if (other !== undefined) {
       const lists = `server ${id} has the members ${members.join(', ')}, server ${other[0]} has ${other[1].replaceAll(',', ', ')}`;
       return `${lists}: no cluster begins until server ${other[0]} is seen with the same list. If it is gone for good, start those that are left with new data folders`;
+    }
+    if (isExisting === true && this.#data.size === 0) {
+      return `server ${id} has no data, and initialClusterState is "existing": it waits for a leader that has some. If all data are lost, restore a backup on one server; for a new cluster, leave the option out`;
     }
     if (this.#data.size === 0 || isForced) return undefined;
     const those = `server${this.#data.size === 1 ? '' : 's'} ${[...this.#data].sort((a, b) => a - b).join(', ')}`;

@@ -53,9 +53,9 @@ export class HistoryKeeper implements Introductions {
     this.#options = options;
     const { serverId: id, initialClusterState } = options.options;
     this.#contradictions = new Contradictions(id, () => performance.now());
-    const isForced = initialClusterState === 'always';
+    const [isForced, isExisting] = [initialClusterState === 'always', initialClusterState === 'existing'];
     const own = { id, members: idsOf(options.options), logStore: options.logStore };
-    this.#founding = new Founding({ ...own, isForced });
+    this.#founding = new Founding({ ...own, isForced, isExisting, onRestored: options.onRestored });
     const { state } = options;
     const isUsed = (): boolean => state.znodeCount > 1 || state.sessionCount > 0;
     this.#claims = new Claims({ ...own, isUsed, nowMs: () => performance.now() });

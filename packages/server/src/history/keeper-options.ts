@@ -25,4 +25,6 @@ export interface HistoryKeeperOptions {
   readonly isNaming: () => boolean;
   /** This server does not belong here: its run ends. */
   readonly onEnd: (reason: ServerError) => void;
+  /** This server has no data, and has found a restored history: see `RestoredHistory`. */
+  readonly onRestored?: ((reason: string) => void) | undefined;
 }

@@ -360,7 +360,8 @@ async function keep(
   await store.note?.(notes);
 }
 
-function limitsOf(note: string | undefined): ClusterLimits | undefined {
+/** Reads the note `limits`: what a log of level 0 was written with. */
+export function limitsOf(note: string | undefined): ClusterLimits | undefined {
   const [valueBytesMax = 0, sessionsMax = 0] = (note ?? '').split(' ').map(Number);
   return valueBytesMax > 0 && sessionsMax > 0 ? { valueBytesMax, sessionsMax } : undefined;
 }

@@ -312,9 +312,9 @@ export const optionsSchema = z.strictObject({
     'Allows servers that are not on loopback to run without a `peerSecret`. Whoever reaches the port can then pose as a server.',
   ),
   initialClusterState: choice(
-    ['auto', 'always'],
+    ['auto', 'always', 'existing'],
     'auto',
-    'Whether a server with an empty data folder may vote. auto: only while no server that it reaches has any data. always: it may; use that only for a new cluster, or after most data folders were lost.',
+    'Whether a server with an empty data folder may vote. auto: only while no server that it reaches has any data. always: it may; use that only for a new cluster. existing: it never begins a cluster, and waits for a server that has data; set that after the first start, and after a restore.',
   ),
   corsAllowedOrigins: list(
     ORIGIN,

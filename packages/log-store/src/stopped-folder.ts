@@ -1,0 +1,86 @@
+import type { Block, HardState, SnapshotReader, Zxid } from '@zkl/consensus';
+import type { Disk } from './disk.js';
+import { invariant, LogStoreError } from './errors.js';
+import { type FolderIdentity, readIdentity } from './identity.js';
+import { LogMap } from './log-map.js';
+import { readFromDisk } from './log-reader.js';
+import { nodeDisk } from './node-disk.js';
+import { Notes } from './notes-file.js';
+import { salvageable } from './recovery.js';
+import { openSnapshotFile } from './snapshot-file.js';
+import { surveyFolder } from './survey.js';
+import { compareZxid, endOf, follows, maxZxid, ZXID_ZERO } from './zxid.js';
+
+const READ_BYTES = 4 * 1024 * 1024;
+const INDEX_EVERY_BYTES = 65_536;
+
+/** What a start would find in the data folder of a stopped server. */
+export interface StoppedFolder {
+  /** Undefined when `meta` is missing or damaged. */
+  readonly identity: FolderIdentity | undefined;
+  readonly hardState: HardState | undefined;
+  readonly notes: ReadonlyMap<string, string>;
+  /** The latest epoch that anything in the folder tells of. */
+  readonly epochMax: number;
+  /** The log begins after this zxid. */
+  readonly firstZxid: Zxid;
+  readonly committedZxid: Zxid;
+  /** Each may have cost something that was acknowledged. */
+  readonly damage: readonly string[];
+  /** The newest first. */
+  readonly snapshots: readonly { readonly zxid: Zxid; open(): Promise<SnapshotReader> }[];
+  /** The readable blocks that follow on a snapshot, or on zero. None when the log begins later. */
+  blocksAfter(zxid: Zxid): AsyncIterable<Block>;
+}
+
+/**
+ * Reads a data folder without changing anything.
+ *
+ * @throws LogStoreError FOLDER_FORMAT_UNKNOWN, and errors of the system.
+ */
+export async function readStoppedFolder(folder: string, disk: Disk = nodeDisk()): Promise<StoppedFolder> {
+  const identity = await readableIdentity(disk, folder);
+  const map = new LogMap(INDEX_EVERY_BYTES);
+  const survey = await surveyFolder(disk, folder, map, { onBlock: () => undefined, onTruncate: () => undefined });
+  const notes = new Notes(disk, folder);
+  await notes.open();
+  const { log, snapshots, badSnapshots, notedDamage, faults } = survey;
+  const hardState = survey.hardState?.newest;
+  const newest = snapshots[0]?.zxid ?? ZXID_ZERO;
+  const salvaged = salvageable(survey);
+  const zxids = [newest, ...badSnapshots.map(({ zxid }) => zxid), ...salvaged.slice(-1)];
+  return {
+    identity,
+    hardState,
+    notes: notes.all,
+    epochMax: Math.max(hardState?.acceptedEpoch ?? 0, log.epochMax, ...zxids.map(({ epoch }) => epoch)),
+    firstZxid: log.started ? map.base : newest,
+    committedZxid: maxZxid(log.committed, newest),
+    damage: notedDamage === undefined ? faults : [notedDamage, ...faults],
+    snapshots: snapshots.map((info) => ({ zxid: info.zxid, open: () => openSnapshotFile(disk, info) })),
+    async *blocksAfter(zxid) {
+      let last = zxid;
+      while (compareZxid(last, map.base) >= 0 && compareZxid(last, map.last) < 0) {
+        const read = await readFromDisk(disk, map, last, READ_BYTES);
+        invariant(read.kind === 'blocks' && read.blocks.length > 0, 'a snapshot is at the end of a block');
+        yield* read.blocks;
+        last = endOf(read.blocks.at(-1)!);
+      }
+      for (const block of salvaged) {
+        if (!follows(block, last)) continue;
+        yield block;
+        last = endOf(block);
+      }
+    },
+  };
+}
+
+/** Undefined when `meta` is missing or damaged. */
+export async function readableIdentity(disk: Disk, folder: string): Promise<FolderIdentity | undefined> {
+  try {
+    return await readIdentity(disk, folder);
+  } catch (error) {
+    if (error instanceof LogStoreError && error.code === 'FOLDER_DAMAGED') return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,84 @@
+import type { Command } from 'commander';
+import { idsOf } from '../history/found-log.js';
+import type { ServerOptions } from '../options/resolve-options.js';
+import { restore } from '../restore/restore-server.js';
+import type { RestoreReport } from '../restore/restore-types.js';
+import { addOptionFlags, loadProcessOptions } from './option-flags.js';
+
+interface Flags {
+  readonly until?: string;
+  readonly afterEpoch?: number;
+  readonly wait: boolean;
+  readonly copy?: boolean;
+  readonly json?: boolean;
+}
+
+/** `zkl-server restore`: steps go to standard error, and the report to standard output. */
+export function addRestoreCommand(program: Command): void {
+  const command = program
+    .command('restore')
+    .description("make this server's data folder from a backup, or from the folder of a server that survived")
+    .argument('<source>', 'a backup file, a folder of them, a folder of "zkl backup follow", or a data folder')
+    .option('--until <time|zxid>', 'the last write to keep: 2026-03-14T09:30:00Z, or 0x100000002')
+    .option('--after-epoch <number>', 'the latest epoch of the old cluster, if it was restored before', wholeNumber)
+    .option('--no-wait', 'do not wait for old sessions to run out: only when all clients have stopped')
+    .option('--copy', 'make a second cluster beside the original')
+    .option('--json', 'print the report as JSON');
+  addOptionFlags(command).action(async (from: string, { until, afterEpoch, wait, copy, json }: Flags) => {
+    const { options, unknownVariables } = loadProcessOptions(command);
+    for (const variable of unknownVariables) console.error(`warning: ${variable} in the environment is not an option`);
+    // Process 1 of a container ignores signals that it does not handle. A restore may end anywhere.
+    for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, interrupt);
+    const report = await restore(options, { from, until, afterEpoch, wait, copy, onProgress: console.error });
+    const nextSteps = nextStepsOf(report, options);
+    if (json !== true) console.log(describe(report, nextSteps));
+    else console.log(JSON.stringify({ ...report, nextSteps }, withZxidsAsText, 2));
+  });
+}
+
+function interrupt(): never {
+  console.error('zkl-server: the restore was interrupted. No data are lost: run it again');
+  process.exit(1);
+}
+
+function wholeNumber(text: string): number {
+  return /^\d+$/.test(text) ? Number(text) : NaN;
+}
+
+function hex(zxid: bigint): string {
+  return `0x${zxid.toString(16)}`;
+}
+
+function withZxidsAsText(_key: string, value: unknown): unknown {
+  return typeof value === 'bigint' ? hex(value) : value;
+}
+
+function describe(report: RestoreReport, nextSteps: readonly string[]): string {
+  const { source, parentHistory } = report;
+  const rest = source.committedZxid < source.zxid ? '; later writes may have been acknowledged, and are kept' : '';
+  return [
+    `Restored ${report.dataFolder}`,
+    `  from            ${source.path}`,
+    `  last write      ${hex(source.zxid)}, ${new Date(source.timeMs).toISOString()}`,
+    `  committed       up to ${hex(source.committedZxid)}${rest}`,
+    `  znodes          ${report.znodes}`,
+    `  sessions ended  ${report.sessionsEnded}`,
+    `  history         ${report.history}${parentHistory === undefined ? '' : `, after ${parentHistory}`}`,
+    `  epoch           ${report.epoch} (note it: a later restore may need it as --after-epoch)`,
+    ...report.warnings.map((warning) => `\nwarning: ${warning.replaceAll('. ', '.\n  ')}`),
+    '\nNext steps:',
+    ...nextSteps.map((step, at) => `  ${at + 1}. ${step}`),
+  ].join('\n');
+}
+
+function nextStepsOf({ oldDataFolder }: RestoreReport, options: ServerOptions): string[] {
+  const ids = idsOf(options).filter((id) => id !== options.serverId);
+  const others = `server${ids.length === 1 ? '' : 's'} ${ids.join(', ')}`;
+  return [
+    ids.length > 0 && `On ${others}: move the data folder away, if there is one. Do not restore there.`,
+    `Start server ${options.serverId} with the options that this command had.`,
+    ids.length > 0 && `Start ${others} with --initial-cluster-state existing (ZKL_INITIAL_CLUSTER_STATE=existing).`,
+    'See in "zkl status" that every server serves. Then save a backup.',
+    oldDataFolder !== undefined && `Remove the old data when you need them no more: ${oldDataFolder}`,
+  ].filter((step) => step !== false);
+}

@@ -1,0 +1,147 @@
+// What the clients of a cluster see when it is restored.
+import { createClient, type HistoryChange } from '@zkl/client-sdk';
+import { TokenGuard } from '@zkl/client-sdk/recipes/fencing';
+import { Lock } from '@zkl/client-sdk/recipes/lock';
+import { describe, it } from 'vitest';
+import { Cleanup, until } from '../edge/support.js';
+import { CutProxy } from '../sdk/cut-proxy.js';
+import { LastRelease } from '../upgrade/programs.js';
+import { isInHistory, LAST_RELEASE } from '../upgrade/release-source.js';
+import { Site, WAIT_MS } from './support.js';
+
+describe.concurrent('clients across a restore', () => {
+  it('a restore to yesterday while a client believes in its lock', async ({ expect }) => {
+    await using cleanup = new Cleanup();
+    const timeoutMs = 6_000;
+    const site = await Site.of(cleanup, 1, { timing: { maxSessionTimeoutMs: timeoutMs } });
+    await site.serve([1]);
+    const client = site.client();
+    const yesterday = await new Lock(await client.session({ timeoutMs }), '/lock').acquire();
+    const file = await site.backup();
+    await yesterday.release();
+    await site.kill();
+    await site.serve([1]);
+    // Today's holder hears nothing of the restore: only its own clock ends its belief.
+    await using proxy = await CutProxy.start(site.members[1]!);
+    const cutOff = site.client({ endpoints: [proxy.address], discover: false });
+    const today = await new Lock(await cutOff.session({ timeoutMs }), '/lock').acquire();
+    const storage = new TokenGuard(today.token);
+    proxy.muted = true;
+    await site.lose([1]);
+    expect(today.signal.aborted).toBe(false);
+
+    // The backup tells how long sessions were, whatever the options are now.
+    const report = await site.restore(1, file, { wait: true, timing: { maxSessionTimeoutMs: 500 } });
+    expect(today.signal.aborted).toBe(true);
+    expect(report.sessionsEnded).toBe(1);
+    await site.serve([1]);
+    expect((await client.exists('/lock'))?.numChildren ?? 0).toBe(0);
+    const next = await new Lock(await client.session(), '/lock').acquire();
+    storage.admit(next.token);
+    expect(() => storage.admit(today.token)).toThrow('out of date');
+  });
+
+  it.for([true, false])('sessions end and mirrors go back, twice (stream: %s)', async (stream, { expect }) => {
+    await using cleanup = new Cleanup();
+    const site = await Site.of(cleanup, 1);
+    await site.serve([1]);
+    const client = site.client({ stream });
+    const changes: HistoryChange['kind'][] = [];
+    client.onHistory(({ kind }) => changes.push(kind));
+    await client.create('/app', 'saved');
+    const mirror = await client.mirror('/app');
+    const file = await site.backup();
+    for (let round = 1; round <= 2; round++) {
+      const session = await client.session({ timeoutMs: WAIT_MS });
+      await client.set('/app', 'undone');
+      const held = await new Lock(session, '/app/lock').acquire();
+      await mirror.reached(held.token);
+      await site.kill();
+      await site.restore(1, file);
+      await site.serve([1]);
+      await until('the saved state', () => mirror.get('/app')?.text() === 'saved', WAIT_MS);
+      expect([mirror.size, session.state, held.signal.aborted]).toEqual([1, 'expired', true]);
+      expect((await client.create('/after')).stat.czxid).toBeGreaterThan(held.token);
+    }
+    // The second history is a sibling of the first, and no copy of it.
+    expect(changes).toEqual(['restored', 'replaced']);
+  });
+
+  it('a write without an answer is applied once, or reported', async ({ expect }) => {
+    await using cleanup = new Cleanup();
+    const site = await Site.of(cleanup, 1);
+    await site.serve([1]);
+    const reader = site.client();
+    const writerOf = async (path: string) => {
+      const proxy = await CutProxy.start(site.members[1]!);
+      cleanup.add(() => proxy[Symbol.asyncDispose]());
+      const client = site.client({ endpoints: [proxy.address], discover: false });
+      await client.set(path, 'answered');
+      const writeUnanswered = async () => {
+        proxy.muted = true;
+        const outcome = client.set(path, 'unanswered').then(
+          () => 'applied',
+          (error: unknown) => error,
+        );
+        await until('the write', async () => (await reader.get(path)).text() === 'unanswered', WAIT_MS);
+        return { outcome, proxy };
+      };
+      return { client, writeUnanswered };
+    };
+    const paths = ['/saved', '/later', '/stranger'];
+    for (const path of paths) await reader.create(path);
+    const [saved, later] = [await writerOf('/saved'), await writerOf('/later')];
+    const writes = [await saved.writeUnanswered()];
+    const file = await site.backup();
+    await later.client.set('/later', 'undone');
+    const stranger = await writerOf('/stranger');
+    writes.push(await later.writeUnanswered(), await stranger.writeUnanswered());
+    await site.kill();
+    await site.restore(1, file);
+    await site.serve([1]);
+    for (const { proxy } of writes) proxy.cut();
+    const outcomes = await Promise.all(writes.map(({ outcome }) => outcome));
+    expect(outcomes).toMatchObject(['applied', 'applied', { code: 'CLIENT_FORGOTTEN', outcome: 'unknown' }]);
+    expect(await Promise.all(paths.map(async (path) => (await reader.get(path)).stat.version))).toEqual([2, 2, 0]);
+    await stranger.client.set('/stranger', 'goes on', { version: 0 });
+  });
+
+  it('a client does not take a copy for its cluster', async ({ expect }) => {
+    await using cleanup = new Cleanup();
+    const [site, beside] = [await Site.of(cleanup, 1), await Site.of(cleanup, 1, { clusterId: 'staging' })];
+    await site.serve([1]);
+    await using client = createClient({ endpoints: [site.members[1]!, beside.members[1]!] });
+    await client.create('/kept', null, { timeoutMs: WAIT_MS });
+    const file = await site.backup();
+    await expect(beside.restore(1, file)).rejects.toThrow('is of cluster "zkl", and this server of "staging"');
+    await expect(beside.restore(1, file, { clusterId: 'zkl' })).rejects.toThrow(`${site.members[1]} still serves`);
+    const report = await beside.restore(1, file, { copy: true, wait: true });
+    expect(report).toMatchObject({ parentHistory: undefined, warnings: [] });
+    await beside.serve([1]);
+    await site.kill();
+    await expect(client.create('/astray', null, { timeoutMs: 1_000 })).rejects.toThrow();
+    expect(await beside.list()).toEqual(['/kept']);
+  });
+
+  it.skipIf(!isInHistory(LAST_RELEASE.commit))('a client that knows no histories goes on', async ({ expect }) => {
+    await using cleanup = new Cleanup();
+    const release = await LastRelease.build();
+    cleanup.add(() => release.remove());
+    const site = await Site.of(cleanup, 1);
+    await site.serve([1]);
+    await using client = release.sdk.createClient({ endpoints: [site.members[1]!], timeoutMs: WAIT_MS });
+    await client.create('/app', 'saved');
+    const mirror = await client.mirror('/app');
+    const session = await client.session({ timeoutMs: WAIT_MS });
+    const file = await site.backup();
+    const held = await new release.sdk.Lock(session, '/app/lock').acquire();
+    await mirror.reached(held.token);
+    await site.kill();
+    await site.restore(1, file);
+    await site.serve([1]);
+    await until('the saved state', () => mirror.size === 1 && held.signal.aborted, WAIT_MS);
+    await client.set('/app', 'goes on', { version: 0 });
+    const next = await new release.sdk.Lock(await client.session(), '/app/lock').acquire();
+    expect(next.token).toBeGreaterThan(held.token);
+  });
+});

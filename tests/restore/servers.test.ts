@@ -1,0 +1,121 @@
+// What the servers of a cluster make of a restored one.
+import { describe, it, vi } from 'vitest';
+import type * as contradictions from '../../packages/server/src/history/contradictions.js';
+import { endOf, zklServer } from '../edge/server-process.js';
+import { Cleanup } from '../edge/support.js';
+import { Site } from './support.js';
+
+// A server ends when it was contradicted for half a minute. Here each time counts as four seconds.
+vi.mock('../../packages/server/src/history/contradictions.js', async (original) => {
+  const { Contradictions } = await original<typeof contradictions>();
+  class Hurried extends Contradictions {
+    constructor(id: number) {
+      let nowMs = 0;
+      super(id, () => (nowMs += 4_000));
+    }
+  }
+  return { Contradictions: Hurried };
+});
+
+const ALL = [1, 2, 3];
+const EXISTING = { initialClusterState: 'existing' } as const;
+
+/** Three servers that all hold `/kept`. */
+async function threeWithData(cleanup: Cleanup): Promise<Site> {
+  const site = await Site.of(cleanup, 3);
+  await site.serve(ALL);
+  await site.create('/kept');
+  await site.agree(ALL);
+  return site;
+}
+
+describe.concurrent('a restored cluster', () => {
+  it('two of three servers are lost, and the cluster comes back from the third', async ({ expect }) => {
+    await using cleanup = new Cleanup();
+    const site = await threeWithData(cleanup);
+    const client = site.client();
+    await client.create('/last');
+    await site.agree(ALL);
+    // The survivor knows nothing of the last epoch.
+    await site.kill();
+    await site.serve([1, 2]);
+    const lost = await client.create('/lost');
+    await site.lose([1, 2]);
+
+    const members = Object.entries(site.members).map((member) => member.join('='));
+    const flags = ['--server-id', '3', '--data-folder', site.path(3), '--members', members.join(',')];
+    const { code, stdout } = await endOf(zklServer(cleanup, 'restore', site.path(3), '--no-wait', ...flags));
+    expect(code).toBe(0);
+    expect(stdout).toContain('later writes may have been acknowledged, and are kept');
+    expect(stdout).toContain(`There was no answer from server 1 at ${site.members[1]}, server 2`);
+    expect(stdout).toContain('Start servers 1, 2 with --initial-cluster-state existing');
+    await site.serve(ALL, EXISTING);
+    expect((await client.create('/new')).stat.czxid).toBeGreaterThan(lost.stat.czxid);
+    await site.kill([3]);
+    expect(await site.list()).toEqual(['/kept', '/last', '/new']);
+  });
+
+  it('refuses an old server that comes back, even ahead of the restored one', async ({ expect }) => {
+    await using cleanup = new Cleanup();
+    const site = await threeWithData(cleanup);
+    const file = await site.backup();
+    await site.create('/undone');
+    await site.agree(ALL);
+    await site.kill();
+    await site.lose([2]);
+    const { history, parentHistory = '' } = await site.restore(1, file);
+    const [old] = await Promise.all([site.start(3), site.start(2)]);
+    await site.start(1);
+    await site.agree([1, 2]);
+    const end = await old.failed;
+    expect(end.exitCode).toBe(2);
+    expect(end.message).toMatch(new RegExp(`3 holds history ${parentHistory.slice(0, 8)}.*${history.slice(0, 8)}`));
+    await site.lose([3]);
+    await site.serve([3], EXISTING);
+    expect(await site.list()).toEqual(['/kept']);
+  });
+
+  it('is not joined by a second survivor that somebody else has restored', async ({ expect }) => {
+    await using cleanup = new Cleanup();
+    const site = await threeWithData(cleanup);
+    await site.kill();
+    await site.lose([3]);
+    const reports = [await site.restore(1, site.path(1)), await site.restore(2, site.path(2))];
+    const [one, two] = await Promise.all([site.start(1), site.start(2), site.start(3, EXISTING)]);
+    const loser = await Promise.race([one.failed.then(() => one), two.failed.then(() => two)]);
+    const end = await loser.failed;
+    expect(end.exitCode).toBe(2);
+    for (const { history } of reports) expect(end.message).toContain(history.slice(0, 8));
+    await site.agree([loser === one ? 2 : 1, 3]);
+    expect(await site.list()).toEqual(['/kept']);
+  });
+
+  it('may have more members, which wait for it and begin nothing', async ({ expect }) => {
+    await using cleanup = new Cleanup();
+    const alone = await Site.of(cleanup, 1);
+    await alone.serve([1]);
+    await alone.create('/kept');
+    await alone.kill();
+    const site = await Site.of(cleanup, 5);
+    await Promise.all([1, 3, 4, 5].map((id) => site.start(id, EXISTING)));
+    await site.logged(/initialClusterState is "existing": it waits/);
+    const { warnings } = await site.restore(2, alone.path(1));
+    expect(warnings).toEqual([expect.stringContaining('The members were 1, and are 1, 2, 3, 4, 5 now')]);
+    expect(site.log.events('serving')).toEqual([]);
+    await site.start(2);
+    await site.agree([1, 2, 3, 4, 5]);
+    expect(await site.list()).toEqual(['/kept']);
+  });
+
+  it('is not made when an old server starts during the wait', async ({ expect }) => {
+    await using cleanup = new Cleanup();
+    const site = await threeWithData(cleanup);
+    await site.kill();
+    const onProgress = (step: string): void => void (step.startsWith('Waiting') && site.start(2));
+    await expect(site.restore(1, site.path(1), { wait: true, onProgress })).rejects.toThrow(
+      /server 2 at .* still runs/,
+    );
+    await site.serve([1]);
+    expect(await site.create('/old')).toBeLessThan(65_536n << 32n);
+  });
+});

@@ -1,0 +1,142 @@
+// What can be restored from, and up to where.
+import { cp, mkdir, readdir, readFile, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { createClient } from '@connectrpc/connect';
+import { SessionService } from '@zkl/protocol';
+import { ZnodeStateMachine } from '@zkl/state-machine';
+import { describe, it } from 'vitest';
+import { dump } from '../../packages/state-machine/src/testing/dump.js';
+import { startGuarded, transportOf, untilRisen } from '../auth/support.js';
+import { ServerProcess } from '../edge/server-process.js';
+import { Cleanup, until } from '../edge/support.js';
+import { contentsOf, Site, WAIT_MS } from './support.js';
+
+const packages = fileURLToPath(new URL('../../packages/', import.meta.url));
+
+describe.concurrent('a restore', () => {
+  it('from the folder of release 0.1 has all that no session owned', async ({ expect }) => {
+    await using cleanup = new Cleanup();
+    const site = await Site.of(cleanup, 1, { clusterId: 'recorded' });
+    await cp(join(packages, 'log-store/testdata/releases/0.1/data'), site.path(1), { recursive: true });
+    const before = await contentsOf(site.path(1));
+    const report = await site.restore(1, site.path(1));
+    expect(report).toMatchObject({ level: 1, parentHistory: undefined });
+    expect(await contentsOf(report.oldDataFolder!)).toEqual(before);
+    expect(await readFile(join(site.path(1), 'meta'), 'utf8')).toContain('format 2');
+    const recorded = new ZnodeStateMachine();
+    await recorded.restore(
+      (async function* () {
+        yield await readFile(join(packages, 'state-machine/testdata/releases/0.1/snapshot.bin'));
+      })(),
+    );
+    const lasting = [...dump(recorded)].filter(([, { stat }]) => stat.ephemeralOwner.counter === 0);
+    expect(report).toMatchObject({ znodes: lasting.length, sessionsEnded: recorded.sessionCount });
+    await site.serve([1], { timing: { emptyContainerMs: WAIT_MS } });
+    const client = site.client();
+    for (const [path, { data, stat }] of lasting) {
+      const found = await client.get(path);
+      expect([found.data && [...found.data], found.stat.version]).toEqual([data, stat.version]);
+    }
+  });
+
+  it('keeps level 2', async ({ expect }) => {
+    await using cleanup = new Cleanup();
+    const site = await Site.of(cleanup, 2);
+    const { server, as } = await startGuarded(cleanup, { dataFolder: site.path('old') });
+    await untilRisen(as('ops'));
+    await server.stop();
+    expect(await site.restore(1, site.path('old'))).toMatchObject({ level: 2 });
+    await site.serve([1, 2]);
+    expect(await site.list()).toEqual(['/top']);
+  });
+
+  it.for(['followFolder', 'dataFolder'])('from a %s ends at a zxid or a time', async (kind, { expect }) => {
+    await using cleanup = new Cleanup();
+    const site = await Site.of(cleanup, 1, { limits: { snapshotEveryBytes: 65_536 } });
+    const from = site.path('source');
+    const holds = async (suffix: RegExp) => (await readdir(from).catch(() => [])).filter((name) => suffix.test(name));
+    await site.serve([1], kind === 'dataFolder' ? { dataFolder: from } : {});
+    const command = [process.env['CLI_PROGRAM_UNDER_TEST']!, '--endpoints', site.members[1]!, 'backup', 'follow', from];
+    const follower = kind === 'followFolder' ? new ServerProcess(cleanup, [process.execPath, ...command]) : undefined;
+    if (follower) await until('its first backup', async () => (await holds(/\.zklb$/)).length > 0, WAIT_MS);
+    const client = site.client();
+    // Sent together, these two are one block.
+    const [a, b] = await Promise.all([client.create('/a'), client.create('/b')]);
+    await until('a later time', () => Date.now() > b.stat.ctime);
+    await client.create('/c', 'c'.repeat(100_000));
+    if (!follower) await until('a snapshot', async () => (await holds(/^snapshot.*zkl$/)).length > 0, WAIT_MS);
+    await client.create('/d', 'the very last');
+    const isFollowed = async (): Promise<boolean> => {
+      const files = await Promise.all((await holds(/./)).map((name) => readFile(join(from, name)).catch(() => '')));
+      return files.some((bytes) => bytes.includes('the very last'));
+    };
+    await until('the last write', isFollowed, WAIT_MS);
+    follower?.child.kill('SIGKILL');
+    await follower?.ended;
+    await site.kill();
+
+    const before = await contentsOf(from);
+    const found = [];
+    for (const end of [a.stat.czxid, new Date(b.stat.ctime), undefined]) {
+      expect((await site.restore(1, from, { until: end })).source.kind).toBe(kind);
+      await site.serve([1]);
+      found.push((await site.list()).join(' '));
+      await site.kill();
+    }
+    expect(found).toEqual(['/a', '/a /b', '/a /b /c /d']);
+    for (const end of ['0x900000001', '2001-01-01T00:00Z']) {
+      await expect(site.restore(1, from, { until: end })).rejects.toMatchObject({ code: 'CONFIGURATION' });
+    }
+    expect(await contentsOf(from)).toEqual(before);
+  });
+
+  it('from a folder takes the newest backup, and raises the epoch above all that it finds', async ({ expect }) => {
+    await using cleanup = new Cleanup();
+    const site = await Site.of(cleanup, 1);
+    await mkdir(site.path('backups/lost+found'), { recursive: true });
+    await site.serve([1]);
+    const older = await site.backup('backups/z.zklb');
+    await site.lose([1]);
+    const first = await site.restore(1, older);
+    expect(first.warnings).toEqual([expect.stringContaining('--after-epoch')]);
+    await site.serve([1]);
+    const newer = await site.create('/a').then(() => site.backup('backups/a.zklb'));
+    await site.lose([1]);
+    expect((await site.restore(1, older)).epoch).toBeGreaterThan(first.epoch + 65_536);
+    const last = await site.restore(1, site.path('backups'), { afterEpoch: 2_000_000_000 });
+    expect(last).toMatchObject({ source: { path: newer }, warnings: [expect.stringContaining('53 bits')] });
+    await site.serve([1]);
+    await using client = site.client();
+    const session = await client.session();
+    const { stat } = await session.create('/mine', null, { mode: 'ephemeral' });
+    expect(stat.czxid >> 32n).toBeGreaterThan(2_000_065_536n);
+    await session.close();
+    expect(await site.list()).toEqual(['/a']);
+
+    await site.lose([1]);
+    await site.serve([1]);
+    await site.backup('backups/begun-anew.zklb');
+    await rm(newer);
+    await expect(site.restore(1, site.path('backups'))).rejects.toThrow(`does not continue ${older}`);
+  });
+
+  it('ends hundreds of sessions, and keeps the parent when it is repeated in place', async ({ expect }) => {
+    await using cleanup = new Cleanup();
+    const site = await Site.of(cleanup, 1);
+    await site.serve([1]);
+    const sessions = createClient(
+      SessionService,
+      transportOf(cleanup, Number(site.members[1]!.split(':')[1]), 'gRPC', undefined),
+    );
+    for (let i = 0; i < 6; i++)
+      await Promise.all(
+        Array.from({ length: 50 }, () => sessions.open({ secretHash: new Uint8Array(32), timeoutMs: WAIT_MS })),
+      );
+    await site.kill();
+    const [first, second] = [await site.restore(1, site.path(1)), await site.restore(1, site.path(1))];
+    expect(first).toMatchObject({ sessionsEnded: 300, parentHistory: expect.any(String) as string });
+    expect(second).toMatchObject({ sessionsEnded: 0, parentHistory: first.parentHistory });
+    expect(second.oldDataFolder).toBe(site.path('1/before-restore-2'));
+  });
+});
