@@ -1,0 +1,10 @@
+# Three servers and their nightly backup: see docs/operating/deploy.md.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+# The servers' certificate names it: *.zkl.coordination.svc
+namespace: coordination
+images:
+  - name: zkl
+    newName: registry.example/zkl
+    newTag: '0.2.0'
+resources: [servers.yaml, backup.yaml]

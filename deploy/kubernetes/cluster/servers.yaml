@@ -1,0 +1,130 @@
+# Names of the servers. They must be known before any server is ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: zkl
+  labels: { app.kubernetes.io/name: zkl }
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { app.kubernetes.io/name: zkl }
+  ports:
+    - { name: zkl, port: 7001 }
+    - { name: admin, port: 7070 }
+---
+# A drain takes one server at a time, and waits until the others count.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: zkl
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app.kubernetes.io/name: zkl }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: zkl
+spec:
+  serviceName: zkl
+  # As many as ZKL_MEMBERS names. A running cluster cannot be scaled.
+  replicas: 3
+  # The first server is not ready before there is a second one.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: { app.kubernetes.io/name: zkl }
+  template:
+    metadata:
+      labels: { app.kubernetes.io/name: zkl }
+    spec:
+      # Variables of services would begin with ZKL_, as the options do.
+      enableServiceLinks: false
+      automountServiceAccountToken: false
+      terminationGracePeriodSeconds: 30
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: { app.kubernetes.io/name: zkl }
+        - maxSkew: 1
+          # Each server gets a node of its own. For a trial on fewer nodes, write 1.
+          minDomains: 3
+          nodeTaintsPolicy: Honor
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: DoNotSchedule
+          labelSelector:
+            matchLabels: { app.kubernetes.io/name: zkl }
+      containers:
+        - name: zkl
+          image: zkl
+          envFrom:
+            # It is made after the first start, and keeps empty servers from beginning anew.
+            - configMapRef: { name: zkl-begun, optional: true }
+          env:
+            - name: NAMESPACE
+              valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+            # An old address may lead to the cluster of another namespace.
+            - { name: ZKL_CLUSTER_ID, value: $(NAMESPACE) }
+            - name: ZKL_MEMBERS
+              value: >-
+                1=zkl-0.zkl.$(NAMESPACE).svc:7001,
+                2=zkl-1.zkl.$(NAMESPACE).svc:7001,
+                3=zkl-2.zkl.$(NAMESPACE).svc:7001
+            # The member whose host begins with the name of this machine.
+            - { name: ZKL_SERVER_ID, value: hostname }
+            - { name: ZKL_ADMIN_ADDRESS, value: '*:7070' }
+            - { name: ZKL_PEER_SECRET_FILE, value: /secrets/peer.secret }
+            - { name: ZKL_TLS_MODE, value: required }
+            - { name: ZKL_TLS_PEERS, value: required }
+            - { name: ZKL_TLS_CERT_FILE, value: /secrets/server.pem }
+            - { name: ZKL_TLS_KEY_FILE, value: /secrets/server.key }
+            - { name: ZKL_TLS_CA_FILE, value: /secrets/ca.pem }
+            - { name: ZKL_AUTH_POLICY_FILE, value: /secrets/policy.yaml }
+            - { name: ZKL_REQUIRE_POLICY, value: 'true' }
+            # For `kubectl exec zkl-0 -- zkl status`.
+            - { name: ZKL_CA_FILE, value: /secrets/ca.pem }
+            - { name: ZKL_TOKEN_FILE, value: /secrets/ops.token }
+          terminationMessagePolicy: FallbackToLogsOnError
+          ports:
+            - { name: zkl, containerPort: 7001 }
+            - { name: admin, containerPort: 7070 }
+          readinessProbe:
+            httpGet: { path: /readyz, port: admin }
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 2
+          livenessProbe:
+            httpGet: { path: /livez, port: admin }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          # No limit of processor time: a throttled server loses the lead.
+          resources:
+            requests: { cpu: 500m, memory: 1Gi }
+            limits: { memory: 1Gi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: secrets, mountPath: /secrets, readOnly: true }
+      volumes:
+        - name: secrets
+          secret: { secretName: zkl }
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: { storage: 10Gi }

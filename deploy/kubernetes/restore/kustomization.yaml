@@ -1,0 +1,32 @@
+# Restores a backup. The steps before and after it: docs/operating/deploy.md.
+# Only what job.yaml holds is applied. The cluster is read for its names and options.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+resources: [../cluster, job.yaml]
+patches:
+  - target: { labelSelector: app.kubernetes.io/name!=zkl-restore }
+    patch: |
+      kind: Any
+      metadata:
+        name: any
+        annotations: { config.kubernetes.io/local-config: 'true' }
+replacements:
+  - source: { kind: StatefulSet, fieldPath: metadata.namespace }
+    targets:
+      - select: { labelSelector: app.kubernetes.io/name=zkl-restore }
+        fieldPaths: [metadata.namespace]
+        options: { create: true }
+  - source: { kind: StatefulSet, fieldPath: spec.template.spec.containers.0.image }
+    targets:
+      - { select: { kind: Job }, fieldPaths: [spec.template.spec.containers.0.image] }
+  - source: { kind: StatefulSet, fieldPath: spec.template.spec.containers.0.env }
+    targets:
+      - { select: { kind: Job }, fieldPaths: [spec.template.spec.containers.0.env] }
+  - source: { kind: StatefulSet, fieldPath: spec.template.spec.containers.0.resources }
+    targets:
+      - { select: { kind: Job }, fieldPaths: [spec.template.spec.containers.0.resources] }
+  - source: { kind: Job, fieldPath: spec.template.spec.hostname }
+    targets:
+      - select: { kind: Job }
+        fieldPaths: ['spec.template.spec.volumes.[name=data].persistentVolumeClaim.claimName']
+        options: { delimiter: '-', index: 1 }

@@ -1,0 +1,66 @@
+/** What can be told of the files in deploy/ by reading them. */
+import { join } from 'node:path';
+import { loadOptions } from '@zkl/server';
+import ts from 'typescript';
+import { expect, it } from 'vitest';
+import { parse } from 'yaml';
+import { find, parseManifests, type Manifest } from './manifests.js';
+import { blocksOf, imageSettings, readSource, ROOT } from './support.js';
+
+const MANIFESTS = ['cluster/servers', 'cluster/backup', 'restore/job'].map((name) => `deploy/kubernetes/${name}.yaml`);
+const objects = MANIFESTS.map(readSource).flatMap(parseManifests);
+
+/** The validators of the models let unknown keys pass. The compiler finds them in a literal. */
+function mistakesIn(manifests: readonly Manifest[]): string[] {
+  const file = join(ROOT, 'tests/deploy/literals.ts');
+  const literals = manifests.map((one) => {
+    const type = `import('kubernetes-models/${one.apiVersion}/${one.kind}').I${one.kind}`;
+    return `(${JSON.stringify(one)}) satisfies ${type};`;
+  });
+  const options = { strict: true, module: ts.ModuleKind.NodeNext, lib: ['lib.es5.d.ts'], types: [] };
+  const host = ts.createCompilerHost(options);
+  host.readFile = (name) => (name === file ? literals.join('\n') : ts.sys.readFile(name));
+  const program = ts.createProgram([file], options, host);
+  const found = program.getSemanticDiagnostics(program.getSourceFile(file));
+  return found.map(({ messageText }) => ts.flattenDiagnosticMessageText(messageText, '\n'));
+}
+
+it('the manifests fit the schema of Kubernetes, and a misspelt key does not', () => {
+  const misspelt = parseManifests(readSource(MANIFESTS[0]!).replace('periodSeconds', 'periodSecond'));
+  expect(mistakesIn([...objects, ...misspelt])).toEqual([expect.stringContaining('"periodSecond"')]);
+});
+
+it('service, budget, members and image fit the StatefulSet', () => {
+  const { serviceName, replicas, template, podManagementPolicy } = find(objects, 'StatefulSet')!.spec!;
+  const selector = template.metadata!.labels;
+  const headless = { clusterIP: 'None', publishNotReadyAddresses: true, selector };
+  expect(find(objects, 'Service', serviceName)?.spec).toMatchObject(headless);
+  expect(find(objects, 'PodDisruptionBudget')?.spec).toEqual({
+    maxUnavailable: 1,
+    selector: { matchLabels: selector },
+  });
+  expect(podManagementPolicy).toBe('Parallel');
+  const { containers, securityContext } = template.spec!;
+  const members = containers[0]!.env!.find(({ name }) => name === 'ZKL_MEMBERS')!.value!;
+  expect(members.split(',')).toHaveLength(replicas!);
+  expect(`${securityContext?.runAsUser}:${securityContext?.fsGroup}`).toBe(imageSettings().user);
+});
+
+it.each([...MANIFESTS, 'deploy/image/Dockerfile', 'deploy/systemd/backup.env', 'docs/operating/deploy.md'])(
+  'each ZKL_ variable in %s is known',
+  (path) => {
+    const names = [...readSource(path).match(/ZKL_\w+/g)!, 'ZKL_MISSPELT'];
+    const environment = Object.fromEntries(names.map((name) => [name, '']));
+    expect(loadOptions({ flags: new Map(), environment, file: undefined }).unknownVariables).toEqual(['ZKL_MISSPELT']);
+  },
+);
+
+it('the options for systemd are valid, and name the machines of the backup and the certificate', () => {
+  const file = 'deploy/systemd/zkl.yaml';
+  const { options } = loadOptions({ flags: new Map([['serverId', '1']]), environment: {}, file: join(ROOT, file) });
+  const writable = /^StateDirectory=(.*)/m.exec(readSource('deploy/systemd/zkl.service'))?.[1];
+  expect(options.dataFolder).toBe(`/var/lib/${writable}/data`);
+  const addresses = Object.values((parse(readSource(file)) as { members: Record<string, string> }).members);
+  expect(readSource('deploy/systemd/backup.env')).toContain(`ZKL_ENDPOINTS=${addresses.join(',')}\n`);
+  expect(blocksOf('deploy', 'systemd')[0]).toContain(addresses.join(' ').replaceAll(':7001', ''));
+});

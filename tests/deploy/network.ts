@@ -1,0 +1,49 @@
+import { until, type Cleanup } from '../edge/support.js';
+import { run, start } from './support.js';
+
+export interface Host {
+  readonly address: string;
+  /** The words before a command that is to run there. */
+  readonly enter: readonly string[];
+}
+
+/** Hosts on one bridge, in network namespaces. Nothing leads out of them. */
+export interface Network {
+  /** The words before a command that is to run at the bridge. */
+  readonly enter: readonly string[];
+  addHost(): Promise<Host>;
+}
+
+/** Those who are not root become it in a user namespace. */
+const isRoot = process.getuid?.() === 0;
+export const UNSHARE = ['unshare', '--net', ...(isRoot ? [] : ['--map-root-user'])];
+
+export async function createNetwork(cleanup: Cleanup): Promise<Network> {
+  /** A namespace lives as long as its `cat`, which ends with this process at the latest. */
+  async function hold(unshare: readonly string[], script: string) {
+    const holder = start([...unshare, 'sh', '-ec', `ip link set lo up; ${script}; echo ready; exec cat`]);
+    cleanup.add(() => holder.child.kill());
+    const said = await until('a network namespace', () => holder.log() || undefined, 60_000);
+    if (said !== 'ready\n') throw new Error(said);
+    const { pid } = holder.child;
+    const user = isRoot ? [] : ['--user', '--preserve-credentials'];
+    return { pid, enter: ['nsenter', `--target=${pid}`, '--net', ...user] };
+  }
+
+  const bridge = await hold(UNSHARE, 'ip link add br0 up type bridge; ip address add 10.77.0.1/24 dev br0');
+  let last = 1;
+  return {
+    enter: bridge.enter,
+    async addHost() {
+      last += 1;
+      const [address, link] = [`10.77.0.${last}`, `host${last}`];
+      const { enter } = await hold(
+        [...bridge.enter, 'unshare', '--net'],
+        `ip link add eth0 type veth peer name ${link} netns ${bridge.pid}
+         ip address add ${address}/24 dev eth0; ip link set eth0 up`,
+      );
+      await run([...bridge.enter, 'ip', 'link', 'set', link, 'master', 'br0', 'up']);
+      return { address, enter };
+    },
+  };
+}

@@ -1,0 +1,60 @@
+import { generateKeyPairSync, randomUUID } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect } from 'vitest';
+import type { Cleanup } from '../../edge/support.js';
+import type { Network } from '../network.js';
+import { kill, PATIENTLY, run, start } from '../support.js';
+import { need, PATH } from './prepare.js';
+
+/** Runs a script whose `kubectl` reaches the API server. */
+export type Shell = (script: string) => Promise<string>;
+
+/** Every namespace enforces the restricted pod security standard. */
+const ADMISSION = `apiVersion: apiserver.config.k8s.io/v1
+kind: AdmissionConfiguration
+plugins:
+  - name: PodSecurity
+    configuration:
+      apiVersion: pod-security.admission.config.k8s.io/v1
+      kind: PodSecurityConfiguration
+      defaults: { enforce: restricted, warn: restricted }
+`;
+
+const kubeconfig = (token: string): string => `apiVersion: v1
+kind: Config
+current-context: test
+contexts: [{ name: test, context: { cluster: test, user: test } }]
+clusters: [{ name: test, cluster: { server: 'https://127.0.0.1:6443', certificate-authority: tls/apiserver.crt } }]
+users: [{ name: test, user: { token: ${token} } }]
+`;
+
+/** Starts etcd, an API server and its controllers, on the loopback of `network`. */
+export async function startControlPlane(cleanup: Cleanup, folder: string, network: Network): Promise<Shell> {
+  need('etcd', 'kube-apiserver', 'kube-controller-manager', 'kubectl');
+  const token = randomUUID();
+  const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
+  writeFileSync(join(folder, 'accounts.key'), privateKey.export({ type: 'pkcs1', format: 'pem' }));
+  writeFileSync(join(folder, 'tokens.csv'), `${token},admin,1,system:masters\n`);
+  writeFileSync(join(folder, 'admission.yaml'), ADMISSION);
+  writeFileSync(join(folder, 'kubeconfig'), kubeconfig(token));
+  const options = { cwd: folder, env: { PATH, HOME: folder, KUBECONFIG: join(folder, 'kubeconfig') } };
+  const shell: Shell = (script) =>
+    run([...network.enter, 'bash', '--norc', '-eo', 'pipefail', '-c', script], { ...options, timeout: 240_000 });
+  const serve = (line: string) => {
+    const server = start([...network.enter, ...line.split(/\s+/)], options);
+    cleanup.add(() => kill(server));
+    return server;
+  };
+
+  serve('etcd --data-dir=etcd --unsafe-no-fsync');
+  const api = serve(`kube-apiserver --etcd-servers=http://127.0.0.1:2379 --bind-address=127.0.0.1 --cert-dir=tls
+    --advertise-address=10.77.0.1 --service-cluster-ip-range=10.78.0.0/24 --token-auth-file=tokens.csv
+    --service-account-key-file=accounts.key --service-account-signing-key-file=accounts.key
+    --service-account-issuer=test --admission-control-config-file=admission.yaml`);
+  const health = () => shell('kubectl get --raw /readyz').catch(() => api.log().slice(-2000));
+  await expect.poll(health, { ...PATIENTLY, interval: 1000 }).toBe('ok');
+  serve(`kube-controller-manager --kubeconfig=kubeconfig --leader-elect=false --secure-port=0
+    --controllers=statefulset,job,deployment,replicaset,disruption,serviceaccount,garbagecollector,pvc-protection`);
+  return shell;
+}

@@ -1,0 +1,114 @@
+/** The commands of the pages, against a real API server and its controllers. */
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
+import { Cleanup, temporaryFolder } from '../../edge/support.js';
+import { createNetwork } from '../network.js';
+import { blocksOf, PATIENTLY, ROOT } from '../support.js';
+import { startControlPlane, type Shell } from './control-plane.js';
+import { PodRunner } from './pod-runner.js';
+import { need, PACKED } from './prepare.js';
+
+const cleanup = new Cleanup();
+let folder: string;
+let shell: Shell;
+let runner: PodRunner;
+let stopRunner: (() => Promise<void>) | undefined;
+
+/** Runs each line, and returns all that they print. `kubectl exec` would need a kubelet. */
+async function type(...blocks: string[]): Promise<string> {
+  const printed: string[] = [];
+  for (const line of blocks.join('\n').split('\n')) {
+    const [, name, command = ''] = /^kubectl exec (?:deployment\/)?(\S+) -- (.*)/.exec(line) ?? [];
+    const pod = name === undefined ? undefined : [...runner.running].find(([one]) => one.startsWith(name))![1];
+    printed.push(await (pod?.exec('sh', '-c', command) ?? shell(line)));
+  }
+  return printed.join('\n');
+}
+
+const inPod = (ordinal: number, command: string) => type(`kubectl exec zkl-${ordinal} -- ${command}`);
+
+async function allHaveReloaded(what: string): Promise<void> {
+  for (const ordinal of [0, 1, 2])
+    await expect.poll(runner.running.get(`zkl-${ordinal}`)!.log, PATIENTLY).toMatch(new RegExp(`"reloaded".*${what}`));
+}
+
+beforeAll(async () => {
+  need('bwrap', 'curl');
+  folder = await temporaryFolder(cleanup);
+  cpSync(join(ROOT, 'deploy/kubernetes'), join(folder, 'deploy/kubernetes'), { recursive: true });
+  const network = await createNetwork(cleanup);
+  shell = await startControlPlane(cleanup, folder, network);
+  runner = new PodRunner(shell, 'coordination', { cleanup, folder, network, programs: PACKED });
+  stopRunner = runner.run();
+});
+beforeEach(({ onTestFailed }) =>
+  onTestFailed(() => runner.running.forEach(({ log }, name) => console.error(name, log().slice(-2000)))),
+);
+afterAll(async () => {
+  await using _ = cleanup;
+  await stopRunner?.();
+});
+
+it('start the cluster', async () => {
+  expect(await type(...blocksOf('deploy', 'Start the cluster'))).toContain('3 of 3 serve');
+  await shell(`kubectl wait pdb/zkl --for=jsonpath='{.status.disruptionsAllowed}'=1`);
+});
+
+it('the restricted standard refuses a plain pod, and has no warning for the manifests', async () => {
+  await expect(shell('kubectl run plain --image=zkl')).rejects.toThrow('violates PodSecurity');
+  for (const name of ['cluster', 'restore', 'survivor'])
+    await shell(`kubectl apply -k deploy/kubernetes/${name} --server-side --dry-run=server --warnings-as-errors`);
+});
+
+it('let an application in', async () => {
+  const heading = 'Let an application in';
+  const [makeToken = '', handOut = ''] = blocksOf('deploy', heading);
+  const caller = /^ +billing: .*/m.exec(await type(makeToken))![0];
+  const grant = blocksOf('deploy', heading, 'yaml')[0]!.split('\n').at(-1);
+  const file = join(folder, 'secrets/policy.yaml');
+  const policy = readFileSync(file, 'utf8');
+  writeFileSync(file, policy.replace('callers:', `$&\n${caller}`).replace('grants:', `$&\n${grant}`));
+  await type('kubectl create namespace shop', handOut);
+  await allHaveReloaded('policy');
+
+  // The program runs beside a server, with the files of its own Secret.
+  const program = `const { createClient } = require('/opt/zkl');
+    const files = ${await shell(`kubectl get secret zkl-client -n shop -o jsonpath='{.data}'`)};
+    for (const name in files) fs.writeFileSync('/dev/shm/' + name, atob(files[name]));
+    ${blocksOf('deploy', heading, 'js')[0]!.replaceAll("'/zkl/", "'/dev/shm/")}
+    client.create('/invoice').then(() => client.close());`;
+  await runner.running.get('zkl-0')!.exec('node', '--eval', program);
+  expect(await inPod(1, 'zkl ls /billing')).toBe('invoice');
+});
+
+it('renew the certificate, then restart one pod after the other', async () => {
+  await type(...blocksOf('deploy', 'Renew the certificate'));
+  await allHaveReloaded('tls');
+  const before = [...runner.running.values()];
+  await type('kubectl rollout restart statefulset/zkl', 'kubectl rollout status statefulset/zkl');
+  expect(before.map(({ child }) => child.exitCode)).toEqual([0, 0, 0]);
+  expect(await inPod(0, 'zkl status')).toContain('3 of 3 serve');
+});
+
+it('a volume is lost', async () => {
+  await inPod(1, 'touch /data/old-volume');
+  await type(...blocksOf('troubleshoot', 'A volume is lost'));
+  expect(await inPod(1, 'ls /data')).not.toContain('old-volume');
+  expect(await inPod(1, 'zkl ls /billing --server 2')).toBe('invoice');
+});
+
+it('save a backup, and restore it', async () => {
+  expect(await type(...blocksOf('deploy', 'Get at the backups'))).toContain('.zklb');
+  await inPod(0, 'zkl create /billing/not-saved');
+  await type(...blocksOf('deploy', 'Restore a backup'));
+  expect(await inPod(2, 'zkl ls /billing')).toBe('invoice');
+});
+
+it('two of three are lost', async () => {
+  await inPod(0, 'zkl create /billing/survived');
+  await type('kubectl delete pvc data-zkl-1 data-zkl-2 --wait=false', 'kubectl delete pod zkl-1 zkl-2');
+  await type('kubectl wait pod/zkl-0 --for=condition=ready=false --timeout=2m');
+  await type(...blocksOf('troubleshoot', 'Two of three are lost'));
+  expect(await inPod(2, 'zkl ls /billing')).toBe('invoice\nsurvived');
+});

@@ -1,0 +1,84 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import type { IPod } from 'kubernetes-models/v1';
+import { find, type Manifest } from '../manifests.js';
+import { Pods, type Pod, type PodsOptions } from '../pods.js';
+import type { Shell } from './control-plane.js';
+
+/**
+ * Stands in for scheduler and kubelet: it runs the pods that the controllers make in one namespace,
+ * and reports their probes and their ends. It starts no container a second time.
+ */
+export class PodRunner {
+  /** By name. */
+  readonly running = new Map<string, Pod>();
+  readonly #pods: Pods;
+  readonly #kubectl: Shell;
+  #objects: readonly Manifest[] = [];
+  #isStopped = false;
+
+  constructor(shell: Shell, name: string, options: Omit<PodsOptions, 'namespace'>) {
+    this.#kubectl = (words) => shell(`kubectl --namespace ${name} ${words}`);
+    this.#pods = new Pods({
+      ...options,
+      namespace: {
+        name,
+        secret: (secret) => {
+          const data = find(this.#objects, 'Secret', secret)?.data;
+          return data && Object.fromEntries(Object.entries(data).map(([key, value]) => [key, atob(value)]));
+        },
+        configMap: (map) => find(this.#objects, 'ConfigMap', map)?.data,
+        claim: (claim) => this.#claim(claim)?.uid,
+      },
+    });
+  }
+
+  /** @returns What stops it. */
+  run(): () => Promise<void> {
+    const ended = this.#loop();
+    return () => {
+      this.#isStopped = true;
+      return ended;
+    };
+  }
+
+  async #loop(): Promise<void> {
+    while (!this.#isStopped) {
+      const listed = await this.#kubectl('get pods,secrets,configmaps,pvc -o json');
+      this.#objects = (JSON.parse(listed) as { items: Manifest[] }).items;
+      // A pod may be gone since the list was made: the next round sees that.
+      for (const object of this.#objects) if (object.kind === 'Pod') await this.#tend(object).catch(console.warn);
+      await delay(1000);
+    }
+  }
+
+  #claim(name: string) {
+    return find(this.#objects, 'PersistentVolumeClaim', name)?.metadata;
+  }
+
+  async #tend({ metadata, spec, status }: IPod): Promise<unknown> {
+    const name = metadata!.name!;
+    const pod = this.running.get(name);
+    if (metadata?.deletionTimestamp !== undefined) {
+      await pod?.stop();
+      this.running.delete(name);
+      return this.#kubectl(`delete pod ${name} --force --wait=false --ignore-not-found`);
+    }
+    if (spec?.nodeName === undefined) {
+      const claims = spec!.volumes!.flatMap((volume) => volume.persistentVolumeClaim?.claimName ?? []);
+      const isUsable = (claim: string) => this.#claim(claim) && this.#claim(claim)?.deletionTimestamp === undefined;
+      if (!claims.every(isUsable)) return;
+      const binding = { apiVersion: 'v1', kind: 'Binding', metadata: { name }, target: { name: 'node' } };
+      await this.#kubectl(`create -f - <<<'${JSON.stringify(binding)}'`);
+      return this.running.set(name, await this.#pods.start(spec!));
+    }
+    if (pod === undefined) return;
+    pod.refresh();
+    const { exitCode } = pod.child;
+    const phase = exitCode === null ? 'Running' : exitCode === 0 ? 'Succeeded' : 'Failed';
+    const hasProbe = spec.containers[0]?.readinessProbe !== undefined;
+    const ready = exitCode === null && (!hasProbe || (await pod.probe('readinessProbe')) === 200) ? 'True' : 'False';
+    if (phase === status?.phase && ready === status.conditions?.find(({ type }) => type === 'Ready')?.status) return;
+    const patch = { status: { phase, conditions: [{ type: 'Ready', status: ready }] } };
+    return this.#kubectl(`patch pod ${name} --subresource=status -p '${JSON.stringify(patch)}'`);
+  }
+}

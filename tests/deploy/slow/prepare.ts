@@ -1,0 +1,35 @@
+import { existsSync } from 'node:fs';
+import { copyFile, mkdir, rename } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { ROOT, run, succeeds } from '../support.js';
+
+/** What deploy/pack.sh makes. */
+export const PACKED = join(ROOT, 'deploy/image/dist/zkl');
+
+/** For commands of the pages, which have the packed programs on their path. */
+export const PATH = `${PACKED}/bin:${process.env['PATH']}`;
+
+export async function setup(): Promise<void> {
+  if (process.getuid?.() !== 0) throw new Error('These checks make containers: run them as root, on Linux.');
+  if (process.env['KEEP_PACKED'] !== '1') await run([join(ROOT, 'deploy/pack.sh')]);
+}
+
+export function need(...programs: string[]): void {
+  const missing = programs.filter((program) => !succeeds(`command -v ${program}`));
+  if (missing.length > 0) throw new Error(`Install ${missing.join(', ')}: see docs/internals/testing.md.`);
+}
+
+/** Fills a new folder with a small Debian, and this Node.js. The download is kept for next time. */
+export async function unpackDebian(folder: string): Promise<void> {
+  const archive = join(ROOT, 'node_modules/.cache/bookworm.tar');
+  if (!existsSync(archive)) {
+    need('mmdebstrap');
+    await mkdir(dirname(archive), { recursive: true });
+    const options = ['--variant=essential', '--format=tar', '--include=systemd,systemd-sysv,dbus,libstdc++6'];
+    await run(['mmdebstrap', ...options, 'bookworm', `${archive}.part`], { stdio: ['ignore', 'pipe', 'pipe'] });
+    await rename(`${archive}.part`, archive);
+  }
+  await mkdir(folder);
+  await run(['tar', '-xf', archive, '-C', folder, '--exclude=./dev/*']);
+  await copyFile(process.execPath, join(folder, 'usr/local/bin/node'));
+}

@@ -1,0 +1,71 @@
+import { spawn, spawnSync, type ChildProcess, type SpawnOptions } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+export const ROOT = fileURLToPath(new URL('../..', import.meta.url));
+
+/** For `expect.poll`, where each look starts a process. */
+export const PATIENTLY = { timeout: 120_000, interval: 200 };
+
+export const readSource = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
+
+export const succeeds = (script: string): boolean => spawnSync('sh', ['-c', script]).status === 0;
+
+export interface Started {
+  readonly child: ChildProcess;
+  readonly stdout: () => string;
+  /** All that it has written, on both streams. */
+  readonly log: () => string;
+  readonly ended: Promise<number | null>;
+}
+
+export function start([program = '', ...args]: readonly string[], options: SpawnOptions = {}): Started {
+  const child = spawn(program, args, options);
+  let [stdout, log] = ['', ''];
+  child.stdout?.on('data', (text) => (stdout += String(text)));
+  for (const stream of [child.stdout, child.stderr]) stream?.on('data', (text) => (log += String(text)));
+  child.on('error', ({ message }) => (log += message));
+  return { child, stdout: () => stdout, log: () => log, ended: new Promise((done) => child.once('close', done)) };
+}
+
+export function kill({ child, ended }: Started, signal: NodeJS.Signals = 'SIGKILL'): Promise<number | null> {
+  child.kill(signal);
+  return ended;
+}
+
+/** The id of the process that a sandbox has started: bubblewrap hands no signal on. */
+export function childOf({ child: { pid, exitCode, signalCode } }: Started): number | undefined {
+  if ((exitCode ?? signalCode) !== null) return undefined;
+  return Number(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8')) || undefined;
+}
+
+/** Waits for the end of a program. @throws with all that it wrote, unless its exit code is 0. */
+export async function outputOf({ child, stdout, log, ended }: Started): Promise<string> {
+  const code = await ended;
+  if (code !== 0) throw new Error(`exit code ${code} of ${child.spawnargs.slice(-6).join(' ')}\n${log()}`);
+  return stdout().trim();
+}
+
+export const run = (words: readonly string[], options?: SpawnOptions): Promise<string> =>
+  outputOf(start(words, options));
+
+/** The blocks of code in a page of docs/operating, from a heading to the next one. */
+export function blocksOf(page: string, heading: string, language = 'sh'): string[] {
+  const sections = readSource(`docs/operating/${page}.md`).split(/^##+ /m);
+  const section = sections.find((text) => text.startsWith(`${heading}\n`)) ?? '';
+  const blocks = [...section.matchAll(/^```(\w+)\n(.*?)\n```/gms)].filter((block) => block[1] === language);
+  if (blocks.length === 0) throw new Error(`${page}.md has no ${language} below "${heading}"`);
+  return blocks.map((block) => block[2]!);
+}
+
+/** What the Dockerfile tells a container engine. */
+export function imageSettings(): { env: Record<string, string>; entrypoint: string[]; user: string } {
+  const text = readSource('deploy/image/Dockerfile');
+  const variables = [...text.matchAll(/^ENV (\w+)="?(.*?)"?$/gm)];
+  return {
+    env: Object.fromEntries(variables.map(([, name = '', value = '']) => [name, value])),
+    entrypoint: JSON.parse(/^ENTRYPOINT (.*)/m.exec(text)![1]!) as string[],
+    user: /^USER (.*)/m.exec(text)![1]!,
+  };
+}
