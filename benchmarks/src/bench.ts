@@ -1,5 +1,6 @@
 /** `npm run bench -- <what>`: measures clusters of server processes on this machine. */
 import { Command, InvalidArgumentError } from 'commander';
+import { benchBackup } from './bench-backup.js';
 import { benchNames } from './bench-names.js';
 import { benchProfile } from './bench-profile.js';
 import { benchRestart } from './bench-restart.js';
@@ -58,6 +59,16 @@ program
   .description('from a right name in DNS to a server that serves; needs namespaces of Linux')
   .option('--rounds <n>', 'each with a new cluster', positive, 3)
   .action((options: Parameters<typeof benchNames>[0]) => benchNames(options, print));
+program
+  .command('backup')
+  .description('saving a large tree under steady writes, and restoring it')
+  .option('--znodes <n>', 'in the tree', positive, 1_000_000)
+  .option('--rate <n>', 'writes a second', positive, 20_000)
+  .option('--value-bytes <n>', 'of each znode and write', positive, 100)
+  .option('--rounds <n>', 'backups that are saved', positive, 3)
+  .option('--seconds <n>', 'of writes without a backup, before each', positive, 6)
+  .option('--fresh', 'save with --fresh', false)
+  .action((options: Parameters<typeof benchBackup>[0]) => benchBackup(options, print));
 program
   .command('profile')
   .description('where the time of leader, follower and client goes at full load')
