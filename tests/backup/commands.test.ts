@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import type { Client } from '@zkl/client-sdk';
+import { createClient, type Client } from '@zkl/client-sdk';
 import { saveBackup } from '@zkl/client-sdk/backup';
 import { verifyBackup } from '@zkl/server/backup';
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
@@ -65,18 +65,20 @@ it('begins again elsewhere when the server that is read from is killed', async (
   const { leaderId } = await client.cluster.members();
   const asked = leaderId === 1 ? 2 : 1;
   const file = join(folder, 'a.zklb');
-  const saving = saveBackup(client, file);
+  // Of two followers it would take either.
+  await using ofTwo = createClient({ endpoints: [asked, leaderId].map((id) => cluster.members[id]!), discover: false });
+  const saving = saveBackup(ofTwo, file);
   await soon('the first page', async () => {
     const [part] = await readdir(folder);
     return part !== undefined && (await stat(join(folder, part))).size > 0;
   });
   await cluster.stop([asked], 'SIGKILL');
-  expect((await saving).serverId).not.toBe(asked);
+  expect((await saving).serverId).toBe(leaderId);
   expect([await readdir(folder), await textIn(file, '/a')]).toEqual([['a.zklb'], 'first']);
   await cluster.serve([asked], ...SLOW);
 });
 
-it('follows without a gap across its own kill, a dead follower and a new leader', async () => {
+it('follows without a gap across its own kill, dead followers and a new leader', async () => {
   const words = [...backup, 'follow', folder, '--json'];
   const written = new Map<string, bigint>();
   const write = async (value: string) =>
@@ -90,7 +92,7 @@ it('follows without a gap across its own kill, a dead follower and a new leader'
   await using second = startZkl(words);
   await second.line(({ kind }) => kind === 'following');
   const { leaderId } = await client.cluster.members();
-  for (const id of [leaderId === 1 ? 2 : 1, leaderId]) {
+  for (const id of [...[1, 2, 3].filter((other) => other !== leaderId), leaderId]) {
     await cluster.stop([id], 'SIGKILL');
     await write(`without ${id}`);
     await soon('the write to be followed', async () => (await textIn(folder, '/a')) === `without ${id}`);

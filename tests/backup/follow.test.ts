@@ -2,9 +2,10 @@ import { readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promis
 import { join } from 'node:path';
 import type { Client } from '@zkl/client-sdk';
 import { backupSource } from '@zkl/client-sdk/backup';
+import { restoreServer } from '@zkl/server';
 import { followCluster, loadBackup, verifyBackup, type FollowEvent, type FollowOptions } from '@zkl/server/backup';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { Cleanup, startServer, temporaryFolder } from '../edge/support.js';
+import { Cleanup, freePort, startServer, temporaryFolder } from '../edge/support.js';
 import { clientOf, SHORT_LOG, soon, textIn, zxidOf } from './support.js';
 
 vi.setConfig({ testTimeout: 120_000 });
@@ -18,8 +19,8 @@ afterEach(() => cleanup[Symbol.asyncDispose]());
 
 async function start(limits = {}) {
   const dataFolder = await temporaryFolder(cleanup);
-  const { server } = await startServer(cleanup, { dataFolder, limits });
-  const client = clientOf(cleanup, server.address.port);
+  const { server } = await startServer(cleanup, { dataFolder, limits, port: await freePort() });
+  const client = clientOf(cleanup, server.address.port, { messageBytesMax: 32 << 20, timeoutMs: 60_000 });
   await client.create('/a', 'first');
   return { server, client, dataFolder };
 }
@@ -115,6 +116,37 @@ it('keeps so many backups with an unbroken log, and notices a file that is missi
   expect(await verifyBackup(folder)).toMatchObject([{ digest: server.status().digest }]);
   await rm(logs[1]!);
   await expect(verifyBackup(folder)).rejects.toThrow(/the log between .* is missing/);
+});
+
+it('goes on with a cluster that is restored, also a second time from the same moment', async () => {
+  const { client, dataFolder, ...first } = await start();
+  let { server } = first;
+  const options = { dataFolder, port: server.address.port };
+  const follower = await follow(client);
+  const [from = ''] = await filesOf('.zklb');
+  const write = async (text: string): Promise<bigint> => {
+    const { zxid } = await clientOf(cleanup, options.port).set('/a', text);
+    await soon(`"${text}" to be followed`, async () => (await textIn(folder, '/a')) === text);
+    return zxid;
+  };
+  const undone = await write('undone');
+  for (const text of ['restored', 'restored again']) {
+    await server.stop();
+    await restoreServer({ from, wait: false, ...options });
+    ({ server } = await startServer(cleanup, options));
+    await write(text);
+  }
+  await follower.stop();
+  expect(new Set((await verifyBackup(folder)).map(({ head }) => head.history)).size).toBe(3);
+  expect(await textIn(folder, '/a', { zxid: zxidOf(undone) })).toBe('undone');
+});
+
+it('takes the largest value that a cluster can have', async () => {
+  const { client } = await start({ valueBytesMax: 16 << 20, historyBytesMax: 64 << 20 });
+  await catchUp(client);
+  await client.set('/a', new Uint8Array(16 << 20));
+  expect(await catchUp(client)).toEqual(['following']);
+  expect((await textIn(folder, '/a')).length).toBe(16 << 20);
 });
 
 it('refuses a folder that is in use, of another cluster, or of other files', async () => {

@@ -72,6 +72,7 @@ async function save(context: Context, target: string, given: { fresh?: boolean; 
     const hint = 'Name a file. Or send it to a pipe, without --json and outside the shell of zkl.';
     throw new UsageError('a backup is binary, and needs the standard output for itself', hint);
   }
+  if (target === '-' && given.keep !== undefined) throw new UsageError('--keep needs a folder', 'Name one: backups/.');
   const { saveBackup } = await import('@zkl/client-sdk/backup');
   const client = await connection.client();
   const options = { ...given, ...callOptions(context) };
@@ -88,10 +89,11 @@ async function save(context: Context, target: string, given: { fresh?: boolean; 
 /** The program ends with 0 when the reader of its output goes away. Half a backup must not. */
 async function failingAtExit<T>(work: Promise<T>): Promise<T> {
   const onExit = (): void => {
-    process.stderr.write('The backup is not whole: its output has ended early.\n');
+    process.stderr.write('The backup on the standard output is not whole.\n');
     process.exitCode ||= EXIT_FAILED;
   };
   process.once('exit', onExit);
+  // After a failure it stays: the closed pipe may end the program before the error is shown.
   const result = await work;
   process.off('exit', onExit);
   return result;

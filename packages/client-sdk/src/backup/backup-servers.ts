@@ -72,7 +72,10 @@ export class BackupServers {
     // Also what makes the client go on with a cluster that was restored.
     const { leaderId } = await this.#client.cluster.members(options);
     const { route, router } = access;
-    if (route.kind === 'server') return yield await access.find(route.serverId, options);
+    if (route.kind === 'server') {
+      yield await access.find(route.serverId, options);
+      return;
+    }
     if (access.options.discover) await access.learnMembers(options);
     const others = router.endpoints.filter((endpoint) => endpoint !== chosen);
     const rank = ({ serverId }: Endpoint): number => (serverId === leaderId ? 2 : serverId === undefined ? 1 : 0);
