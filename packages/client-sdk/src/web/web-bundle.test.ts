@@ -37,6 +37,14 @@ describe('the entry for browsers', () => {
     expect(gzipSync(outputFiles[0]!.contents).byteLength).toBeLessThanOrEqual(61_000);
   });
 
+  it('has the code for telemetry only in the entry for that, and nothing of OpenTelemetry', async () => {
+    const inputsOf = async (entry: string) => Object.keys((await bundle(entry)).metafile.inputs).join();
+    expect(await inputsOf('./index.ts')).not.toContain('/src/telemetry/');
+    const inputs = await inputsOf('./telemetry.ts');
+    expect(inputs).toContain('/src/telemetry/');
+    expect(inputs).not.toContain('@opentelemetry');
+  });
+
   it('runs where there are the globals of the web only', async () => {
     const { outputFiles } = await bundle('./index.ts', 'iife');
     const { AbortController, AbortSignal, clearTimeout, crypto, fetch, Headers, performance, Response, setTimeout } =
