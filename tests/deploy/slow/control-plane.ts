@@ -1,7 +1,7 @@
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect } from 'vitest';
+import { vi } from 'vitest';
 import type { Cleanup } from '../../edge/support.js';
 import type { Network } from '../network.js';
 import { kill, PATIENTLY, run, start } from '../support.js';
@@ -52,8 +52,9 @@ export async function startControlPlane(cleanup: Cleanup, folder: string, networ
     --advertise-address=10.77.0.1 --service-cluster-ip-range=10.78.0.0/24 --token-auth-file=tokens.csv
     --service-account-key-file=accounts.key --service-account-signing-key-file=accounts.key
     --service-account-issuer=test --admission-control-config-file=admission.yaml`);
-  const health = () => shell('kubectl get --raw /readyz').catch(() => api.log().slice(-2000));
-  await expect.poll(health, { ...PATIENTLY, interval: 1000 }).toBe('ok');
+  const health = () =>
+    shell('kubectl get --raw /readyz').catch(() => Promise.reject(new Error(api.log().slice(-2000))));
+  await vi.waitFor(health, { ...PATIENTLY, interval: 1000 });
   serve(`kube-controller-manager --kubeconfig=kubeconfig --leader-elect=false --secure-port=0
     --controllers=statefulset,job,deployment,replicaset,disruption,serviceaccount,garbagecollector,pvc-protection`);
   return shell;

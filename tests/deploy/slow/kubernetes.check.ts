@@ -21,7 +21,9 @@ async function type(...blocks: string[]): Promise<string> {
   for (const line of blocks.join('\n').split('\n')) {
     const [, name, command = ''] = /^kubectl exec (?:deployment\/)?(\S+) -- (.*)/.exec(line) ?? [];
     const pod = name === undefined ? undefined : [...runner.running].find(([one]) => one.startsWith(name))![1];
-    printed.push(await (pod?.exec('sh', '-c', command) ?? shell(line)));
+    printed.push(
+      await (pod?.exec('sh', '-c', command) ?? shell(line.replace(' apply ', ' apply --warnings-as-errors '))),
+    );
   }
   return printed.join('\n');
 }
@@ -55,10 +57,8 @@ it('start the cluster', async () => {
   await shell(`kubectl wait pdb/zkl --for=jsonpath='{.status.disruptionsAllowed}'=1`);
 });
 
-it('the restricted standard refuses a plain pod, and has no warning for the manifests', async () => {
+it('the restricted standard is in force', async () => {
   await expect(shell('kubectl run plain --image=zkl')).rejects.toThrow('violates PodSecurity');
-  for (const name of ['cluster', 'restore', 'survivor'])
-    await shell(`kubectl apply -k deploy/kubernetes/${name} --server-side --dry-run=server --warnings-as-errors`);
 });
 
 it('let an application in', async () => {
@@ -91,6 +91,15 @@ it('renew the certificate, then restart one pod after the other', async () => {
   expect(await inPod(0, 'zkl status')).toContain('3 of 3 serve');
 });
 
+it('a wrong option stops one pod only, and can be taken back', async () => {
+  await shell('kubectl set env statefulset/zkl ZKL_TLS_MODE=wrong');
+  await expect.poll(() => runner.running.get('zkl-2')?.child.exitCode, PATIENTLY).toBe(2);
+  expect(await inPod(0, 'zkl ls /billing')).toBe('invoice');
+  await type('kubectl apply -k deploy/kubernetes/cluster', 'kubectl delete pod zkl-2 --ignore-not-found');
+  await shell('kubectl rollout status statefulset/zkl');
+  expect(await inPod(2, 'zkl status')).toContain('3 of 3 serve');
+});
+
 it('a volume is lost', async () => {
   await inPod(1, 'touch /data/old-volume');
   await type(...blocksOf('troubleshoot', 'A volume is lost'));
@@ -101,13 +110,17 @@ it('a volume is lost', async () => {
 it('save a backup, and restore it', async () => {
   expect(await type(...blocksOf('deploy', 'Get at the backups'))).toContain('.zklb');
   await inPod(0, 'zkl create /billing/not-saved');
-  await type(...blocksOf('deploy', 'Restore a backup'));
+  const steps = blocksOf('deploy', 'Restore a backup');
+  // As at a second try, the servers are stopped already.
+  await type(...steps[0]!.split('\n').slice(0, 2), ...steps);
   expect(await inPod(2, 'zkl ls /billing')).toBe('invoice');
 });
 
 it('two of three are lost', async () => {
   await inPod(0, 'zkl create /billing/survived');
   await type('kubectl delete pvc data-zkl-1 data-zkl-2 --wait=false', 'kubectl delete pod zkl-1 zkl-2');
+  for (const name of ['zkl-1', 'zkl-2'])
+    await expect.poll(() => runner.running.get(name)?.log(), PATIENTLY).toContain('not_ready');
   await type('kubectl wait pod/zkl-0 --for=condition=ready=false --timeout=2m');
   await type(...blocksOf('troubleshoot', 'Two of three are lost'));
   expect(await inPod(2, 'zkl ls /billing')).toBe('invoice\nsurvived');

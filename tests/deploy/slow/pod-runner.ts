@@ -45,8 +45,7 @@ export class PodRunner {
     while (!this.#isStopped) {
       const listed = await this.#kubectl('get pods,secrets,configmaps,pvc -o json');
       this.#objects = (JSON.parse(listed) as { items: Manifest[] }).items;
-      // A pod may be gone since the list was made: the next round sees that.
-      for (const object of this.#objects) if (object.kind === 'Pod') await this.#tend(object).catch(console.warn);
+      for (const object of this.#objects) if (object.kind === 'Pod') await this.#tend(object).catch(warnUnlessGone);
       await delay(1000);
     }
   }
@@ -56,7 +55,7 @@ export class PodRunner {
   }
 
   async #tend({ metadata, spec, status }: IPod): Promise<unknown> {
-    const name = metadata!.name!;
+    const { name = '', uid } = metadata!;
     const pod = this.running.get(name);
     if (metadata?.deletionTimestamp !== undefined) {
       await pod?.stop();
@@ -67,18 +66,24 @@ export class PodRunner {
       const claims = spec!.volumes!.flatMap((volume) => volume.persistentVolumeClaim?.claimName ?? []);
       const isUsable = (claim: string) => this.#claim(claim) && this.#claim(claim)?.deletionTimestamp === undefined;
       if (!claims.every(isUsable)) return;
-      const binding = { apiVersion: 'v1', kind: 'Binding', metadata: { name }, target: { name: 'node' } };
+      const binding = { apiVersion: 'v1', kind: 'Binding', metadata: { name, uid }, target: { name: 'node' } };
       await this.#kubectl(`create -f - <<<'${JSON.stringify(binding)}'`);
       return this.running.set(name, await this.#pods.start(spec!));
     }
     if (pod === undefined) return;
     pod.refresh();
     const { exitCode } = pod.child;
-    const phase = exitCode === null ? 'Running' : exitCode === 0 ? 'Succeeded' : 'Failed';
+    const goesOn = exitCode === null || spec.restartPolicy === 'Always';
+    const phase = goesOn ? 'Running' : exitCode === 0 ? 'Succeeded' : 'Failed';
     const hasProbe = spec.containers[0]?.readinessProbe !== undefined;
     const ready = exitCode === null && (!hasProbe || (await pod.probe('readinessProbe')) === 200) ? 'True' : 'False';
     if (phase === status?.phase && ready === status.conditions?.find(({ type }) => type === 'Ready')?.status) return;
     const patch = { status: { phase, conditions: [{ type: 'Ready', status: ready }] } };
     return this.#kubectl(`patch pod ${name} --subresource=status -p '${JSON.stringify(patch)}'`);
   }
+}
+
+/** A pod may be gone or replaced since the list was made: the next round sees that. */
+function warnUnlessGone(error: unknown): void {
+  if (!/\((?:NotFound|Conflict)\)/.test(String(error))) console.warn(error);
 }

@@ -4,7 +4,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import { Cleanup, temporaryFolder } from '../../edge/support.js';
 import { createNetwork, type Host } from '../network.js';
 import { blocksOf, childOf, kill, PATIENTLY, ROOT, run, start } from '../support.js';
@@ -38,7 +38,7 @@ async function boot(name: string, enter: readonly string[], names: string): Prom
     if (init === undefined) throw new Error(`${name} does not run: ${container.log()}`);
     return run(['nsenter', `--target=${init}`, '--all', 'sh', '-ec', `cd /srv/deploy/..\n${script}`], { env });
   };
-  await expect.poll(() => machine('systemctl is-active multi-user.target'), PATIENTLY).toBe('active');
+  await vi.waitFor(() => machine('systemctl is-active multi-user.target'), PATIENTLY);
   return machine;
 }
 
