@@ -119,6 +119,9 @@ describe.concurrent('a restore', () => {
     await site.backup('backups/begun-anew.zklb');
     await rm(newer);
     await expect(site.restore(1, site.path('backups'))).rejects.toThrow(`does not continue ${older}`);
+    await site.kill();
+    expect((await site.restore(1, older)).warnings).toEqual(first.warnings);
+    expect((await site.restore(1, older)).warnings).toEqual([]);
   });
 
   it('ends hundreds of sessions, and keeps the parent when it is repeated in place', async ({ expect }) => {

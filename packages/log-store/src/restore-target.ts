@@ -57,15 +57,16 @@ export class RestoreTarget {
     }
   }
 
-  /** The latest epoch that the folder tells of, also in data that were set aside; 0 for none. */
-  async epochMax(): Promise<number> {
-    let { epochMax } = await readStoppedFolder(this.folder);
+  /** Its history, and the latest epoch that it tells of, also in data that were set aside. */
+  async past(): Promise<{ readonly history: string | undefined; readonly epochMax: number }> {
+    const found = await readStoppedFolder(this.folder);
+    let { epochMax } = found;
     for (const name of await readdir(this.folder)) {
       const path = join(this.folder, name);
       if (!EARLIER_DATA.test(name) || !(await readdir(path)).includes(HARD_STATE_FILE)) continue;
       epochMax = Math.max(epochMax, (await readHardState(this.#disk, path)).newest?.acceptedEpoch ?? 0);
     }
-    return epochMax;
+    return { history: found.notes.get('history'), epochMax };
   }
 
   /** Writes the new data beside the old ones, durably, and reads them back. */

@@ -17,7 +17,7 @@ function dataIn(device: MemoryDisk, folder: string): string[] {
   return paths.map((path) => Buffer.from(device.contents(path)).toString());
 }
 
-/** The disk after power was lost at each operation of `work`, with and without what was not synced. */
+/** The disk after power was lost at each operation of `work`, with and without unsynced changes. */
 async function* crashesOf(device: MemoryDisk, work: (disk: Disk, folder: string) => Promise<unknown>) {
   const moments: MemoryDisk[] = [];
   const watched: MemoryDisk = device.fork({ fault: () => void moments.push(watched.fork({})) });

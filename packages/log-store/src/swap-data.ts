@@ -21,7 +21,7 @@ import { namesIn } from './set-aside.js';
  */
 const STEP = /^(out|in) (before-restore-\d+)\n$/;
 
-/** Resolves with the name of the subfolder that has the old data; undefined when there were none. */
+/** Resolves with the name of the subfolder that has the old data; undefined for none. */
 export async function swapData(disk: Disk, folder: string): Promise<string | undefined> {
   let number = 1;
   while ((await namesIn(disk, `${folder}/before-restore-${number}`)).length > 0) number += 1;

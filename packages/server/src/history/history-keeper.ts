@@ -138,6 +138,7 @@ export class HistoryKeeper implements Introductions {
   }
 
   get #withoutVotes(): string | undefined {
+    if (this.status?.role === 'following') return undefined;
     const own = { id: this.#options.options.serverId, empty: !hasLogged(this.status, this.#found) };
     return describeEmptyFolders([own, ...[...this.#met].map(([id, { empty }]) => ({ id, empty }))]);
   }

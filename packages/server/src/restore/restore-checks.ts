@@ -55,7 +55,7 @@ export function warningsOf(
   }
   if (!found.isEpochKnown) {
     warnings.push(
-      'If the cluster was restored before, after this backup was saved, fencing tokens may repeat. ' +
+      'If there was another restore since these data were written, fencing tokens may repeat. ' +
         'Then restore again with --after-epoch and the epoch that the last restore printed.',
     );
   }

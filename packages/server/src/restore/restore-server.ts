@@ -77,7 +77,7 @@ async function prepare(
   const { appliedZxid, timeMs, sessionCount } = state;
   onProgress?.(`Read ${path} up to ${formatZxid(appliedZxid)}, written at ${new Date(timeMs).toISOString()}.`);
 
-  const replacedEpoch = await target.epochMax();
+  const { epochMax: replacedEpoch, history: replacedHistory } = await target.past();
   // A copy in a new folder has no clients yet.
   const hasClients = !copy || replacedEpoch > 0;
   const safeAtMs = stoppedAtMs + (wait && hasClients ? longestTimeoutMs(source, options) : 0);
@@ -90,7 +90,10 @@ async function prepare(
   if (seconds > 0)
     onProgress?.(`Waiting ${seconds} s, until no client believes in a lock of the old cluster any more.`);
   await servers.checkUntil(safeAtMs);
-  const isEpochKnown = copy || kind === 'dataFolder' || replacedEpoch > 0 || afterEpoch !== undefined;
+  // A folder that is new, or whose cluster began anew, knows nothing of restores since the source.
+  const isSameHistory = path === target.folder || (replacedEpoch > 0 && replacedHistory === source.history);
+  const isRestoredSince = replacedEpoch >= appliedZxid.epoch + RESTORE_EPOCHS;
+  const isEpochKnown = copy || afterEpoch !== undefined || isSameHistory || isRestoredSince;
   return {
     source: { kind, path, zxid: zxidToBigint(appliedZxid), timeMs, committedZxid: zxidToBigint(source.committedZxid) },
     dataFolder: target.folder,

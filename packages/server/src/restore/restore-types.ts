@@ -12,7 +12,7 @@ export interface RestoreRequest {
   readonly until?: Date | bigint | string | undefined;
   /**
    * The latest epoch of the old cluster, 0 .. 2,000,000,000: `token >> 32n` of its last fencing
-   * token. It is needed when neither source nor data folder knows of an earlier restore. Default: 0.
+   * token. Give it when neither source nor data folder knows of an earlier restore. Default: 0.
    */
   readonly afterEpoch?: number | undefined;
   /**
@@ -20,7 +20,7 @@ export interface RestoreRequest {
    * all of its clients have stopped. Default: true.
    */
   readonly wait?: boolean | undefined;
-  /** Makes a cluster beside the original, whose clients never take it for theirs. Default: false. */
+  /** Makes a cluster beside the original, whose clients do not move over. Default: false. */
   readonly copy?: boolean | undefined;
   /** Gives the restore up. The data folder then holds what it held before. */
   readonly signal?: AbortSignal | undefined;
