@@ -65,10 +65,13 @@ export async function pathTarget(path: string, keep: number | undefined): Promis
 async function folderTarget(folder: string, keep: number | undefined): Promise<Target> {
   await mkdir(folder, { recursive: true, mode: 0o700 });
   return async (attempt) => {
+    // Only what was there before may go: else two saves at a time remove each other's file.
+    const before = new Set(keep === undefined ? [] : await readdir(folder));
     const saved = await saveFile(join(folder, 'zkl'), attempt, (facts) => join(folder, nameOf(facts)));
     if (keep === undefined) return { ...saved, removed: [] };
     // The new one stays, whatever the clock has said of the others.
-    const others = (await filesLike(folder, prefixOf(saved), BACKUP_ENDING)).filter((path) => path !== saved.path);
+    const alike = await filesLike(folder, prefixOf(saved), BACKUP_ENDING);
+    const others = alike.filter((path) => path !== saved.path && before.has(basename(path)));
     const removed = others.sort().slice(0, Math.max(0, others.length - (keep - 1)));
     for (const path of removed) await rm(path, { force: true });
     return { ...saved, removed };
