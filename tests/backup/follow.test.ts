@@ -86,6 +86,19 @@ it('fetches again what a crash has cut off, and begins anew after damage', async
   await expect(verifyBackup(folder)).rejects.toThrow(`${log} is damaged in bytes`);
 });
 
+it('says what is left of a log whose last write a loss of power has torn', async () => {
+  const { client } = await start();
+  await catchUp(client);
+  const { zxid } = await client.set('/a', 'synced');
+  await catchUp(client);
+  await client.set('/a', 'torn'.repeat(2_000));
+  await catchUp(client);
+  const [log = ''] = await filesOf('.zklw');
+  await writeFile(log, (await readFile(log)).fill(0, 4_096));
+  await expect(loadBackup(folder)).rejects.toThrow(`--until 0x${zxid.toString(16)}`);
+  expect(await textIn(folder, '/a', { zxid: zxidOf(zxid) })).toBe('synced');
+});
+
 it('goes on after the log was purged, and does not hide the gap', async () => {
   const { client, dataFolder } = await start(SHORT_LOG);
   await catchUp(client);

@@ -3,6 +3,7 @@ import { open, rename, writeFile, type FileHandle } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { endOf, formatZxid, sameZxid, type Block, type Zxid } from '@zkl/consensus';
 import { nodeDisk } from '@zkl/log-store';
+import { BackupError } from './backup-error.js';
 import { FRAME, FrameWriter, openingOf, withFrames, type FrameReader } from './frames.js';
 import { beginLog, encodeHead, type LogHead } from './heads.js';
 import { splitRecords } from './records.js';
@@ -29,7 +30,14 @@ export async function decodeLog(frames: FrameReader, wanted: LogHead, visitor: L
   }
   return frames.decoding(async () => {
     let last = head.after;
-    for (let frame = await frames.next(); frame !== undefined; frame = await frames.next()) {
+    // A loss of power may tear the last write. Whoever restores then needs to know what is left.
+    const next = (): ReturnType<FrameReader['next']> =>
+      frames.next().catch((error: unknown) => {
+        if (!(error instanceof BackupError)) throw error;
+        const left = `The log before that is whole, for a restore with --until ${formatZxid(last)}`;
+        throw new BackupError(error.code, `${error.message}. ${left}`);
+      });
+    for (let frame = await next(); frame !== undefined; frame = await next()) {
       if (frame.kind === FRAME.digest) {
         visitor.onDigest?.(frame.body.toString('hex'), last, frames);
         continue;
