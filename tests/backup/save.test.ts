@@ -92,6 +92,21 @@ describe('a backup', () => {
     await expect(saveBackup(client, stallingStream(replaceAll))).rejects.toThrow('the log was purged');
   });
 
+  it('takes a fresh snapshot when that of the server is damaged in its first page', async () => {
+    const dataFolder = join(folder, 'data');
+    const { server } = await startServer(cleanup, { dataFolder });
+    const client = clientOf(cleanup, server.address.port);
+    await client.create('/a', 'rotten');
+    await saveBackup(client, file, { fresh: true });
+    const name = (await readdir(dataFolder)).find((each) => each.startsWith('snapshot-'))!;
+    const bytes = await readFile(join(dataFolder, name));
+    bytes[bytes.indexOf('rotten')]! ^= 1;
+    await writeFile(join(dataFolder, name), bytes);
+    await client.create('/b', '');
+    expect(await saveBackup(client, file)).toMatchObject({ hasLog: false });
+    expect(await textIn(file, '/a')).toBe('rotten');
+  });
+
   it('has the server to itself, and leaves it when it fails or is aborted', async () => {
     await using cluster = await startTestCluster({ servers: 1 });
     const client = cluster.client();

@@ -34,7 +34,7 @@ export async function download(
   access: ClusterAccess,
   endpoint: Endpoint,
   write: (bytes: Uint8Array) => Promise<void>,
-  { fresh, ...options }: CallOptions & { readonly fresh: boolean },
+  { fresh, onBegun, ...options }: CallOptions & { readonly fresh: boolean; readonly onBegun: () => void },
 ): Promise<BackupFacts> {
   const question = { method: BackupService.method.backup, isNew: true, result: (reply: BackupResponse) => reply };
   const ask = (request: MessageInitShape<typeof BackupRequestSchema>, call = options): Promise<BackupResponse> =>
@@ -43,6 +43,7 @@ export async function download(
   let bytes = 0;
   let page = await ask({ fresh, history: access.histories.id });
   const { transfer } = page;
+  onBegun();
   try {
     for (; ; page = await ask({ transfer, offset: BigInt(bytes) })) {
       hash.update(page.data);

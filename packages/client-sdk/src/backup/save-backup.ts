@@ -36,6 +36,7 @@ export async function saveBackup(
   const servers = new BackupServers(client);
   const target = await targetOf(to, options);
   let hasWritten = false;
+  let hasBegun = false;
   const attempt = async (endpoint: Endpoint): Promise<SavedBackup> => {
     try {
       return await target((write) => {
@@ -43,11 +44,11 @@ export async function saveBackup(
           hasWritten = true;
           return write(bytes);
         };
-        return download(servers.access, endpoint, noting, { ...call, fresh });
+        return download(servers.access, endpoint, noting, { ...call, fresh, onBegun: () => (hasBegun = true) });
       });
     } catch (error) {
       // The server has purged its log, or found its snapshot damaged. A new one needs neither.
-      fresh ||= hasWritten && isZklError(error, 'NOT_SYNCED');
+      fresh ||= hasBegun && isZklError(error, 'NOT_SYNCED');
       throw error;
     }
   };

@@ -46,6 +46,19 @@ it('answers without bytes while a snapshot is taken, and hands out each page onc
   expect(await sender.page(id, 0)).toMatchObject({ code: 'BAD_ARGUMENTS' });
 });
 
+it.each([
+  [false, 30],
+  [true, 130],
+])('gives up when its disk hangs (fresh: %s), after %i s for 100 MB', async (isFresh, seconds) => {
+  const { sender, id: unused } = start(() => new Promise(() => undefined));
+  sender.cancel(unused);
+  const id = sender.begin(isFresh, 'ops', 100e6) as string;
+  const ask = async () => (await Promise.all([sender.page(id, 0), vi.advanceTimersByTimeAsync(250)]))[0];
+  for (let asked = 0; asked < 4 * seconds; asked++) expect(await ask()).toEqual({ data: new Uint8Array() });
+  expect(await ask()).toMatchObject({ code: 'NOT_SYNCED' });
+  expect(sender.begin(false, 'ops')).toBeTypeOf('string');
+});
+
 it('tells the reader of a failure, and is free for the next', async () => {
   const { sender, id } = start(() => Promise.reject(new Error('the snapshot is damaged')));
   expect(await sender.page(id, 0)).toMatchObject({ message: 'The backup cannot go on: the snapshot is damaged.' });

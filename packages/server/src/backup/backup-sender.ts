@@ -10,6 +10,10 @@ const ANSWER_MS = 250;
 const YIELD_MS = 5_000;
 /** And after so long in any case: its open snapshot keeps room on the disk. */
 const SILENT_MS_MAX = 300_000;
+/** A page that takes longer is given up: the disk may hang, and another server can do the work. */
+const PAGE_MS_MAX = 30_000;
+/** A fresh snapshot adds the time that the data take at a quarter of the slowest pace. */
+const SNAPSHOT_BYTES_PER_MS = 1_000;
 
 const NO_PAGE: Page = { data: new Uint8Array() };
 const BUSY = rejected('THROTTLED', {
@@ -22,7 +26,11 @@ interface Transfer {
   readonly caller: string | undefined;
   readonly pages: AsyncGenerator<Page, void>;
   readonly timer: NodeJS.Timeout;
+  /** How much longer than the others the first page may take. */
+  readonly snapshotMs: number;
   askedAtMs: number;
+  /** For how long the reader has waited for the page that is coming. */
+  waitedMs: number;
   offset: number;
   isAsked: boolean;
   coming: Promise<Page | Error> | undefined;
@@ -45,8 +53,11 @@ export class BackupSender {
     return this.#sentAtMs;
   }
 
-  /** @returns The id of the transfer. */
-  begin(isFresh: boolean, caller: string | undefined): string | Failure {
+  /**
+   * @param dataBytes - The size of the state.
+   * @returns The id of the transfer.
+   */
+  begin(isFresh: boolean, caller: string | undefined, dataBytes = 0): string | Failure {
     const askedAtMs = performance.now();
     if (this.#transfer !== undefined && askedAtMs - this.#transfer.askedAtMs < YIELD_MS) return BUSY;
     const onSilence = (): void => this.giveUp('its reader fell silent');
@@ -54,7 +65,8 @@ export class BackupSender {
     const id = randomUUID();
     const timer = setTimeout(onSilence, SILENT_MS_MAX).unref();
     const pages = this.#pagesOf(isFresh);
-    this.#transfer = { id, caller, pages, timer, askedAtMs, offset: 0, isAsked: false, coming: undefined };
+    const times = { askedAtMs, waitedMs: 0, snapshotMs: isFresh ? dataBytes / SNAPSHOT_BYTES_PER_MS : 0 };
+    this.#transfer = { id, caller, pages, timer, ...times, offset: 0, isAsked: false, coming: undefined };
     return id;
   }
 
@@ -116,9 +128,14 @@ async function awaitPage(transfer: Transfer): Promise<Page | Error> {
   clearTimeout(timer);
   transfer.isAsked = false;
   if (page !== NO_PAGE) transfer.coming = undefined;
-  return page;
+  transfer.waitedMs = page === NO_PAGE ? transfer.waitedMs + ANSWER_MS : 0;
+  if (transfer.waitedMs <= PAGE_MS_MAX + (transfer.offset === 0 ? transfer.snapshotMs : 0)) return page;
+  return new Error(`no bytes were ready for ${Math.round(transfer.waitedMs / 1_000)} s, so the disk here may hang`);
 }
 
 function broken(reason: string): Failure {
-  return rejected('NOT_SYNCED', { message: `The backup cannot go on: ${reason}.`, hint: 'Begin it again.' });
+  return rejected('NOT_SYNCED', {
+    message: `The backup cannot go on: ${reason.replace(/\.$/, '')}.`,
+    hint: 'Begin it again.',
+  });
 }

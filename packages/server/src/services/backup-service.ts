@@ -42,7 +42,7 @@ export function backupService({ unary, backups, node }: BackupServiceDependencie
       }
       if (transfer === '') {
         await catchUp(context, history);
-        const begun = backups.begin(fresh, permitOf(context)?.identity.caller.name);
+        const begun = backups.begin(fresh, permitOf(context)?.identity.caller.name, unary.state.dataBytes);
         if (typeof begun !== 'string') throw refusal(begun);
         return { transfer: begun };
       }
