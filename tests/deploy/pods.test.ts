@@ -6,7 +6,7 @@ import { Cleanup, temporaryFolder } from '../edge/support.js';
 import { find, kustomize, type Manifest } from './manifests.js';
 import { createNetwork } from './network.js';
 import { canRunPods, Pods, type Namespace, type Pod } from './pods.js';
-import { blocksOf, outputOf, PATIENTLY, ROOT, run, succeeds } from './support.js';
+import { blocksOf, outputOf, PATIENTLY, report, ROOT, run, succeeds } from './support.js';
 
 const cleanup = new Cleanup();
 const objects: Manifest[] = [];
@@ -82,7 +82,7 @@ describe.skipIf(!succeeds('command -v kubectl') || !canRunPods())('pods (need ku
     await apply('cluster');
     pods = new Pods({ cleanup, folder, namespace, programs, network: await createNetwork(cleanup) });
   });
-  beforeEach(({ onTestFailed }) => onTestFailed(() => console.error(servers.map(({ log }) => log()).join('\n'))));
+  beforeEach(({ onTestFailed }) => onTestFailed(() => report(servers.map(({ log }) => log()).join('\n'))));
   afterAll(() => cleanup[Symbol.asyncDispose]());
 
   it('one alone is alive and not ready; three serve ops, and refuse anyone', async () => {

@@ -12,6 +12,8 @@ export const readSource = (path: string): string => readFileSync(join(ROOT, path
 
 export const succeeds = (script: string): boolean => spawnSync('sh', ['-c', script]).status === 0;
 
+export const report = (text: string): void => void process.stderr.write(`${text}\n`);
+
 export interface Started {
   readonly child: ChildProcess;
   readonly stdout: () => string;

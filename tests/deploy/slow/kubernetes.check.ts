@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { Cleanup, temporaryFolder } from '../../edge/support.js';
 import { createNetwork } from '../network.js';
-import { blocksOf, PATIENTLY, ROOT } from '../support.js';
+import { blocksOf, PATIENTLY, report, ROOT } from '../support.js';
 import { startControlPlane, type Shell } from './control-plane.js';
 import { PodRunner } from './pod-runner.js';
 import { need, PACKED } from './prepare.js';
@@ -45,7 +45,7 @@ beforeAll(async () => {
   stopRunner = runner.run();
 });
 beforeEach(({ onTestFailed }) =>
-  onTestFailed(() => runner.running.forEach(({ log }, name) => console.error(name, log().slice(-2000)))),
+  onTestFailed(() => runner.running.forEach(({ log }, name) => report(`${name}: ${log().slice(-2000)}`))),
 );
 afterAll(async () => {
   await using _ = cleanup;

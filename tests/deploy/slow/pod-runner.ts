@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { IPod } from 'kubernetes-models/v1';
 import { find, type Manifest } from '../manifests.js';
 import { Pods, type Pod, type PodsOptions } from '../pods.js';
+import { report } from '../support.js';
 import type { Shell } from './control-plane.js';
 
 /**
@@ -85,5 +86,5 @@ export class PodRunner {
 
 /** A pod may be gone or replaced since the list was made: the next round sees that. */
 function warnUnlessGone(error: unknown): void {
-  if (!/\((?:NotFound|Conflict)\)/.test(String(error))) console.warn(error);
+  if (!/\((?:NotFound|Conflict)\)/.test(String(error))) report(String(error));
 }

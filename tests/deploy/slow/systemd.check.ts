@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import { Cleanup, temporaryFolder } from '../../edge/support.js';
 import { createNetwork, type Host } from '../network.js';
-import { blocksOf, childOf, kill, PATIENTLY, ROOT, run, start } from '../support.js';
+import { blocksOf, childOf, kill, PATIENTLY, report, ROOT, run, start } from '../support.js';
 import { need, PATH, unpackDebian } from './prepare.js';
 
 /** Runs a script on the machine, as root. */
@@ -64,7 +64,7 @@ beforeAll(async () => {
   db1 = await boot('db1', hosts[0]!.enter, names);
   cleanup.add(() => otherMembers[Symbol.asyncDispose]());
 });
-beforeEach(({ onTestFailed }) => onTestFailed(async () => console.error(await db1('journalctl -o cat -n 30'))));
+beforeEach(({ onTestFailed }) => onTestFailed(async () => report(await db1('journalctl -o cat -n 30'))));
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
 it('three machines serve, with the same files', async () => {
