@@ -1,9 +1,11 @@
 // What the servers of a cluster make of a restored one.
+import { openDataFolder } from '@zkl/log-store';
+import { createServerIn } from '@zkl/server/testing';
 import { describe, it, vi } from 'vitest';
 import type * as contradictions from '../../packages/server/src/history/contradictions.js';
 import { endOf, zklServer } from '../edge/server-process.js';
-import { Cleanup } from '../edge/support.js';
-import { Site } from './support.js';
+import { Cleanup, until } from '../edge/support.js';
+import { Site, WAIT_MS } from './support.js';
 
 // A server ends when it was contradicted for half a minute. Here each time counts as four seconds.
 vi.mock('../../packages/server/src/history/contradictions.js', async (original) => {
@@ -64,7 +66,8 @@ describe.concurrent('a restored cluster', () => {
     await site.kill();
     await site.lose([2]);
     const { history, parentHistory = '' } = await site.restore(1, file);
-    const [old] = await Promise.all([site.start(3), site.start(2)]);
+    const [old, empty] = await Promise.all([site.start(3), site.start(2)]);
+    await until('their link', () => empty.status().peers.some(({ connected }) => connected), WAIT_MS);
     await site.start(1);
     await site.agree([1, 2]);
     const end = await old.failed;
@@ -73,6 +76,27 @@ describe.concurrent('a restored cluster', () => {
     await site.lose([3]);
     await site.serve([3], EXISTING);
     expect(await site.list()).toEqual(['/kept']);
+  });
+
+  it('keeps an empty server that has promised from electing an old one', async ({ expect }) => {
+    await using cleanup = new Cleanup();
+    const site = await threeWithData(cleanup);
+    await site.kill();
+    await site.lose([2]);
+    await site.restore(1, site.path(1));
+    await site.start(1);
+    const store = await openDataFolder(site.path(2), { serverId: 2, clusterId: 'zkl' });
+    const install = vi.spyOn(store, 'installSnapshot').mockRejectedValue(new Error('the transfer breaks'));
+    await using empty = await createServerIn({ openStore: () => Promise.resolve(store) }, site.optionsOf(2));
+    await until('its promise', () => install.mock.calls.length > 0, WAIT_MS);
+    await Promise.all([site.kill(), empty.stop({ graceful: false })]);
+
+    site.log.lines.length = 0;
+    await Promise.all([site.start(2, EXISTING), site.start(3)]);
+    await site.logged(/takes part in a quorum|joins no other history.*holds history/);
+    expect(site.log.events('serving')).toEqual([]);
+    await site.start(1);
+    await site.agree([1, 2]);
   });
 
   it('is not joined by a second survivor that somebody else has restored', async ({ expect }) => {
