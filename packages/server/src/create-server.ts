@@ -1,7 +1,7 @@
 import { telemetryProblem, type Telemetry } from '@zkl/wire';
 import { ServerError } from './errors/server-error.js';
 import { createProcessLogger, silentLogger, type Logger } from './observability/logger.js';
-import type { ServerOptionsInput } from './options/define-options.js';
+import type { OrHostname, ServerOptionsInput } from './options/define-options.js';
 import { resolveOptions } from './options/resolve-options.js';
 import { ZklServer } from './zkl-server.js';
 
@@ -30,7 +30,7 @@ export interface CreateServerOptions extends ServerOptionsInput {
  *   PORT_IN_USE, ADDRESS_NOT_AVAILABLE, DATA_FOLDER_IN_USE, DATA_FOLDER_FOREIGN,
  *   DATA_FOLDER_UNUSABLE, DISK, DAMAGE. Then nothing is left running.
  */
-export async function createServer(options: CreateServerOptions): Promise<ZklServer> {
+export async function createServer(options: OrHostname<CreateServerOptions>): Promise<ZklServer> {
   const { logger, telemetry, ...input } = options;
   const resolved = resolveOptions(input);
   const problem = telemetry === undefined ? undefined : telemetryProblem(telemetry);

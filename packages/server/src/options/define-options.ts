@@ -354,7 +354,10 @@ export const optionsSchema = z.strictObject({
 });
 
 /** Options as they are given: everything may be left out. */
-export type ServerOptionsInput = z.input<typeof optionsSchema>;
+export type ServerOptionsInput = Omit<z.input<typeof optionsSchema>, 'serverId'> & { serverId?: number | undefined };
+
+/** Functions also take `serverId: 'hostname'`. Programs read that of the named types as a number. */
+export type OrHostname<Options> = Omit<Options, 'serverId'> & { serverId?: number | 'hostname' | undefined };
 
 /**
  * Options as they are after the schema: types and ranges hold; what depends on one another is

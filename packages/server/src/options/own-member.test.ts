@@ -1,5 +1,6 @@
 import { hostname } from 'node:os';
-import { expect, it } from 'vitest';
+import { expect, expectTypeOf, it } from 'vitest';
+import type { createServer, CreateServerOptions } from '../create-server.js';
 import { loadOptions } from './load-options.js';
 import { parseMembers } from './members.js';
 import { ownMember } from './own-member.js';
@@ -22,6 +23,11 @@ it.each([
   ['db.north', 'servers 4, 5'],
 ])('does not guess for %s', (machine, words) => {
   expect(ownMember(members, machine)).toHaveProperty('problem', expect.stringContaining(words));
+});
+
+it('is taken by createServer, while programs go on reading serverId as a number', () => {
+  expectTypeOf<typeof createServer>().toBeCallableWith({ serverId: 'hostname' });
+  expectTypeOf<CreateServerOptions['serverId']>().toEqualTypeOf<number | undefined>();
 });
 
 it('settles the id, and with it the port; or names where the word came from', () => {

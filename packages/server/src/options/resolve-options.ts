@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import type { ServerId } from '@zkl/consensus';
 import type { z } from 'zod';
-import { optionsSchema, type ParsedOptions, type ServerOptionsInput } from './define-options.js';
+import { optionsSchema, type OrHostname, type ParsedOptions, type ServerOptionsInput } from './define-options.js';
 import { describeOptions } from './describe-options.js';
 import { formatAddress, isLoopback, type Members } from './members.js';
 import { OptionError, type OptionProblem } from './option-error.js';
@@ -31,7 +31,10 @@ const DEFAULT_PORT = 7001;
  * Checks options, fills in the defaults, and settles what depends on one another. Throws
  * OptionError.
  */
-export function resolveOptions(input: ServerOptionsInput, origins: OptionOrigins = new Map()): ServerOptions {
+export function resolveOptions(
+  input: OrHostname<ServerOptionsInput>,
+  origins: OptionOrigins = new Map(),
+): ServerOptions {
   const result = optionsSchema.safeParse(input);
   if (!result.success) throw new OptionError(result.error.issues.flatMap((issue) => problemsOf(issue, input, origins)));
   const options = settle({ ...result.data, serverId: serverIdOf(result.data, origins) });

@@ -4,6 +4,7 @@ import { HISTORY_ID_BYTES } from '@zkl/wire';
 import type { CreateServerOptions } from '../create-server.js';
 import { hexOf, randomId } from '../history/ids.js';
 import { RESTORE_EPOCHS } from '../history/restored-history.js';
+import type { OrHostname } from '../options/define-options.js';
 import { resolveOptions, type ServerOptions } from '../options/resolve-options.js';
 import { zxidToBigint } from '../services/zxid-codec.js';
 import { beginHistory } from './begin-history.js';
@@ -31,7 +32,7 @@ export interface RestoreServerOptions extends CreateServerOptions, RestoreReques
  *   DATA_FOLDER_FOREIGN, DATA_FOLDER_UNUSABLE, DISK, DAMAGE; or the reason of `signal`. Nothing is
  *   lost then, and it may be called again.
  */
-export async function restoreServer(options: RestoreServerOptions): Promise<RestoreReport> {
+export async function restoreServer(options: OrHostname<RestoreServerOptions>): Promise<RestoreReport> {
   const { from, until, afterEpoch, wait, copy, signal, onProgress, logger: _logger, ...input } = options;
   return restore(resolveOptions(input), { from, until, afterEpoch, wait, copy, signal, onProgress });
 }
