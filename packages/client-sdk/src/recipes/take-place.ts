@@ -78,7 +78,7 @@ async function missingAbove(session: Session, folder: string): Promise<string[]>
   return missing;
 }
 
-/** @param missing - Undefined when the folder is expected to be there: that write is half as long. */
+/** @param missing - Undefined when the folder should be there: that write is half as long. */
 function joining(session: Session, terms: PlaceTerms, missing: readonly string[] | undefined): Transaction {
   const { folder, prefix, data = null } = terms;
   const path = `${folder}/${prefix}`;
