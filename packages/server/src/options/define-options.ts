@@ -356,7 +356,7 @@ export const optionsSchema = z.strictObject({
 /** Options as they are given: everything may be left out. */
 export type ServerOptionsInput = Omit<z.input<typeof optionsSchema>, 'serverId'> & { serverId?: number | undefined };
 
-/** Functions also take `serverId: 'hostname'`. Programs read that of the named types as a number. */
+/** Functions also take `serverId: 'hostname'`. In the exported types it is a number. */
 export type OrHostname<Options> = Omit<Options, 'serverId'> & { serverId?: number | 'hostname' | undefined };
 
 /**
