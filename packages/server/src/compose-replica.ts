@@ -7,6 +7,7 @@ import { BackupSender } from './backup/backup-sender.js';
 import type { LeaderDuty } from './coordination.js';
 import { composeHistory } from './history/compose-history.js';
 import type { HistoryKeeper } from './history/history-keeper.js';
+import { isReceived } from './history/restored-history.js';
 import { composeLevels, connectLevels, withLevels } from './levels/compose-levels.js';
 import type { LevelKeeper } from './levels/level-keeper.js';
 import type { Logger } from './observability/logger.js';
@@ -114,6 +115,7 @@ function createNode(
     timing: { tickMs, heartbeatMs, electionTimeoutMs },
     limits: { blockBytesMax, pendingBytesMax, snapshotEveryBytes, snapshotBytesPerSecond },
     emptyFolderVotes: options.initialClusterState === 'always' ? 'always' : 'auto',
+    isReceived: (last) => isReceived(last, parts.logStore),
     beforeVoting: (found) => {
       parts.levels.recall();
       return parts.keeper.beforeVoting(found);

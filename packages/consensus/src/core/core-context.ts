@@ -27,6 +27,8 @@ export interface CoreOptions {
   readonly appendBytes: number;
   /** `always`: a server with an empty folder votes in any cluster (see `Standing`). */
   readonly emptyFolderVotes: 'auto' | 'always';
+  /** See `NodeOptions.isReceived`. */
+  readonly isReceived?: ((last: Zxid) => boolean) | undefined;
   /** @deprecated It has no effect: the tests of this repository switch rules off in its sources. */
   readonly plantedBugs?: ReadonlySet<string> | undefined;
 }
@@ -104,6 +106,11 @@ export class CoreContext {
   get standing(): Standing {
     if (this.#damaged) return 'damaged';
     return this.acceptedEpoch === 0 && this.options.emptyFolderVotes === 'auto' ? 'fresh' : 'voter';
+  }
+
+  /** The epoch of this server's vote. Fresh servers count only for 0: see `countsFor`. */
+  get votedEpoch(): number {
+    return this.currentEpoch === 0 && this.options.isReceived?.(this.last) === true ? 1 : this.currentEpoch;
   }
 
   nextAttempt(): number {

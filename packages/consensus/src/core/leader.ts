@@ -63,7 +63,7 @@ export class Leader {
     this.#ctx = ctx;
     this.#sender = new LearnerSender(ctx);
     this.#guests = new Guests(ctx);
-    this.#electedWith = { leader: ctx.id, epoch: ctx.currentEpoch, zxid: ctx.last };
+    this.#electedWith = { leader: ctx.id, epoch: ctx.votedEpoch, zxid: ctx.last };
     this.#deadline = ctx.now + ctx.ticks.election;
     ctx.learners = this.#learners;
   }

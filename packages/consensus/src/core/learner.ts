@@ -208,7 +208,7 @@ export class Learner {
       attempt: this.attempt,
       epoch: message.epoch,
       counts,
-      currentEpoch: this.#ctx.currentEpoch,
+      currentEpoch: this.#ctx.votedEpoch,
       lastZxid: this.#ctx.last,
       standing: this.#ctx.standing,
     });

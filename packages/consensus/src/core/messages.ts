@@ -30,7 +30,7 @@ export type Message =
 export interface Vote {
   /** 0 is no vote. */
   readonly leader: ServerId;
-  /** currentEpoch of the one voted for. */
+  /** currentEpoch of the one voted for; see `CoreContext.votedEpoch`. */
   readonly epoch: number;
   /** The last *logged* zxid of the one voted for. */
   readonly zxid: Zxid;

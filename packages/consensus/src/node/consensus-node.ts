@@ -155,6 +155,7 @@ export class ConsensusNode<R> {
         inflightBytes: this.#limits.inflightBytes,
         appendBytes: this.#limits.blockBytesMax,
         emptyFolderVotes: this.#options.emptyFolderVotes ?? 'auto',
+        isReceived: this.#options.isReceived,
       },
       {
         ...recovered.hardState,

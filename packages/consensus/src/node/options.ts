@@ -1,5 +1,6 @@
 import type { ServerId } from '../core/server-id.js';
 import type { Ticks } from '../core/timing.js';
+import type { Zxid } from '../core/zxid.js';
 import type { Clock, LogStore, PeerTransport, RecoveredLog, StateMachine } from './ports.js';
 
 /**
@@ -90,6 +91,12 @@ export interface NodeOptions<R> {
    * history.
    */
   readonly emptyFolderVotes?: 'auto' | 'always' | undefined;
+  /**
+   * For a history whose epochs are all above 1: whether a log that ends here came from a leader.
+   * Then that history has begun, even if this server has adopted no epoch, and servers with empty
+   * folders cannot elect this one. Default: no.
+   */
+  readonly isReceived?: ((last: Zxid) => boolean) | undefined;
   /**
    * Called when the log is read, before this server takes part in anything. Resolves with what it
    * has forgotten, in a sentence, if others remember more than it does: it counts for nothing then

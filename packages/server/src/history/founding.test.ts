@@ -27,6 +27,13 @@ function blank(id: number, members: readonly number[], changes: Partial<Party> =
 const WITH_DATA = { empty: false, committed: { epoch: 1, counter: 4 }, currentEpoch: 1 };
 
 describe('servers without data begin no cluster', () => {
+  it('with a guest that was never admitted, when the cluster is said to exist', () => {
+    const members = [1, 2, 3];
+    const founding = new Founding({ id: 1, members, logStore: {}, isForced: false, isExisting: true });
+    expect(founding.refuse(blank(2, members, { ...WITH_DATA, currentEpoch: 0 }))?.code).toBe('WAITS_FOR_DATA');
+    expect(founding.refuse(blank(2, members, WITH_DATA))).toBeUndefined();
+  });
+
   it('while a member had another list when it was heard last, also after a restart', () => {
     const run = folderOf([1, 2, 3]);
     const founding = run();

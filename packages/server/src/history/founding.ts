@@ -106,7 +106,9 @@ export class Founding {
   refuse(theirs: Introduction): PeerError | undefined {
     if (this.#restored.reason !== undefined) return this.#restored.refuse(theirs);
     const { reason } = this;
-    if (reason === undefined || !theirs.knowsItself || !theirs.empty || theirs.currentEpoch > 0) return undefined;
+    if (reason === undefined || !theirs.knowsItself || theirs.currentEpoch > 0) return undefined;
+    // A guest that was never admitted has data and no epoch: with it a cluster would begin, too.
+    if (!theirs.empty && this.#options.isExisting !== true) return undefined;
     return new PeerError(this.#lists.size > 0 ? 'MEMBERS_DIFFER' : 'WAITS_FOR_DATA', reason);
   }
 

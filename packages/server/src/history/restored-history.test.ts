@@ -24,8 +24,8 @@ it('has no link before its choice is on disk, and keeps to it after a restart', 
   await expect.poll(() => first.refuse(restored)).toBeUndefined();
   const second = new RestoredHistory(2, store);
   second.recall();
-  const codes = [restored, old, empty].map((theirs) => second.refuse(theirs)?.code);
-  expect(codes).toEqual([undefined, 'OTHER_HISTORY', 'WAITS_FOR_DATA']);
+  const codes = [restored, old, empty, { ...empty, history: 'aa' }].map((theirs) => second.refuse(theirs)?.code);
+  expect(codes).toEqual([undefined, 'OTHER_HISTORY', 'WAITS_FOR_DATA', 'WAITS_FOR_DATA']);
 });
 
 it('goes over to a second restore of the same server, and to none of another', () => {

@@ -1,4 +1,4 @@
-import type { LogStore, ServerId } from '@zkl/consensus';
+import type { LogStore, ServerId, Zxid } from '@zkl/consensus';
 import { PeerError } from '../peer/peer-error.js';
 import type { Introduction } from './introduction.js';
 import { nameOf, type Party } from './judge.js';
@@ -8,6 +8,18 @@ export const RESTORE_EPOCHS = 65_536;
 
 /** The note: the id of the server, and that of its history. */
 export const RESTORED_NOTE = 'restored-elsewhere';
+
+/** The note of the one folder that the restore has made. */
+export const ORIGIN_NOTE = 'restored-here';
+
+/**
+ * Whether restored data came from a leader. Empty servers must not elect their holder: 1. server 3
+ * gets the snapshot, and stops before it adopts the epoch; 2. servers 1 and 2 commit a write;
+ * 3. server 2 loses its disk; 4. servers 2 and 3 would go on without that write.
+ */
+export function isReceived(last: Zxid, { notes }: Pick<LogStore, 'notes'>): boolean {
+  return last.epoch >= RESTORE_EPOCHS && notes?.has(ORIGIN_NOTE) !== true;
+}
 
 /**
  * Binds a server without data to the first restored history that it finds: it has links only with
@@ -55,7 +67,9 @@ export class RestoredHistory {
   /** Why there is no link with that server. */
   refuse(theirs: Introduction): PeerError | undefined {
     const { reason } = this;
-    if (reason === undefined || (theirs.history === this.#chosen?.history && this.#isDurable)) return undefined;
+    // A server names the history as soon as its snapshot begins to come.
+    const holdsIt = theirs.history === this.#chosen?.history && !theirs.empty;
+    if (reason === undefined || (holdsIt && this.#isDurable)) return undefined;
     if (theirs.empty || theirs.history === this.#chosen?.history) return new PeerError('WAITS_FOR_DATA', reason);
     const other = theirs.history === undefined ? 'a history without an id' : nameOf(theirs.history);
     return new PeerError('OTHER_HISTORY', `${reason}. The server at ${theirs.address} holds ${other}`);

@@ -5,6 +5,7 @@ import { encodeCommand, LEVEL_WITHOUT_POLICY } from '@zkl/wire';
 import { ServerError } from '../errors/server-error.js';
 import { idsOf } from '../history/found-log.js';
 import { newLife } from '../history/ids.js';
+import { ORIGIN_NOTE } from '../history/restored-history.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 
 /** Sessions that one write ends. */
@@ -43,7 +44,7 @@ export function beginHistory(state: ZnodeStateMachine, begun: NewHistory, option
     chunks: state.snapshot(),
     // Servers with empty folders count only for a history that has adopted no epoch.
     hardState: { acceptedEpoch: epoch, currentEpoch: 0 },
-    notes: { history, parent, members: idsOf(options).join(','), life: newLife() },
+    notes: { history, parent, members: idsOf(options).join(','), life: newLife(), [ORIGIN_NOTE]: 'yes' },
     format: level + 1,
     segmentBytes: options.limits.logSegmentBytes,
   };

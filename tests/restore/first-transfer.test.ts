@@ -1,0 +1,75 @@
+// Servers of a restored cluster fail while the empty ones get their data.
+import { setTimeout as delay } from 'node:timers/promises';
+import type { CreateServerOptions, Logger, ZklServer } from '@zkl/server';
+import { describe, it } from 'vitest';
+import { Cleanup, until } from '../edge/support.js';
+import { Site, WAIT_MS } from './support.js';
+
+const EXISTING = { initialClusterState: 'existing' } as const;
+/** Time for a dial and an election. On a busy machine a wrong leader may be missed. */
+const ELECTION_MS = 4_000;
+
+/** Server 1 of three is restored with `/kept`, and so many MB below it. Nothing runs. */
+async function restoredSite(cleanup: Cleanup, megabytes = 0): Promise<Site> {
+  const [alone, site] = [await Site.of(cleanup, 1), await Site.of(cleanup, 3)];
+  await alone.serve([1]);
+  await using client = alone.client();
+  await client.create('/kept');
+  for (let at = 0; at < megabytes; at++) await client.create(`/kept/${at}`, new Uint8Array(1_000_000));
+  await alone.kill();
+  await site.restore(1, alone.path(1));
+  return site;
+}
+
+/** Starts server 3, and resolves when it was killed: with the snapshot, and no adopted epoch. */
+function killWithSnapshot(site: Site): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const logger: Logger = {
+      ...site.log.logger,
+      child: () => logger,
+      info: ({ event }) => void (event === 'snapshot_received' && resolve(site.kill([3]))),
+    };
+    site.start(3, { ...EXISTING, logger }).catch(reject);
+  });
+}
+
+describe.concurrent('the first transfer of restored data', () => {
+  it('is cut off, and those that wait for it begin nothing', async ({ expect }) => {
+    await using cleanup = new Cleanup();
+    const site = await restoredSite(cleanup, 24);
+    const others = await Promise.all([2, 3].map((id) => site.start(id, EXISTING)));
+    const slow: CreateServerOptions = { limits: { snapshotBytesPerSecond: 4 * 1024 * 1024 } };
+    await site.start(1, slow);
+    const isReceiving = (server: ZklServer): boolean => server.status().history.id !== undefined;
+    await until('both transfers', () => others.every(isReceiving), WAIT_MS);
+    await site.kill([1]);
+    await delay(ELECTION_MS);
+    // On a busy machine a transfer may have ended in time.
+    expect(others.map((server) => server.status()).filter(({ caughtUp, znodes }) => caughtUp && znodes === 1)).toEqual(
+      [],
+    );
+    // All have promised an epoch, and the others have adopted none.
+    await site.kill();
+    await site.serve([1, 2, 3], EXISTING);
+    expect(await site.list()).toEqual(['/kept']);
+  });
+
+  it.for(['founder', 'guest'])('does not let a lost disk elect a %s that missed writes', async (third, { expect }) => {
+    await using cleanup = new Cleanup();
+    const site = await restoredSite(cleanup);
+    await (third === 'guest' ? site.serve([1, 2], EXISTING) : site.start(1));
+    await killWithSnapshot(site);
+    // It counts as if it had come in time to be a founder.
+    if (third === 'founder') await site.serve([2], { initialClusterState: 'always' });
+    await site.create('/written');
+    await site.kill();
+    await site.lose([2]);
+    const [empty] = await Promise.all([site.start(2, EXISTING), site.start(3, EXISTING)]);
+    await delay(ELECTION_MS);
+    expect(empty.status()).toMatchObject({ epoch: 0, standing: 'fresh' });
+    // A guest has no vote, so the majority is lost.
+    if (third === 'guest') return;
+    await site.serve([1]);
+    expect(await site.list()).toEqual(['/kept', '/written']);
+  });
+});
