@@ -106,6 +106,22 @@ describe.concurrent('clients across a restore', () => {
     await stranger.client.set('/stranger', 'goes on', { version: 0 });
   });
 
+  it('an old server that comes back alone does not hold clients back', async ({ expect }) => {
+    await using cleanup = new Cleanup();
+    const site = await Site.of(cleanup, 2);
+    await site.serve([1, 2]);
+    const client = site.client();
+    await client.create('/kept');
+    await site.kill();
+    // Server 2 is no member any more, so nothing ends it.
+    const members = { 1: site.members[1]! };
+    await site.restore(1, site.path(1), { members });
+    const old = await site.start(2);
+    await until('its history', () => old.status().history.id !== undefined, WAIT_MS);
+    await site.serve([1], { members });
+    expect((await client.create('/new')).stat.czxid).toBeGreaterThan(65_536n << 32n);
+  });
+
   it('a client does not take a copy for its cluster', async ({ expect }) => {
     await using cleanup = new Cleanup();
     const [site, beside] = [await Site.of(cleanup, 1), await Site.of(cleanup, 1, { clusterId: 'staging' })];

@@ -144,7 +144,7 @@ export class Histories {
             const { isTold, serverId } = endpoint;
             const isSame = isSameHistory(known, told, isTold ? serverId : undefined);
             answers.set(endpoint, { isOwn: !isTold, isSame, told });
-            if (isSame === true) resolve(answers);
+            if (isSame === true && told.leaderId !== 0) resolve(answers);
           }
           if (left === 0) resolve(answers);
         });

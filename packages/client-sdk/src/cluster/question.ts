@@ -8,7 +8,7 @@ import type { ToldHistory } from './told-history.js';
 export class GarbledReply extends Error {}
 
 /** What a reply says beside its result. */
-export interface ReplyView extends ClusterView, Omit<ToldHistory, 'serverId'> {
+export interface ReplyView extends ClusterView, Omit<ToldHistory, 'serverId' | 'leaderId'> {
   /** Absent in replies that have no header. */
   readonly zxid?: bigint;
 }

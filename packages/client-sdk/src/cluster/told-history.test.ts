@@ -69,6 +69,15 @@ describe('what a client goes on with', () => {
     expect(judge(mine, [replaced, replaced, answer({ clusterId: 'newer' })], 3).kind).toBe('replaced');
   });
 
+  it('a backup that has a leader, when the data that it knows have none', () => {
+    const kindOf = (oldLeader: number, told: ToldHistory) =>
+      judge(mine, [answer({ history: known, leaderId: oldLeader }), answer({ history: other, ...told })], 1).kind;
+    expect(kindOf(0, { parentHistory: known, leaderId: 1 })).toBe('restored');
+    expect(kindOf(2, { parentHistory: known, leaderId: 1 })).toBe('stays');
+    expect(kindOf(0, { parentHistory: known, leaderId: 0 })).toBe('stays');
+    expect(kindOf(0, { leaderId: 1 })).toBe('stays');
+  });
+
   it('a backup of its data, as soon as one server has it', () => {
     const restored = { history: other, parentHistory: known };
     expect(judge(mine, [answer({ history: third }), answer(restored)], 5)).toEqual({

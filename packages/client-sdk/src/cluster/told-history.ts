@@ -4,6 +4,8 @@ export interface ToldHistory {
   readonly parentHistory?: Uint8Array;
   readonly clusterId?: string;
   readonly serverId?: number;
+  /** 0: it has no leader. */
+  readonly leaderId?: number;
   readonly members?: readonly { readonly serverId: number; readonly address: string }[];
 }
 
@@ -56,8 +58,10 @@ export interface HistoryAnswer {
  * program's own endpoints name the same.
  */
 export function judge(known: KnownHistory, answers: readonly HistoryAnswer[], ownEndpoints: number): Finding {
-  if (answers.some(({ isSame }) => isSame === true)) return { kind: 'stays' };
   const others = answers.filter(({ isSame }) => isSame === false);
+  // An old server that has come back alone must not keep clients from the restored cluster.
+  const isCopyLed = others.some(({ told }) => told.leaderId !== 0 && isCopyOf(known, told));
+  if (answers.some(({ isSame, told }) => isSame && !(isCopyLed && told.leaderId === 0))) return { kind: 'stays' };
   const copy = others.find(({ told }) => isCopyOf(known, told));
   if (copy !== undefined) return { kind: 'restored', told: copy.told };
   const own = others.filter(({ isOwn }) => isOwn);
