@@ -115,7 +115,8 @@ describe.concurrent('clients across a restore', () => {
     await site.kill();
     // Server 2 is no member any more, so nothing ends it.
     const members = { 1: site.members[1]! };
-    await site.restore(1, site.path(1), { members });
+    const { warnings } = await site.restore(1, site.path(1), { members });
+    expect(warnings).toContainEqual(expect.stringContaining('former members were not asked: 2.'));
     const old = await site.start(2);
     await until('its history', () => old.status().history.id !== undefined, WAIT_MS);
     await site.serve([1], { members });

@@ -1,5 +1,5 @@
 // Restores that are refused, or cut off.
-import { mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, it } from 'vitest';
 import { endOf, NODE_ARGS, ServerProcess } from '../edge/server-process.js';
@@ -126,5 +126,19 @@ describe.concurrent('a restore', () => {
     await site.restore(1, site.path(1));
     await site.serve([1]);
     expect(await site.list()).toEqual(['/later', '/saved']);
+  });
+
+  it('that was killed at its last step is not undone once the server has run', async ({ expect }) => {
+    await using cleanup = new Cleanup();
+    const { site, file } = await stoppedServer(cleanup);
+    await site.restore(1, file);
+    await writeFile(site.path('1/restore-step'), 'in before-restore-1\n');
+    await site.serve([1]);
+    await site.create('/since');
+    await site.kill();
+    await rm(site.path('1/meta'));
+    await site.restore(1, site.path(1));
+    await site.serve([1]);
+    expect(await site.list()).toEqual(['/saved', '/since']);
   });
 });

@@ -19,6 +19,7 @@ import { createHardState, HARD_STATE_ZERO } from './hard-state-file.js';
 import { readIdentity, writeIdentity, type FolderIdentity } from './identity.js';
 import { nodeDisk } from './node-disk.js';
 import type { FileLogStoreOptions } from './options.js';
+import { endSteps } from './swap-data.js';
 
 /** Whose folder it is, and how it is to be kept. */
 export interface DataFolderOptions extends FolderIdentity, Omit<FileLogStoreOptions, 'folder' | 'disk' | 'release'> {
@@ -129,6 +130,8 @@ async function identify(folder: string, { clusterId, serverId }: FolderIdentity)
     return writeIdentity(disk, folder, { clusterId, serverId });
   }
   checkIdentity(folder, found, { clusterId, serverId });
+  // A restore was killed at its last step. If `meta` were lost later, the next one would undo it.
+  if (await exists(`${folder}/${RESTORE_FILE}`)) await endSteps(disk, folder);
 }
 
 /** @throws LogStoreError FOLDER_FOREIGN when files of these names are half of a restore. */

@@ -85,7 +85,8 @@ function noteStep(disk: Disk, folder: string, step: string): Promise<void> {
   return writeAtomically(disk, folder, RESTORE_FILE, Buffer.from(`${step}\n`));
 }
 
-async function endSteps(disk: Disk, folder: string): Promise<void> {
+/** From now on nothing is undone. */
+export async function endSteps(disk: Disk, folder: string): Promise<void> {
   await disk.remove(`${folder}/${RESTORE_FILE}`);
   await disk.syncFolder(folder);
 }

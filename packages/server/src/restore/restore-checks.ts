@@ -39,7 +39,12 @@ export function checkSource({ path, clusterId, state }: Source, options: ServerO
 export function warningsOf(
   source: Source,
   options: ServerOptions,
-  found: { readonly epoch: number; readonly isEpochKnown: boolean; readonly unreached: readonly string[] },
+  found: {
+    readonly epoch: number;
+    readonly isEpochKnown: boolean;
+    readonly isCopy: boolean;
+    readonly unreached: readonly string[];
+  },
 ): string[] {
   const warnings = [...source.warnings];
   const [before, now] = [source.memberIds.toSorted((a, b) => a - b).join(', '), idsOf(options).join(', ')];
@@ -47,6 +52,11 @@ export function warningsOf(
     warnings.push(
       `The members were ${before}, and are ${now} now. If that is a mistake, restore again with --members.`,
     );
+  }
+  // A data folder keeps no addresses.
+  const unasked = source.memberIds.filter((id) => !options.members.has(id) && !source.members.has(id));
+  if (!found.isCopy && unasked.length > 0) {
+    warnings.push(`These former members were not asked: ${unasked.join(', ')}. Make sure that each is stopped.`);
   }
   if (found.unreached.length > 0) {
     warnings.push(

@@ -104,7 +104,12 @@ async function prepare(
     level: state.rules.level,
     znodes: state.znodeCount,
     sessionsEnded: sessionCount,
-    warnings: warningsOf(source, options, { epoch, isEpochKnown, unreached: hasClients ? servers.unreached : [] }),
+    warnings: warningsOf(source, options, {
+      epoch,
+      isEpochKnown,
+      isCopy: copy,
+      unreached: hasClients ? servers.unreached : [],
+    }),
   };
 }
 
