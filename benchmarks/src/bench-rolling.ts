@@ -4,7 +4,7 @@ import { buildProgram } from '../../tests/build/build-program.js';
 import { thisRelease } from '../../tests/upgrade/programs.js';
 import { changeReleases } from '../../tests/upgrade/trial.js';
 
-/** Restarts three servers one by one, the leader last, while clients write, watch and hold a lock. */
+/** Restarts three servers one by one, the leader last, while clients write, watch and lock. */
 export async function benchRolling(
   { rate, rounds }: { readonly rate: number; readonly rounds: number },
   print: (line: string) => void,

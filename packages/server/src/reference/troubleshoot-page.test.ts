@@ -1,4 +1,4 @@
-/** Holds the troubleshooting page against the sources: no message without a row, and no stale row. */
+/** Holds the troubleshooting page against the sources: no message without a row, no stale row. */
 import { readdirSync, readFileSync } from 'node:fs';
 import ts from 'typescript';
 import { expect, it } from 'vitest';
@@ -9,7 +9,7 @@ const sources = new URL('../', import.meta.url);
 const read = (path: string): string => readFileSync(new URL(path, sources), 'utf8');
 const sorted = (texts: readonly string[]): string[] => [...new Set(texts)].sort();
 
-/** The rows below a heading, with the names in their first cell. A row with an empty cell is none. */
+/** The rows below a heading, with the names in their first cell. No cell may be empty. */
 function rowsOf(heading: string): { readonly names: string[]; readonly second: string }[] {
   const page = read('../../../docs/operating/troubleshoot.md');
   const section = page.split('\n## ').find((text) => text.startsWith(heading)) ?? '';
