@@ -41,8 +41,8 @@ export function whyNoNetwork(): string | undefined {
  */
 export class OwnNetwork {
   readonly dns: NameServer;
-  /** `RES_OPTIONS` of the servers that start from now on. */
-  resolverOptions: string | undefined;
+  /** `RES_OPTIONS` of the servers that start from now on; at first as in unit and image. */
+  resolverOptions = 'timeout:1 attempts:2';
   readonly #cleanup: Cleanup;
   readonly #enter: readonly string[];
   readonly #folder: string;

@@ -6,7 +6,6 @@ import { ZklServer } from '../zkl-server.js';
 import { exitWith } from './exit.js';
 import { addOptionFlags, loadProcessOptions } from './option-flags.js';
 import { loadTelemetry } from './telemetry-module.js';
-import { tuneResolver } from './tune-resolver.js';
 
 /** What a second signal exits with. */
 const EXIT_FORCED = 1;
@@ -20,7 +19,6 @@ export function addRunCommand(program: Command): void {
 
 /** Runs until a signal or a failure ends it; then the process ends. */
 async function run({ options, unknownVariables, emptyFile }: LoadedOptions): Promise<void> {
-  tuneResolver();
   const log = createProcessLogger({ level: options.logLevel, format: options.logFormat });
   for (const variable of unknownVariables) {
     log.logger.warn(
