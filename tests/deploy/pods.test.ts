@@ -18,20 +18,22 @@ const namespace: Namespace = {
   // Not the one of the files: its name must stand in one place only.
   name: 'other-name',
   secret: (name) => {
-    if (name !== 'zkl') return undefined;
+    if (name !== 'coord') return undefined;
     const secrets = join(folder, 'secrets');
     return Object.fromEntries(readdirSync(secrets).map((file) => [file, readFileSync(join(secrets, file), 'utf8')]));
   },
   configMap: (name) => find(objects, 'ConfigMap', name)?.data,
-  claim: (name) => (/^data-zkl-\d$/.test(name) || find(objects, 'PersistentVolumeClaim', name) ? name : undefined),
+  claim: (name) => (/^data-coord-\d$/.test(name) || find(objects, 'PersistentVolumeClaim', name) ? name : undefined),
 };
 
+const copyOf = (path: string): string => join(folder, 'deploy/kubernetes', path);
+
 function edit(file: string, from: string, to: string): void {
-  writeFileSync(join(folder, file), readFileSync(join(folder, file), 'utf8').replaceAll(from, to));
+  writeFileSync(copyOf(file), readFileSync(copyOf(file), 'utf8').replaceAll(from, to));
 }
 
 async function apply(name: string): Promise<Manifest[]> {
-  const made = await kustomize(join(folder, name));
+  const made = await kustomize(copyOf(name));
   for (const { metadata } of made) expect(metadata?.namespace).toBe(namespace.name);
   objects.unshift(...made);
   return made;
@@ -62,7 +64,7 @@ async function restore(name: string, emptied: readonly number[]): Promise<void> 
   const job = find(made, 'Job')!.spec!.template.spec!;
   expect(job.containers[0]?.image).toMatch(/^registry\.example\/zkl:/);
   await outputOf(await pods.start(job));
-  for (const ordinal of emptied) rmSync(pods.folderOf(`data-zkl-${ordinal}`), { recursive: true });
+  for (const ordinal of emptied) rmSync(pods.folderOf(`data-coord-${ordinal}`), { recursive: true });
   await startAll();
 }
 
@@ -76,8 +78,11 @@ describe.skipIf(!succeeds('command -v kubectl') || !canRunPods())('pods (need ku
     symlinkSync(process.env['CLI_PROGRAM_UNDER_TEST']!, join(programs, 'bin/zkl'));
     symlinkSync(process.env['ZKL_SERVER_PROGRAM']!, join(programs, 'bin/zkl-server'));
     const [makeSecrets = ''] = blocksOf('deploy', 'Start the cluster')[0]!.split('\n');
-    await run(['sh', '-c', `programs/bin/${makeSecrets.replace('coordination', namespace.name)}`], { cwd: folder });
-    cpSync(join(ROOT, 'deploy/kubernetes'), folder, { recursive: true });
+    await run(['sh', '-c', `programs/bin/${makeSecrets.replace('zkl.coordination', `coord.${namespace.name}`)}`], {
+      cwd: folder,
+    });
+    cpSync(join(ROOT, 'deploy/kubernetes'), copyOf('.'), { recursive: true });
+    await run(['bash', '-c', blocksOf('deploy', 'Take another name')[0]!], { cwd: folder });
     edit('cluster/kustomization.yaml', 'coordination', namespace.name);
     await apply('cluster');
     pods = new Pods({ cleanup, folder, namespace, programs, network: await createNetwork(cleanup) });
@@ -97,7 +102,7 @@ describe.skipIf(!succeeds('command -v kubectl') || !canRunPods())('pods (need ku
 
   it('the CronJob saves a backup, and keeps seven', async () => {
     const job = find(objects, 'CronJob')!.spec!.jobTemplate.spec!.template.spec!;
-    const volume = pods.folderOf('zkl-backups');
+    const volume = pods.folderOf('coord-backups');
     const backups = () => readdirSync(volume).filter((name) => name.endsWith('.zklb'));
     await outputOf(await pods.start(job));
     const [first = ''] = backups();
@@ -117,7 +122,7 @@ describe.skipIf(!succeeds('command -v kubectl') || !canRunPods())('pods (need ku
   it('the Job restores from the last survivor, without the volume of the backups', async () => {
     await zkl(2, 'create', '/survived');
     objects.splice(objects.indexOf(find(objects, 'PersistentVolumeClaim')!), 1);
-    edit('restore/job.yaml', 'hostname: zkl-0', 'hostname: zkl-2');
+    edit('restore/job.yaml', 'hostname: coord-0', 'hostname: coord-2');
     await restore('survivor', [0, 1]);
     expect(await zkl(0, 'ls', '/')).toContain('survived');
   });
