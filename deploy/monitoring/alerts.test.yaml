@@ -188,3 +188,25 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: ill, server_id: '1' }
             exp_annotations: { summary: 'ill: server 1 is open to everybody' }
+  - interval: 1m
+    name: a copy of the log stops; one goes on with another server
+    input_series:
+      - {
+          series: 'zkl_requests_total{cluster_id="a",server_id="1",method="ReadLog",code="OK"}',
+          values: '0+300x5 1500x20',
+        }
+      - {
+          series: 'zkl_requests_total{cluster_id="b",server_id="1",method="ReadLog",code="OK"}',
+          values: '0+300x5 stale',
+        }
+      - {
+          series: 'zkl_requests_total{cluster_id="b",server_id="2",method="ReadLog",code="OK"}',
+          values: '_x5 0+300x20',
+        }
+    alert_rule_test:
+      - { eval_time: 12m, alertname: ZklBackupFollowStopped }
+      - eval_time: 16m
+        alertname: ZklBackupFollowStopped
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster_id: a }
+            exp_annotations: { summary: 'a: nobody copies the log any more' }

@@ -69,6 +69,14 @@ groups:
           and count by (cluster_id) (last_over_time(zkl_backup_sent_timestamp_seconds[1d] offset 26h))
         labels: { severity: warning }
         annotations: { summary: '{{ $labels.cluster_id }}: no backup for a day' }
+      # `zkl backup follow` asks several times a second. After a day it counts as given up.
+      - alert: ZklBackupFollowStopped
+        expr: >-
+          sum by (cluster_id) (rate(zkl_requests_total{method="ReadLog",code="OK"}[1d])) > 0
+          unless sum by (cluster_id) (rate(zkl_requests_total{method="ReadLog",code="OK"}[5m])) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: '{{ $labels.cluster_id }}: nobody copies the log any more' }
       - alert: ZklScrapeFails
         expr: up{job="zkl"} == 0
         for: 5m

@@ -1,4 +1,6 @@
 import { connect } from 'node:net';
+import { createClient as createRpcClient } from '@connectrpc/connect';
+import { BackupService } from '@zkl/protocol';
 import { createClient } from '@zkl/client-sdk';
 import { createClient as createWebClient } from '@zkl/client-sdk/web';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -123,6 +125,11 @@ describe('the metrics of a server', () => {
       'the refusal',
       async () => (await valueOf(1, 'zkl_connections_refused_total', 'unknown-protocol')) === 1,
     );
+  });
+
+  it('count the calls by which an alert knows that the log is followed', async () => {
+    await createRpcClient(BackupService, transportOf(cleanup, portOf(1), 'frames')).readLog({});
+    expect(await valueOf(1, 'zkl_requests_total', 'method="ReadLog",code="OK"')).toBe(1);
   });
 
   it('tell on the leader how many servers count', async () => {

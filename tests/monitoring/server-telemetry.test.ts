@@ -4,7 +4,7 @@ import { createClient } from '@connectrpc/connect';
 import { SpanKind, SpanStatusCode } from '@opentelemetry/api';
 import { createClient as createSdkClient } from '@zkl/client-sdk';
 import { ZnodeService } from '@zkl/protocol';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { startGuarded, WAYS } from '../auth/support.js';
 import { run } from '../cli/run-zkl.js';
 import { connectTo } from '../edge/clients.js';
@@ -85,7 +85,7 @@ describe('the spans of a server', () => {
 });
 
 describe('the telemetry of a server', () => {
-  it('gives the meter every metric that has a value, until it stops', async () => {
+  it('gives the meter every metric that has a value, and a last reading when it stops', async () => {
     const { telemetry, metrics, total } = recordedTelemetry();
     const { server, baseUrl } = await startServer(cleanup, { telemetry });
     await using client = createSdkClient({ endpoints: [baseUrl] });
@@ -96,9 +96,12 @@ describe('the telemetry of a server', () => {
     expect((await metrics()).map(({ descriptor }) => descriptor.name).sort()).toEqual(names.sort());
     expect(await total('zkl_operations_total', { kind: 'create', code: 'OK', server_id: '1' })).toBe(1);
     expect(await total('zkl_operation_duration_seconds', { kind: 'create', cluster_id: 'zkl' })).toBe(1);
-    const uptime = await total('process_uptime_seconds');
+    const removed = vi.spyOn(telemetry.meter, 'removeBatchObservableCallback');
+    await client.create('/b');
     await server.stop();
-    expect(await total('process_uptime_seconds')).toBeLessThanOrEqual(uptime);
+    expect(await total('zkl_operations_total', { kind: 'create', code: 'OK' })).toBe(2);
+    expect(await total('zkl_serving')).toBe(0);
+    expect(removed).toHaveBeenCalledOnce();
   });
 
   it('does so with /metrics switched off, too', async () => {
@@ -108,7 +111,7 @@ describe('the telemetry of a server', () => {
     expect((await fetch(`${baseUrl}/metrics`)).status).toBe(404);
   });
 
-  it.each([...METHODS, 'removeBatchObservableCallback'])('breaks nothing when %s throws', async (method) => {
+  it.each([...METHODS, 'addBatchObservableCallback'])('breaks nothing when %s throws', async (method) => {
     const { telemetry, thrown } = throwingAt(method);
     const { server, baseUrl } = await startServer(cleanup, { telemetry });
     const znodes = createClient(ZnodeService, connectTo(cleanup, baseUrl));
@@ -156,6 +159,8 @@ describe('zkl-server --telemetry-module', () => {
     expect(await server.ended).toBe(0);
     expect(server.stdout).toContain(traceId);
     expect(server.stdout).toContain('zkl_commit_seconds');
+    expect(server.stdout).toContain('zkl_operations_total');
+    expect(server.stdout).not.toContain('unknown_service');
   });
 
   it('takes CommonJS, and does not wait long for a shutdown that hangs', async () => {

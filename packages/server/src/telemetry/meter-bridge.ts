@@ -23,13 +23,32 @@ export function bridgeToMeter(
     if (metric instanceof Gauge) observed.set(meter.createObservableGauge(name, { description }), metric);
     else if (metric instanceof Counter) observed.set(meter.createObservableCounter(name, { description }), metric);
   }
+  return observe(meter, observed, common);
+}
+
+/**
+ * An exporter collects once a minute, and at its shutdown, when the server has stopped. So the end
+ * takes a last reading, which waits for the next collection and keeps nothing of the server alive.
+ */
+function observe(
+  meter: TelemetryMeter,
+  observed: Map<unknown, Counter | Gauge>,
+  common: TelemetryAttributes,
+): () => void {
+  const instruments = [...observed.keys()];
+  const read = () =>
+    Promise.all([...observed].map(async ([instrument, metric]) => ({ instrument, ...(await metric.get()) })));
+  let last: ReturnType<typeof read> | undefined;
   const collect: Parameters<TelemetryMeter['addBatchObservableCallback']>[0] = async (result) => {
-    for (const [instrument, metric] of observed) {
-      const { values } = await metric.get();
+    const isLast = last !== undefined;
+    for (const { instrument, values } of await (last ?? read())) {
       for (const { value, labels } of values) result.observe(instrument, value, { ...labels, ...common });
     }
+    if (isLast) meter.removeBatchObservableCallback(collect, instruments);
   };
-  const instruments = [...observed.keys()];
   meter.addBatchObservableCallback(collect, instruments);
-  return () => quietly(() => meter.removeBatchObservableCallback(collect, instruments));
+  return () => {
+    last ??= read().catch(() => []);
+    observed.clear();
+  };
 }
