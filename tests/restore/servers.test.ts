@@ -3,7 +3,7 @@ import { openDataFolder } from '@zkl/log-store';
 import { createServerIn } from '@zkl/server/testing';
 import { describe, it, vi } from 'vitest';
 import type * as contradictions from '../../packages/server/src/history/contradictions.js';
-import { endOf, zklServer } from '../edge/server-process.js';
+import { endOf, ServerProcess, zklServer } from '../edge/server-process.js';
 import { Cleanup, until } from '../edge/support.js';
 import { Site, WAIT_MS } from './support.js';
 
@@ -83,7 +83,7 @@ describe.concurrent('a restored cluster', () => {
     const site = await threeWithData(cleanup);
     await site.kill();
     await site.lose([2]);
-    await site.restore(1, site.path(1));
+    const { history } = await site.restore(1, site.path(1));
     await site.start(1);
     const store = await openDataFolder(site.path(2), { serverId: 2, clusterId: 'zkl' });
     const install = vi.spyOn(store, 'installSnapshot').mockRejectedValue(new Error('the transfer breaks'));
@@ -95,7 +95,20 @@ describe.concurrent('a restored cluster', () => {
     await Promise.all([site.start(2, EXISTING), site.start(3)]);
     await site.logged(/takes part in a quorum|joins no other history.*holds history/);
     expect(site.log.events('serving')).toEqual([]);
+    await site.kill([2]);
     await site.start(1);
+    const status = [
+      process.env['CLI_PROGRAM_UNDER_TEST']!,
+      '--endpoints',
+      Object.values(site.members).join(),
+      'status',
+    ];
+    const isTold = async (): Promise<boolean> => {
+      const { stdout } = await endOf(new ServerProcess(cleanup, [process.execPath, ...status]));
+      return stdout.includes(`History ${history.slice(0, 8)} is the restored one`);
+    };
+    await until('status to name the restored history', isTold, WAIT_MS);
+    await site.start(2);
     await site.agree([1, 2]);
   });
 

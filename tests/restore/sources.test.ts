@@ -8,7 +8,7 @@ import { ZnodeStateMachine } from '@zkl/state-machine';
 import { describe, it } from 'vitest';
 import { dump } from '../../packages/state-machine/src/testing/dump.js';
 import { startGuarded, transportOf, untilRisen } from '../auth/support.js';
-import { ServerProcess } from '../edge/server-process.js';
+import { endOf, ServerProcess, zklServer } from '../edge/server-process.js';
 import { Cleanup, until } from '../edge/support.js';
 import { contentsOf, Site, WAIT_MS } from './support.js';
 
@@ -77,14 +77,17 @@ describe.concurrent('a restore', () => {
     await site.kill();
 
     const before = await contentsOf(from);
-    const found = [];
-    for (const end of [a.stat.czxid, new Date(b.stat.ctime), undefined]) {
-      expect((await site.restore(1, from, { until: end })).source.kind).toBe(kind);
+    const { stdout } = await endOf(zklServer(cleanup, 'inspect', '--records', from));
+    expect(stdout).toMatch(new RegExp(`0x${a.stat.czxid.toString(16)}  20.*create  "/a"`));
+    const found: string[] = [];
+    for (const end of [a.stat.czxid, new Date(b.stat.ctime), new Date()]) {
+      const onProgress = (step: string): void => void (step.includes('leaves out nothing') && found.push('warned'));
+      expect((await site.restore(1, from, { until: end, onProgress })).source.kind).toBe(kind);
       await site.serve([1]);
       found.push((await site.list()).join(' '));
       await site.kill();
     }
-    expect(found).toEqual(['/a', '/a /b', '/a /b /c /d']);
+    expect(found).toEqual(['/a', '/a /b', 'warned', '/a /b /c /d']);
     for (const end of ['0x900000001', '2001-01-01T00:00Z']) {
       await expect(site.restore(1, from, { until: end })).rejects.toMatchObject({ code: 'CONFIGURATION' });
     }

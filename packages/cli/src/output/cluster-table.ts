@@ -28,6 +28,7 @@ export function formatCluster(rows: readonly ServerRow[], style: Style, columns?
   const first = `THESE SERVERS HAVE DATA OF ${groups.length} HISTORIES, and so are ${groups.length} clusters: see which one is meant, and where the others should be`;
   return [
     style.bad(wrap(first, columns ?? Infinity)),
+    ...restoreNote(groups).map((note) => wrap(note, columns ?? Infinity)),
     ...groups.map((group) => {
       // As many as one of them knows, itself among them.
       const members = (group.rows[0]?.status?.peers.length ?? 0) + 1;
@@ -36,6 +37,17 @@ export function formatCluster(rows: readonly ServerRow[], style: Style, columns?
     }),
     ...(silent.length === 0 ? [] : [`\nno answer\n${tableOf(silent, [], style, columns)}`]),
   ].join('\n');
+}
+
+/** Each restore skips 65,536 epochs, so the upper 16 bits of a zxid count the restores. */
+function restoreNote(groups: readonly HistoryGroup[]): string[] {
+  const restoresOf = ({ rows }: HistoryGroup): number =>
+    Math.max(...rows.map(({ status }) => Number((status?.appliedZxid ?? 0n) >> 48n)));
+  const [last, before] = groups.toSorted((a, b) => restoresOf(b) - restoresOf(a));
+  if (last?.history === undefined || before === undefined || restoresOf(last) === restoresOf(before)) return [];
+  return [
+    `History ${last.history.slice(0, 8)} is the restored one. To go on with it, stop the other servers and move their data folders away. If they have a leader, stop all servers and run the restore again.`,
+  ];
 }
 
 function nameOf({ history, clusterId }: HistoryGroup): string {

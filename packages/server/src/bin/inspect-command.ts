@@ -1,8 +1,10 @@
 import type { Command } from 'commander';
 import { formatZxid, type Zxid } from '@zkl/consensus';
 import { inspectFolder, type FolderInspection, type InspectedSegment, type InspectedSnapshot } from '@zkl/log-store';
+import { isFollowFolder } from '../backup/follow-files.js';
 import { EXIT_CODES } from '../errors/server-error.js';
 import { formatTable } from './format-table.js';
+import { inspectFollowFolder } from './inspect-follow.js';
 import { recordPrinter } from './inspect-records.js';
 
 /** `zkl-server inspect <folder>`: what is in a data folder. Changes nothing; exits with 4 when something is damaged. */
@@ -10,10 +12,11 @@ export function addInspectCommand(program: Command): void {
   program
     .command('inspect')
     .description('print what is in a data folder: identity, epochs, log, snapshots, damage; changes nothing')
-    .argument('<folder>', 'the data folder of a server, which should be stopped')
+    .argument('<folder>', 'the data folder of a server, which should be stopped; or a folder of "zkl backup follow"')
     .option('--json', 'as JSON')
     .option('--records', 'before that, every write in the log: with --json one JSON object on a line each')
     .action(async (folder: string, flags: { json?: boolean; records?: boolean }) => {
+      if (await isFollowFolder(folder)) return inspectFollowFolder(folder, flags);
       const inspection = await inspectFolder(folder, flags.records === true ? recordPrinter(flags.json === true) : {});
       console.log(
         flags.json === true ? JSON.stringify(toJson(inspection), undefined, indentOf(flags)) : describe(inspection),

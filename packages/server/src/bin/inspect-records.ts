@@ -8,7 +8,7 @@ interface WriteRecord {
   /** The leader's clock when it was proposed. */
   readonly time: string;
   readonly leader: number;
-  /** The kind of command, or `malformed`. */
+  /** The kind of command, `malformed`, or `nothing`: a leader's empty block, which has no time. */
   readonly kind: string;
   readonly path?: string;
   /** Null for null data. */
@@ -37,7 +37,8 @@ export function recordsOf(block: Block): WriteRecord[] {
   for (let i = 0, at = 0; i < block.count; i++) {
     const length = at + 4 <= payload.byteLength ? view.getUint32(at, true) : 0;
     const zxid: Zxid = { epoch, counter: block.firstCounter + i };
-    records.push({ zxid: formatZxid(zxid), time, leader, ...describe(decodeCommand(payload, at + 4, length)) });
+    const what = payload.byteLength === 0 ? { kind: 'nothing' } : describe(decodeCommand(payload, at + 4, length));
+    records.push({ zxid: formatZxid(zxid), time, leader, ...what });
     at += 4 + length;
   }
   return records;
@@ -62,7 +63,8 @@ function dataOf(command: Command): { dataBytes?: number | null } {
 function lineOf({ zxid, time, leader, kind, path, dataBytes, clientId, requestId }: WriteRecord): string {
   const size = dataBytes === undefined ? undefined : dataBytes === null ? 'null' : `${dataBytes} bytes`;
   const client = clientId === undefined ? undefined : `${clientId}#${requestId}`;
-  return [zxid, time, `leader ${leader}`, kind, path === undefined ? undefined : JSON.stringify(path), size, client]
+  const when = kind === 'nothing' ? '-'.padEnd(time.length) : time;
+  return [zxid, when, `leader ${leader}`, kind, path === undefined ? undefined : JSON.stringify(path), size, client]
     .filter((part) => part !== undefined)
     .join('  ');
 }

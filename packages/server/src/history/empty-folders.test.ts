@@ -16,3 +16,12 @@ it('is silent where all are empty, or none is', () => {
   expect(describeEmptyFolders(both(true))).toBeUndefined();
   expect(describeEmptyFolders(both(false))).toBeUndefined();
 });
+
+it('advises no second restore after one', () => {
+  expect(
+    describeEmptyFolders([
+      { id: 1, empty: false, currentEpoch: 0 },
+      { id: 2, empty: true },
+    ]),
+  ).toBeUndefined();
+});

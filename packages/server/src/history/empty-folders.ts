@@ -4,6 +4,8 @@ import type { ServerId } from '@zkl/consensus';
 export interface Holding {
   readonly id: ServerId;
   readonly empty: boolean;
+  /** Empty servers do vote for data that have adopted no epoch, as after a restore. */
+  readonly currentEpoch?: number;
 }
 
 /**
@@ -15,7 +17,7 @@ export function describeEmptyFolders(servers: readonly Holding[]): string | unde
     `server${those.length === 1 ? '' : 's'} ${those.map(({ id }) => id).join(', ')}`;
   const empty = servers.filter((server) => server.empty).sort((a, b) => a.id - b.id);
   const holding = servers.filter((server) => !server.empty).sort((a, b) => a.id - b.id);
-  if (empty.length === 0 || holding.length === 0) return undefined;
+  if (empty.length === 0 || holding.every(({ currentEpoch }) => currentEpoch === 0)) return undefined;
   const folders = empty.length === 1 ? 'its data folder is' : 'their data folders are';
   return (
     `no vote for ${named(empty)}: ${folders} empty, and ${named(holding)} can be seen with data. ` +

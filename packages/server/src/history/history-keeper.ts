@@ -138,9 +138,10 @@ export class HistoryKeeper implements Introductions {
   }
 
   get #withoutVotes(): string | undefined {
-    if (this.status?.role === 'following') return undefined;
-    const own = { id: this.#options.options.serverId, empty: !hasLogged(this.status, this.#found) };
-    return describeEmptyFolders([own, ...[...this.#met].map(([id, { empty }]) => ({ id, empty }))]);
+    if (this.status !== undefined && this.status.role !== 'looking') return undefined;
+    const { serverId } = this.#options.options;
+    const all = new Map(this.#met).set(serverId, this.introduce(serverId, false));
+    return describeEmptyFolders([...all].map(([id, told]) => ({ ...told, id })));
   }
 
   introduce(to: ServerId, asks: boolean): Introduction {

@@ -84,3 +84,9 @@ describe('two servers have nothing to do with each other', () => {
     }
   });
 });
+
+it('tells which of two histories is the restored one, and never to empty that', () => {
+  const restored = party(1, { history: Y, committed: { epoch: 65_538, counter: 1 } });
+  expect(judge(party(2, { history: X }), restored)?.message).toMatch(/1 has the restored data.*stop server 2, move/);
+  expect(judge(restored, party(2, { serving: true }))?.message).toContain('run the restore on server 1 again');
+});

@@ -1,6 +1,9 @@
 import { compareZxid, formatZxid, ZXID_ZERO, type ServerId } from '@zkl/consensus';
 import type { Introduction } from './introduction.js';
 
+/** A restore skips so many epochs: more than the lost part of a history can have had. */
+export const RESTORE_EPOCHS = 65_536;
+
 /** Why two servers must have nothing to do with each other. */
 export type DifferenceCode = 'OTHER_HISTORY' | 'TWO_HISTORIES' | 'MEMBERS_DIFFER' | 'LIMITS_DIFFER' | 'LEVEL_UNKNOWN';
 
@@ -109,8 +112,22 @@ function otherHistory(own: Party, theirs: Party): Difference {
   const name = ({ history }: Party): string => (history === undefined ? 'a history without an id' : nameOf(history));
   return {
     code: 'OTHER_HISTORY',
-    message: `server ${own.id} holds ${name(own)} up to ${endOf(own)}, server ${theirs.id} holds ${name(theirs)} up to ${endOf(theirs)}: the data of one of them are not of this cluster. Start the one that does not belong here with an empty data folder, and keep the old one if data are missed`,
+    message: `server ${own.id} holds ${name(own)} up to ${endOf(own)}, server ${theirs.id} holds ${name(theirs)} up to ${endOf(theirs)}: ${adviceFor(own, theirs)}`,
   };
+}
+
+/** The epochs tell which history has more restores behind it, also where no parent is named. */
+function adviceFor(own: Party, theirs: Party): string {
+  const restoresOf = ({ committed }: Party): number => Math.floor(committed.epoch / RESTORE_EPOCHS);
+  if (own.empty || theirs.empty || restoresOf(own) === restoresOf(theirs)) {
+    return 'the data of one of them are not of this cluster. Start the one that does not belong here with an empty data folder, and keep the old one if data are missed';
+  }
+  const [restored, old] = restoresOf(own) > restoresOf(theirs) ? [own, theirs] : [theirs, own];
+  // Old servers that serve have granted locks since the restore has waited.
+  const steps = old.serving
+    ? `stop all servers, move the data folders of the others away, and run the restore on server ${restored.id} again`
+    : `stop server ${old.id}, move its data folder away, and start it again`;
+  return `server ${restored.id} has the restored data, and server ${old.id} has not. To go on with the restore, ${steps}`;
 }
 
 /** The beginning of an id, which is enough to tell two apart. */

@@ -1,10 +1,7 @@
 import type { LogStore, ServerId, Zxid } from '@zkl/consensus';
 import { PeerError } from '../peer/peer-error.js';
 import type { Introduction } from './introduction.js';
-import { nameOf, type Party } from './judge.js';
-
-/** A restore skips so many epochs: more than the lost part of a history can have had. */
-export const RESTORE_EPOCHS = 65_536;
+import { nameOf, RESTORE_EPOCHS, type Party } from './judge.js';
 
 /** The note: the id of the server, and that of its history. */
 export const RESTORED_NOTE = 'restored-elsewhere';

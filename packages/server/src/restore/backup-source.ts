@@ -19,6 +19,7 @@ export async function readBackupSource(kind: 'backup' | 'followFolder', path: st
     clusterId: head.clusterId,
     history: historyId === undefined ? head.history : hexOf(historyId),
     committedZxid: state.appliedZxid,
+    isUntilIdle: until !== undefined && compareZxid(state.appliedZxid, latestZxid) === 0,
     epochMax: Math.max(latestZxid.epoch, beside),
     memberIds: head.members.map(({ id }) => id),
     members: new Map(head.members.map(({ id, address }) => [id, parseAddress(address)])),

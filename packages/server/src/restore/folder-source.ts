@@ -19,7 +19,7 @@ export async function readFolderSource(path: string, configured: ClusterLimits, 
   const folder = await readStoppedFolder(path);
   const { valueBytesMax, sessionsMax } = limitsOf(folder.notes.get('limits')) ?? configured;
   const state = await firstState(folder, { valueBytesMax, sessionsMax }, until);
-  if (state !== undefined) await replay(folder, state, until);
+  const isCut = state !== undefined && (await replay(folder, state, until));
   if (state === undefined || sameZxid(state.appliedZxid, ZXID_ZERO)) throw nothingIn(path, folder, until);
   const end = formatZxid(state.appliedZxid);
   const damage = folder.damage.join('; ');
@@ -40,6 +40,7 @@ export async function readFolderSource(path: string, configured: ClusterLimits, 
     clusterId: folder.identity?.clusterId,
     history: knownHistory(folder, state),
     committedZxid: minZxid(folder.committedZxid, state.appliedZxid),
+    isUntilIdle: until !== undefined && !isCut && damage === '',
     epochMax: folder.epochMax,
     memberIds: folder.notes.get('members')?.split(',').map(Number) ?? [],
     members: new Map(),
@@ -66,12 +67,14 @@ async function firstState(
   return sameZxid(folder.firstZxid, ZXID_ZERO) ? newState() : undefined;
 }
 
-async function replay(folder: StoppedFolder, state: ZnodeStateMachine, until: Until | undefined): Promise<void> {
+/** Resolves with whether writes were left out. */
+async function replay(folder: StoppedFolder, state: ZnodeStateMachine, until: Until | undefined): Promise<boolean> {
   for await (const block of folder.blocksAfter(state.appliedZxid)) {
     const count = writesWanted(block, until);
     if (count > 0) state.apply({ ...block, count }, false);
-    if (count < block.count) return;
+    if (count < block.count) return true;
   }
+  return false;
 }
 
 /** No client knows a history that was restored and never began an epoch: they know its parent. */

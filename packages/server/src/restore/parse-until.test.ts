@@ -4,14 +4,18 @@ import { parseUntil } from './parse-until.js';
 const timeMs = Date.UTC(2026, 2, 14, 9, 30);
 
 it.each(['2026-03-14T09:30:00.000Z', '2026-03-14 10:30+01:00', new Date(timeMs)])('reads the time %s', (given) => {
-  expect(parseUntil(given)).toEqual({ timeMs });
+  expect(parseUntil(given, timeMs)).toEqual({ timeMs });
 });
 
-it.each(['0x1000100000002', 0x1_0001_0000_0002n])('reads the zxid %s', (given) => {
-  expect(parseUntil(given)).toEqual({ zxid: { epoch: 65_537, counter: 2 } });
+it.each(['0x1000100000002', '65537:2', 0x1_0001_0000_0002n])('reads the zxid %s', (given) => {
+  expect(parseUntil(given, timeMs)).toEqual({ zxid: { epoch: 65_537, counter: 2 } });
 });
 
 it.each(['', '14:30', '1773480600', '2026-03-14T09:30', '2026-02-30T09:30Z', '2026-03-14T25:00Z', '0x0', -1n])(
   'refuses "%s"',
-  (given) => expect(() => parseUntil(given)).toThrow('give a time with its zone'),
+  (given) => expect(() => parseUntil(given, timeMs)).toThrow('give a time with its zone'),
 );
+
+it('refuses a time in the future', () => {
+  expect(() => parseUntil('2026-03-14T10:00Z', timeMs)).toThrow('is in the future');
+});

@@ -3,7 +3,7 @@ import { RestoreTarget } from '@zkl/log-store';
 import { HISTORY_ID_BYTES } from '@zkl/wire';
 import type { CreateServerOptions } from '../create-server.js';
 import { hexOf, randomId } from '../history/ids.js';
-import { RESTORE_EPOCHS } from '../history/restored-history.js';
+import { RESTORE_EPOCHS } from '../history/judge.js';
 import type { OrHostname } from '../options/define-options.js';
 import { resolveOptions, type ServerOptions } from '../options/resolve-options.js';
 import { zxidToBigint } from '../services/zxid-codec.js';
@@ -44,7 +44,7 @@ export async function restore(options: ServerOptions, request: RestoreRequest): 
   let outcome = 'Nothing was restored, and no data were changed';
   try {
     checkRequest(request);
-    const until = request.until === undefined ? undefined : parseUntil(request.until);
+    const until = request.until === undefined ? undefined : parseUntil(request.until, Date.now());
     found = await findSource(request.from, options, until);
     target = await RestoreTarget.open(options.dataFolder, options);
     const report = await prepare(found, target, options, request);
@@ -77,6 +77,7 @@ async function prepare(
   const { state, kind, path } = source;
   const { appliedZxid, timeMs, sessionCount } = state;
   onProgress?.(`Read ${path} up to ${formatZxid(appliedZxid)}, written at ${new Date(timeMs).toISOString()}.`);
+  if (source.isUntilIdle) onProgress?.('warning: --until leaves out nothing: the source has no later write.');
 
   const { epochMax: replacedEpoch, history: replacedHistory } = await target.past();
   // A copy in a new folder has no clients yet.

@@ -13,6 +13,8 @@ export interface Source {
   readonly history: string | undefined;
   /** Later writes may or may not have been acknowledged. */
   readonly committedZxid: Zxid;
+  /** An end was asked for, and there is no write after it. */
+  readonly isUntilIdle: boolean;
   /** The latest epoch that it tells of, also beyond what is restored. */
   readonly epochMax: number;
   /** Of the old cluster. Each is empty or 0 when the source does not tell. */
