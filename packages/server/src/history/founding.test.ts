@@ -27,9 +27,9 @@ function blank(id: number, members: readonly number[], changes: Partial<Party> =
 const WITH_DATA = { empty: false, committed: { epoch: 1, counter: 4 }, currentEpoch: 1 };
 
 describe('servers without data begin no cluster', () => {
-  it('with a guest that was never admitted, when the cluster is said to exist', () => {
+  it.each([true, false])('with a guest that was never admitted (said to exist: %s)', (isExisting) => {
     const members = [1, 2, 3];
-    const founding = new Founding({ id: 1, members, logStore: {}, isForced: false, isExisting: true });
+    const founding = new Founding({ id: 1, members, logStore: {}, isForced: false, isExisting });
     expect(founding.refuse(blank(2, members, { ...WITH_DATA, currentEpoch: 0 }))?.code).toBe('WAITS_FOR_DATA');
     expect(founding.refuse(blank(2, members, WITH_DATA))).toBeUndefined();
   });

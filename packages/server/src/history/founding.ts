@@ -31,6 +31,8 @@ export interface FoundingOptions {
  *   corrected list; 3. the first two see no other list, and begin a cluster of their own;
  * - once it has seen data of its cluster that nobody serves: 1. the folders of two of three servers
  *   are lost; 2. the third one is stopped; 3. the two begin without the data that it has;
+ * - with a guest that has data and was never admitted: 1. server 3 stops as a guest; 2. servers 1
+ *   and 2 commit a write; 3. server 2 loses its disk; 4. servers 2 and 3 go on without that write;
  * - when the operator has said that the cluster exists, or once it has found a restored history.
  *
  * A cluster begins among servers that have nothing, and only then do these need links with each
@@ -105,10 +107,14 @@ export class Founding {
   /** Why there is no link between this server, which has no data, and that one. */
   refuse(theirs: Introduction): PeerError | undefined {
     if (this.#restored.reason !== undefined) return this.#restored.refuse(theirs);
+    if (!theirs.knowsItself || theirs.currentEpoch > 0) return undefined;
+    if (!theirs.empty) {
+      if (this.#options.isForced) return undefined;
+      const why = `server ${this.#options.id} has no data, and those at ${theirs.address} may lack writes: both wait for a leader`;
+      return new PeerError('WAITS_FOR_DATA', why);
+    }
     const { reason } = this;
-    if (reason === undefined || !theirs.knowsItself || theirs.currentEpoch > 0) return undefined;
-    // A guest that was never admitted has data and no epoch: with it a cluster would begin, too.
-    if (!theirs.empty && this.#options.isExisting !== true) return undefined;
+    if (reason === undefined) return undefined;
     return new PeerError(this.#lists.size > 0 ? 'MEMBERS_DIFFER' : 'WAITS_FOR_DATA', reason);
   }
 

@@ -14,7 +14,7 @@
  * - `OTHER_HISTORY`, `TWO_HISTORIES`, `MEMBERS_DIFFER`, `LIMITS_DIFFER`, `LEVEL_UNKNOWN`: the two
  *   do not belong together (see `judge`).
  * - `NOT_PREPARED`: the data folder of one is prepared for a level, and the other's is about to be.
- * - `WAITS_FOR_DATA`: neither of the two has data, and one has seen some that must not be left behind.
+ * - `WAITS_FOR_DATA`: neither has all data, and one has seen some that must not be left behind.
  * - `TLS_FAILED`: a certificate is not trusted, or only one of the two speaks TLS.
  *
  * Seen by one side only: `CONNECT_FAILED`, `HANDSHAKE_TIMEOUT`, `LINK_CLOSED`, `LINK_SILENT` (nothing was heard for too long),
