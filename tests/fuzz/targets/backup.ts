@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { ServerError } from '@zkl/server';
 import { BackupError } from '@zkl/server/backup';
 import fc from 'fast-check';
 import { decodeBackup } from '../../../packages/server/src/backup/backup-file.js';
@@ -6,7 +7,8 @@ import { FRAME, FrameWriter } from '../../../packages/server/src/backup/frames.j
 import { beginLog } from '../../../packages/server/src/backup/heads.js';
 import { decodeLog } from '../../../packages/server/src/backup/log-file.js';
 import { framesOf, recorded } from '../../../packages/server/src/backup/test-frames.js';
-import { codeOf, must, type FuzzTarget } from '../engine/target.js';
+import { parseUntil } from '../../../packages/server/src/restore/parse-until.js';
+import { bytesOfText, codeOf, must, textOf, type FuzzTarget } from '../engine/target.js';
 
 const [BACKUP, LOG] = [recorded('zklb'), recorded('zklw')];
 
@@ -38,7 +40,26 @@ function target(name: string, file: string, valid: Buffer, read: (input: Uint8Ar
   };
 }
 
+const NOW_MS = Date.UTC(2026, 5, 1);
+
+const until: FuzzTarget = {
+  name: 'restore-until',
+  covers: ['packages/server/src/restore/parse-until.ts'],
+  valid: fc.constantFrom('2026-03-14T09:30:00Z', '2026-02-28 23:59+01:00', '0x100000002', '31:700').map(bytesOfText),
+  run: (input) => {
+    try {
+      const read = parseUntil(textOf(input), NOW_MS);
+      if ('timeMs' in read) must(read.timeMs >= 0 && read.timeMs <= NOW_MS, 'a time that no log can have');
+      else must(Math.max(read.zxid.epoch, read.zxid.counter) < 2 ** 32, 'a zxid that no log can have');
+      return 'ok';
+    } catch (error) {
+      return codeOf(error, ServerError);
+    }
+  },
+};
+
 export const backupTargets: readonly FuzzTarget[] = [
+  until,
   target('backup-file', 'backup-file', BACKUP, async (input) => {
     const { state } = await decodeBackup(framesOf(input));
     must(BACKUP.includes(`"digest":"${state.digest}"`), 'a state was restored that was never saved');

@@ -93,7 +93,7 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
   bug('watch-splits-a-transaction', 10, ['watches-are-slices'], WATCHING),
   bug('watch-tells-another-previous-value', 20, ['watches-are-slices'], WATCHING),
   bug('watch-resets-without-snapshot', 20, ['watches-are-slices'], WATCHING),
-  bug('slow-reader-loses-events', 10, ['watches-are-slices', 'events-come-first'], WATCHING),
+  bug('slow-reader-loses-events', 10, ['watches-are-slices', 'events-come-first'], WATCHING, 3),
   bug(
     'full-queue-wakes-nobody',
     10,
@@ -187,7 +187,7 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
   ),
   bug('limits-not-compared', 10, ['slips-are-noticed'], { ...MISTAKEN, slips: ['otherLimits'] }),
   bug('id-drawn-while-one-is-away', 10, ['no-unexplained-end', 'no-unexpected-error', 'liveness'], UPGRADED),
-  bug('snapshot-without-its-id', 10, ['no-unexplained-end', 'liveness'], { ...UPGRADED, upgrades: false }, 12),
+  bug('snapshot-without-its-id', 10, ['no-unexplained-end', 'liveness'], { ...UPGRADED, upgrades: false }, 13),
   bug('id-told-before-it-is-committed', 5, ['no-unexplained-end', 'liveness'], FOUNDER_LOST),
   bug('marks-without-time', 5, ['histories-never-mix'], {
     servers: 3,
