@@ -90,7 +90,7 @@ export class Coordination {
         pieceBytes: bounds?.snapshotPieceBytes,
       },
     });
-    this.#joins = new JoinBatcher(state, measures?.timingCommits(propose) ?? propose, bounds?.joinWaitMs);
+    this.#joins = new JoinBatcher(state, node, measures?.timingCommits(propose) ?? propose, bounds?.joinWaitMs);
     this.#attachments = new Attachments((session) => state.session(session) !== undefined);
     this.#expirer = this.#makeExpirer();
     this.#endings = new SessionEndings({

@@ -4,6 +4,8 @@ import { varintLength, writeVarint, zigzag } from './varint.js';
 
 /** Beyond what is asked for: what ends a large part must not make the buffer grow again. */
 const SPARE_BYTES = 64;
+/** Its length takes one byte whatever its characters are, so it need not be counted first. */
+const SHORT_TEXT_MAX = 42;
 
 /**
  * Scalars into a buffer that grows, little-endian. Reused: `reset` begins anew, and `bytes` up to
@@ -81,6 +83,13 @@ export class ByteWriter {
 
   /** A text, its length in bytes as a varint before it. */
   text(text: string): void {
+    if (text.length <= SHORT_TEXT_MAX) {
+      this.reserve(1 + 3 * text.length);
+      const start = this.length + 1;
+      this.length = writeUtf8(text, this.bytes, start);
+      this.bytes[start - 1] = this.length - start;
+      return;
+    }
     const length = utf8Length(text);
     this.varint(length);
     this.reserve(length);

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { ByteWriter } from './byte-writer.js';
 import { countCodePoints, readUtf8, utf8Length, writeUtf8 } from './utf8.js';
 
 function encode(text: string): Uint8Array {
@@ -16,6 +17,17 @@ describe('UTF-8', () => {
         expect([...encode(text)]).toEqual([...new TextEncoder().encode(text)]);
       }),
     );
+  });
+
+  it.each(['a', 'é', '€', '😀', '\ud800'])('has its length before it, for any number of %j', (unit) => {
+    for (let count = 0; count < 140; count += 1) {
+      const [written, expected] = [new ByteWriter(1), new ByteWriter(1)];
+      written.text(unit.repeat(count));
+      const bytes = new TextEncoder().encode(unit.repeat(count));
+      expected.varint(bytes.length);
+      expected.raw(bytes);
+      expect(written.bytes.subarray(0, written.length)).toEqual(expected.bytes.subarray(0, expected.length));
+    }
   });
 
   it('is read back as it was written', () => {

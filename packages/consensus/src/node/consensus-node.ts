@@ -248,6 +248,12 @@ export class ConsensusNode<R> {
     return this.#pending.bytes + this.#writes.bytes;
   }
 
+  /** `due`: a write that is proposed now shares a round. `underWay`: it would come after one. */
+  get round(): 'due' | 'underWay' | 'none' {
+    if (this.#writes.count > 0) return 'due';
+    return this.#pending.count > 0 ? 'underWay' : 'none';
+  }
+
   /** True once the log is read and this server takes part. */
   get isTakingPart(): boolean {
     return this.#core !== undefined;

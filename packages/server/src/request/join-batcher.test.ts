@@ -1,7 +1,7 @@
 import { encodeCommand, type TransactionOperation } from '@zkl/wire';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { TestTree } from '../watch/test-tree.js';
-import { JOIN_WAIT_MS, JoinBatcher, JOINS_MAX } from './join-batcher.js';
+import { JOIN_WAIT_MS, JOIN_WAITS_MAX, JoinBatcher, JOINS_MAX, type Rounds } from './join-batcher.js';
 
 const OTHER = encodeCommand({ kind: 'delete', path: '/other', expectedVersion: -1 });
 
@@ -16,6 +16,7 @@ const transaction = (then: TransactionOperation[], otherwise: TransactionOperati
   encodeCommand({ kind: 'transaction', compares: [], then, else: otherwise });
 
 let proposed: Uint8Array[];
+let node: { round: Rounds['round'] };
 let batcher: JoinBatcher;
 const propose = (operation: Uint8Array) => batcher.propose(operation, () => undefined);
 
@@ -24,7 +25,8 @@ beforeEach(() => {
   const tree = new TestTree();
   for (const path of ['/busy', '/busy/1', '/busy/2', '/held', '/held/1']) tree.create(path);
   proposed = [];
-  batcher = new JoinBatcher(tree.state, (operation) => void proposed.push(operation));
+  node = { round: 'none' };
+  batcher = new JoinBatcher(tree.state, node, (operation) => void proposed.push(operation));
 });
 afterEach(() => vi.useRealTimers());
 
@@ -43,6 +45,30 @@ it('proposes them when the first one has waited its time', () => {
   propose(transaction(steps('/busy')));
   vi.advanceTimersByTime(1);
   expect(proposed).toHaveLength(2);
+});
+
+it('gives a release its time after a slow round', () => {
+  node.round = 'underWay';
+  propose(transaction(steps('/busy')));
+  vi.advanceTimersByTime(3 * JOIN_WAIT_MS - 1);
+  node.round = 'none';
+  vi.advanceTimersByTime(JOIN_WAIT_MS);
+  expect(proposed).toEqual([]);
+  vi.advanceTimersByTime(1);
+  expect(proposed).toHaveLength(1);
+});
+
+it('does not wait for a round that never ends', () => {
+  node.round = 'underWay';
+  propose(transaction(steps('/busy')));
+  vi.advanceTimersByTime(JOIN_WAITS_MAX * JOIN_WAIT_MS);
+  expect(proposed).toHaveLength(1);
+});
+
+it('adds a join to a round that begins anyway', () => {
+  node.round = 'due';
+  propose(transaction(steps('/busy')));
+  expect(proposed).toHaveLength(1);
 });
 
 it('lets only a few wait', () => {

@@ -180,7 +180,7 @@ export class ColumnStore implements ZnodeStore {
   }
 
   /** Takes an insert back: `family` is what the parent's row held. */
-  uninsert(slot: number, parent: number, family: Int32Array): void {
+  uninsert(slot: number, parent: number, family: readonly number[]): void {
     const { rows } = this.table;
     this.take(slot, parent);
     rows.set(parent, f.CHILD_COUNT, rows.get(parent, f.CHILD_COUNT) - 1);
@@ -188,7 +188,7 @@ export class ColumnStore implements ZnodeStore {
   }
 
   /** Takes a set back: `words` are the data fields as they were. */
-  unset(slot: number, words: Int32Array, value: Uint8Array): void {
+  unset(slot: number, words: readonly number[], value: Uint8Array): void {
     const { table } = this;
     const length = words[f.DATA_LENGTH - f.DATA]!;
     if (this.quotas.count !== 0) {
@@ -202,7 +202,7 @@ export class ColumnStore implements ZnodeStore {
   }
 
   /** Takes a removal back: the node gets the slot it had. */
-  unremove(node: RemovedNode, parent: number, family: Int32Array): void {
+  unremove(node: RemovedNode, parent: number, family: readonly number[]): void {
     const { table } = this;
     const { slot, name, value, image } = node;
     assertSameSlot(table.rows.allocate(), slot);
@@ -221,7 +221,7 @@ export class ColumnStore implements ZnodeStore {
     if (this.quotas.count !== 0) this.quotas.charge(slot, 1, Math.max(0, length));
   }
 
-  #restoreFamily(parent: number, family: Int32Array): void {
+  #restoreFamily(parent: number, family: readonly number[]): void {
     const { table } = this;
     table.digestFamily(parent, -1);
     table.rows.chunk(parent).set(family, table.rows.at(parent) + f.FAMILY);

@@ -6,7 +6,7 @@ export interface RemovedNode {
   readonly slot: number;
   readonly name: Uint8Array;
   readonly value: Uint8Array;
-  readonly image: Int32Array;
+  readonly image: readonly number[];
   readonly mode: number;
   readonly params: readonly [number, number] | undefined;
   readonly quota: Quota | undefined;

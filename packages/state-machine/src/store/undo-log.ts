@@ -4,16 +4,17 @@ import type { Journal, RemovedNode } from './removed-node.js';
 
 /** What a change is charged beyond the bytes it keeps. */
 const CHANGE_CHARGE_BYTES = 128;
+const NO_BYTES = new Uint8Array(0);
 
 /** The parent's knowledge of its children, before a change of them. */
 interface Family {
   readonly parent: number;
-  readonly words: Int32Array;
+  readonly words: readonly number[];
 }
 
 type Change =
   | ({ readonly kind: 'inserted'; readonly slot: number } & Family)
-  | { readonly kind: 'set'; readonly slot: number; readonly words: Int32Array; readonly value: Uint8Array }
+  | { readonly kind: 'set'; readonly slot: number; readonly words: readonly number[]; readonly value: Uint8Array }
   | ({ readonly kind: 'removed'; readonly node: RemovedNode } & Family);
 
 /**
@@ -80,15 +81,20 @@ export class UndoLog implements Journal {
     this.#changes.push(change);
   }
 
-  #words(slot: number, field: number, count: number): Int32Array {
+  /** A plain array: a typed one of this size costs several times as much to make. */
+  #words(slot: number, field: number, count: number): readonly number[] {
     const { rows } = this.#store.table;
     const at = rows.at(slot) + field;
-    return rows.chunk(slot).slice(at, at + count);
+    const chunk = rows.chunk(slot);
+    const words = new Array<number>(count);
+    for (let i = 0; i < count; i++) words[i] = chunk[at + i]!;
+    return words;
   }
 
   #value(slot: number): Uint8Array {
     const { table } = this.#store;
-    const length = Math.max(0, table.rows.get(slot, f.DATA_LENGTH));
+    const length = table.rows.get(slot, f.DATA_LENGTH);
+    if (length <= 0) return NO_BYTES;
     const start = table.valueOffset(slot);
     return table.recordBytes(slot).slice(start, start + length);
   }
