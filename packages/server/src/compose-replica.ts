@@ -7,7 +7,7 @@ import { BackupSender } from './backup/backup-sender.js';
 import type { LeaderDuty } from './coordination.js';
 import { composeHistory } from './history/compose-history.js';
 import type { HistoryKeeper } from './history/history-keeper.js';
-import { isReceived } from './history/restored-history.js';
+import { isReceived, isRestored } from './history/restored-history.js';
 import { composeLevels, connectLevels, withLevels } from './levels/compose-levels.js';
 import type { LevelKeeper } from './levels/level-keeper.js';
 import type { Logger } from './observability/logger.js';
@@ -116,6 +116,7 @@ function createNode(
     limits: { blockBytesMax, pendingBytesMax, snapshotEveryBytes, snapshotBytesPerSecond },
     emptyFolderVotes: options.initialClusterState === 'always' ? 'always' : 'auto',
     isReceived: (last) => isReceived(last, parts.logStore),
+    isRestored,
     beforeVoting: (found) => {
       parts.levels.recall();
       return parts.keeper.beforeVoting(found);

@@ -2,7 +2,7 @@ import { assert, CommittedLost } from './assert.js';
 import { endOf, type Block } from './block.js';
 import { BlockWindow } from './block-window.js';
 import type { LearnerProgress } from './learner-progress.js';
-import type { Standing } from './messages.js';
+import type { Standing, Vote } from './messages.js';
 import { Outbox } from './outbox.js';
 import { Memory } from './remembered.js';
 import { Voters } from './quorum.js';
@@ -29,6 +29,8 @@ export interface CoreOptions {
   readonly emptyFolderVotes: 'auto' | 'always';
   /** See `NodeOptions.isReceived`. */
   readonly isReceived?: ((last: Zxid) => boolean) | undefined;
+  /** See `NodeOptions.isRestored`. */
+  readonly isRestored?: ((last: Zxid) => boolean) | undefined;
   /** @deprecated It has no effect: the tests of this repository switch rules off in its sources. */
   readonly plantedBugs?: ReadonlySet<string> | undefined;
 }
@@ -111,6 +113,15 @@ export class CoreContext {
   /** The epoch of this server's vote. Fresh servers count only for 0: see `countsFor`. */
   get votedEpoch(): number {
     return this.currentEpoch === 0 && this.options.isReceived?.(this.last) === true ? 1 : this.currentEpoch;
+  }
+
+  /**
+   * An epoch that this vote shows to have begun; 0 when it shows none. A guest has adopted no epoch,
+   * but a leader wrote its log, and may have committed more since (story
+   * lost-disk-does-not-elect-a-guest).
+   */
+  begunEpoch({ epoch, zxid }: Vote): number {
+    return epoch > 0 || this.options.isRestored?.(zxid) === true ? epoch : zxid.epoch;
   }
 
   nextAttempt(): number {

@@ -197,7 +197,7 @@ export class Election {
   }
 
   #counts(standing: Standing): boolean {
-    return countsFor(standing, this.#vote.epoch);
+    return countsFor(standing, this.#ctx.begunEpoch(this.#vote));
   }
 
   /**

@@ -333,7 +333,7 @@ export class Leader {
   }
 
   #counts(learner: LearnerProgress): boolean {
-    return countsFor(learner.standing, this.#electedWith.epoch);
+    return countsFor(learner.standing, this.#ctx.begunEpoch(this.#electedWith));
   }
 
   #onAckEpoch(learner: LearnerProgress, message: AckEpoch): void {

@@ -156,6 +156,7 @@ export class ConsensusNode<R> {
         appendBytes: this.#limits.blockBytesMax,
         emptyFolderVotes: this.#options.emptyFolderVotes ?? 'auto',
         isReceived: this.#options.isReceived,
+        isRestored: this.#options.isRestored,
       },
       {
         ...recovered.hardState,

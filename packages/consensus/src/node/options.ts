@@ -98,6 +98,11 @@ export interface NodeOptions<R> {
    */
   readonly isReceived?: ((last: Zxid) => boolean) | undefined;
   /**
+   * Whether a log that ends here, on any server, may have been made by a restore and not by a
+   * leader. Servers with empty folders elect no other server that has a log. Default: no.
+   */
+  readonly isRestored?: ((last: Zxid) => boolean) | undefined;
+  /**
    * Called when the log is read, before this server takes part in anything. Resolves with what it
    * has forgotten, in a sentence, if others remember more than it does: it counts for nothing then
    * until a leader has repaired it. What it rejects with ends the start.

@@ -32,7 +32,8 @@ export interface FoundingOptions {
  * - once it has seen data of its cluster that nobody serves: 1. the folders of two of three servers
  *   are lost; 2. the third one is stopped; 3. the two begin without the data that it has;
  * - with a guest that has data and was never admitted: 1. server 3 stops as a guest; 2. servers 1
- *   and 2 commit a write; 3. server 2 loses its disk; 4. servers 2 and 3 go on without that write;
+ *   and 2 commit a write; 3. server 2 loses its disk; 4. servers 2 and 3 go on without that write.
+ *   The election prevents this, too, but not that of a guest with an earlier release;
  * - when the operator has said that the cluster exists, or once it has found a restored history.
  *
  * A cluster begins among servers that have nothing, and only then do these need links with each

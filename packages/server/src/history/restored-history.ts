@@ -9,13 +9,18 @@ export const RESTORED_NOTE = 'restored-elsewhere';
 /** The note of the one folder that the restore has made. */
 export const ORIGIN_NOTE = 'restored-here';
 
+/** Whether this zxid is of a history that began with a restore. */
+export function isRestored({ epoch }: Zxid): boolean {
+  return epoch >= RESTORE_EPOCHS;
+}
+
 /**
  * Whether restored data came from a leader. Empty servers must not elect their holder: 1. server 3
  * gets the snapshot, and stops before it adopts the epoch; 2. servers 1 and 2 commit a write;
  * 3. server 2 loses its disk; 4. servers 2 and 3 would go on without that write.
  */
 export function isReceived(last: Zxid, { notes }: Pick<LogStore, 'notes'>): boolean {
-  return last.epoch >= RESTORE_EPOCHS && notes?.has(ORIGIN_NOTE) !== true;
+  return isRestored(last) && notes?.has(ORIGIN_NOTE) !== true;
 }
 
 /**
@@ -94,5 +99,5 @@ export class RestoredHistory {
 
 /** Restored data, and no adopted epoch: servers without data count in its first election. */
 function hasNeverServed({ currentEpoch, committed }: Introduction): boolean {
-  return currentEpoch === 0 && committed.epoch >= RESTORE_EPOCHS;
+  return currentEpoch === 0 && isRestored(committed);
 }

@@ -35,8 +35,8 @@ const ELECTION = [
   },
   {
     file: 'core/election.ts',
-    text: `return countsFor(standing, this.#vote.epoch);`,
-    planted: `return countsFor(standing, this.#vote.epoch) || planted('empty-folder-votes');`,
+    text: `return countsFor(standing, this.#ctx.begunEpoch(this.#vote));`,
+    planted: `return countsFor(standing, this.#ctx.begunEpoch(this.#vote)) || planted('empty-folder-votes');`,
   },
 ];
 
@@ -130,8 +130,8 @@ const LEADER = [
   },
   {
     file: 'core/leader.ts',
-    text: `return countsFor(learner.standing, this.#electedWith.epoch);`,
-    planted: `return countsFor(learner.standing, this.#electedWith.epoch) || planted('empty-folder-votes');`,
+    text: `return countsFor(learner.standing, this.#ctx.begunEpoch(this.#electedWith));`,
+    planted: `return countsFor(learner.standing, this.#ctx.begunEpoch(this.#electedWith)) || planted('empty-folder-votes');`,
   },
   {
     file: 'core/leader.ts',
