@@ -54,6 +54,19 @@ describe.concurrent('the first transfer of restored data', () => {
     expect(await site.list()).toEqual(['/kept']);
   });
 
+  it.for([1, 3])('goes on when server %i, one of two that began it, is back', async (id, { expect }) => {
+    await using cleanup = new Cleanup();
+    const site = await restoredSite(cleanup, 12);
+    await site.start(1, { limits: { snapshotBytesPerSecond: 4 * 1024 * 1024 } });
+    const receiver = await site.start(3, EXISTING);
+    await until('the transfer', () => receiver.status().history.id !== undefined, WAIT_MS);
+    await site.kill([id]);
+    await site.start(2, EXISTING);
+    await site.start(id, EXISTING);
+    await site.agree([1, 2, 3]);
+    expect(await site.list()).toEqual(['/kept']);
+  });
+
   it.for(['founder', 'guest'])('does not let a lost disk elect a %s that missed writes', async (third, { expect }) => {
     await using cleanup = new Cleanup();
     const site = await restoredSite(cleanup);
