@@ -76,6 +76,8 @@ export class CoreContext {
   retired = false;
   /** The highest epoch that anybody was heard to have promised: the next one that this server picks lies above it. */
   epochSeen = 0;
+  /** How long the next attempt to lead or follow may spend in discovery. */
+  discoveryTicks: number;
   transition: Transition | undefined;
   #damaged: boolean;
   #repairBatch = Infinity;
@@ -89,6 +91,7 @@ export class CoreContext {
     this.voters = new Voters(options.voters);
     assert(this.voters.has(options.id), `server ${options.id} is not among the voters`);
     this.ticks = options.ticks;
+    this.discoveryTicks = options.ticks.election;
     this.window = new BlockWindow(recovery.lastZxid);
     this.acceptedEpoch = recovery.acceptedEpoch;
     this.currentEpoch = recovery.currentEpoch;
@@ -131,6 +134,19 @@ export class CoreContext {
   /** `base` up to twice `base`, so that servers that failed together do not try again together. */
   jittered(base: number): number {
     return base + Math.floor(this.options.random() * (base + 1));
+  }
+
+  /**
+   * Discovery waits for two disks in a row, and slow ones would fail every attempt. So the next one
+   * gets twice the time, up to that of synchronisation.
+   */
+  onDiscoveryTimeout(): void {
+    this.discoveryTicks = Math.min(2 * this.discoveryTicks, Math.max(this.ticks.election, this.ticks.sync));
+  }
+
+  /** The next election passes over a silent candidate as quickly as the first. */
+  onServing(): void {
+    this.discoveryTicks = this.ticks.election;
   }
 
   /** Asks to change role. The first reason in a step wins; it takes effect when the step ends. */

@@ -44,6 +44,7 @@ export class Leader {
   readonly #learners = new Map<ServerId, LearnerProgress>();
   readonly #barriers = new ReadBarriers();
   readonly #electedWith: Vote;
+  readonly #foundersUntil: number;
   #phase: 'discovery' | 'synchronisation' | 'broadcast' = 'discovery';
   /** 0 until it is chosen. */
   #epoch = 0;
@@ -64,7 +65,8 @@ export class Leader {
     this.#sender = new LearnerSender(ctx);
     this.#guests = new Guests(ctx);
     this.#electedWith = { leader: ctx.id, epoch: ctx.votedEpoch, zxid: ctx.last };
-    this.#deadline = ctx.now + ctx.ticks.election;
+    this.#deadline = ctx.now + ctx.discoveryTicks;
+    this.#foundersUntil = ctx.now + ctx.ticks.election / 2;
     ctx.learners = this.#learners;
   }
 
@@ -103,7 +105,11 @@ export class Leader {
   onTick(): void {
     const { now, ticks } = this.#ctx;
     if (this.#epoch === 0) this.#chooseEpoch();
-    if (!this.serving && now >= this.#deadline) return this.#ctx.look('no quorum followed in time');
+    if (!this.serving && now >= this.#deadline) {
+      // Before the epoch is chosen, nobody waits for a disk.
+      if (this.#phase === 'discovery' && this.#epoch !== 0) this.#ctx.onDiscoveryTimeout();
+      return this.#ctx.look('no quorum followed in time');
+    }
     if (this.serving && this.#heardFrom(now - ticks.election) < this.#ctx.voters.quorum) {
       return this.#ctx.look('the quorum is silent');
     }
@@ -320,8 +326,8 @@ export class Leader {
    * first, so a little patience is worth its while.
    */
   #waitsForFounders(): boolean {
-    const { now, reachable, ticks } = this.#ctx;
-    if (this.#electedWith.epoch > 0 || now >= this.#deadline - ticks.election / 2) return false;
+    const { now, reachable } = this.#ctx;
+    if (this.#electedWith.epoch > 0 || now >= this.#foundersUntil) return false;
     return [...reachable].some((peer) => !this.#learners.has(peer));
   }
 
@@ -386,6 +392,7 @@ export class Leader {
     if (this.#phase !== 'synchronisation' || !this.#adopted) return;
     if (this.#voting().length + 1 < this.#ctx.voters.quorum) return;
     this.#phase = 'broadcast';
+    this.#ctx.onServing();
     this.#ctx.commitTo(this.#ctx.last);
     for (const learner of this.#learners.values()) if (learner.synced) this.#sendUpToDate(learner);
     if (this.#leaving) this.#leave();

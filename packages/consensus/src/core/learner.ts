@@ -59,7 +59,7 @@ export class Learner {
     this.#ctx = ctx;
     this.leader = leader;
     this.attempt = ctx.nextAttempt();
-    this.#deadline = ctx.now + ctx.ticks.election;
+    this.#deadline = ctx.now + ctx.discoveryTicks;
     this.#heardAt = ctx.now;
     this.#infoAt = ctx.now + ctx.ticks.resendMin;
   }
@@ -88,6 +88,7 @@ export class Learner {
   onTick(): void {
     const { now, ticks } = this.#ctx;
     if (now >= this.#deadline) {
+      if (this.#phase === 'discovery') this.#ctx.onDiscoveryTimeout();
       this.#ctx.look(this.serving ? 'the leader is silent' : 'synchronisation makes no progress');
       return;
     }
@@ -306,6 +307,7 @@ export class Learner {
   #onUpToDate(message: UpToDate): void {
     if (!this.#isSynchronised || this.#matched === undefined) return;
     this.#phase = 'broadcast';
+    this.#ctx.onServing();
     this.#alive();
     this.#commit(message.committed);
   }
