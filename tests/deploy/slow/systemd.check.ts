@@ -106,6 +106,15 @@ it('the timer is set, and eight backups leave seven', async () => {
   }
 });
 
+it('the unit that follows copies each write, and stops in good order', async () => {
+  await db1('systemctl start zkl-follow');
+  await expect.poll(() => db1('ls /var/lib/zkl-follow'), PATIENTLY).toMatch(/\.zklb$/m);
+  await db1(`${asOps}; zkl create /followed`);
+  const records = '/opt/zkl/bin/zkl-server inspect --records /var/lib/zkl-follow';
+  await expect.poll(() => db1(records), PATIENTLY).toContain('/followed');
+  expect(await db1('systemctl stop zkl-follow; systemctl is-failed zkl-follow || true')).toBe('inactive');
+});
+
 it('the cluster comes back from one of three', async () => {
   await db1(`${asOps}; zkl create /survived`);
   await otherMembers[Symbol.asyncDispose]();

@@ -16,6 +16,10 @@ it.each(['', '14:30', '1773480600', '2026-03-14T09:30', '2026-02-30T09:30Z', '20
   (given) => expect(() => parseUntil(given, timeMs)).toThrow('give a time with its zone'),
 );
 
+it('says how to write a zxid that looks like a time of day', () => {
+  expect(() => parseUntil('1:43', timeMs)).toThrow('write 0x10000002b');
+});
+
 it('refuses a time in the future', () => {
   expect(() => parseUntil('2026-03-14T10:00Z', timeMs)).toThrow('is in the future');
 });

@@ -21,10 +21,14 @@ export function parseUntil(given: string | Date | bigint, nowMs: number): Until 
   if (typeof value === 'bigint' && value > 0n && value < 1n << 64n) {
     return { zxid: zxidFromBigint(value) };
   }
-  throw new ServerError(
-    'CONFIGURATION',
-    `--until ${String(given)}: give a time with its zone (2026-03-14T09:30:00Z), or a zxid (0x100000002; or epoch:counter, unless that looks like a time of day)`,
-  );
+  const forms = `give a time with its zone (2026-03-14T09:30:00Z), or a zxid (${zxidHint(String(given).trim())})`;
+  throw new ServerError('CONFIGURATION', `--until ${String(given)}: ${forms}`);
+}
+
+function zxidHint(text: string): string {
+  if (!CLOCK.test(text)) return '0x100000002, or epoch:counter';
+  const [epoch = 0, counter = 0] = text.split(':').map(Number);
+  return `write 0x${zxidToBigint({ epoch, counter }).toString(16)}, since ${text} could be a time of day`;
 }
 
 function fromText(text: string): Date | bigint | undefined {
