@@ -174,7 +174,7 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
       // With small ones few locks change hands.
       bounds: USUAL_BOUNDS,
     },
-    12,
+    59,
   ),
   bug('token-does-not-grow', 10, ['one-holder'], HOLDING),
   bug('promises-not-compared', 5, ['who-forgot-is-repaired'], { ...MISTAKEN, slips: ['oldCopy'] }),
