@@ -6,7 +6,7 @@ import { restoreServer } from '@zkl/server';
 import { followCluster, loadBackup, verifyBackup, type FollowEvent, type FollowOptions } from '@zkl/server/backup';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { Cleanup, freePort, startServer, temporaryFolder } from '../edge/support.js';
-import { clientOf, SHORT_LOG, soon, textIn, zxidOf } from './support.js';
+import { clientOf, SHORT_LOG, soon, textIn, untilSettled, zxidOf } from './support.js';
 
 vi.setConfig({ testTimeout: 120_000 });
 let cleanup: Cleanup;
@@ -21,6 +21,7 @@ async function start(limits = {}) {
   const dataFolder = await temporaryFolder(cleanup);
   const { server } = await startServer(cleanup, { dataFolder, limits, port: await freePort() });
   const client = clientOf(cleanup, server.address.port, { messageBytesMax: 32 << 20, timeoutMs: 60_000 });
+  await untilSettled(client);
   await client.create('/a', 'first');
   return { server, client, dataFolder };
 }

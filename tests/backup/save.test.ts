@@ -6,7 +6,7 @@ import { startTestCluster } from '@zkl/testing';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { POLICY, startGuarded, tokenOf, untilRisen } from '../auth/support.js';
 import { Cleanup, startServer, temporaryFolder } from '../edge/support.js';
-import { addBulk, clientOf, SHORT_LOG, soon, stallingStream, textIn, zxidOf } from './support.js';
+import { addBulk, clientOf, SHORT_LOG, soon, stallingStream, textIn, untilSettled, zxidOf } from './support.js';
 
 vi.setConfig({ testTimeout: 120_000 });
 let cleanup: Cleanup;
@@ -72,6 +72,7 @@ describe('a backup', () => {
     const dataFolder = join(folder, 'data');
     const { server } = await startServer(cleanup, { dataFolder, limits: SHORT_LOG });
     const client = clientOf(cleanup, server.address.port);
+    await untilSettled(client);
     await addBulk(client, 6);
     const dataFiles = async () => (await readdir(dataFolder)).filter((name) => name.endsWith('.zkl'));
     const replaceAll = async (): Promise<void> => {

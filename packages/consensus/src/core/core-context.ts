@@ -119,8 +119,8 @@ export class CoreContext {
   }
 
   /**
-   * An epoch that this vote shows to have begun; 0 when it shows none. A guest has adopted no epoch,
-   * but a leader wrote its log, and may have committed more since (story
+   * An epoch that this vote shows to have begun; 0 when it shows none. A guest has adopted no
+   * epoch, but a leader wrote its log, and may have committed more since (story
    * lost-disk-does-not-elect-a-guest).
    */
   begunEpoch({ epoch, zxid }: Vote): number {

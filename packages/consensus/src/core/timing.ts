@@ -13,7 +13,7 @@ export interface Ticks {
   readonly election: number;
   /**
    * A learner that makes no progress in synchronisation for this long looks again; a leader gives
-   * up its epoch. The time for discovery grows from `election` to this while attempts run out of it.
+   * up its epoch. The time for discovery grows from `election` to this while attempts time out.
    */
   readonly sync: number;
   /**
