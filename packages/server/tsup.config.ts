@@ -5,7 +5,7 @@ export default defineConfig([
   library({
     index: 'src/index.ts',
     'backup/index': 'src/backup/index.ts',
-    'certificates/index': 'src/certificates/index.ts',
+    'certificates/index': 'src/security/certificates/index.ts',
     'testing/index': 'src/testing/index.ts',
   }),
   commandLine({ 'bin/zkl-server': 'src/bin/launch.ts' }),

@@ -4,7 +4,7 @@ import type { DescMethod, DescService } from '@bufbuild/protobuf';
 import { createClient, type Transport } from '@connectrpc/connect';
 import * as protocol from '@zkl/protocol';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { METHOD_NEEDS } from '../../packages/server/src/auth/needs.js';
+import { METHOD_NEEDS } from '../../packages/server/src/security/auth/needs.js';
 import { detailOf } from '../edge/clients.js';
 import { pathOf } from '../edge/raw-client.js';
 import { openSession } from '../edge/stream-client.js';

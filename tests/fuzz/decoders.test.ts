@@ -14,8 +14,8 @@ const DECODES =
 const EXEMPT: Readonly<Record<string, string>> = {
   'packages/server/src/bin/inspect-command.ts': 'reads what it has made itself, to print it',
   'packages/server/src/bin/config-command.ts': 'reads what it has made itself, to print it',
-  'packages/server/src/observability/pretty-stream.ts': "reads the lines of the process's own logger",
-  'packages/server/src/http/framework-errors.ts':
+  'packages/server/src/base/pretty-stream.ts': "reads the lines of the process's own logger",
+  'packages/server/src/api/http/framework-errors.ts':
     "reads the body of an error that Connect has made; the doors' target goes through it",
   'packages/cli/src/cluster/server-program.ts': 'reads the manifest of an installed package',
   'packages/cli/src/output/bytes.ts': 'shows data; invalid UTF-8 is shown as such, which its test tries',

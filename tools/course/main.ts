@@ -3,7 +3,7 @@ import { Command, InvalidArgumentError } from 'commander';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { decodeText } from '../../packages/server/src/options/decode-text.js';
+import { decodeText } from '../../packages/server/src/base/decode-text.js';
 import { buildPage, type PageOptions } from '../lab/build-page.js';
 import { ROOT } from '../lab/bundle.js';
 import { check, loadJudges, withSolution, type Verdict } from './check.js';

@@ -1,7 +1,7 @@
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { appendWrite, ByteWriter, OperationReader, ZXID_ZERO } from '@zkl/wire';
-import { Measures } from '../../../packages/server/src/observability/measures.js';
-import { countedKind } from '../../../packages/server/src/observability/operation-counts.js';
+import { Measures } from '../../../packages/server/src/metrics/measures.js';
+import { countedKind } from '../../../packages/server/src/coordination/stream/operation-counts.js';
 import { serverCpuMs, withCluster } from '../bench-cluster.js';
 import { builtSdk } from '../locks/built-sdk.js';
 import { Cleanup } from '../locks/cleanup.js';

@@ -4,18 +4,18 @@ import { ChangeHistory, ZnodeStateMachine, type Result } from '@zkl/state-machin
 import { LEVEL_MAX } from '@zkl/wire';
 import { backupPages } from './backup/backup-pages.js';
 import { BackupSender } from './backup/backup-sender.js';
-import type { LeaderDuty } from './coordination.js';
-import { composeHistory } from './history/compose-history.js';
-import type { HistoryKeeper } from './history/history-keeper.js';
-import { isReceived, isRestored } from './history/restored-history.js';
-import { composeLevels, connectLevels, withLevels } from './levels/compose-levels.js';
-import type { LevelKeeper } from './levels/level-keeper.js';
-import type { Logger } from './observability/logger.js';
+import type { LeaderDuty } from './coordination/coordination.js';
+import { composeHistory } from './replica/identity/compose-history.js';
+import type { HistoryKeeper } from './replica/identity/history-keeper.js';
+import { isReceived, isRestored } from './replica/identity/restored-history.js';
+import { composeLevels, connectLevels, withLevels } from './replica/levels/compose-levels.js';
+import type { LevelKeeper } from './replica/levels/level-keeper.js';
+import type { Logger } from './base/logger.js';
 import type { ServerOptions } from './options/resolve-options.js';
 import type { Introductions } from './peer/handshake.js';
 import type { PeerSecurity } from './peer/peer-security.js';
 import { TcpPeerTransport } from './peer/tcp-peer-transport.js';
-import { DigestedState } from './state/digested-state.js';
+import { DigestedState } from './replica/digests/digested-state.js';
 import { addressesOf, clockOf, type ServerDependencies } from './server-dependencies.js';
 
 /** One server's copy of the state: the log, the machine that applies it, and the links by which it stays the same as the others. */

@@ -8,8 +8,8 @@ import { createConnectTransport } from '@connectrpc/connect-node';
 import { RegisterService } from '@zkl/protocol';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createServer, type CreateServerOptions } from './create-server.js';
-import { ServerError, type ServerErrorCode } from './errors/server-error.js';
-import type { LogFields, Logger } from './observability/logger.js';
+import { ServerError, type ServerErrorCode } from './base/server-error.js';
+import type { LogFields, Logger } from './base/logger.js';
 import type { ZklServer } from './zkl-server.js';
 
 let folder = '';

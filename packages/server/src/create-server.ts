@@ -1,6 +1,6 @@
 import { telemetryProblem, type Telemetry } from '@zkl/wire';
-import { ServerError } from './errors/server-error.js';
-import { createProcessLogger, silentLogger, type Logger } from './observability/logger.js';
+import { ServerError } from './base/server-error.js';
+import { createProcessLogger, silentLogger, type Logger } from './base/logger.js';
 import type { OrHostname, ServerOptionsInput } from './options/define-options.js';
 import { resolveOptions } from './options/resolve-options.js';
 import { ZklServer } from './zkl-server.js';

@@ -3,16 +3,16 @@ import { systemClock, type Clock, type LogStore, type StateMachine } from '@zkl/
 import { openDataFolder } from '@zkl/log-store';
 import type { Result, ZnodeStateMachine } from '@zkl/state-machine';
 import type { Telemetry } from '@zkl/wire';
-import type { HistoryNamerDependencies } from './history/history-namer.js';
-import type { RpcCalls } from './rpc/rpc-calls.js';
-import type { Logger } from './observability/logger.js';
+import type { HistoryNamerDependencies } from './replica/identity/history-namer.js';
+import type { RpcCalls } from './api/rpc/rpc-calls.js';
+import type { Logger } from './base/logger.js';
 import type { MemberAddress, Members } from './options/members.js';
 import type { ServerOptions } from './options/resolve-options.js';
 import type { PeerAddress } from './peer/dial.js';
 import type { VersionRange } from './peer/handshake-codec.js';
 import { memberLookup } from './peer/member-lookup.js';
-import type { OnePortOptions } from './port/one-port.js';
-import type { ServerBounds } from './server-bounds.js';
+import type { OnePortOptions } from './api/port/one-port.js';
+import type { ServerBounds } from './coordination/server-bounds.js';
 
 /**
  * What a server has around it: its clock, its disk and its network. The machine's own, but for

@@ -1,10 +1,10 @@
-import type { AccessControl } from './auth/access-control.js';
-import type { BeginAnewOptions } from './begin-anew.js';
-import type { ReloadState } from './files/watched-files.js';
+import type { AccessControl } from './security/auth/access-control.js';
+import type { BeginAnewOptions } from './replica/begin-anew.js';
+import type { ReloadState } from './base/watched-files.js';
 import type { MemberAddress } from './options/members.js';
-import type { TlsStatus } from './tls/tls-status.js';
+import type { TlsStatus } from './security/tls/tls-status.js';
 import type { PeerSecurity } from './peer/peer-security.js';
-import type { StateMemory } from './state/state-marks.js';
+import type { StateMemory } from './replica/digests/state-marks.js';
 
 /** What the parts ask of the server that they make up. */
 export interface ServerEvents {

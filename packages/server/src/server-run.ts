@@ -1,10 +1,10 @@
 import type { NodeStatus } from '@zkl/consensus';
-import type { BeginAnewOptions } from './begin-anew.js';
+import type { BeginAnewOptions } from './replica/begin-anew.js';
 import { composeServer, type ServerParts } from './compose-server.js';
 import type { ServerEvents } from './server-events.js';
-import { ServerError } from './errors/server-error.js';
-import { Conditions } from './observability/conditions.js';
-import type { Logger } from './observability/logger.js';
+import { ServerError } from './base/server-error.js';
+import { Conditions } from './metrics/conditions.js';
+import type { Logger } from './base/logger.js';
 import { formatAddress } from './options/members.js';
 import type { ServerOptions } from './options/resolve-options.js';
 import { isMisconfiguration } from './peer/peer-error.js';

@@ -1,27 +1,27 @@
 import { compareZxid, formatZxid, ZXID_ZERO, type NodeStatus } from '@zkl/consensus';
 import { LogStoreError } from '@zkl/log-store';
-import { AdminPort } from './admin/admin-port.js';
-import { AccessControl } from './auth/access-control.js';
-import { AnewTurns, type BeginAnewOptions } from './begin-anew.js';
-import { deferred } from './deferred.js';
-import { DirectPort } from './direct/direct-port.js';
-import { ServerError } from './errors/server-error.js';
-import { toServerError } from './errors/to-server-error.js';
-import { WatchedFiles } from './files/watched-files.js';
-import type { Logger } from './observability/logger.js';
+import { AdminPort } from './api/admin/admin-port.js';
+import { AccessControl } from './security/auth/access-control.js';
+import { AnewTurns, type BeginAnewOptions } from './replica/begin-anew.js';
+import { deferred } from './base/deferred.js';
+import { DirectPort } from './api/direct/direct-port.js';
+import { ServerError } from './base/server-error.js';
+import { toServerError } from './base/to-server-error.js';
+import { WatchedFiles } from './base/watched-files.js';
+import type { Logger } from './base/logger.js';
 import { doubtfulOptions } from './options/doubtful-options.js';
 import { formatAddress, isLoopback, parseAddress, type MemberAddress } from './options/members.js';
 import type { ServerOptions } from './options/resolve-options.js';
 import { peerSecurityOf, type PeerSecurity } from './peer/peer-security.js';
-import { listenOnePort, type OnePort } from './port/one-port.js';
-import { waitForAddress } from './port/wait-for-address.js';
+import { listenOnePort, type OnePort } from './api/port/one-port.js';
+import { waitForAddress } from './api/port/wait-for-address.js';
 import { ServerRun, type RunEvents } from './server-run.js';
-import type { ServerStatus } from './services/cluster-service.js';
-import { zxidFromBigint } from './services/zxid-codec.js';
+import type { ServerStatus } from './api/services/cluster-service.js';
+import { zxidFromBigint } from './base/zxid-codec.js';
 import { openStoreOf, type ServerDependencies } from './server-dependencies.js';
-import { autoAuthorityOf, withAutoCertificates } from './tls/auto-certificates.js';
-import { ServerTls } from './tls/server-tls.js';
-import { VERSION } from './version.js';
+import { autoAuthorityOf, withAutoCertificates } from './security/tls/auto-certificates.js';
+import { ServerTls } from './security/tls/server-tls.js';
+import { VERSION } from './base/version.js';
 
 /** Options of `ZklServer.stop`. */
 export interface StopOptions {

@@ -10,16 +10,16 @@ import {
   type TransactionOperation,
 } from '@zkl/wire';
 import fc from 'fast-check';
-import { explain } from '../../../packages/server/src/auth/explain.js';
-import { identify } from '../../../packages/server/src/auth/identify.js';
-import { parseKeySet } from '../../../packages/server/src/auth/key-set.js';
-import { lackOfCommand } from '../../../packages/server/src/auth/lacks.js';
-import { parsePolicy } from '../../../packages/server/src/auth/parse-policy.js';
-import { SignedTokens } from '../../../packages/server/src/auth/signed-tokens.js';
-import { bearerOf, looksSigned, readToken } from '../../../packages/server/src/auth/tokens.js';
+import { explain } from '../../../packages/server/src/security/auth/explain.js';
+import { identify } from '../../../packages/server/src/security/auth/identify.js';
+import { parseKeySet } from '../../../packages/server/src/security/auth/key-set.js';
+import { lackOfCommand } from '../../../packages/server/src/security/auth/lacks.js';
+import { parsePolicy } from '../../../packages/server/src/security/auth/parse-policy.js';
+import { SignedTokens } from '../../../packages/server/src/security/auth/signed-tokens.js';
+import { bearerOf, looksSigned, readToken } from '../../../packages/server/src/security/auth/tokens.js';
 import { bytesOfText, codeOf, must, textOf, type FuzzTarget } from '../engine/target.js';
 
-const inAuth = (...files: string[]): string[] => files.map((file) => `packages/server/src/auth/${file}.ts`);
+const inAuth = (...files: string[]): string[] => files.map((file) => `packages/server/src/security/auth/${file}.ts`);
 
 const POLICY = `enforce: true
 callers:

@@ -7,7 +7,7 @@ import { FRAME, FrameWriter } from '../../../packages/server/src/backup/frames.j
 import { beginLog } from '../../../packages/server/src/backup/heads.js';
 import { decodeLog } from '../../../packages/server/src/backup/log-file.js';
 import { framesOf, recorded } from '../../../packages/server/src/backup/test-frames.js';
-import { parseUntil } from '../../../packages/server/src/restore/parse-until.js';
+import { parseUntil } from '../../../packages/server/src/backup/restore/parse-until.js';
 import { bytesOfText, codeOf, must, textOf, type FuzzTarget } from '../engine/target.js';
 
 const [BACKUP, LOG] = [recorded('zklb'), recorded('zklw')];
@@ -44,7 +44,7 @@ const NOW_MS = Date.UTC(2026, 5, 1);
 
 const until: FuzzTarget = {
   name: 'restore-until',
-  covers: ['packages/server/src/restore/parse-until.ts'],
+  covers: ['packages/server/src/backup/restore/parse-until.ts'],
   valid: fc.constantFrom('2026-03-14T09:30:00Z', '2026-02-28 23:59+01:00', '0x100000002', '31:700').map(bytesOfText),
   run: (input) => {
     try {

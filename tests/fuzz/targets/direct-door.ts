@@ -51,7 +51,7 @@ const directTalk = fc
 /** A direct connection: how the first call on it ended, or that the server hung up. */
 const direct: FuzzTarget = {
   name: 'door-direct',
-  covers: ['packages/server/src/direct/direct-connection.ts'],
+  covers: ['packages/server/src/api/direct/direct-connection.ts'],
   valid: directTalk,
   ...{ inputBytesMax: 16_384, runs: 50, timeMsMax: ANSWER_MS, sharesProcess: true, close: closeDoor },
   run: async (input) => {

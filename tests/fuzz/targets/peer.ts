@@ -3,8 +3,8 @@ import { crc32 } from 'node:zlib';
 import { LogStoreError } from '@zkl/log-store';
 import fc from 'fast-check';
 import { comparable, sampleMessages } from '../../../packages/consensus/src/testing/sample-messages.js';
-import { arriving } from '../../../packages/server/src/http/arriving.js';
-import { ArrivingRequests } from '../../../packages/server/src/http/arriving-requests.js';
+import { arriving } from '../../../packages/server/src/api/http/arriving.js';
+import { ArrivingRequests } from '../../../packages/server/src/api/http/arriving-requests.js';
 import {
   decodeForwardReplies,
   decodeForwards,
@@ -290,7 +290,7 @@ const handshakes: FuzzTarget = {
 
 const stream: FuzzTarget = {
   name: 'server-arriving',
-  covers: ['packages/server/src/http/arriving.ts'],
+  covers: ['packages/server/src/api/http/arriving.ts'],
   valid: fc.array(fc.uint8Array({ maxLength: 60 }), { maxLength: 5 }).map((list) => {
     const head = (length: number): Buffer => Buffer.from([0, 0, 0, length >> 8, length & 255]);
     return new Uint8Array(Buffer.concat(list.flatMap((one) => [head(one.length), one])));

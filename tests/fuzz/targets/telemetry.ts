@@ -1,13 +1,13 @@
 import { isSpanContextValid } from '@opentelemetry/api';
 import fc from 'fast-check';
-import { parseTraceparent } from '../../../packages/server/src/telemetry/traceparent.js';
+import { parseTraceparent } from '../../../packages/server/src/api/tracing/traceparent.js';
 import { bytesOfText, must, textOf, type FuzzTarget } from '../engine/target.js';
 
 const IDS = `${'1'.padStart(32, '0')}-${'a'.padStart(16, '0')}`;
 
 const traceparent: FuzzTarget = {
   name: 'server-traceparent',
-  covers: ['packages/server/src/telemetry/traceparent.ts'],
+  covers: ['packages/server/src/api/tracing/traceparent.ts'],
   valid: fc.constantFrom(`00-${IDS}-01`, `00-${IDS}-00`, `01-${IDS}-03-more`).map(bytesOfText),
   run: (input) => {
     const parent = parseTraceparent(textOf(input));

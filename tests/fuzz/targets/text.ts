@@ -25,7 +25,7 @@ import { describeOptions } from '../../../packages/server/src/options/describe-o
 import { loadOptions } from '../../../packages/server/src/options/load-options.js';
 import { formatAddress, parseAddress, parseMembers } from '../../../packages/server/src/options/members.js';
 import { OptionError } from '../../../packages/server/src/options/option-error.js';
-import { BrowserGuard } from '../../../packages/server/src/http/browser-guard.js';
+import { BrowserGuard } from '../../../packages/server/src/api/http/browser-guard.js';
 import { bytesOfText, codeOf, must, textOf, type FuzzTarget } from '../engine/target.js';
 
 const texts = (...examples: string[]): fc.Arbitrary<Uint8Array> => fc.constantFrom(...examples).map(bytesOfText);
@@ -331,7 +331,7 @@ function judge(method: string, origin: string | undefined, authority: string): '
 
 const origins: FuzzTarget = {
   name: 'server-origin',
-  covers: ['packages/server/src/http/browser-guard.ts'],
+  covers: ['packages/server/src/api/http/browser-guard.ts'],
   valid: texts(
     'http://localhost:3000',
     'https://example.org',
@@ -354,7 +354,7 @@ const origins: FuzzTarget = {
 
 const hosts: FuzzTarget = {
   name: 'server-host',
-  covers: ['trusted-hosts', 'browser-guard'].map((file) => `packages/server/src/http/${file}.ts`),
+  covers: ['trusted-hosts', 'browser-guard'].map((file) => `packages/server/src/api/http/${file}.ts`),
   valid: texts('localhost:7001', '127.0.0.1', '[::1]:7001', 'zkl', 'a.example.org:7001', 'zkl.svc.cluster.local', 'x.'),
   run: (input) => {
     const authority = textOf(input);

@@ -3,9 +3,9 @@ import type { Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import fc from 'fast-check';
-import { factsOf } from '../../../packages/server/src/certificates/certificate-facts.js';
-import { signCertificate } from '../../../packages/server/src/certificates/sign-certificate.js';
-import { whenFirstRecord } from '../../../packages/server/src/tls/first-record.js';
+import { factsOf } from '../../../packages/server/src/security/certificates/certificate-facts.js';
+import { signCertificate } from '../../../packages/server/src/security/certificates/sign-certificate.js';
+import { whenFirstRecord } from '../../../packages/server/src/security/tls/first-record.js';
 import { bytesOfText, must, type FuzzTarget } from '../engine/target.js';
 
 const BLANK = 'x'.repeat(48);
@@ -20,7 +20,7 @@ const BLANK_DER = new X509Certificate(blank.cert).raw;
 /** The input becomes the one name of a certificate. */
 const names: FuzzTarget = {
   name: 'certificate-names',
-  covers: ['packages/server/src/certificates/certificate-facts.ts'],
+  covers: ['packages/server/src/security/certificates/certificate-facts.ts'],
   valid: fc
     .array(fc.constantFrom('zkl:ops', ', URI:', ', DNS:', '"', '\\'))
     .map((parts) => bytesOfText(parts.join(''))),
@@ -37,7 +37,7 @@ const names: FuzzTarget = {
 
 const firstRecord: FuzzTarget = {
   name: 'tls-first-record',
-  covers: ['packages/server/src/tls/first-record.ts'],
+  covers: ['packages/server/src/security/tls/first-record.ts'],
   valid: fc.uint8Array({ maxLength: 255 }).map((body) => Uint8Array.of(0x16, 3, 1, 0, body.length, ...body)),
   inputBytesMax: 1_024,
   run: async (input) => {

@@ -3,7 +3,7 @@ import { compareZxid, endOf, sameZxid, ZXID_ZERO, type Block, type CopySource, t
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import { formatAddress } from '../options/members.js';
 import type { ServerOptions } from '../options/resolve-options.js';
-import { VERSION } from '../version.js';
+import { VERSION } from '../base/version.js';
 import { encodeBackup } from './backup-file.js';
 import type { BackupHead } from './heads.js';
 

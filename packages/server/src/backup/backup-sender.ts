@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { formatZxid } from '@zkl/consensus';
-import type { Logger } from '../observability/logger.js';
-import { rejected, type Failure } from '../request/failure.js';
+import type { Logger } from '../base/logger.js';
+import { rejected, type Failure } from '../base/failure.js';
 import type { Page } from './backup-pages.js';
 
 /** A call is answered after so long, also without a page. */

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { compareZxid } from '@zkl/consensus';
-import { zxidToBigint } from '../services/zxid-codec.js';
+import { zxidToBigint } from '../base/zxid-codec.js';
 import { FollowFolder } from './follow-folder.js';
 import type { LogAppender } from './log-file.js';
 

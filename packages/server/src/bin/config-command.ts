@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
 import { stringify } from 'yaml';
-import { AccessControl } from '../auth/access-control.js';
-import { WatchedFiles } from '../files/watched-files.js';
-import { silentLogger } from '../observability/logger.js';
+import { AccessControl } from '../security/auth/access-control.js';
+import { WatchedFiles } from '../base/watched-files.js';
+import { silentLogger } from '../base/logger.js';
 import { printableOptions } from '../options/resolve-options.js';
 import { watchSecrets } from '../peer/peer-security.js';
-import { checkTls } from '../tls/check-tls.js';
+import { checkTls } from '../security/tls/check-tls.js';
 import { addOptionFlags, loadProcessOptions } from './option-flags.js';
 
 /** `zkl-server config print` and `config check`: what the server would run with, without running it. */

@@ -1,5 +1,5 @@
 import { CommanderError } from 'commander';
-import { toServerError } from '../errors/to-server-error.js';
+import { toServerError } from '../base/to-server-error.js';
 
 /** Ends the process for a reason, which goes to standard error: `zkl-server: CODE: what happened and what to do`. */
 export function exitWith(error: unknown): never {

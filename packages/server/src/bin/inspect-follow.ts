@@ -3,7 +3,7 @@ import { listFollowFiles } from '../backup/follow-files.js';
 import { withFrames } from '../backup/frames.js';
 import { beginLog } from '../backup/heads.js';
 import { decodeLog } from '../backup/log-file.js';
-import { restoreError } from '../restore/restore-checks.js';
+import { restoreError } from '../backup/restore/restore-checks.js';
 import { recordPrinter } from './inspect-records.js';
 
 /** `zkl-server inspect` of a folder of `zkl backup follow`: its writes, and then its files. */

@@ -1,11 +1,11 @@
 import { isValidPath } from '@zkl/wire';
 import type { Command } from 'commander';
-import { ANYONE } from '../auth/caller.js';
-import { doubtsOf, explain } from '../auth/explain.js';
-import { parsePolicy } from '../auth/parse-policy.js';
-import type { Policy } from '../auth/policy.js';
-import { ServerError } from '../errors/server-error.js';
-import { readTextFileSync } from '../files/read-text-file.js';
+import { ANYONE } from '../security/auth/caller.js';
+import { doubtsOf, explain } from '../security/auth/explain.js';
+import { parsePolicy } from '../security/auth/parse-policy.js';
+import type { Policy } from '../security/auth/policy.js';
+import { ServerError } from '../base/server-error.js';
+import { readTextFileSync } from '../base/read-text-file.js';
 
 /** `zkl-server policy check` and `policy explain`: what a policy file means, without a server. */
 export function addPolicyCommands(program: Command): void {

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
-import { idsOf } from '../history/found-log.js';
+import { idsOf } from '../replica/identity/found-log.js';
 import type { ServerOptions } from '../options/resolve-options.js';
-import { restore } from '../restore/restore-server.js';
-import type { RestoreReport } from '../restore/restore-types.js';
+import { restore } from '../restore-server.js';
+import type { RestoreReport } from '../backup/restore/restore-types.js';
 import { addOptionFlags, loadProcessOptions } from './option-flags.js';
 
 interface Flags {

@@ -1,6 +1,6 @@
 import { isatty } from 'node:tty';
 import type { Command } from 'commander';
-import { createProcessLogger, type ProcessLogger } from '../observability/logger.js';
+import { createProcessLogger, type ProcessLogger } from '../base/logger.js';
 import type { LoadedOptions } from '../options/load-options.js';
 import { ZklServer } from '../zkl-server.js';
 import { exitWith } from './exit.js';

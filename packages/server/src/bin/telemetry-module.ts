@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { telemetryProblem, type Telemetry } from '@zkl/wire';
-import { ServerError } from '../errors/server-error.js';
-import type { Logger } from '../observability/logger.js';
+import { ServerError } from '../base/server-error.js';
+import type { Logger } from '../base/logger.js';
 
 /** How long a collector that is away may hold up the end of the process. */
 const SHUTDOWN_MS = 2_000;

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 import { Command } from 'commander';
-import { VERSION } from '../version.js';
+import { VERSION } from '../base/version.js';
 import { tuneV8 } from './tune-v8.js';
 import { addConfigCommands } from './config-command.js';
 import { addInspectCommand } from './inspect-command.js';

@@ -1,4 +1,4 @@
-import { ServerError } from '../errors/server-error.js';
+import { ServerError } from '../base/server-error.js';
 
 /** One thing that is wrong with one option. */
 export interface OptionProblem {

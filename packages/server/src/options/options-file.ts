@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { isScalar, parseDocument, type Document } from 'yaml';
-import { decodeText } from './decode-text.js';
+import { decodeText } from '../base/decode-text.js';
 import { describeOptions, type OptionDescription } from './describe-options.js';
 import { OptionError } from './option-error.js';
 import { fromText } from './option-text.js';

@@ -1,6 +1,6 @@
 import { TIMER_MS_MAX } from '@zkl/wire';
 import { expect, it } from 'vitest';
-import { PORT_LIMITS } from '../port/port-limits.js';
+import { PORT_LIMITS } from './port-limits.js';
 import { describeOptions } from './describe-options.js';
 import { OptionError } from './option-error.js';
 import { resolveOptions } from './resolve-options.js';

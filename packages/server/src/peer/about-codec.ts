@@ -1,9 +1,9 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { peerV1 } from '@zkl/protocol';
-import type { Introduction } from '../history/introduction.js';
+import type { Introduction } from './introduction.js';
 import { LEVEL_PLANS } from '@zkl/wire';
-import { zxidFromBigint, zxidToBigint } from '../services/zxid-codec.js';
+import { zxidFromBigint, zxidToBigint } from '../base/zxid-codec.js';
 import { FRAME } from './frame.js';
 import type { FrameCursor } from './frame-cursor.js';
 import { FrameWriter } from './frame-writer.js';

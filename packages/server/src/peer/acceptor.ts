@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import type { Logger } from '../observability/logger.js';
+import type { Logger } from '../base/logger.js';
 import { HANDSHAKE_FRAME_BYTES_MAX } from './frame.js';
 import { FrameSocket } from './frame-socket.js';
 import { acceptHandshake, afterMagic, type LocalIdentity, type Newcomer } from './handshake.js';

@@ -1,5 +1,5 @@
 import type { ServerId } from '@zkl/consensus';
-import type { Logger } from '../observability/logger.js';
+import type { Logger } from '../base/logger.js';
 import { dialPeer, type Dialled, type PeerAddress } from './dial.js';
 import type { LocalIdentity } from './handshake.js';
 import { isMisconfiguration, peerErrorOf, type PeerError } from './peer-error.js';

@@ -1,4 +1,4 @@
-import type { ProposalRefusal } from '../request/proposal.js';
+import type { ProposalRefusal } from '../base/proposal.js';
 import type { ForwardReply } from './forward-reply.js';
 import { FRAME } from './frame.js';
 import type { FrameCursor } from './frame-cursor.js';

@@ -1,4 +1,4 @@
-import type { ProposalRefusal } from '../request/proposal.js';
+import type { ProposalRefusal } from '../base/proposal.js';
 
 /** What became of a write that was forwarded to the leader. */
 export type ForwardReply =

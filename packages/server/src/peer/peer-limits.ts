@@ -1,4 +1,4 @@
-import { resolveBounded, type BoundedOption } from '../port/bounded-options.js';
+import { resolveBounded, type BoundedOption } from '../base/bounded-options.js';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;

@@ -1,7 +1,7 @@
-import type { WatchedFiles } from '../files/watched-files.js';
-import type { Logger } from '../observability/logger.js';
+import type { WatchedFiles } from '../base/watched-files.js';
+import type { Logger } from '../base/logger.js';
 import type { ServerOptions } from '../options/resolve-options.js';
-import type { ServerTls } from '../tls/server-tls.js';
+import type { ServerTls } from '../security/tls/server-tls.js';
 import type { PeerTls } from './dial-tls.js';
 
 const SECRETS_MAX = 8;

@@ -1,4 +1,4 @@
-import type { MetricsSource } from '../observability/metrics.js';
+import type { MetricsSource } from '../metrics/metrics.js';
 
 const zxid = { epoch: 1, counter: 7 };
 

@@ -1,5 +1,5 @@
-import { Measures } from '../observability/measures.js';
-import { ServerMetrics } from '../observability/metrics.js';
+import { Measures } from '../metrics/measures.js';
+import { ServerMetrics } from '../metrics/metrics.js';
 import { idleMetrics } from './idle-metrics.js';
 import { markdownTable } from './markdown-table.js';
 
@@ -17,7 +17,7 @@ export async function metricsPage(): Promise<string> {
   return [
     '# Metrics of a server',
     '',
-    'Made from `packages/server/src/observability/metrics.ts`: change that, and run `npm run reference`.',
+    'Made from `packages/server/src/metrics/metrics.ts`: change that, and run `npm run reference`.',
     '',
     '`GET /metrics` on the port of a server answers in the text format of Prometheus. Every metric has',
     'the labels `server_id` and `cluster_id`. [Monitor a cluster](../operating/monitor.md) tells which',

@@ -1,7 +1,7 @@
 import { Code } from '@connectrpc/connect';
 import { ERROR_CODE_NAMES, ERROR_CODES } from '@zkl/state-machine';
-import { CONNECT_CODES } from '../errors/connect-error.js';
-import { EXIT_CODES } from '../errors/server-error.js';
+import { CONNECT_CODES } from '../api/rpc/connect-error.js';
+import { EXIT_CODES } from '../base/server-error.js';
 import { describeOptions } from '../options/describe-options.js';
 import { markdownTable } from './markdown-table.js';
 

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import ts from 'typescript';
 import { expect, it } from 'vitest';
-import { EXIT_CODES } from '../errors/server-error.js';
+import { EXIT_CODES } from '../base/server-error.js';
 
 const LEVELS = ['warn', 'error', 'fatal'];
 const sources = new URL('../', import.meta.url);

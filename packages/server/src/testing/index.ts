@@ -1,16 +1,16 @@
-import { silentLogger } from '../observability/logger.js';
+import { silentLogger } from '../base/logger.js';
 import type { CreateServerOptions } from '../create-server.js';
 import { resolveOptions } from '../options/resolve-options.js';
 import type { ServerDependencies } from '../server-dependencies.js';
 import { ZklServer } from '../zkl-server.js';
 
 export type { CreateServerOptions } from '../create-server.js';
-export { refusalOf, type CallAnswer, type RpcCalls } from '../rpc/rpc-calls.js';
-export type { RpcStream, RpcStreamEvents } from '../rpc/rpc-stream.js';
-export type { ServerBounds } from '../server-bounds.js';
+export { refusalOf, type CallAnswer, type RpcCalls } from '../api/rpc/rpc-calls.js';
+export type { RpcStream, RpcStreamEvents } from '../api/rpc/rpc-stream.js';
+export type { ServerBounds } from '../coordination/server-bounds.js';
 export type { ServerOptions } from '../options/resolve-options.js';
-export type { OtherListener } from '../port/one-port.js';
-export type { ServerStatus } from '../services/cluster-service.js';
+export type { OtherListener } from '../api/port/one-port.js';
+export type { ServerStatus } from '../api/services/cluster-service.js';
 export type { ServerDependencies } from '../server-dependencies.js';
 export type { ZklServer } from '../zkl-server.js';
 

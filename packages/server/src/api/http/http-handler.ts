@@ -1,0 +1,112 @@
+import { Code } from '@connectrpc/connect';
+import { compressionBrotli, compressionGzip } from '@connectrpc/connect-node';
+import type { AccessControl } from '../../security/auth/access-control.js';
+import type { Permit } from '../../security/auth/permit.js';
+import type { Failure } from '../../base/failure.js';
+import { BrowserGuard, type BrowserGuardOptions } from './browser-guard.js';
+import { compressionDeflate } from './deflate.js';
+import type { HttpRequest, HttpResponse } from './http-types.js';
+import { discardRest, endWithAnswer } from './request-body.js';
+import { targetOf } from './request-target.js';
+import { createRpcHandler, type RpcHandlerOptions } from './rpc-handler.js';
+
+/** Options of `createHttpHandler`. */
+export interface HttpHandlerOptions
+  extends Pick<RpcHandlerOptions, 'routes' | 'logger' | 'arrivals'>, BrowserGuardOptions {
+  readonly accessControl: AccessControl;
+  readonly valueBytesMax: number;
+  /** Bytes of the largest message that is read. */
+  readonly readMaxBytes: number;
+  /** Answers GET /metrics; undefined when metrics are switched off. */
+  readonly metrics: (() => Promise<{ readonly contentType: string; readonly text: string }>) | undefined;
+}
+
+/** A page of children is at most a megabyte and one more child, as base64 in JSON a third more; and names may be many. */
+const PAGE_OVERHEAD_BYTES = 8 * 1024 * 1024;
+
+/** Everything that speaks HTTP on the one port: the services, and what monitoring asks for. */
+export function createHttpHandler(options: HttpHandlerOptions): (request: HttpRequest, response: HttpResponse) => void {
+  const base64Bytes = Math.ceil((options.valueBytesMax * 4) / 3);
+  const rpc = createRpcHandler({
+    routes: options.routes,
+    logger: options.logger,
+    arrivals: options.arrivals,
+    readMaxBytes: options.readMaxBytes,
+    writeMaxBytes: base64Bytes + PAGE_OVERHEAD_BYTES,
+    acceptCompression: [compressionGzip, compressionDeflate, compressionBrotli],
+    // Requests may be compressed; answers never are: it costs more than the network of a cluster does.
+    compressMinBytes: 0xffff_ffff,
+    jsonOptions: { ignoreUnknownFields: false },
+  });
+  const guard = new BrowserGuard(options);
+  const serve = (path: string, request: HttpRequest, response: HttpResponse, permit: Permit | undefined): void => {
+    if (rpc.has(path)) return rpc.serve(path, request, response, permit);
+    if (path !== '/metrics' || options.metrics === undefined) return notFound(request, response);
+    const failure = permit?.checkMethod(path);
+    if (failure === undefined) void answerMetrics(options.metrics, request, response);
+    else refuse(response, failure);
+  };
+  return (request, response) => {
+    response.on('error', () => undefined);
+    response.once('finish', () => discardRest(request));
+    endWithAnswer(request);
+    const target = targetOf(request);
+    const { path } = target;
+    if (guard.handle(request, response, target, rpc.has(path)) === 'done') return;
+    const { accessControl } = options;
+    if (!accessControl.isActive) return serve(path, request, response, undefined);
+    // No cache may give one caller's answer to another.
+    if (request.method === 'GET') response.setHeader('cache-control', 'no-store');
+    const permit = accessControl.ofRequest(request.socket, request.headers.authorization);
+    if (!(permit instanceof Promise)) return serve(path, request, response, permit);
+    void permit.then((checked) => {
+      // Nothing would end a stream whose client has gone meanwhile.
+      if (!request.socket.destroyed) serve(path, request, response, checked);
+    });
+  };
+}
+
+function refuse(response: HttpResponse, { code, message }: Failure): void {
+  const isUnknown = code === 'CREDENTIALS_REFUSED';
+  response.writeHead(isUnknown ? 401 : 403, { 'content-type': 'application/json', 'www-authenticate': 'Bearer' });
+  response.end(
+    JSON.stringify({ code: isUnknown ? 'unauthenticated' : 'permission_denied', message: `${code}: ${message}` }),
+  );
+}
+
+async function answerMetrics(
+  metrics: NonNullable<HttpHandlerOptions['metrics']>,
+  request: HttpRequest,
+  response: HttpResponse,
+): Promise<void> {
+  if (request.method !== 'GET' && request.method !== 'HEAD') {
+    response.writeHead(405, { allow: 'GET, HEAD' });
+    response.end();
+    return;
+  }
+  try {
+    const { contentType, text } = await metrics();
+    response.writeHead(200, { 'content-type': contentType });
+    response.end(text);
+  } catch {
+    response.writeHead(500);
+    response.end();
+  }
+}
+
+const NO_PROCEDURE = 'there is no such procedure; gRPC reflection lists those there are';
+
+function notFound(request: HttpRequest, response: HttpResponse): void {
+  const contentType = request.headers['content-type'] ?? '';
+  if (contentType.startsWith('application/grpc')) {
+    // As gRPC says it: a client makes of a 404 that it met a server that speaks no gRPC.
+    const status = { 'grpc-status': String(Code.Unimplemented), 'grpc-message': NO_PROCEDURE };
+    const isWeb = contentType.startsWith('application/grpc-web');
+    response.writeHead(200, { 'content-type': contentType, ...(isWeb ? status : {}) });
+    if (!isWeb) response.addTrailers(status);
+    response.end();
+    return;
+  }
+  response.writeHead(404, { 'content-type': 'application/json' });
+  response.end(JSON.stringify({ code: 'unimplemented', message: NO_PROCEDURE }));
+}

@@ -1,0 +1,26 @@
+import { expect, it } from 'vitest';
+import type { PortError } from '../../base/port-error.js';
+import { portErrorOf } from '../../base/port-error.js';
+import { waitForAddress } from './wait-for-address.js';
+
+const failed = (code: string): PortError => portErrorOf(Object.assign(new Error(code), { code }), 'db1', 7001);
+
+it('tries until the address is there, and tells each reason once', async () => {
+  const codes = ['EAI_AGAIN', 'EAI_AGAIN', 'ENOTFOUND', 'EADDRNOTAVAIL', 'EADDRNOTAVAIL'];
+  const told: string[] = [];
+  const open = (): Promise<string> => {
+    const code = codes.shift();
+    return code === undefined ? Promise.resolve('open') : Promise.reject(failed(code));
+  };
+  expect(await waitForAddress(open, ({ message }) => told.push(message), 1)).toBe('open');
+  expect(told).toEqual([
+    expect.stringContaining('the name db1 leads to no address (EAI_AGAIN)'),
+    expect.stringContaining('the name db1 leads to no address (ENOTFOUND)'),
+    expect.stringContaining('db1:7001 is no address of this machine'),
+  ]);
+});
+
+it.each(['EADDRINUSE', 'EACCES', 'EINVAL'])('does not wait after %s', async (code) => {
+  const open = (): Promise<never> => Promise.reject(failed(code));
+  await expect(waitForAddress(open, () => undefined, 1)).rejects.toMatchObject({ cause: { code } });
+});

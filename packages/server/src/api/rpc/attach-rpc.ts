@@ -1,0 +1,152 @@
+import { fromBinary, toBinary, type DescMessage, type MessageShape } from '@bufbuild/protobuf';
+import type { Zxid } from '@zkl/consensus';
+import {
+  AttachRequestSchema,
+  AttachResponseSchema,
+  ExchangeRequestSchema,
+  type AttachRequest,
+  type AttachResponse,
+} from '@zkl/protocol';
+import type { Permit } from '../../security/auth/permit.js';
+import { rejected, type Failure } from '../../base/failure.js';
+import { tellExchange, tellStream } from '../services/attach-service.js';
+import { goodbyeMessage, stepMessage, welcomeMessage, type OutboxContext } from './attach-messages.js';
+import { SessionStream, type SessionStreamDependencies } from '../../coordination/stream/session-stream.js';
+import type { StreamPort, StreamStep, WelcomeTimes } from '../../coordination/stream/stream-output.js';
+import { operationsOf, repliesFrame } from './attach-frames.js';
+import { eventsFrame } from './events-frame.js';
+import { frameOf } from '../grpc/grpc-body.js';
+import type { RpcStream } from './rpc-stream.js';
+
+/**
+ * Serves a session stream without Connect: the same SessionStream as over Connect, with less
+ * between it and the socket.
+ */
+export function serveAttach(
+  rpc: RpcStream,
+  dependencies: SessionStreamDependencies,
+  context: OutboxContext,
+  permit: Permit | undefined,
+): void {
+  const stream = new SessionStream(dependencies, new RpcPort(rpc, context, rpc.tellsClientGone), permit);
+  const waiting: AttachRequest[] = [];
+  let inputEnded = false;
+  // One chunk of the socket may bring several messages: those that come while the stream takes no more wait here.
+  const goOn = (): void => {
+    while (waiting.length > 0 && (stream.wantsMore || stream.ended)) tellStream(stream, waiting.shift()!);
+    if (waiting.length === 0) rpc.resume();
+    if (waiting.length === 0 && inputEnded) stream.onInputEnd();
+  };
+  stream.onWantsMore = goOn;
+  rpc.open({
+    onMessage: (bytes) => {
+      const operations = waiting.length === 0 && stream.wantsMore ? operationsOf(bytes) : undefined;
+      if (operations !== undefined) return stream.onOperations(operations);
+      const request = decode(AttachRequestSchema, bytes);
+      if (request === undefined) return stream.end(rejected('MARSHALLING_ERROR'));
+      // The first, which is the hello, is what makes the stream want more.
+      const isFirst = !stream.greeted;
+      if (isFirst || (waiting.length === 0 && stream.wantsMore)) tellStream(stream, request);
+      else waiting.push(request);
+      if (waiting.length > 0) rpc.pause();
+      return undefined;
+    },
+    onEnd: () => {
+      inputEnded = true;
+      goOn();
+    },
+    onWritable: () => stream.onWritable(),
+    onClose: (isClientGone) => (isClientGone ? stream.onClientGone() : stream.end()),
+  });
+}
+
+/** Serves, in the same way, a client that says all in one request. */
+export function serveExchange(
+  rpc: RpcStream,
+  dependencies: SessionStreamDependencies,
+  context: OutboxContext,
+  permit: Permit | undefined,
+): void {
+  // Between two requests there is no stream that could be lost.
+  const stream = new SessionStream(dependencies, new RpcPort(rpc, context, false), permit);
+  rpc.open({
+    onMessage: (bytes) => {
+      const request = stream.greeted ? undefined : decode(ExchangeRequestSchema, bytes);
+      if (request === undefined) stream.end(rejected('MARSHALLING_ERROR'));
+      else tellExchange(stream, request);
+    },
+    onEnd: () => {
+      if (!stream.greeted) stream.end(rejected('MARSHALLING_ERROR'));
+    },
+    onWritable: () => stream.onWritable(),
+    onClose: () => stream.end(),
+  });
+}
+
+/** Events of this size are sent by themselves, as bytes that all streams share: else each that does not read would hold a copy. */
+const SHARED_BYTES_MIN = 16 * 1024;
+
+class RpcPort implements StreamPort {
+  readonly #rpc: RpcStream;
+  readonly #context: OutboxContext;
+  readonly tellsClientGone: boolean;
+
+  constructor(rpc: RpcStream, context: OutboxContext, tellsClientGone: boolean) {
+    this.tellsClientGone = tellsClientGone;
+    this.#rpc = rpc;
+    this.#context = context;
+  }
+
+  get writable(): boolean {
+    return this.#rpc.writable;
+  }
+
+  welcome(zxid: Zxid, times: WelcomeTimes): void {
+    this.#send(welcomeMessage(this.#context, zxid, times));
+  }
+
+  step(whole: StreamStep): void {
+    const step = this.#sendLarge(whole);
+    const { events, replies, pong, leader } = step;
+    const [only] = events;
+    if (pong !== 0 || leader !== undefined) this.#send(stepMessage(step));
+    else if (only === undefined) {
+      if (replies.byteLength > 0) this.#rpc.send(repliesFrame(replies));
+    } else if (events.length === 1 && only.batch !== undefined && replies.byteLength === 0) {
+      this.#rpc.send(eventsFrame(only.batch, only.ids));
+    } else this.#send(stepMessage(step));
+  }
+
+  /** Sends all up to the last of the large events. Answers with the rest. */
+  #sendLarge(step: StreamStep): StreamStep {
+    const { events, replies } = step;
+    if (events.length === 0 || (events.length === 1 && replies.byteLength === 0)) return step;
+    let sent = 0;
+    for (const [at, { batch, ids, bytes }] of events.entries()) {
+      if (batch === undefined || bytes < SHARED_BYTES_MIN) continue;
+      if (at > sent) this.#send(stepMessage({ ...EMPTY_STEP, events: events.slice(sent, at) }));
+      this.#rpc.send(eventsFrame(batch, ids));
+      sent = at + 1;
+    }
+    return sent === 0 ? step : { ...step, events: events.slice(sent) };
+  }
+
+  goodbye(failure: Failure | undefined): void {
+    if (failure !== undefined) this.#send(goodbyeMessage(this.#context, failure));
+    this.#rpc.end();
+  }
+
+  #send(message: AttachResponse): void {
+    this.#rpc.send(frameOf(toBinary(AttachResponseSchema, message)));
+  }
+}
+
+const EMPTY_STEP: StreamStep = { events: [], replies: new Uint8Array(0), pong: 0, leader: undefined };
+
+function decode<Schema extends DescMessage>(schema: Schema, bytes: Uint8Array): MessageShape<Schema> | undefined {
+  try {
+    return fromBinary(schema, bytes);
+  } catch {
+    return undefined;
+  }
+}

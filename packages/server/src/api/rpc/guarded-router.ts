@@ -1,0 +1,22 @@
+import type { DescMethod } from '@bufbuild/protobuf';
+import type { ConnectRouter } from '@connectrpc/connect';
+import { toConnectError } from './connect-error.js';
+import { rejected } from '../../base/failure.js';
+import { permitOf } from './rpc-call.js';
+import { wrapped, type Handler } from './wrapped-router.js';
+
+/** A router that asks the table of needs before each call of whatever is added to it. */
+export function guarded(router: ConnectRouter, { isActive }: { readonly isActive: boolean }): ConnectRouter {
+  return isActive ? wrapped(router, guard) : router;
+}
+
+function guard(method: DescMethod, handler: Handler): Handler {
+  const path = `/${method.parent.typeName}/${method.name}`;
+  return (request, context) => {
+    const permit = permitOf(context);
+    // A way in that brings no permit is closed.
+    const failure = permit === undefined ? rejected('NO_AUTH') : permit.checkMethod(path);
+    if (failure !== undefined) throw toConnectError(failure, 0);
+    return handler(request, context);
+  };
+}

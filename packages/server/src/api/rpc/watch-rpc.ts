@@ -1,0 +1,126 @@
+import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
+import type { Zxid } from '@zkl/consensus';
+import { WatchRequestSchema, WatchResponseSchema, type WatchBatch, type WatchRequest } from '@zkl/protocol';
+import type { ErrorCode } from '@zkl/wire';
+import { NEEDS } from '../../security/auth/needs.js';
+import type { Permit } from '../../security/auth/permit.js';
+import { toConnectError } from './connect-error.js';
+import { rejected, type Failure } from '../../base/failure.js';
+import type { UnaryRequests } from '../services/unary-requests.js';
+import { watchStartOf } from '../services/watch-service.js';
+import type { EventBatch } from '../../coordination/watch/shared-events.js';
+import { eventsToProto, progressToProto, snapshotToProto } from '../../coordination/watch/watch-messages.js';
+import type { WatchHub } from '../../coordination/watch/watch-hub.js';
+import type { SnapshotPiece, Watcher, WatchSink } from '../../coordination/watch/watcher.js';
+import { frameOf } from '../grpc/grpc-body.js';
+import type { RpcStream } from './rpc-stream.js';
+
+/** The bytes of batches that go to more than one watch: made once, kept as long as the batch is. */
+const FRAMES = new WeakMap<EventBatch, Buffer>();
+
+/** How long a call may say nothing before its request. */
+const REQUEST_WAIT_MS = 10_000;
+
+/**
+ * Serves a watch without Connect: the same hub as over Connect, and the bytes of an event are made
+ * once for all its watchers.
+ */
+export function serveWatch(
+  rpc: RpcStream,
+  unary: UnaryRequests,
+  hub: WatchHub,
+  shutdown: AbortSignal,
+  permit: Permit | undefined,
+): void {
+  const sink = new RpcSink(rpc, unary);
+  let watcher: Watcher | undefined;
+  const onShutdown = (): void => sink.end(rejected('SHUTTING_DOWN'));
+  shutdown.addEventListener('abort', onShutdown, { once: true });
+  const timer = setTimeout(() => sink.end(rejected('REQUEST_TIMEOUT')), REQUEST_WAIT_MS);
+  const stopListening = permit?.onChange(() => {
+    const failure = watcher && permit.check(NEEDS.watch, watcher.spec.path);
+    if (failure !== undefined) sink.end(failure);
+  });
+  rpc.open({
+    onMessage: (bytes) => {
+      clearTimeout(timer);
+      const request = decode(bytes);
+      if (request === undefined || watcher !== undefined) return sink.end(rejected('MARSHALLING_ERROR'));
+      const start = unary.closedTo(request.history) ?? watchStartOf(request, permit);
+      if ('code' in start) return sink.end(start);
+      watcher = hub.add({ ...start, sink });
+      if (watcher === undefined) return sink.end(rejected('TOO_MANY_WATCHES'));
+      const header = unary.header(unary.state.appliedZxid);
+      rpc.send(frameOf(toBinary(WatchResponseSchema, create(WatchResponseSchema, { header }))));
+      return undefined;
+    },
+    onEnd: () => {
+      if (watcher === undefined) sink.end(rejected('MARSHALLING_ERROR'));
+    },
+    onWritable: () => {
+      if (watcher !== undefined) hub.onWritable(watcher);
+    },
+    onClose: () => {
+      clearTimeout(timer);
+      stopListening?.();
+      shutdown.removeEventListener('abort', onShutdown);
+      if (watcher !== undefined) hub.remove(watcher);
+    },
+  });
+}
+
+class RpcSink implements WatchSink {
+  readonly #rpc: RpcStream;
+  readonly #unary: UnaryRequests;
+
+  constructor(rpc: RpcStream, unary: UnaryRequests) {
+    this.#rpc = rpc;
+    this.#unary = unary;
+  }
+
+  get writable(): boolean {
+    return this.#rpc.writable;
+  }
+
+  events(_watcher: Watcher, batch: EventBatch): void {
+    let frame = FRAMES.get(batch);
+    if (frame === undefined) FRAMES.set(batch, (frame = framed(eventsToProto(batch, []))));
+    this.#rpc.send(frame);
+  }
+
+  progress(_watcher: Watcher, zxid: Zxid): void {
+    this.#rpc.send(framed(progressToProto(zxid, [])));
+  }
+
+  snapshot(watcher: Watcher, piece: SnapshotPiece): void {
+    this.#rpc.send(framed(snapshotToProto(piece, watcher.spec.withData, [])));
+  }
+
+  fail(_watcher: Watcher, code: ErrorCode): void {
+    this.end(rejected(code));
+  }
+
+  caughtUp(): void {
+    // A stream of its own has no replies that would wait for it.
+  }
+
+  fellBehind(): void {
+    // It has this watch alone, and names it each time.
+  }
+
+  end(failure: Failure): void {
+    this.#rpc.end(toConnectError(failure, this.#unary.leaderId));
+  }
+}
+
+function framed(batch: WatchBatch): Buffer {
+  return frameOf(toBinary(WatchResponseSchema, create(WatchResponseSchema, { batch })));
+}
+
+function decode(bytes: Uint8Array): WatchRequest | undefined {
+  try {
+    return fromBinary(WatchRequestSchema, bytes);
+  } catch {
+    return undefined;
+  }
+}

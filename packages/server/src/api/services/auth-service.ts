@@ -1,0 +1,53 @@
+import { create } from '@bufbuild/protobuf';
+import type { ServiceImpl } from '@connectrpc/connect';
+import { WhoAmIResponseSchema, type AuthService, type WhoAmIResponse } from '@zkl/protocol';
+import { ANYONE } from '../../security/auth/caller.js';
+import type { Permit } from '../../security/auth/permit.js';
+import type { PolicyStatus } from '../../security/auth/policy-status.js';
+import { CLUSTER_RIGHT_NAMES } from '../../security/auth/rights.js';
+import { toConnectError } from '../rpc/connect-error.js';
+import { rejected } from '../../base/failure.js';
+import { permitOf, RpcCall } from '../rpc/rpc-call.js';
+
+const DIRECT_ONLY = 'Over HTTP each request has its own token, in the header "authorization: Bearer <token>".';
+const NO_POLICY = 'This server has no policy: it looks at no credentials, and everybody may do everything.';
+
+/** AuthService: takes the token of a direct connection, and tells callers who they are. */
+export function authService(status: () => PolicyStatus): ServiceImpl<typeof AuthService> {
+  return {
+    authenticate: async ({ token }, context) => {
+      const isDirect = context instanceof RpcCall && context.isDirect;
+      const permit = permitOf(context);
+      const failure = isDirect
+        ? await permit?.authenticate(token)
+        : rejected('UNIMPLEMENTED', { message: DIRECT_ONLY, hint: DIRECT_ONLY });
+      if (failure !== undefined) throw toConnectError(failure, 0);
+      return { caller: permit?.identity.caller.name ?? ANYONE, tokenHoldsMs: permit?.tokenHoldsMs ?? 0 };
+    },
+    whoAmI: (_request, context) => whoAmI(permitOf(context), status()),
+  };
+}
+
+function whoAmI(permit: Permit | undefined, { digest, enforced }: PolicyStatus): WhoAmIResponse {
+  if (permit === undefined || digest === '') {
+    return create(WhoAmIResponseSchema, { caller: ANYONE, by: 'none', note: NO_POLICY });
+  }
+  // Wrong credentials are audited here too: else tokens could be tried out unseen.
+  const isRefused = permit.check({ method: 'WhoAmI' }) !== undefined;
+  const { caller, by, problem } = permit.identity;
+  const certificateNames = [...(permit.origin.certificate?.names ?? [])];
+  const isUnnamed = by === 'certificate' && caller.name === ANYONE;
+  const note =
+    problem ??
+    (isUnnamed ? 'No DNS name or URI of the certificate stands in the policy. Its common name does not count.' : '');
+  const always = { by, certificateNames, note, policyDigest: digest, policyEnforced: enforced };
+  if (isRefused) return create(WhoAmIResponseSchema, always);
+  return create(WhoAmIResponseSchema, {
+    ...always,
+    caller: caller.name,
+    groups: [...caller.groups],
+    grants: caller.grants.map(({ path, allow, to }) => ({ path, allow: [...allow], to })),
+    clusterRights: CLUSTER_RIGHT_NAMES.filter((right) => caller.meets(right)),
+    tokenHoldsMs: permit.tokenHoldsMs,
+  });
+}

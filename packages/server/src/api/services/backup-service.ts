@@ -1,0 +1,88 @@
+import { create, type MessageInitShape } from '@bufbuild/protobuf';
+import type { HandlerContext, ServiceImpl } from '@connectrpc/connect';
+import { endOf, sameZxid } from '@zkl/consensus';
+import { ReadOptionsSchema, type BackupService, type BackupSummarySchema } from '@zkl/protocol';
+import { NEEDS, type Line } from '../../security/auth/needs.js';
+import type { BackupOrigin, Page } from '../../backup/backup-pages.js';
+import type { BackupSender } from '../../backup/backup-sender.js';
+import { joinRecords } from '../../backup/records.js';
+import { toConnectError } from '../rpc/connect-error.js';
+import { rejected, type Failure } from '../../base/failure.js';
+import { permitOf } from '../rpc/rpc-call.js';
+import type { UnaryRequests } from './unary-requests.js';
+import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
+
+const LOG_PAGE_BYTES = 1 << 20;
+/** Calls of ReadLog that hold a page at a time. */
+const LOG_READERS_MAX = 4;
+
+/** What BackupService needs of the server. */
+export interface BackupServiceDependencies extends Pick<BackupOrigin, 'node'> {
+  readonly unary: UnaryRequests;
+  readonly backups: BackupSender;
+}
+
+/** BackupService. Each page is a call of its own, so a grant that is taken away counts at once. */
+export function backupService({ unary, backups, node }: BackupServiceDependencies): ServiceImpl<typeof BackupService> {
+  const refusal = (failure: Failure): Error => toConnectError(failure, unary.leaderId);
+  const admit = (context: HandlerContext, line: Line, history: Uint8Array): void => {
+    const failure = permitOf(context)?.check(line) ?? unary.closedTo(history);
+    if (failure !== undefined) throw refusal(failure);
+  };
+  // A linearizable read: a server that is cut off must not pass old data for new.
+  const catchUp = (context: HandlerContext, history: Uint8Array): Promise<unknown> =>
+    unary.read(context, create(ReadOptionsSchema, { history }), (header) => header);
+  let logReaders = 0;
+  return {
+    backup: async ({ transfer, offset, fresh, history, cancel }, context) => {
+      admit(context, NEEDS.backup, history);
+      if (cancel) {
+        backups.cancel(transfer);
+        return {};
+      }
+      if (transfer === '') {
+        await catchUp(context, history);
+        const begun = backups.begin(fresh, permitOf(context)?.identity.caller.name, unary.state.dataBytes);
+        if (typeof begun !== 'string') throw refusal(begun);
+        return { transfer: begun };
+      }
+      const page = await backups.page(transfer, Number(offset));
+      if ('code' in page) throw refusal(page);
+      return { transfer, data: page.data, ...(page.end && { summary: summaryOf(page.end) }) };
+    },
+    readLog: async (request, context) => {
+      admit(context, NEEDS.readLog, request.history);
+      await catchUp(context, request.history);
+      if (logReaders >= LOG_READERS_MAX) throw refusal(rejected('THROTTLED'));
+      const { appliedZxid, digest, rules } = unary.state;
+      const history = rules.historyId ?? new Uint8Array();
+      const source = node.copySource;
+      logReaders += 1;
+      try {
+        const blocks = await source.read(zxidFromBigint(request.afterZxid), appliedZxid, LOG_PAGE_BYTES);
+        if (blocks === undefined) return { history, gone: true };
+        const records = joinRecords(blocks);
+        await source.pace(records.byteLength);
+        const last = blocks.at(-1);
+        return { history, records, digest: last === undefined || sameZxid(endOf(last), appliedZxid) ? digest : '' };
+      } catch (error) {
+        throw refusal(rejected('NOT_SYNCED', { message: `The log cannot be read: ${(error as Error).message}` }));
+      } finally {
+        logReaders -= 1;
+      }
+    },
+  };
+}
+
+function summaryOf({ head, sha256 }: NonNullable<Page['end']>): MessageInitShape<typeof BackupSummarySchema> {
+  return {
+    clusterId: head.clusterId,
+    history: Buffer.from(head.history ?? '', 'hex'),
+    serverId: head.serverId,
+    zxid: zxidToBigint(head.zxid),
+    snapshotZxid: zxidToBigint(head.snapshotZxid),
+    znodes: BigInt(head.znodes),
+    digest: head.digest,
+    sha256,
+  };
+}

@@ -1,0 +1,62 @@
+import { create } from '@bufbuild/protobuf';
+import type { ServiceImpl } from '@connectrpc/connect';
+import { GetHistoryResponseSchema, VersionSchema, type Version, type HistoryService } from '@zkl/protocol';
+import {
+  PAGE_BYTES_DEFAULT,
+  pastVersions,
+  type ChangeHistory,
+  type PastVersion,
+  type ZnodeStateMachine,
+} from '@zkl/state-machine';
+import { NEEDS } from '../../security/auth/needs.js';
+import type { Permit } from '../../security/auth/permit.js';
+import { rejected } from '../../base/failure.js';
+import { pathFailure } from './request-checks.js';
+import { statToProto } from '../../coordination/watch/stat-codec.js';
+import type { UnaryRequests } from './unary-requests.js';
+import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
+
+/** Versions a page, at most and by default. */
+const PAGE_VERSIONS_MAX = 1_000;
+const PAGE_VERSIONS_DEFAULT = 100;
+
+/** What this server remembers: the changes that watches go on from. */
+export interface Memory {
+  readonly state: ZnodeStateMachine;
+  readonly history: ChangeHistory;
+}
+
+/** HistoryService: what nodes held before. */
+export function historyService(unary: UnaryRequests, { state, history }: Memory): ServiceImpl<typeof HistoryService> {
+  return {
+    getHistory: ({ path, read, untilZxid, pageSize }, context) => {
+      const invalid =
+        pageSize <= PAGE_VERSIONS_MAX
+          ? pathFailure(path, false)
+          : rejected('BAD_ARGUMENTS', { path, message: `page_size must be in 0 .. ${PAGE_VERSIONS_MAX}.` });
+      const respond = (header: ReturnType<UnaryRequests['header']>, permit: Permit | undefined) => {
+        const failure = permit?.check(NEEDS.history, path);
+        if (failure !== undefined) return failure;
+        const present = state.get(path);
+        const { versions, more } = pastVersions(history, path, present.kind === 'error' ? undefined : present, {
+          until: untilZxid === undefined ? undefined : zxidFromBigint(untilZxid),
+          limit: pageSize || PAGE_VERSIONS_DEFAULT,
+          bytesMax: PAGE_BYTES_DEFAULT,
+        });
+        const rememberedAfterZxid = zxidToBigint(history.floor);
+        return create(GetHistoryResponseSchema, {
+          ...{ header, more, rememberedAfterZxid },
+          versions: versions.map(versionMessage),
+        });
+      };
+      return unary.read(context, read, respond, invalid);
+    },
+  };
+}
+
+function versionMessage({ zxid, stat, data }: PastVersion): Version {
+  const message = create(VersionSchema, { zxid: zxidToBigint(zxid), deleted: stat === undefined });
+  if (stat !== undefined) message.stat = statToProto(stat);
+  if (data !== null) message.data = data;
+  return message;
+}

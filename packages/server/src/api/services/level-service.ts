@@ -1,0 +1,116 @@
+import { create } from '@bufbuild/protobuf';
+import type { ServiceImpl } from '@connectrpc/connect';
+import type { ServerId } from '@zkl/consensus';
+import {
+  GetLevelResponseSchema,
+  GetLimitsResponseSchema,
+  LevelPlan as ProtoPlan,
+  LevelSchema,
+  PlanLevelResponseSchema,
+  SetLimitsResponseSchema,
+  type ClusterService,
+  type Level,
+  type SetLimitsRequest,
+} from '@zkl/protocol';
+import type { ClusterRules } from '@zkl/state-machine';
+import { SESSIONS_LIMIT_MAX, VALUE_BYTES_LIMIT_MAX, type Command, type LevelPlan } from '@zkl/wire';
+import type { MemberLevel } from '../../replica/levels/next-step.js';
+import { rejected, type Failure } from '../../base/failure.js';
+import type { UnaryRequests } from './unary-requests.js';
+
+/** What these calls need of the server. */
+export interface LevelServiceDependencies {
+  readonly unary: UnaryRequests;
+  readonly levelMax: number;
+  /** All members, this server among them, in the order of their ids. */
+  readonly members: () => readonly MemberLevel[];
+  readonly leaderId: () => ServerId;
+  readonly risesInMs: () => number | undefined;
+  /** Why a member has no room for values of this size, if one has none. */
+  readonly valueProblem: (valueBytesMax: number) => string | undefined;
+}
+
+type LevelCalls = Pick<ServiceImpl<typeof ClusterService>, 'getLevel' | 'planLevel' | 'getLimits' | 'setLimits'>;
+
+/** The part of ClusterService that is about the level of the cluster and its limits. */
+export function levelService(dependencies: LevelServiceDependencies): LevelCalls {
+  const { unary } = dependencies;
+  const rules = (): ClusterRules => unary.state.rules;
+  const limits = (): { valueBytesMax: bigint; sessionsMax: bigint } => {
+    const { valueBytesMax, sessionsMax } = rules().limits;
+    return { valueBytesMax: BigInt(valueBytesMax), sessionsMax: BigInt(sessionsMax) };
+  };
+  const level = (): Level => levelToProto(rules(), dependencies);
+  return {
+    getLevel: () => create(GetLevelResponseSchema, { header: unary.header(unary.state.appliedZxid), level: level() }),
+    planLevel: ({ plan }, context) =>
+      unary.write(context, planCommand(plan, rules(), dependencies), undefined, (result, header) =>
+        result.kind === 'rulesSet' ? create(PlanLevelResponseSchema, { header, level: level() }) : undefined,
+      ),
+    getLimits: () =>
+      create(GetLimitsResponseSchema, { header: unary.header(unary.state.appliedZxid), limits: limits() }),
+    setLimits: (request, context) =>
+      unary.write(context, limitsCommand(request, dependencies), undefined, (result, header) =>
+        result.kind === 'rulesSet' ? create(SetLimitsResponseSchema, { header, limits: limits() }) : undefined,
+      ),
+  };
+}
+
+const PLANS: Readonly<Record<LevelPlan, ProtoPlan>> = {
+  wait: ProtoPlan.WAIT,
+  now: ProtoPlan.NOW,
+  hold: ProtoPlan.HOLD,
+};
+
+function levelToProto({ level, plan }: ClusterRules, dependencies: LevelServiceDependencies): Level {
+  const { levelMax, members, risesInMs, leaderId } = dependencies;
+  const ms = risesInMs();
+  return create(LevelSchema, {
+    level,
+    levelMax,
+    plan: PLANS[plan],
+    members: members().map(({ id, connected, release, levelMax: knows, prepared }) => ({
+      serverId: id,
+      connected,
+      version: release,
+      levelMax: knows,
+      levelPrepared: prepared,
+    })),
+    ...(ms !== undefined && { risesInMs: BigInt(Math.ceil(ms)) }),
+    leaderId: leaderId(),
+  });
+}
+
+function planCommand(
+  wanted: ProtoPlan,
+  { level }: ClusterRules,
+  { members, levelMax }: LevelServiceDependencies,
+): Command | Failure {
+  const plan = (Object.keys(PLANS) as LevelPlan[]).find((one) => PLANS[one] === wanted);
+  if (plan === undefined) return rejected('BAD_ARGUMENTS', { message: 'plan must be one of WAIT, NOW and HOLD.' });
+  const prepared = members().filter((member) => member.prepared > level);
+  if (plan === 'hold' && level < levelMax && prepared.length > 0) {
+    const ids = prepared.map(({ id }) => id).join(', ');
+    const message = `It is too late to hold the cluster at level ${level}: of server ${ids} the data folder is prepared for level ${level + 1}.`;
+    return rejected('BAD_ARGUMENTS', { message });
+  }
+  return { kind: 'planLevel', plan };
+}
+
+function limitsCommand(request: SetLimitsRequest, { valueProblem }: LevelServiceDependencies): Command | Failure {
+  const command = {
+    kind: 'setLimits' as const,
+    valueBytesMax: request.valueBytesMax === undefined ? undefined : Number(request.valueBytesMax),
+    sessionsMax: request.sessionsMax === undefined ? undefined : Number(request.sessionsMax),
+  };
+  const problem =
+    rangeProblem('value_bytes_max', command.valueBytesMax, VALUE_BYTES_LIMIT_MAX) ??
+    rangeProblem('sessions_max', command.sessionsMax, SESSIONS_LIMIT_MAX) ??
+    (command.valueBytesMax === undefined ? undefined : valueProblem(command.valueBytesMax));
+  return problem === undefined ? command : rejected('BAD_ARGUMENTS', { message: problem });
+}
+
+function rangeProblem(name: string, value: number | undefined, max: number): string | undefined {
+  if (value === undefined || (value >= 1 && value <= max)) return undefined;
+  return `${name} = ${value}: a whole number from 1 to ${max} is allowed.`;
+}

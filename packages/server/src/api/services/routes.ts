@@ -1,0 +1,108 @@
+import type { ConnectRouter } from '@connectrpc/connect';
+import {
+  AuthService,
+  BackupService,
+  ClusterService,
+  grpcHealthV1,
+  HistoryService,
+  RegisterService,
+  SessionService,
+  WatchService,
+  ZnodeService,
+} from '@zkl/protocol';
+import type { Coordination } from '../../coordination/coordination.js';
+import type { LevelKeeper } from '../../replica/levels/level-keeper.js';
+import type { ServerOptions } from '../../options/resolve-options.js';
+import type { ClusterView } from '../../replica/cluster-view.js';
+import { valueBytesPossible } from '../../options/message-sizes.js';
+import type { SessionTimeouts } from '../../coordination/session/granted-timeout.js';
+import { VERSION } from '../../base/version.js';
+import { attachService } from './attach-service.js';
+import { authService } from './auth-service.js';
+import { backupService, type BackupServiceDependencies } from './backup-service.js';
+import { clusterService, type ClusterServiceDependencies } from './cluster-service.js';
+import type { UnaryRequests } from './unary-requests.js';
+import { healthService } from './health-service.js';
+import { addReflection } from './reflection/reflection-service.js';
+import { levelService, type LevelServiceDependencies } from './level-service.js';
+import { registerService } from './register-service.js';
+import { sessionService } from './session-service.js';
+import { watchService } from './watch-service.js';
+import { historyService, type Memory } from './history-service.js';
+import { znodeService } from './znode-service.js';
+
+/** What the services need. */
+export interface RoutesDependencies extends ClusterServiceDependencies, BackupServiceDependencies {
+  readonly unary: UnaryRequests;
+  readonly coordination: Coordination;
+  readonly memory: Memory;
+  readonly sessionTimeouts: SessionTimeouts;
+  readonly view: ClusterView;
+  readonly options: ServerOptions;
+  readonly levels: LevelKeeper;
+  readonly reflection: boolean;
+  /** Ends open streams when the server stops. Only for services that stream: each call listens to it. */
+  readonly shutdownSignal: AbortSignal;
+}
+
+/** Every service of a server. */
+export function addServices(router: ConnectRouter, dependencies: RoutesDependencies): void {
+  const { unary, view, shutdownSignal, coordination, sessionTimeouts } = dependencies;
+  const { hub, toucher, streams } = coordination;
+  router.service(ZnodeService, znodeService(unary));
+  router.service(HistoryService, historyService(unary, dependencies.memory));
+  router.service(RegisterService, registerService(unary));
+  const session = {
+    ...sessionService({ unary, timeouts: sessionTimeouts, toucher }),
+    ...attachService(unary, streams),
+  };
+  router.service(SessionService, session, { shutdownSignal });
+  router.service(WatchService, watchService(unary, hub), { shutdownSignal });
+  router.service(ClusterService, { ...clusterService(dependencies), ...levelService(levelCalls(dependencies)) });
+  router.service(BackupService, backupService(dependencies));
+  router.service(
+    AuthService,
+    authService(() => dependencies.status().policy),
+  );
+  const health = healthService(view, {
+    withQuorum: [ZnodeService, HistoryService, RegisterService, SessionService, BackupService].map(
+      ({ typeName }) => typeName,
+    ),
+    withData: [WatchService.typeName],
+    always: [ClusterService.typeName],
+  });
+  router.service(grpcHealthV1.Health, health, { shutdownSignal });
+  if (dependencies.reflection) {
+    const all = [
+      ZnodeService,
+      HistoryService,
+      RegisterService,
+      SessionService,
+      WatchService,
+      ClusterService,
+      AuthService,
+      BackupService,
+      grpcHealthV1.Health,
+    ];
+    addReflection(router, all, { shutdownSignal });
+  }
+}
+
+function levelCalls({ unary, view, levels, options }: RoutesDependencies): LevelServiceDependencies {
+  const { serverId } = options;
+  return {
+    unary,
+    get levelMax() {
+      return levels.goal;
+    },
+    members: () => levels.with({ id: serverId, release: VERSION }),
+    leaderId: () => view.leaderId,
+    risesInMs: () => levels.risesInMs,
+    valueProblem: (valueBytes) => {
+      const own = valueBytesPossible(options.limits);
+      const found = own < valueBytes ? { id: serverId, possible: own } : levels.withoutRoom(valueBytes);
+      if (found === undefined) return undefined;
+      return `Server ${found.id} has room for values of ${found.possible} bytes at most: start it with a higher limits.valueBytesMax first (and limits.historyBytesMax of three times as much).`;
+    },
+  };
+}

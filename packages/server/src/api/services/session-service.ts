@@ -1,0 +1,71 @@
+import { create } from '@bufbuild/protobuf';
+import type { ServiceImpl } from '@connectrpc/connect';
+import {
+  CloseResponseSchema,
+  KeepAliveResponseSchema,
+  OpenResponseSchema,
+  type OpenRequest,
+  type SessionService,
+} from '@zkl/protocol';
+import { SECRET_HASH_BYTES, type Command } from '@zkl/wire';
+import { rejected, type Failure } from '../../base/failure.js';
+import { grantedTimeoutMs, type SessionTimeouts } from '../../coordination/session/granted-timeout.js';
+import type { SessionToucher } from '../../coordination/session/session-toucher.js';
+import type { UnaryRequests } from './unary-requests.js';
+import { zxidToBigint } from '../../base/zxid-codec.js';
+
+/** What SessionService needs, beside the stream's own parts. */
+export interface SessionServiceDependencies {
+  readonly unary: UnaryRequests;
+  readonly timeouts: SessionTimeouts;
+  readonly toucher: SessionToucher;
+}
+
+/** SessionService without its stream: open, keep alive, close. */
+export function sessionService(
+  dependencies: SessionServiceDependencies,
+): Pick<ServiceImpl<typeof SessionService>, 'open' | 'keepAlive' | 'close'> {
+  const { unary, toucher } = dependencies;
+  return {
+    open: (request, context) =>
+      unary.write(context, openCommand(dependencies, request), request.writeId, (result, header) =>
+        result.kind === 'sessionOpened'
+          ? create(OpenResponseSchema, {
+              header,
+              sessionId: zxidToBigint(result.session),
+              timeoutMs: result.timeoutMs,
+            })
+          : undefined,
+      ),
+    keepAlive: (request, context) =>
+      unary.withSession(context, request, (id, timeoutMs, done) =>
+        toucher.touch({ session: id, attachment: 0 }, 0, (outcome) => {
+          if (outcome === 'alive') done(undefined, (header) => create(KeepAliveResponseSchema, { header, timeoutMs }));
+          else done(rejected(outcome === 'overloaded' ? 'THROTTLED' : 'SESSION_EXPIRED'));
+        }),
+      ),
+    close: ({ session, writeId }, context) =>
+      unary.write(
+        context,
+        session === undefined
+          ? rejected('BAD_ARGUMENTS', { message: 'session must be given.' })
+          : { kind: 'sessionClose' },
+        writeId,
+        (result, header) =>
+          result.kind === 'sessionClosed'
+            ? create(CloseResponseSchema, { header, deleted: result.deleted })
+            : undefined,
+        session,
+      ),
+  };
+}
+
+function openCommand(
+  { timeouts }: SessionServiceDependencies,
+  { timeoutMs, secretHash }: OpenRequest,
+): Command | Failure {
+  if (secretHash.byteLength !== SECRET_HASH_BYTES) {
+    return rejected('BAD_ARGUMENTS', { message: `secret_hash must have ${SECRET_HASH_BYTES} bytes: a SHA-256.` });
+  }
+  return { kind: 'sessionOpen', timeoutMs: grantedTimeoutMs(timeoutMs, timeouts), secretHash };
+}

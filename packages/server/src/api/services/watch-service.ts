@@ -1,0 +1,122 @@
+import { create } from '@bufbuild/protobuf';
+import type { HandlerContext, ServiceImpl } from '@connectrpc/connect';
+import {
+  ChangeType as ProtoChangeType,
+  WatchResponseSchema,
+  WatchScope as ProtoWatchScope,
+  type WatchRequest,
+  type WatchResponse,
+  type WatchService,
+} from '@zkl/protocol';
+import { NEEDS } from '../../security/auth/needs.js';
+import type { Permit } from '../../security/auth/permit.js';
+import { permitOf } from '../rpc/rpc-call.js';
+import { toConnectError } from '../rpc/connect-error.js';
+import { rejected, type Failure } from '../../base/failure.js';
+import { turnShare } from './turn-share.js';
+import { PROGRESS_INTERVAL_MS } from '../../coordination/watch/progress-interval.js';
+import { WatchQueue } from './watch-queue.js';
+import { ALL_TYPES, TYPE_BITS, type ChangeType, type WatchScope } from '../../coordination/watch/watch-spec.js';
+import type { WatchHub, WatchStart } from '../../coordination/watch/watch-hub.js';
+import type { UnaryRequests } from './unary-requests.js';
+import { pathFailure } from './request-checks.js';
+import { zxidFromBigint } from '../../base/zxid-codec.js';
+
+const SCOPES: Readonly<Record<ProtoWatchScope, WatchScope | undefined>> = {
+  [ProtoWatchScope.UNSPECIFIED]: undefined,
+  [ProtoWatchScope.NODE]: 'node',
+  [ProtoWatchScope.CHILDREN]: 'children',
+  [ProtoWatchScope.SUBTREE]: 'subtree',
+};
+
+const TYPES: Readonly<Record<ProtoChangeType, ChangeType | undefined>> = {
+  [ProtoChangeType.UNSPECIFIED]: undefined,
+  [ProtoChangeType.CREATED]: 'created',
+  [ProtoChangeType.SET]: 'set',
+  [ProtoChangeType.DELETED]: 'deleted',
+};
+
+/** WatchService: one watch on a stream of its own, for whoever has no session stream. */
+export function watchService(unary: UnaryRequests, hub: WatchHub): ServiceImpl<typeof WatchService> {
+  return { watch: (request, context) => watch(unary, hub, request, context) };
+}
+
+async function* watch(
+  unary: UnaryRequests,
+  hub: WatchHub,
+  request: WatchRequest,
+  context: HandlerContext,
+): AsyncGenerator<WatchResponse> {
+  const queue = new WatchQueue();
+  const permit = permitOf(context);
+  const start = unary.closedTo(request.history) ?? watchStartOf(request, permit);
+  const watcher = 'code' in start ? start : (hub.add({ ...start, sink: queue }) ?? rejected('TOO_MANY_WATCHES'));
+  if ('code' in watcher) throw toConnectError(watcher, unary.leaderId);
+  const onAbort = (): void => queue.wake();
+  context.signal.addEventListener('abort', onAbort, { once: true });
+  const checkAgain = (): void => {
+    const failure = permit?.check(NEEDS.watch, request.path);
+    if (failure === undefined) return;
+    hub.remove(watcher);
+    queue.fail(watcher, failure.code);
+  };
+  const stopListening = permit?.onChange(checkAgain);
+  try {
+    yield create(WatchResponseSchema, { header: unary.header(unary.state.appliedZxid) });
+    while (!context.signal.aborted) {
+      const next = queue.take();
+      if (next !== undefined) {
+        // It is encoded for this watch alone, and hundreds may be told the same at this moment.
+        await turnShare.take(next.bytes);
+        yield create(WatchResponseSchema, { batch: next.batch });
+      } else if (queue.failure !== undefined) {
+        throw toConnectError(rejected(queue.failure), unary.leaderId);
+      } else {
+        hub.onWritable(watcher);
+        await queue.whenFilled();
+      }
+    }
+    // The server stops, or the caller went away: then nobody hears it.
+    context.signal.throwIfAborted();
+  } finally {
+    stopListening?.();
+    context.signal.removeEventListener('abort', onAbort);
+    hub.remove(watcher);
+  }
+}
+
+/** How a request's watch is to begin, or the first thing that is wrong with the request. */
+export function watchStartOf(request: WatchRequest, permit: Permit | undefined): Omit<WatchStart, 'sink'> | Failure {
+  const scope = SCOPES[request.scope];
+  if (scope === undefined) return rejected('BAD_ARGUMENTS', { message: 'scope must be given.' });
+  const failure = pathFailure(request.path, false) ?? permit?.check(NEEDS.watch, request.path);
+  if (failure !== undefined) return failure;
+  const types = typesOf(request.types);
+  if (types === undefined) return rejected('BAD_ARGUMENTS', { message: 'types holds a type that is not known.' });
+  const progressIntervalMs =
+    request.progressIntervalMs === 0 ? PROGRESS_INTERVAL_MS.default : request.progressIntervalMs;
+  const { min, max } = PROGRESS_INTERVAL_MS;
+  if (progressIntervalMs < min || progressIntervalMs > max) {
+    return rejected('BAD_ARGUMENTS', { message: `progress_interval_ms must be 0 or in ${min} .. ${max}.` });
+  }
+  const { path, withData, withStat, withPreviousData: withPrevious, withSnapshot, fromZxid } = request;
+  const from = fromZxid === undefined ? undefined : zxidFromBigint(fromZxid);
+  return {
+    spec: { scope, path, types, withData, withStat, withPrevious },
+    id: 0,
+    from,
+    withSnapshot,
+    progressIntervalMs,
+  };
+}
+
+function typesOf(types: readonly ProtoChangeType[]): number | undefined {
+  if (types.length === 0) return ALL_TYPES;
+  let mask = 0;
+  for (const type of types) {
+    const name = TYPES[type];
+    if (name === undefined) return undefined;
+    mask |= TYPE_BITS[name];
+  }
+  return mask;
+}

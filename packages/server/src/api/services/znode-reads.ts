@@ -1,0 +1,89 @@
+import { create } from '@bufbuild/protobuf';
+import type { ServiceImpl } from '@connectrpc/connect';
+import {
+  MultiReadResponseSchema,
+  type ListChildrenRequest,
+  type ReadOperation,
+  type ResponseHeader,
+  type ZnodeService,
+} from '@zkl/protocol';
+import { PAGE_CHILDREN_MAX } from '@zkl/state-machine';
+import {
+  QUERY_CHILDREN,
+  QUERY_COUNT,
+  QUERY_EXISTS,
+  QUERY_GET,
+  QUERY_QUOTA,
+  WITH_DATA,
+  WITH_STAT,
+  type SingleReply,
+} from '@zkl/wire';
+import type { Permit } from '../../security/auth/permit.js';
+import { answerEach, answerOne, MULTI_READS_MAX, type SingleQuery } from '../../coordination/request/answer-query.js';
+import { rejected, type Failure } from '../../base/failure.js';
+import type { UnaryRequests } from './unary-requests.js';
+import {
+  childrenMessage,
+  countMessage,
+  existsMessage,
+  getMessage,
+  quotaMessage,
+  resultMessage,
+} from './reply-messages.js';
+import { pathFailure } from './request-checks.js';
+
+type Reads = 'get' | 'exists' | 'listChildren' | 'multiRead' | 'count' | 'getQuota';
+
+/** The reads of ZnodeService: requests become questions, and replies become messages. */
+export function znodeReads(unary: UnaryRequests): Pick<ServiceImpl<typeof ZnodeService>, Reads> {
+  const { state } = unary;
+  const answer =
+    <T>(query: SingleQuery, toMessage: (reply: SingleReply, header: ResponseHeader) => T | Failure) =>
+    (header: ResponseHeader, permit: Permit | undefined): T | Failure =>
+      toMessage(answerOne(state, query, state.appliedZxid, unary.leaderId, permit), header);
+  return {
+    get: ({ path, read }, context) =>
+      unary.read(context, read, answer(queryOf(QUERY_GET, path), getMessage), pathFailure(path, false)),
+    exists: ({ path, read }, context) =>
+      unary.read(context, read, answer(queryOf(QUERY_EXISTS, path), existsMessage), pathFailure(path, false)),
+    listChildren: (request, context) =>
+      unary.read(context, request.read, answer(pageQuery(request), childrenMessage), pageFailure(request)),
+    count: ({ path, read }, context) =>
+      unary.read(context, read, answer(queryOf(QUERY_COUNT, path), countMessage), pathFailure(path, false)),
+    getQuota: ({ path, read }, context) =>
+      unary.read(context, read, answer(queryOf(QUERY_QUOTA, path), quotaMessage), pathFailure(path, false)),
+    multiRead: ({ reads, read }, context) =>
+      unary.read(
+        context,
+        read,
+        (header, permit) => {
+          const answers = answerEach(state, reads.map(singleQuery), unary.leaderId, permit);
+          return create(MultiReadResponseSchema, { header, results: answers.map(resultMessage) });
+        },
+        reads.length > MULTI_READS_MAX
+          ? rejected('BAD_ARGUMENTS', { message: `A multi-read has at most ${MULTI_READS_MAX} reads.` })
+          : undefined,
+      ),
+  };
+}
+
+function queryOf(query: number, path: string): SingleQuery {
+  return { query, path, pageSize: 0, startAfter: '', flags: 0 };
+}
+
+function pageQuery({ path, pageSize, startAfter, withStat, withData }: ListChildrenRequest): SingleQuery {
+  const flags = (withStat ? WITH_STAT : 0) | (withData ? WITH_DATA : 0);
+  return { query: QUERY_CHILDREN, path, pageSize, startAfter, flags };
+}
+
+/** Of a multi-read. One of no known kind is answered as a question that is not allowed. */
+function singleQuery({ kind }: ReadOperation): SingleQuery {
+  if (kind.case === 'listChildren') return pageQuery(kind.value);
+  if (kind.case === 'exists') return queryOf(QUERY_EXISTS, kind.value.path);
+  return queryOf(QUERY_GET, kind.value?.path ?? '');
+}
+
+function pageFailure({ path, pageSize }: ListChildrenRequest): Failure | undefined {
+  if (pageSize <= PAGE_CHILDREN_MAX) return pathFailure(path, false);
+  return rejected('BAD_ARGUMENTS', { path, message: `page_size must be in 0 .. ${PAGE_CHILDREN_MAX}.` });
+}

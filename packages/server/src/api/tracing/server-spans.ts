@@ -1,0 +1,83 @@
+import type { DescMethod } from '@bufbuild/protobuf';
+import { Code, ConnectError, type HandlerContext } from '@connectrpc/connect';
+import { formatZxid } from '@zkl/consensus';
+import { ErrorDetailSchema, type ResponseHeader } from '@zkl/protocol';
+import { failSpan, quietly, type Telemetry, type TelemetrySpan } from '@zkl/wire';
+import type { ServerOptions } from '../../options/resolve-options.js';
+import { shownPath } from '../../base/failure.js';
+import { headerOf, RpcCall } from '../rpc/rpc-call.js';
+import type { WrapHandler } from '../rpc/wrapped-router.js';
+import { zxidFromBigint } from '../../base/zxid-codec.js';
+import { parseTraceparent } from './traceparent.js';
+
+/** Codes that say that the server failed. With the others it did its work, and the answer is no. */
+const FAULTS: ReadonlySet<Code> = new Set([
+  Code.Unknown,
+  Code.DeadlineExceeded,
+  Code.Unimplemented,
+  Code.Internal,
+  Code.Unavailable,
+  Code.DataLoss,
+]);
+
+/** What gives each unary call of zkl's own services a span. Undefined without a tracer. */
+export async function serverSpans(
+  { serverId, clusterId }: ServerOptions,
+  { tracer, paths }: Telemetry,
+): Promise<WrapHandler | undefined> {
+  if (tracer === undefined) return undefined;
+  const { createTraceState, ROOT_CONTEXT, SpanKind, trace } = await import('@opentelemetry/api');
+  // Never the active context: that is the one in which the server was started.
+  const parentOf = (context: HandlerContext): unknown => {
+    const parent = parseTraceparent(headerOf(context, 'traceparent'));
+    if (parent === undefined) return ROOT_CONTEXT;
+    const traceState = createTraceState(headerOf(context, 'tracestate'));
+    return trace.setSpanContext(ROOT_CONTEXT, { ...parent, traceState, isRemote: true });
+  };
+  const start = (method: DescMethod, request: unknown, context: HandlerContext): TelemetrySpan | undefined => {
+    const service = method.parent.typeName;
+    const span = tracer.startSpan(`${service}/${method.name}`, { kind: SpanKind.SERVER }, parentOf(context));
+    if (!span.isRecording()) return undefined;
+    const { path } = request as { path?: string };
+    span.setAttributes({
+      'rpc.system': headerOf(context, 'content-type').startsWith('application/grpc') ? 'grpc' : 'connect_rpc',
+      'rpc.service': service,
+      'rpc.method': method.name,
+      'zkl.cluster.id': clusterId,
+      'zkl.server.id': serverId,
+      'zkl.path': paths === true && path !== undefined ? shownPath(path) : undefined,
+    });
+    return span;
+  };
+  return (method, handler) => {
+    if (method.methodKind !== 'unary' || !method.parent.typeName.startsWith('zkl.')) return handler;
+    return (request, context) => {
+      // A direct connection has no headers, and its client makes spans itself.
+      const isDirect = context instanceof RpcCall && context.isDirect;
+      const span = isDirect ? undefined : quietly(() => start(method, request, context));
+      return span === undefined ? handler(request, context) : within(span, () => handler(request, context));
+    };
+  };
+}
+
+async function within(span: TelemetrySpan, serve: () => unknown): Promise<unknown> {
+  try {
+    const reply = await serve();
+    quietly(() => end(span, 'OK', (reply as { header?: ResponseHeader }).header?.zxid));
+    return reply;
+  } catch (error) {
+    quietly(() => {
+      const failure = ConnectError.from(error);
+      const [detail] = failure.findDetails(ErrorDetailSchema);
+      const code = detail?.code ?? 'SYSTEM_ERROR';
+      if (FAULTS.has(failure.code)) failSpan(span, code);
+      end(span, code, detail?.zxid);
+    });
+    throw error;
+  }
+}
+
+function end(span: TelemetrySpan, code: string, zxid = 0n): void {
+  span.setAttributes({ 'zkl.code': code, 'zkl.zxid': zxid === 0n ? undefined : formatZxid(zxidFromBigint(zxid)) });
+  span.end();
+}

@@ -1,0 +1,92 @@
+import { randomInt } from 'node:crypto';
+import { compareZxid, formatZxid, minZxid, sameZxid, ZXID_ZERO } from '@zkl/consensus';
+import { readStoppedFolder, type StoppedFolder } from '@zkl/log-store';
+import { ZnodeStateMachine } from '@zkl/state-machine';
+import type { ClusterLimits } from '@zkl/wire';
+import { writesWanted, type Until } from '../load-backup.js';
+import { ServerError } from '../../base/server-error.js';
+import { hexOf } from '../../replica/identity/ids.js';
+import { limitsOf } from '../../replica/levels/level-keeper.js';
+import type { Source } from './source.js';
+
+/**
+ * Replays the data folder of a stopped server. The end of its log is kept although it is not known
+ * to be committed: a server learns of a commit only after the client may have.
+ *
+ * @param configured - What a log of level 0 is read with, unless the folder tells.
+ */
+export async function readFolderSource(path: string, configured: ClusterLimits, until?: Until): Promise<Source> {
+  const folder = await readStoppedFolder(path);
+  const { valueBytesMax, sessionsMax } = limitsOf(folder.notes.get('limits')) ?? configured;
+  const state = await firstState(folder, { valueBytesMax, sessionsMax }, until);
+  const isCut = state !== undefined && (await replay(folder, state, until));
+  if (state === undefined || sameZxid(state.appliedZxid, ZXID_ZERO)) throw nothingIn(path, folder, until);
+  const end = formatZxid(state.appliedZxid);
+  const damage = folder.damage.join('; ');
+  const asked = until !== undefined && 'zxid' in until ? until.zxid : undefined;
+  if (damage !== '' && (asked === undefined || !sameZxid(asked, state.appliedZxid))) {
+    throw new ServerError(
+      'DAMAGE',
+      `${path} is damaged: ${damage}. Take another folder or a backup. To go on with what is readable, add --until ${end}`,
+    );
+  }
+  if (asked !== undefined && !sameZxid(asked, state.appliedZxid)) {
+    throw new ServerError('CONFIGURATION', `${path} has no write ${formatZxid(asked)}: the last before it is ${end}`);
+  }
+  return {
+    kind: 'dataFolder',
+    path,
+    state,
+    clusterId: folder.identity?.clusterId,
+    history: knownHistory(folder, state),
+    committedZxid: minZxid(folder.committedZxid, state.appliedZxid),
+    isUntilIdle: until !== undefined && !isCut && damage === '',
+    epochMax: folder.epochMax,
+    memberIds: folder.notes.get('members')?.split(',').map(Number) ?? [],
+    members: new Map(),
+    maxSessionTimeoutMs: 0,
+    warnings: damage === '' ? [] : [`${path} is damaged: ${damage}`],
+  };
+}
+
+/** The newest snapshot that is early enough, or the empty state; undefined when neither will do. */
+async function firstState(
+  folder: StoppedFolder,
+  limits: ClusterLimits,
+  until: Until | undefined,
+): Promise<ZnodeStateMachine | undefined> {
+  const newState = (): ZnodeStateMachine => new ZnodeStateMachine({ limits, hashSeed: randomInt(2 ** 32) });
+  for (const [at, snapshot] of folder.snapshots.entries()) {
+    if (at > 0 && compareZxid(snapshot.zxid, folder.firstZxid) < 0) break;
+    if (until !== undefined && 'zxid' in until && compareZxid(snapshot.zxid, until.zxid) > 0) continue;
+    const state = newState();
+    const reader = await snapshot.open();
+    await state.restore(reader.chunks).finally(() => reader.close());
+    if (until === undefined || 'zxid' in until || state.timeMs <= until.timeMs) return state;
+  }
+  return sameZxid(folder.firstZxid, ZXID_ZERO) ? newState() : undefined;
+}
+
+/** Resolves with whether writes were left out. */
+async function replay(folder: StoppedFolder, state: ZnodeStateMachine, until: Until | undefined): Promise<boolean> {
+  for await (const block of folder.blocksAfter(state.appliedZxid)) {
+    const count = writesWanted(block, until);
+    if (count > 0) state.apply({ ...block, count }, false);
+    if (count < block.count) return true;
+  }
+  return false;
+}
+
+/** No client knows a history that was restored and never began an epoch: they know its parent. */
+function knownHistory({ notes, hardState }: StoppedFolder, state: ZnodeStateMachine): string | undefined {
+  const isUnused = hardState?.currentEpoch === 0 && hardState.acceptedEpoch === state.appliedZxid.epoch;
+  const { historyId } = state.rules;
+  return (isUnused ? notes.get('parent') : undefined) ?? notes.get('history') ?? (historyId && hexOf(historyId));
+}
+
+function nothingIn(path: string, { damage }: StoppedFolder, until: Until | undefined): ServerError {
+  const advice = "Take another server's folder, or a backup";
+  if (damage.length > 0) return new ServerError('DAMAGE', `${path} is damaged: ${damage.join('; ')}. ${advice}`);
+  const what = until === undefined ? 'holds no data' : 'does not reach back to --until';
+  return new ServerError('CONFIGURATION', `${path} ${what}. ${advice}`);
+}

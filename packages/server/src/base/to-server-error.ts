@@ -1,0 +1,69 @@
+import { CommittedLost, formatZxid } from '@zkl/consensus';
+import { LogStoreError, type LogStoreErrorCode } from '@zkl/log-store';
+import { OtherLimitsError } from '@zkl/state-machine';
+import { PortError, type PortErrorCode } from './port-error.js';
+import { OptionRangeError } from './bounded-options.js';
+import { ServerError, type ServerErrorCode } from './server-error.js';
+
+const PORT_CODES: Readonly<Record<PortErrorCode, ServerErrorCode>> = {
+  PORT_IN_USE: 'PORT_IN_USE',
+  ADDRESS_NOT_AVAILABLE: 'ADDRESS_NOT_AVAILABLE',
+  PERMISSION_DENIED: 'ADDRESS_NOT_AVAILABLE',
+  LISTEN_FAILED: 'ADDRESS_NOT_AVAILABLE',
+};
+
+const LOG_STORE_CODES: Readonly<Partial<Record<LogStoreErrorCode, ServerErrorCode>>> = {
+  FOLDER_IN_USE: 'DATA_FOLDER_IN_USE',
+  FOLDER_OF_OTHER_SERVER: 'DATA_FOLDER_FOREIGN',
+  FOLDER_OF_OTHER_CLUSTER: 'DATA_FOLDER_FOREIGN',
+  FOLDER_FOREIGN: 'DATA_FOLDER_FOREIGN',
+  FOLDER_FORMAT_UNKNOWN: 'DATA_FOLDER_FOREIGN',
+  FOLDER_NOT_A_FOLDER: 'DATA_FOLDER_UNUSABLE',
+  FOLDER_NOT_WRITABLE: 'DATA_FOLDER_UNUSABLE',
+};
+
+/** Whatever made a server fail, under one of its own codes. */
+export function toServerError(error: unknown): ServerError {
+  if (error instanceof ServerError) return error;
+  if (error instanceof OtherLimitsError)
+    return new ServerError('CONFIGURATION', limitsProblem(error), { cause: error });
+  if (error instanceof CommittedLost) return new ServerError('CONFIGURATION', lossProblem(error), { cause: error });
+  const message = error instanceof Error ? error.message : String(error);
+  return new ServerError(codeOf(error), message, { cause: error });
+}
+
+/** In the words of the options: the values of both are what an operator needs. */
+function limitsProblem({ made, own }: OtherLimitsError): string {
+  const keys = (Object.keys(own) as (keyof typeof own)[]).filter((key) => made[key] !== own[key]);
+  const lines = keys.map(
+    (key) =>
+      `limits.${key} = ${own[key]}: the data of this cluster were written with ${made[key]}, and all of its servers need the same value`,
+  );
+  return lines.join('\n');
+}
+
+function lossProblem({ kept, committed }: CommittedLost): string {
+  return (
+    `the others have lost writes: this server holds what was committed up to ${formatZxid(committed)}, and the leader has that only up to ` +
+    `${formatZxid(kept)}. An older copy of a data folder was put back on one of them, or an empty one. Keep the data folder of this ` +
+    'server, since it alone may hold these writes. To go on without them, start it with an empty one'
+  );
+}
+
+/** Files that options name have errors of their own, so this one holds data. */
+function isDeniedFile(error: unknown): boolean {
+  return error instanceof Error && 'path' in error && 'code' in error && error.code === 'EACCES';
+}
+
+function codeOf(error: unknown): ServerErrorCode {
+  if (error instanceof PortError) return PORT_CODES[error.code];
+  if (isDeniedFile(error)) return 'DATA_FOLDER_UNUSABLE';
+  if (error instanceof OptionRangeError) return 'CONFIGURATION';
+  if (error instanceof LogStoreError) {
+    const code = LOG_STORE_CODES[error.code];
+    if (code !== undefined) return code;
+    if (error.kind === 'disk') return 'DISK';
+    if (error.kind === 'damage') return 'DAMAGE';
+  }
+  return 'INTERNAL';
+}

@@ -1,0 +1,100 @@
+import { encodeCommand, type Command, type WriteId } from '@zkl/wire';
+import { describe, expect, it } from 'vitest';
+import type { Logger } from '../../base/logger.js';
+import { silentLogger } from '../../base/logger.js';
+import { TestTree } from '../watch/test-tree.js';
+import { DataBound } from './data-bound.js';
+
+const MIB = 1024 * 1024;
+
+function setUp(max = 3 * MIB) {
+  const tree = new TestTree();
+  const told: string[] = [];
+  const tell = (fields: object): void => void told.push((fields as { event: string }).event);
+  const logger = { ...silentLogger, error: tell, warn: tell, info: tell } as unknown as Logger;
+  const room = { pending: 0, max };
+  const bound = new DataBound({
+    state: tree.state,
+    pendingBytes: () => room.pending,
+    ownMax: () => room.max,
+    logger,
+  });
+  const refuses = (command: Command, writeId?: WriteId): boolean => bound.refuses(encodeCommand(command, { writeId }));
+  const create = (path: string, length: number): Command => ({
+    kind: 'create',
+    path,
+    data: new Uint8Array(length),
+    mode: 'persistent',
+  });
+  const set = (path: string, length: number): Command => ({
+    kind: 'set',
+    path,
+    data: new Uint8Array(length),
+    expectedVersion: -1,
+  });
+  return { tree, told, room, bound, refuses, create, set };
+}
+
+describe('the bound of all data', () => {
+  it('refuses what would pass it, and nothing that gives room or needs none', () => {
+    const { tree, refuses, create, set } = setUp();
+    for (const name of ['a', 'b', 'c']) {
+      const command = create(`/${name}`, MIB - 1_000);
+      expect(refuses(command)).toBe(false);
+      tree.apply(command);
+    }
+    expect(refuses(create('/d', MIB / 2))).toBe(true);
+    expect(refuses(create('/small', 10))).toBe(false);
+    expect(refuses(set('/a', MIB - 1_000))).toBe(false);
+    expect(refuses(set('/a', 10))).toBe(false);
+    expect(refuses(set('/small', MIB / 2))).toBe(false);
+    expect(refuses({ kind: 'registerWrite', value: new Uint8Array(MIB / 2) })).toBe(true);
+    expect(refuses({ kind: 'delete', path: '/a', expectedVersion: -1 })).toBe(false);
+    expect(refuses({ kind: 'deleteRecursive', path: '/a', expectedVersion: -1 })).toBe(false);
+    const remove = { kind: 'delete', path: '/a', expectedVersion: -1 } as const;
+    const put = create('/d', MIB / 2) as Extract<Command, { kind: 'create' }>;
+    expect(refuses({ kind: 'transaction', compares: [], then: [put], else: [] })).toBe(true);
+    expect(refuses({ kind: 'transaction', compares: [], then: [remove, put], else: [] })).toBe(false);
+    tree.delete('/a');
+    expect(refuses(create('/d', MIB / 2))).toBe(false);
+  });
+
+  it('counts what was proposed and is not applied', () => {
+    const { room, refuses, create } = setUp();
+    expect(refuses(create('/a', MIB))).toBe(false);
+    room.pending = 2.5 * MIB;
+    expect(refuses(create('/a', MIB))).toBe(true);
+  });
+
+  it('lets a write pass that was applied before: it has an answer', () => {
+    const { tree, room, refuses, create } = setUp();
+    const command = create('/a', MIB);
+    const writeId = { clientId: 'c', requestId: 1, answeredThrough: 0 };
+    tree.applyBytes(1_000, encodeCommand(command, { writeId }));
+    room.max = 0.5 * MIB;
+    expect(refuses(command, writeId)).toBe(false);
+    expect(refuses({ ...command, path: '/b' } as Command, { ...writeId, requestId: 2 })).toBe(true);
+  });
+
+  it('keeps to the least of what the servers have room for, also of one that is away', () => {
+    const { bound, refuses, create } = setUp();
+    expect(refuses(create('/a', 1.5 * MIB))).toBe(false);
+    bound.onPeerBound(2, MIB);
+    bound.onPeerBound(3, 100 * MIB);
+    expect(refuses(create('/a', 1.5 * MIB))).toBe(true);
+    bound.onPeerBound(2, 2 * MIB);
+    expect(refuses(create('/a', 1.5 * MIB))).toBe(false);
+  });
+
+  it('says once that it refuses, once that it takes writes again, and when the data are above its own bound', () => {
+    const { tree, told, room, bound, refuses, create } = setUp();
+    tree.apply(create('/a', MIB), create('/b', MIB - 10));
+    bound.onApplied();
+    for (let i = 0; i < 3; i++) expect(refuses(create('/c', 1.5 * MIB))).toBe(true);
+    bound.onApplied();
+    expect(told).toEqual(['memory_full', 'memory_free']);
+    room.max = MIB;
+    for (let i = 0; i < 3; i++) bound.onApplied();
+    expect(told.slice(2)).toEqual(['data_above_bound']);
+  });
+});

@@ -1,0 +1,85 @@
+import * as w from '@zkl/wire';
+import { Durations } from '../../base/durations.js';
+
+/** Kinds are numbered in one row: commands, then queries, then the other classes of operations. */
+const QUERIES = w.KIND_MASK + 1;
+const CLASSES = QUERIES + 16;
+const OTHER = 0;
+
+const NAMES: Readonly<Record<number, string>> = {
+  [OTHER]: 'other',
+  [w.KIND_CREATE]: 'create',
+  [w.KIND_SET]: 'set',
+  [w.KIND_DELETE]: 'delete',
+  [w.KIND_DELETE_RECURSIVE]: 'deleteRecursive',
+  [w.KIND_TRANSACTION]: 'transaction',
+  [w.KIND_SET_QUOTA]: 'setQuota',
+  [w.KIND_REGISTER_WRITE]: 'registerWrite',
+  [w.KIND_REGISTER_GUESS]: 'registerGuess',
+  [w.KIND_SESSION_OPEN]: 'sessionOpen',
+  [w.KIND_SESSION_CLOSE]: 'sessionClose',
+  [QUERIES + w.QUERY_GET]: 'get',
+  [QUERIES + w.QUERY_EXISTS]: 'exists',
+  [QUERIES + w.QUERY_CHILDREN]: 'children',
+  [QUERIES + w.QUERY_COUNT]: 'count',
+  [QUERIES + w.QUERY_QUOTA]: 'quota',
+  [QUERIES + w.QUERY_REGISTER]: 'register',
+  [QUERIES + w.QUERY_MULTI]: 'multi',
+  [CLASSES + w.CLASS_WATCH]: 'watch',
+  [CLASSES + w.CLASS_CANCEL_WATCH]: 'cancelWatch',
+  [CLASSES + w.CLASS_SYNC]: 'sync',
+  [CLASSES + w.CLASS_PROGRESS]: 'progress',
+};
+const KINDS = CLASSES + 16;
+
+/** The number under which the operation is counted that the reader has come to. */
+export function countedKind({ operationClass, query, bytes, bodyStart, bodyEnd }: w.OperationReader): number {
+  if (operationClass === w.CLASS_WRITE) return bodyStart < bodyEnd ? bytes[bodyStart]! & w.KIND_MASK : OTHER;
+  const kind = operationClass === w.CLASS_READ ? QUERIES + query : CLASSES + operationClass;
+  return kind < KINDS ? kind : OTHER;
+}
+
+/**
+ * One operation in 16 is timed: whenever a phase, which goes round in steps of the golden ratio,
+ * is in its first sixteenth. Every 16th would always be the same place in a client's batch.
+ */
+const PHASE_STEP = 40_503;
+const PHASE_TIMED = 65_536 / 16;
+
+/** The operations of all session streams, by kind and code. Counting allocates nothing. */
+export class OperationCounts {
+  readonly durations = new Durations(
+    'zkl_operation_duration_seconds',
+    'From the arrival of an operation on a session stream to its end, by kind. One in 16 is timed.',
+    'kind',
+  );
+  readonly #succeeded = new Float64Array(KINDS);
+  readonly #failed = new Map<w.ErrorCode, Float64Array>();
+  readonly #phases = new Uint16Array(KINDS);
+
+  /** @param code - Undefined when it succeeded. */
+  onEnd(kind: number, code: w.ErrorCode | undefined, arrivedAtMs: number): void {
+    (code === undefined ? this.#succeeded : this.#failedWith(code))[kind]! += 1;
+    const phase = this.#phases[kind]!;
+    this.#phases[kind] = phase + PHASE_STEP;
+    if (phase < PHASE_TIMED) this.durations.observe(performance.now() - arrivedAtMs, nameOf(kind));
+  }
+
+  /** Successes are there from 0 on, so that a rate sees the first ones. */
+  *read(): Generator<{ kind: string; code: string; count: number }> {
+    for (const [code, counts] of [['OK', this.#succeeded] as const, ...this.#failed]) {
+      for (const [kind, count] of counts.entries()) {
+        if (count > 0 || (code === 'OK' && kind in NAMES)) yield { kind: nameOf(kind), code, count };
+      }
+    }
+  }
+
+  #failedWith(code: w.ErrorCode): Float64Array {
+    if (!this.#failed.has(code)) this.#failed.set(code, new Float64Array(KINDS));
+    return this.#failed.get(code)!;
+  }
+}
+
+function nameOf(kind: number): string {
+  return NAMES[kind] ?? 'other';
+}

@@ -1,0 +1,38 @@
+import { ZXID_ZERO } from '@zkl/consensus';
+import { expect, it } from 'vitest';
+import { rejected } from '../../base/failure.js';
+import type { AccessVerdict } from '../session/session-access.js';
+import { StreamAttachment, type AttachmentDependencies } from './stream-attachment.js';
+
+it('a session does not end with the connection of somebody who does not know its secret', () => {
+  const verdicts: ((verdict: AccessVerdict) => void)[] = [];
+  const attachment = new StreamAttachment(
+    {
+      access: {
+        check: (_claim: unknown, _dueMs: number, done: (verdict: AccessVerdict) => void) => {
+          verdicts.push(done);
+          return () => undefined;
+        },
+      },
+      toucher: { touch: () => () => undefined },
+      whenApplied: (_zxid: unknown, done: () => void) => {
+        done();
+        return () => undefined;
+      },
+      quorumReachable: () => true,
+    } as unknown as AttachmentDependencies,
+    { onAttached: () => undefined, onPong: () => undefined, onFailed: () => undefined },
+  );
+  attachment.begin({
+    claim: { session: { epoch: 1, counter: 1 }, secret: new Uint8Array(32) },
+    attachment: 1,
+    lastSeen: ZXID_ZERO,
+    layout: 1,
+    codes: 0,
+    history: new Uint8Array(0),
+    endsWithConnection: true,
+  });
+  expect(attachment.endsWithConnection).toBe(false);
+  verdicts[0]!({ kind: 'refused', failure: rejected('AUTH_FAILED') });
+  expect(attachment.endsWithConnection).toBe(false);
+});

@@ -1,0 +1,125 @@
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { Conditions } from './conditions.js';
+import type { LogFields, Logger } from '../base/logger.js';
+
+beforeEach(() => vi.useFakeTimers());
+afterEach(() => vi.useRealTimers());
+
+const WELL = {
+  caughtUp: true,
+  standing: 'voter',
+  writesRefused: undefined,
+  snapshotsRefused: undefined,
+  lookingBecause: 'starting',
+} as const;
+const FULL = 'the disk is full';
+
+function watch(
+  withoutVotes?: string,
+  refused: readonly { readonly id: number; readonly why: string }[] = [],
+): {
+  readonly conditions: Conditions;
+  readonly events: string[];
+  readonly messages: string[];
+} {
+  const events: string[] = [];
+  const messages: string[] = [];
+  const note =
+    (level: string) =>
+    ({ event }: LogFields, message = ''): void => {
+      events.push(`${level} ${event}`);
+      messages.push(message);
+    };
+  const logger: Logger = {
+    debug: note('debug'),
+    info: note('info'),
+    warn: note('warn'),
+    error: note('error'),
+    fatal: note('fatal'),
+    child: () => logger,
+  };
+  const told = { unreachable: () => [2, 3], refusing: () => refused, withoutVotes: () => withoutVotes };
+  return { conditions: new Conditions({ logger, dataFolder: '/data', ...told }), events, messages };
+}
+
+it('tells once that the disk is full, and once that it has room, however often it has room for a moment', () => {
+  const { conditions, events, messages } = watch();
+  conditions.onStatus(WELL);
+  for (let i = 0; i < 100; i++) {
+    conditions.onStatus({ ...WELL, writesRefused: FULL });
+    vi.advanceTimersByTime(100);
+    conditions.onStatus(WELL);
+    vi.advanceTimersByTime(1_000);
+  }
+  expect(events).toEqual(['error disk_full']);
+  expect(messages[0]).toMatch(/disk of \/data is full.*free some space/);
+  vi.advanceTimersByTime(5_000);
+  expect(events).toEqual(['error disk_full', 'info disk_has_room']);
+  conditions.onStatus({ ...WELL, writesRefused: FULL });
+  expect(events).toHaveLength(3);
+});
+
+it('tells that there is no room for a snapshot, and that a damaged log was repaired', () => {
+  const { conditions, events } = watch();
+  conditions.onStatus({ ...WELL, standing: 'damaged' });
+  conditions.onStatus(WELL);
+  conditions.onStatus({ ...WELL, snapshotsRefused: FULL });
+  conditions.onStatus({ ...WELL, snapshotsRefused: FULL });
+  expect(events).toEqual(['info log_repaired', 'warn snapshot_without_room']);
+});
+
+it('tells who is missing when there is no quorum for long, once each time, and not of an election', () => {
+  const { conditions, events, messages } = watch();
+  conditions.onStatus({ ...WELL, caughtUp: false });
+  vi.advanceTimersByTime(2_000);
+  conditions.onStatus(WELL);
+  vi.advanceTimersByTime(60_000);
+  expect(events).toEqual([]);
+  conditions.onStatus({ ...WELL, caughtUp: false });
+  vi.advanceTimersByTime(9_000);
+  conditions.onStatus({ ...WELL, caughtUp: false, lookingBecause: 'the leader is silent' });
+  vi.advanceTimersByTime(60_000);
+  expect(events).toEqual(['warn still_not_serving']);
+  expect(messages[0]).toMatch(/servers 2, 3/);
+});
+
+it('tells why there are no votes, unless it has served already', () => {
+  const { conditions, messages } = watch('server 1 is empty');
+  conditions.onStatus({ ...WELL, caughtUp: false });
+  vi.advanceTimersByTime(10_000);
+  expect(messages[0]).toMatch(/servers 2, 3; server 1 is empty$/);
+  conditions.onStatus(WELL);
+  conditions.onStatus({ ...WELL, caughtUp: false });
+  vi.advanceTimersByTime(10_000);
+  expect(messages[1]).toMatch(/servers 2, 3$/);
+});
+
+it('does not say of a server that it was not reached when it answers as another cluster', () => {
+  const { conditions, messages } = watch(undefined, [{ id: 3, why: 'it belongs to cluster "b"' }]);
+  conditions.onStatus({ ...WELL, caughtUp: false });
+  vi.advanceTimersByTime(10_000);
+  expect(messages[0]).toMatch(/not reached: server 2; server 3 answers, and makes no connection: it belongs to/);
+});
+
+it('tells of refused connections at once, and then how many there were each minute', () => {
+  const { conditions, events } = watch();
+  conditions.onRefused('unknown-protocol');
+  expect(events).toEqual([]);
+  for (let i = 0; i < 500; i++) conditions.onRefused('too-many-connections');
+  expect(events).toHaveLength(1);
+  vi.advanceTimersByTime(60_000);
+  expect(events).toHaveLength(2);
+  vi.advanceTimersByTime(600_000);
+  expect(events).toHaveLength(2);
+  conditions.onRefused('too-many-from-address');
+  expect(events).toHaveLength(3);
+});
+
+it('tells nothing more once the server has stopped', () => {
+  const { conditions, events } = watch();
+  conditions.onStatus({ ...WELL, caughtUp: false });
+  conditions.stop();
+  conditions.onStatus({ ...WELL, writesRefused: FULL });
+  vi.advanceTimersByTime(60_000);
+  expect(events).toEqual([]);
+});

@@ -1,0 +1,19 @@
+import { Registry } from 'prom-client';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { deferred } from '../base/deferred.js';
+import { addDiskMetrics, type DiskRoom } from './disk-metrics.js';
+
+it('leaves out a disk that hangs, asks it once, and goes on when it answers', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const registry = new Registry();
+  const hanging = deferred<DiskRoom>();
+  const ask = vi.fn(async () => ({ freeBytes: 1, sizeBytes: 2 })).mockReturnValueOnce(hanging.promise);
+  addDiskMetrics(registry, ask);
+  const [first] = await Promise.all([registry.metrics(), vi.runAllTimersAsync()]);
+  expect(first + (await registry.metrics())).not.toMatch(/^zkl_disk/m);
+  expect(ask).toHaveBeenCalledOnce();
+  hanging.reject(new Error('EIO'));
+  await vi.runAllTimersAsync();
+  expect(await registry.metrics()).toContain('zkl_disk_free_bytes 1\n');
+});

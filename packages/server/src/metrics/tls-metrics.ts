@@ -1,0 +1,25 @@
+import { Counter, Gauge, type Registry } from 'prom-client';
+import type { TlsStatus } from '../security/tls/tls-status.js';
+
+/** Adds the metrics of certificates, and of clients that speak clear text. */
+export function addTlsMetrics(registry: Registry, status: () => TlsStatus | undefined): void {
+  new Gauge({
+    name: 'zkl_certificate_expiry_timestamp_seconds',
+    help: 'When the certificate of this server expires (of="server"), and the first one in tls.caFile (of="authority").',
+    labelNames: ['of'],
+    registers: [registry],
+    collect() {
+      const ends = { server: status()?.expiresAtMs, authority: status()?.authorityExpiresAtMs };
+      for (const [of, atMs] of Object.entries(ends)) if (atMs !== undefined) this.set({ of }, atMs / 1000);
+    },
+  });
+  new Counter({
+    name: 'zkl_clear_text_connections_total',
+    help: 'Connections of clients that were served without TLS.',
+    registers: [registry],
+    collect() {
+      this.reset();
+      this.inc(status()?.clearText.total ?? 0);
+    },
+  });
+}

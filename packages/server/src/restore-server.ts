@@ -1,0 +1,121 @@
+import { formatZxid } from '@zkl/consensus';
+import { RestoreTarget } from '@zkl/log-store';
+import { HISTORY_ID_BYTES } from '@zkl/wire';
+import type { CreateServerOptions } from './create-server.js';
+import { hexOf, randomId } from './replica/identity/ids.js';
+import { RESTORE_EPOCHS } from './replica/identity/judge.js';
+import type { OrHostname } from './options/define-options.js';
+import { resolveOptions, type ServerOptions } from './options/resolve-options.js';
+import { zxidToBigint } from './base/zxid-codec.js';
+import { beginHistory } from './backup/restore/begin-history.js';
+import { findSource, type FoundSource } from './backup/restore/find-source.js';
+import { OldServers } from './backup/restore/old-servers.js';
+import { parseUntil } from './backup/restore/parse-until.js';
+import { checkRequest, checkSource, restoreError, warningsOf } from './backup/restore/restore-checks.js';
+import type { RestoreReport, RestoreRequest } from './backup/restore/restore-types.js';
+import type { Source } from './backup/restore/source.js';
+
+/** What to restore, and the options that the server will start with. */
+export interface RestoreServerOptions extends CreateServerOptions, RestoreRequest {}
+
+/**
+ * Makes the data folder of one server from a backup, or from the folder of a server that survived.
+ * All servers must be stopped. Afterwards the other members start with empty folders and
+ * `initialClusterState: 'existing'`. It takes `timing.maxSessionTimeoutMs` unless `wait` is false.
+ *
+ * ```ts
+ * await restoreServer({ ...options, from: 'orders.zklb' });
+ * const server = await createServer(options);
+ * ```
+ *
+ * @throws {@link ServerError} CONFIGURATION (also: a member still runs), DATA_FOLDER_IN_USE,
+ *   DATA_FOLDER_FOREIGN, DATA_FOLDER_UNUSABLE, DISK, DAMAGE; or the reason of `signal`. Nothing is
+ *   lost then, and it may be called again.
+ */
+export async function restoreServer(options: OrHostname<RestoreServerOptions>): Promise<RestoreReport> {
+  const { from, until, afterEpoch, wait, copy, signal, onProgress, logger: _logger, ...input } = options;
+  return restore(resolveOptions(input), { from, until, afterEpoch, wait, copy, signal, onProgress });
+}
+
+/** As {@link restoreServer}, with options that are settled. */
+export async function restore(options: ServerOptions, request: RestoreRequest): Promise<RestoreReport> {
+  let found: FoundSource | undefined;
+  let target: RestoreTarget | undefined;
+  let outcome = 'Nothing was restored, and no data were changed';
+  try {
+    checkRequest(request);
+    const until = request.until === undefined ? undefined : parseUntil(request.until, Date.now());
+    found = await findSource(request.from, options, until);
+    target = await RestoreTarget.open(options.dataFolder, options);
+    const report = await prepare(found, target, options, request);
+    outcome = 'The restore is not finished, and no data are lost: run it again';
+    return { ...report, oldDataFolder: await target.commit() };
+  } catch (error) {
+    request.signal?.throwIfAborted();
+    throw restoreError(error, outcome);
+  } finally {
+    await Promise.allSettled([target?.close(), found?.release?.()]);
+  }
+}
+
+/** Resolves when the new data lie beside the old, and may be served. */
+async function prepare(
+  found: FoundSource,
+  target: RestoreTarget,
+  options: ServerOptions,
+  { afterEpoch, wait = true, copy = false, signal = new AbortController().signal, onProgress }: RestoreRequest,
+): Promise<Omit<RestoreReport, 'oldDataFolder'>> {
+  const servers = new OldServers(options, wait, signal);
+  await servers.check();
+  let stoppedAtMs = performance.now();
+  const source = await found.read();
+  checkSource(source, options, copy);
+  if (!copy && servers.add(source.members)) {
+    await servers.check();
+    stoppedAtMs = performance.now();
+  }
+  const { state, kind, path } = source;
+  const { appliedZxid, timeMs, sessionCount } = state;
+  onProgress?.(`Read ${path} up to ${formatZxid(appliedZxid)}, written at ${new Date(timeMs).toISOString()}.`);
+  if (source.isUntilIdle) onProgress?.('warning: --until leaves out nothing: the source has no later write.');
+
+  const { epochMax: replacedEpoch, history: replacedHistory } = await target.past();
+  // A copy in a new folder has no clients yet.
+  const hasClients = !copy || replacedEpoch > 0;
+  const safeAtMs = stoppedAtMs + (wait && hasClients ? longestTimeoutMs(source, options) : 0);
+  const epoch = Math.max(source.epochMax, replacedEpoch, afterEpoch ?? 0) + RESTORE_EPOCHS;
+  const history = hexOf(randomId(HISTORY_ID_BYTES));
+  const parent = copy ? undefined : source.history;
+  await target.prepare(beginHistory(state, { history, parent, epoch }, options));
+
+  const seconds = Math.ceil((safeAtMs - performance.now()) / 1_000);
+  if (seconds > 0)
+    onProgress?.(`Waiting ${seconds} s, until no client believes in a lock of the old cluster any more.`);
+  await servers.checkUntil(safeAtMs);
+  // A folder that is new, or whose cluster began anew, knows nothing of restores since the source.
+  const isSameHistory = path === target.folder || (replacedEpoch > 0 && replacedHistory === source.history);
+  const isRestoredSince = replacedEpoch >= appliedZxid.epoch + RESTORE_EPOCHS;
+  const isEpochKnown = copy || afterEpoch !== undefined || isSameHistory || isRestoredSince;
+  return {
+    source: { kind, path, zxid: zxidToBigint(appliedZxid), timeMs, committedZxid: zxidToBigint(source.committedZxid) },
+    dataFolder: target.folder,
+    history,
+    parentHistory: parent,
+    epoch,
+    level: state.rules.level,
+    znodes: state.znodeCount,
+    sessionsEnded: sessionCount,
+    warnings: warningsOf(source, options, {
+      epoch,
+      isEpochKnown,
+      isCopy: copy,
+      unreached: hasClients ? servers.unreached : [],
+    }),
+  };
+}
+
+function longestTimeoutMs({ state, maxSessionTimeoutMs }: Source, { timing }: ServerOptions): number {
+  let longestMs = Math.max(timing.maxSessionTimeoutMs, maxSessionTimeoutMs);
+  for (const { timeoutMs } of state.sessions()) longestMs = Math.max(longestMs, timeoutMs);
+  return longestMs;
+}

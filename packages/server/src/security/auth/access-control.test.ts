@@ -1,0 +1,132 @@
+import { generateKeyPairSync } from 'node:crypto';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { encodeCommand } from '@zkl/wire';
+import { expect, it, onTestFinished } from 'vitest';
+import { WatchedFiles } from '../../base/watched-files.js';
+import { silentLogger, type LogFields, type Logger } from '../../base/logger.js';
+import type { ServerOptionsInput } from '../../options/define-options.js';
+import { resolveOptions } from '../../options/resolve-options.js';
+import { AccessControl } from './access-control.js';
+import { parseKeySet } from './key-set.js';
+import { NEEDS } from './needs.js';
+
+/** The token of `ops` is "foo". */
+const POLICY = `callers: { ops: { token: "sha256:2c26b46b68ffc68ff99b453c1d30413413422d706483bfa0f98a5e886266e7ae" } }
+grants: [{ to: ops, path: /, allow: admin }]
+cluster: [{ to: ops, allow: operate }]`;
+const TRIAL = `enforce: false\n${POLICY}`;
+const LOCAL = { remoteAddress: '127.0.0.1' };
+
+/** Nothing listens: hosts and addresses are only texts here. */
+function controlOf(policy: string | undefined, options: ServerOptionsInput = {}) {
+  const folder = mkdtempSync(join(tmpdir(), 'zkl-policy-'));
+  const policyFile = join(folder, 'policy.yaml');
+  writeFileSync(policyFile, policy ?? '');
+  const log: LogFields[] = [];
+  const keep = (fields: LogFields): void => void log.push(fields);
+  const logger: Logger = { ...silentLogger, info: keep, warn: keep, child: () => logger };
+  const files = new WatchedFiles(logger);
+  const control = new AccessControl(
+    resolveOptions({ ...options, auth: policy === undefined ? {} : { policyFile } }),
+    logger,
+    files,
+  );
+  onTestFinished(() => {
+    files.stop();
+    control.stop();
+    rmSync(folder, { recursive: true });
+  });
+  return { control, log };
+}
+
+it.each([
+  ['127.0.0.1', [], undefined],
+  ['127.0.0.1', [], POLICY],
+  ['*', ['open_to_everybody'], undefined],
+  ['0.0.0.0', ['credentials_do_not_count'], POLICY],
+  ['0.0.0.0', ['open_to_everybody', 'credentials_do_not_count'], TRIAL],
+])('on %s without TLS it says %j', (host, events: string[], policy) => {
+  const { control, log } = controlOf(policy, { host });
+  expect(log.map(({ event }) => event)).toEqual(events);
+  expect(control.status.openToEverybody).toBe(events.includes('open_to_everybody'));
+});
+
+it('is open, whatever the policy says, while anyone can pose as a server', () => {
+  const options = { members: '1=192.0.2.1:1,2=192.0.2.2:1', insecurePeers: true };
+  const { control, log } = controlOf(POLICY, options);
+  expect(control.status).toMatchObject({ enforced: true, openToEverybody: true });
+  expect(log).toContainEqual({ event: 'peers_without_secret' });
+  expect(controlOf(POLICY, { ...options, peerSecretFile: 's' }).control.status.openToEverybody).toBe(false);
+  expect(() => resolveOptions({ ...options, requirePolicy: true, auth: { policyFile: 'p' } })).toThrow(
+    'insecurePeers will not do',
+  );
+});
+
+it('requires a policy only beyond loopback, and all that signed tokens need', () => {
+  expect(() => resolveOptions({ requirePolicy: true, host: '*' })).toThrow('give an auth.policyFile');
+  expect(() => resolveOptions({ requirePolicy: true })).not.toThrow();
+  expect(() => controlOf(TRIAL, { requirePolicy: true, host: '*' })).not.toThrow();
+  expect(() => resolveOptions({ auth: { policyFile: 'p', jwksFile: 'k', jwtIssuer: 'i' } })).toThrow(
+    /^auth.jwtAudience/,
+  );
+});
+
+it.each([
+  ['::1', true],
+  ['::ffff:127.0.0.1', true],
+  ['192.0.2.1', false],
+  ['::ffff:192.0.2.1', false],
+  [undefined, false],
+])('a token in clear text from %s counts: %s', async (remoteAddress, counts) => {
+  const { control } = controlOf(POLICY);
+  const code = counts ? undefined : 'CREDENTIALS_REFUSED';
+  expect((await control.ofRequest({ remoteAddress }, 'Bearer foo')).checkMethod('/metrics')?.code).toBe(code);
+  expect((await control.ofConnection({ remoteAddress })?.authenticate('foo'))?.code).toBe(code);
+});
+
+it('refuses what has no line in the table, whatever the grants are', async () => {
+  const permit = await controlOf(POLICY).control.ofRequest(LOCAL, 'Bearer foo');
+  expect([permit.checkMethod('/zkl.v1.NewService/Get')?.code, permit.check(undefined)?.code]).toEqual([
+    'NO_AUTH',
+    'NO_AUTH',
+  ]);
+});
+
+it('makes no permit without a policy, unless changes are audited', async () => {
+  expect(controlOf(undefined).control.ofConnection(LOCAL)).toBeUndefined();
+  const { control, log } = controlOf(undefined, { audit: { level: 'changes' } });
+  const permit = await control.ofRequest(LOCAL, 'Basic whatever');
+  expect(permit.checkMethod('/metrics')).toBeUndefined();
+  permit.auditWrite(encodeCommand({ kind: 'delete', path: '/a', expectedVersion: -1 }), 'OUTCOME_UNKNOWN');
+  expect(log).toMatchObject([{ event: 'audit', caller: 'anyone', by: 'none', method: 'Delete', path: '/a' }]);
+});
+
+it('logs what it would refuse once and within bounds, and counts all of it', () => {
+  const { control, log } = controlOf(TRIAL);
+  const permit = control.ofConnection(LOCAL);
+  for (let at = 0; at < 1_000; at++) permit?.check(NEEDS.watch, `/${at >> 1}`);
+  expect(log.map(({ path }) => path)).toEqual(Array.from({ length: 100 }, (_, at) => `/${at}`));
+  expect(control.refusals.counts).toMatchObject([{ refused: 0, wouldRefuse: 1_000 }]);
+});
+
+it('holds a permit only while somebody listens to it', () => {
+  const { control } = controlOf(POLICY);
+  const permit = control.ofConnection(LOCAL);
+  const sizes = [permit?.onChange(() => undefined), permit?.onChange(() => undefined)].map((stop) => {
+    stop?.();
+    return control.held.size;
+  });
+  expect(sizes).toEqual([1, 0]);
+});
+
+it('takes no private, shared, weak or broken key', () => {
+  const { publicKey, privateKey } = generateKeyPairSync('rsa', { modulusLength: 1024 });
+  const parse = (key: unknown) => () => parseKeySet(JSON.stringify({ keys: [key] }), 'keys.json');
+  expect(parse(privateKey.export({ format: 'jwk' }))).toThrow('public keys only');
+  expect(parse({ kty: 'oct', k: 'AA' })).toThrow('public keys only');
+  expect(parse(publicKey.export({ format: 'jwk' }))).toThrow('fewer than 2048 bits');
+  expect(parse({ kty: 'EC' })).toThrow('no public key');
+  expect(parse(null)).toThrow('must hold JSON');
+});

@@ -1,0 +1,37 @@
+import { formatZxid } from '@zkl/consensus';
+import { DEFAULT_LIMITS } from '@zkl/state-machine';
+import { CommandReader, decodeCommand, type Command, type ErrorCode, type Result } from '@zkl/wire';
+import type { AuditEntry } from '../audit-log.js';
+import { KIND_NEEDS, UNKNOWN } from './needs.js';
+
+const CHANGING: ReadonlySet<string> = new Set(['create', 'set', 'delete', 'deleteRecursive']);
+const reader = new CommandReader();
+
+/** The audit lines of a write: one, or for a transaction one for each path that it changes. */
+export function linesOfWrite(operation: Uint8Array, outcome: Result | ErrorCode): Omit<AuditEntry, 'caller'>[] {
+  const decoded = decodeCommand(operation);
+  reader.read(operation, 0, operation.length);
+  const { method, path } = KIND_NEEDS.get(reader.kind) ?? UNKNOWN;
+  const result = typeof outcome === 'string' ? undefined : outcome;
+  const code = typeof outcome === 'string' ? outcome : codeOf(outcome);
+  const session = result?.kind === 'sessionOpened' ? result.session : decoded?.session;
+  const line = { method, code, zxid: result && formatZxid(result.zxid), session: session && formatZxid(session) };
+  const paths = decoded === undefined ? [] : pathsOf(decoded.command, result);
+  return paths.length === 0 ? [{ ...line, path }] : paths.map((one) => ({ ...line, path: one }));
+}
+
+function codeOf(result: Result): string {
+  if (result.kind === 'error') return result.code;
+  if (result.kind !== 'transaction') return 'OK';
+  return result.results.find((step) => step.kind === 'error')?.code ?? 'OK';
+}
+
+function pathsOf(command: Command, result: Result | undefined): string[] {
+  if (result?.kind === 'created') return [result.path];
+  if (command.kind !== 'transaction') return 'path' in command ? [command.path] : [];
+  // It was refused as a whole, perhaps for its number of steps.
+  if (result?.kind === 'error') return [];
+  const steps = result?.kind === 'transaction' ? command[result.branch] : [...command.then, ...command.else];
+  const paths = new Set(steps.filter(({ kind }) => CHANGING.has(kind)).map(({ path }) => path));
+  return [...paths].slice(0, DEFAULT_LIMITS.transactionOperationsMax);
+}

@@ -1,0 +1,58 @@
+// What a policy of 1,000 grants costs a call. All are of one caller, and each is asked for in turn.
+// node --import tsx -C @zkl/source packages/server/src/security/auth/grants.bench.ts
+import { CommandReader, encodeCommand, LEVEL_OF_CALLERS, QUERY_GET } from '@zkl/wire';
+import { AuditLog } from '../audit-log.js';
+import { silentLogger } from '../../base/logger.js';
+import { QUERY_NEEDS } from './needs.js';
+import { parsePolicy } from './parse-policy.js';
+import { Permit } from './permit.js';
+import { Refusals } from './refusals.js';
+import { readToken } from './tokens.js';
+import { WriteNamer } from './write-namer.js';
+
+const GRANTS = 1_000;
+const ROUNDS = 1_000;
+
+const tops = Array.from({ length: GRANTS }, (_, at) => `/teams/team-${at % 40}/service-${at}`);
+const text = `grants:\n${tops.map((path) => `  - { to: anyone, path: ${path}, allow: [read, write] }`).join('\n')}`;
+const policy = parsePolicy(text, 'bench');
+const audit = new AuditLog('off', silentLogger);
+const refusals = new Refusals(audit, silentLogger);
+const issuer = {
+  trust: { policy, signed: undefined },
+  audit,
+  refusals,
+  held: new Set<Permit>(),
+  hasPolicy: true,
+  check: readToken,
+};
+const permit = new Permit(issuer, { encrypted: false, certificate: undefined, address: undefined });
+const namer = new WriteNamer(permit);
+
+const calls = tops.map((top) => {
+  const path = `${top}/config/limits`;
+  const writeId = { clientId: 'c'.repeat(22), requestId: 1, answeredThrough: 0 };
+  const command = encodeCommand({ kind: 'set', path, data: new Uint8Array(100), expectedVersion: -1 }, { writeId });
+  const reader = new CommandReader();
+  reader.read(command, 0, command.length);
+  return { path, command, reader };
+});
+
+function medianMs(rounds: number, run: () => unknown): number {
+  const times = Array.from({ length: rounds }, () => {
+    const startMs = performance.now();
+    run();
+    return performance.now() - startMs;
+  });
+  return times.sort((a, b) => a - b)[rounds >> 1] ?? NaN;
+}
+
+function measure(what: string, call: (one: (typeof calls)[number]) => unknown): void {
+  process.stdout.write(`${what}: ${((medianMs(ROUNDS, () => calls.forEach(call)) * 1000) / GRANTS).toFixed(3)} us\n`);
+}
+
+measure('check a write', ({ reader }) => permit.checkCommand(reader));
+measure('check a read', ({ path }) => permit.check(QUERY_NEEDS.get(QUERY_GET), path));
+measure('name the caller of a write', ({ command }) => namer.named(command, LEVEL_OF_CALLERS));
+process.stdout.write(`read the policy: ${medianMs(3, () => parsePolicy(text, 'bench')).toFixed(0)} ms\n`);
+if (refusals.counts.length > 0) throw new Error('calls were refused: the figures are of something else');

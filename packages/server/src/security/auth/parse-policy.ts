@@ -1,0 +1,167 @@
+import { createHash } from 'node:crypto';
+import { setImmediate } from 'node:timers/promises';
+import { isValidPath } from '@zkl/wire';
+import { ServerError } from '../../base/server-error.js';
+import { ANYONE, type Grant, type PathGrant } from './caller.js';
+import { CREDENTIAL_KINDS, Policy, type CredentialKind } from './policy.js';
+import { CLUSTER_RIGHT_NAMES, PATH_RIGHT_NAMES } from './rights.js';
+import { quoted, YamlReader, type Mistake, type Part, type Word } from './yaml-reader.js';
+import { yamlSteps } from './yaml-syntax.js';
+
+const NAME = /^[A-Za-z0-9][\w.-]{0,63}$/;
+const TOKEN_HASH = /^sha256:[\da-f]{64}$/;
+const MISTAKES_SHOWN_MAX = 20;
+
+/**
+ * Reads the text of a policy file.
+ *
+ * @throws {@link ServerError} `CONFIGURATION`, with a line `file:line: problem` for each mistake.
+ */
+export function parsePolicy(text: string, file: string): Policy {
+  for (const steps = policySteps(text, file); ;) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+  }
+}
+
+/** The same for a running server, which sends its heartbeats and serves in between. */
+export async function parsePolicyInTurns(text: string, file: string): Promise<Policy> {
+  for (const steps = policySteps(text, file); ; await setImmediate()) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+  }
+}
+
+function* policySteps(text: string, file: string): Generator<undefined, Policy> {
+  const yaml = new YamlReader(yield* yamlSteps(text));
+  const policy = new PolicyParser(yaml).parse(createHash('sha256').update(text).digest('hex').slice(0, 8));
+  if (yaml.mistakes.length > 0) throw new ServerError('CONFIGURATION', describe(yaml.mistakes, file));
+  return policy;
+}
+
+function describe(mistakes: Mistake[], file: string): string {
+  const lines = mistakes.sort((a, b) => a.line - b.line).map(({ line, problem }) => `${file}:${line}: ${problem}`);
+  const rest = lines.splice(MISTAKES_SHOWN_MAX).length;
+  return [...lines, ...(rest > 0 ? [`${file}: and ${rest} more`] : [])].join('\n');
+}
+
+class PolicyParser {
+  readonly #yaml: YamlReader;
+  readonly #names = new Set([ANYONE]);
+  readonly #owners: Record<CredentialKind, Map<string, string>> = {
+    certificate: new Map(),
+    token: new Map(),
+    subject: new Map(),
+  };
+
+  constructor(yaml: YamlReader) {
+    this.#yaml = yaml;
+  }
+
+  parse(digest: string): Policy {
+    const yaml = this.#yaml;
+    const top = yaml.map(yaml.root, 'the policy', ['enforce', 'callers', 'groups', 'grants', 'cluster']);
+    // A file that is being written anew is empty for a moment, and would lock everybody out.
+    if (top.size === 0 && yaml.mistakes.length === 0) {
+      yaml.note(yaml.root, 'the policy is empty; to allow nothing, write "grants: []"');
+    }
+    const callers = yaml.map(top.get('callers'), 'callers');
+    const groups = yaml.map(top.get('groups'), 'groups');
+    for (const [text, { line }] of [...callers, ...groups]) this.#define({ text, line });
+    for (const [name, part] of callers) this.#readCaller(name, part);
+    return new Policy({
+      digest,
+      enforce: this.#readEnforce(top.get('enforce')),
+      callers: new Set(callers.keys()),
+      owners: this.#owners,
+      groups: new Map([...groups].map(([name, part]) => [name, this.#readNames(part, `a member of ${quoted(name)}`)])),
+      grants: yaml.list(top.get('grants'), 'grants').flatMap((part) => this.#readPathGrant(part)),
+      cluster: yaml
+        .list(top.get('cluster'), 'cluster')
+        .flatMap((part) =>
+          this.#readGrant(part, yaml.map(part, 'an entry of cluster', ['to', 'allow']), CLUSTER_RIGHT_NAMES),
+        ),
+    });
+  }
+
+  #readEnforce(part: Part | undefined): boolean {
+    const word = part && this.#yaml.word(part, 'the value of enforce');
+    if (word !== undefined && !/^(?:true|false)$/i.test(word.text)) this.#yaml.note(word, 'enforce is true or false');
+    return word?.text.toLowerCase() !== 'false';
+  }
+
+  #define(name: Word): void {
+    const { text } = name;
+    if (text === ANYONE) this.#yaml.note(name, '"anyone" means every caller: choose another name');
+    else if (this.#names.has(text)) this.#yaml.note(name, `${quoted(text)} is both a caller and a group: rename one`);
+    else if (!NAME.test(text)) {
+      this.#yaml.note(name, `${quoted(text)} is no name: use up to 64 of A-Z a-z 0-9 . _ -, a letter or digit first`);
+    }
+    this.#names.add(text);
+  }
+
+  #readCaller(name: string, part: Part): void {
+    const yaml = this.#yaml;
+    const what = `the caller ${quoted(name)}`;
+    const before = yaml.mistakes.length;
+    const fields = yaml.map(part, what, CREDENTIAL_KINDS);
+    if (fields.size === 0 && yaml.mistakes.length === before) {
+      yaml.note(part, `${what} needs a certificate, a token or a subject`);
+    }
+    for (const [kind, field] of fields) {
+      for (const word of yaml.words(field, `the ${kind} of ${what}`)) this.#own(name, kind as CredentialKind, word);
+    }
+  }
+
+  /** No message shows the credential: a token may stand there in place of its hash. */
+  #own(name: string, kind: CredentialKind, word: Word): void {
+    const text = kind === 'token' ? word.text.toLowerCase() : word.text;
+    const owner = this.#owners[kind].get(text) ?? name;
+    if (kind === 'token' && !TOKEN_HASH.test(text)) {
+      this.#yaml.note(word, 'a token stands here as its hash, "sha256:" and 64 digits: "zkl auth token" prints it');
+    } else if (owner !== name) this.#yaml.note(word, `${quoted(name)} has the same ${kind} as ${quoted(owner)}`);
+    this.#owners[kind].set(text, name);
+  }
+
+  #readNames(part: Part, what: string): string[] {
+    return this.#yaml.words(part, what).map((name) => {
+      if (!this.#names.has(name.text))
+        this.#yaml.note(name, `${quoted(name.text)} is no caller, no group and not "anyone"`);
+      return name.text;
+    });
+  }
+
+  #readPathGrant(part: Part): PathGrant[] {
+    const fields = this.#yaml.map(part, 'a grant', ['to', 'path', 'allow']);
+    const grants = this.#readGrant(part, fields, PATH_RIGHT_NAMES);
+    const path = this.#yaml.word(fieldOf(part, fields, 'path'), '"path"');
+    if (path === undefined) return [];
+    const problem = pathProblem(path.text);
+    if (problem !== undefined) this.#yaml.note(path, `the path ${quoted(path.text)} ${problem}`);
+    return grants.map((grant) => ({ ...grant, path: path.text }));
+  }
+
+  #readGrant<Right extends string>(part: Part, fields: Map<string, Part>, rights: readonly Right[]): Grant<Right>[] {
+    const yaml = this.#yaml;
+    const before = yaml.mistakes.length;
+    const allow = yaml.words(fieldOf(part, fields, 'allow'), '"allow"').flatMap((word) => {
+      const found = rights.filter((right) => right === word.text);
+      if (found.length === 0) yaml.note(word, `${quoted(word.text)} is no right here; allowed: ${rights.join(', ')}`);
+      return found;
+    });
+    if (allow.length === 0 && yaml.mistakes.length === before) {
+      yaml.note(part, '"allow" is empty: grants only allow, and cannot take away what another one allows');
+    }
+    return this.#readNames(fieldOf(part, fields, 'to'), '"to"').map((to) => ({ to, allow, line: part.line }));
+  }
+}
+
+function fieldOf({ line }: Part, fields: Map<string, Part>, key: string): Part {
+  return fields.get(key) ?? { node: undefined, line };
+}
+
+function pathProblem(path: string): string | undefined {
+  if (path.includes('*')) return 'has a star: leave it out, a grant covers all below its path';
+  if (isValidPath(path, false)) return undefined;
+  return 'is not allowed: a path starts with a slash, does not end with one, and has no empty, . or .. part';
+}

@@ -1,0 +1,65 @@
+import type { AuditEntry, AuditLog } from '../audit-log.js';
+import type { Logger } from '../../base/logger.js';
+
+/** How many refusals a caller had with one code. */
+export interface RefusalCount {
+  readonly caller: string;
+  readonly code: string;
+  refused: number;
+  wouldRefuse: number;
+}
+
+/** A refusal, and in a sentence what is missing. */
+export type Refusal = AuditEntry & { readonly code: string; readonly reason: string };
+
+const REPEAT_MS = 10_000;
+/** For each caller in that time, so that one with many paths hides no other. */
+const LINES_MAX = 100;
+/** Callers come and go with the policy. Those beyond this are counted under one name. */
+const COUNTS_MAX = 4_096;
+
+/** Counts and logs what is refused, and what a policy that is not enforced would refuse. */
+export class Refusals {
+  readonly #audit: AuditLog;
+  readonly #logger: Logger;
+  readonly #counts = new Map<string, RefusalCount>();
+  readonly #told = new Map<string, Set<string>>();
+  #toldSinceMs = -Infinity;
+
+  constructor(audit: AuditLog, logger: Logger) {
+    this.#audit = audit;
+    this.#logger = logger;
+  }
+
+  get counts(): readonly RefusalCount[] {
+    return [...this.#counts.values()];
+  }
+
+  refused(refusal: Refusal): void {
+    this.#countOf(refusal).refused++;
+    this.#audit.refused(refusal);
+  }
+
+  wouldRefuse(refusal: Refusal): void {
+    this.#countOf(refusal).wouldRefuse++;
+    const nowMs = performance.now();
+    if (nowMs - this.#toldSinceMs >= REPEAT_MS) {
+      this.#told.clear();
+      this.#toldSinceMs = nowMs;
+    }
+    const { reason, ...entry } = refusal;
+    const told = this.#told.get(entry.caller) ?? new Set();
+    const kind = `${entry.method} ${reason} ${entry.path}`;
+    if (told.size >= LINES_MAX || told.has(kind)) return;
+    this.#told.set(entry.caller, told.add(kind));
+    this.#logger.warn({ event: 'would_refuse', ...entry }, reason);
+  }
+
+  #countOf({ caller: name, code }: Refusal): RefusalCount {
+    const caller = this.#counts.size < COUNTS_MAX || this.#counts.has(`${name} ${code}`) ? name : '(others)';
+    const key = `${caller} ${code}`;
+    const count = this.#counts.get(key) ?? { caller, code, refused: 0, wouldRefuse: 0 };
+    this.#counts.set(key, count);
+    return count;
+  }
+}

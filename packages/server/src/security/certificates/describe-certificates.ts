@@ -1,0 +1,46 @@
+import { readTextFile } from '../../base/read-text-file.js';
+import { CertificateError } from './certificate-error.js';
+import { certificatesIn, factsOf, hasUse } from './certificate-facts.js';
+
+/** What people want to know of a certificate. */
+export interface CertificateDescription {
+  readonly subject: string;
+  readonly issuer: string;
+  /** DNS names, URIs and IP addresses. */
+  readonly names: readonly string[];
+  readonly uses: readonly ('authority' | 'server' | 'client')[];
+  readonly validFrom: Date;
+  readonly validUntil: Date;
+  /** Its SHA-256. */
+  readonly fingerprint: string;
+}
+
+/**
+ * Describes each certificate of a PEM file.
+ *
+ * @throws {@link CertificateError} when the file cannot be read, or holds none.
+ */
+export async function describeCertificates(file: string): Promise<CertificateDescription[]> {
+  try {
+    return certificatesIn(await readTextFile('certificate', file), file).map((certificate) => {
+      const { names, addresses, expiresAtMs } = factsOf(certificate);
+      const uses = (['server', 'client'] as const).filter((use) => hasUse(certificate, use));
+      return {
+        subject: inOneLine(certificate.subject),
+        issuer: inOneLine(certificate.issuer),
+        names: [...names, ...addresses],
+        uses: certificate.ca ? ['authority'] : uses,
+        validFrom: new Date(certificate.validFrom),
+        validUntil: new Date(expiresAtMs),
+        fingerprint: certificate.fingerprint256,
+      };
+    });
+  } catch (cause) {
+    throw new CertificateError((cause as Error).message, 'Name a PEM file, such as ca.pem.', { cause });
+  }
+}
+
+/** Node.js gives undefined for an empty name. */
+function inOneLine(name: string | undefined): string {
+  return name?.replaceAll('\n', ', ') ?? '';
+}

@@ -1,0 +1,83 @@
+import { createPrivateKey, type KeyObject } from 'node:crypto';
+import { createSecureContext, type SecureContext } from 'node:tls';
+import { certificatesIn, factsOf } from '../certificates/certificate-facts.js';
+import type { Watched, WatchedFiles } from '../../base/watched-files.js';
+import type { ServerOptions } from '../../options/resolve-options.js';
+
+/** The certificates of a server, as its files have them. */
+export interface TlsMaterial {
+  readonly pems: { readonly cert: string; readonly key: string; readonly ca: string | undefined };
+  /** All dials to other servers share it. */
+  readonly context: SecureContext;
+  /** The fingerprints of the certificates in `tls.caFile`. */
+  readonly authorities: ReadonlySet<string>;
+  /** When the server's certificate expires, and the first of the authorities; ms since 1970. */
+  readonly expiresAtMs: number;
+  readonly authorityExpiresAtMs: number | undefined;
+  /** Why clients refuse the certificate at this time, if they do. */
+  readonly untimely: string | undefined;
+}
+
+/**
+ * Reads the files that `tls` names, all or none, now and whenever they change.
+ *
+ * @throws {@link ServerError} `CONFIGURATION` when one cannot be read, or they do not fit together.
+ */
+export function watchTlsFiles(
+  options: ServerOptions['tls'],
+  files: WatchedFiles,
+  onChange: (material: TlsMaterial, before: TlsMaterial) => void,
+): Watched<TlsMaterial> {
+  let inForce: string | undefined;
+  return files.watch({
+    what: 'tls',
+    files: { 'tls.certFile': options.certFile, 'tls.keyFile': options.keyFile, 'tls.caFile': options.caFile },
+    parse: ({ 'tls.certFile': cert = '', 'tls.keyFile': key = '', 'tls.caFile': ca }) => {
+      const material = materialOf({ cert, key, ca }, options);
+      // At the start there is no better one, and the clock of the machine may not be set yet.
+      if (material.untimely !== undefined && (inForce ?? cert) !== cert) throw new Error(material.untimely);
+      inForce = cert;
+      return material;
+    },
+    onChange,
+  });
+}
+
+function materialOf(pems: TlsMaterial['pems'], options: ServerOptions['tls']): TlsMaterial {
+  const certFile = `tls.certFile ${options.certFile ?? ''}`;
+  const [own] = certificatesIn(pems.cert, certFile);
+  const authorities = pems.ca === undefined ? [] : certificatesIn(pems.ca, `tls.caFile ${options.caFile ?? ''}`);
+  const ends = authorities.map((authority) => factsOf(authority).expiresAtMs);
+  const { expiresAtMs } = factsOf(own);
+  const isValid = Date.parse(own.validFrom) <= Date.now() && Date.now() < expiresAtMs;
+  const keyFile = `tls.keyFile ${options.keyFile ?? ''}`;
+  if (!own.checkPrivateKey(keyOf(pems.key, keyFile)))
+    throw new Error(`the key in ${keyFile} is not the one of ${certFile}`);
+  return {
+    pems,
+    context: contextOf(pems, certFile),
+    authorities: new Set(authorities.map(({ fingerprint256 }) => fingerprint256)),
+    expiresAtMs,
+    authorityExpiresAtMs: ends.length === 0 ? undefined : Math.min(...ends),
+    untimely: isValid ? undefined : `${certFile} is not valid now, but from ${own.validFrom} to ${own.validTo}`,
+  };
+}
+
+function keyOf(key: string, file: string): KeyObject {
+  try {
+    return createPrivateKey({ key, passphrase: '' });
+  } catch (cause) {
+    const why = key.includes('ENCRYPTED')
+      ? 'has a passphrase: remove it with `openssl pkey`'
+      : 'holds no PEM text of a private key';
+    throw new Error(`${file} ${why}`, { cause });
+  }
+}
+
+function contextOf(pems: TlsMaterial['pems'], file: string): SecureContext {
+  try {
+    return createSecureContext({ ...pems, minVersion: 'TLSv1.3' });
+  } catch (cause) {
+    throw new Error(`${file} cannot be used: ${(cause as Error).message}`, { cause });
+  }
+}
