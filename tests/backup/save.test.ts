@@ -170,7 +170,7 @@ describe('the place of a backup', () => {
     await symlink(file, link);
     const { bytes } = await saveBackup(client, link);
     expect([(await lstat(link)).isSymbolicLink(), (await stat(file)).size]).toEqual([true, bytes]);
-    await expect(saveBackup(client, file, { keep: 7 })).rejects.toThrow('keep needs a folder');
+    await expect(saveBackup(client, file, { keep: 7 })).rejects.toThrow('keep needs a directory');
     await expect(saveBackup(client, folder, { keep: 0 })).rejects.toMatchObject({ code: 'BAD_ARGUMENTS' });
     await expect(saveBackup(client, '')).rejects.toMatchObject({ code: 'BAD_ARGUMENTS' });
   });

@@ -26,7 +26,7 @@ test('the command line finds a cluster by its name, also from the environment', 
     const read = await zkl(['get', '/a', '--raw'], { environment: named });
     expect([read.code, read.stdout]).toEqual([0, 'x']);
     const wrong = await zkl(['--endpoints', 'zkl+srv://crew.test:7001', 'get', '/a'], { environment });
-    expect([wrong.code, wrong.stderr]).toEqual([2, expect.stringContaining('with no port')]);
+    expect([wrong.code, wrong.stderr]).toEqual([2, expect.stringContaining('without a port')]);
     expect(new Set(names.asked)).toEqual(new Set(['_zkl._tcp.crew.test']));
   }
   await rm(folder, { recursive: true });

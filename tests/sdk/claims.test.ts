@@ -48,8 +48,8 @@ describe('a claim', () => {
   });
 
   it.each([
-    [{ keepMs: 0 }, 'keepMs is 0'],
-    [{ keepMs: 1.5 }, 'keepMs is 1.5'],
+    [{ keepMs: 0 }, 'Invalid keepMs: 0'],
+    [{ keepMs: 1.5 }, 'Invalid keepMs: 1.5'],
     [{ keep: 5 }, 'claim has no option "keep"'],
   ])('is refused with %o', async (options, message) => {
     await expect(claim(clients[0]!, '/claims/bad', options as object)).rejects.toMatchObject({
@@ -103,11 +103,11 @@ describe('a job that only one machine runs', () => {
   it.each([
     ['a/b', { quietMs: 1 }, work, 'a name without a slash'],
     ['', { quietMs: 1 }, work, 'a name without a slash'],
-    [7, { quietMs: 1 }, work, 'The name of the job is 7'],
+    [7, { quietMs: 1 }, work, 'Invalid job name: 7'],
     ['a', {}, work, 'The job "a" has no quietMs'],
-    ['a', { quietMs: 0 }, work, 'quietMs is 0'],
+    ['a', { quietMs: 0 }, work, 'Invalid quietMs: 0'],
     ['a', { quietMs: 1, quiet: 2 }, work, 'onlyOne has no option "quiet"'],
-    ['a', { quietMs: 1 }, undefined, 'The job "a" is undefined'],
+    ['a', { quietMs: 1 }, undefined, 'Invalid function for the job "a": undefined'],
   ])('is refused before it is scheduled: %s, %o, %o', (name, options, fn, message) => {
     expect(() => onlyOne(clients[0]!, name as string, options as { quietMs: number }, fn!)).toThrow(message);
   });

@@ -234,11 +234,11 @@ describe('what is held', () => {
   it('has a signal that tells why it ended, also when nobody asked before', async () => {
     const held = await new Lock(a, '/signal').acquire();
     await held.release();
-    expect(held.signal.reason).toMatchObject({ message: 'It was released' });
+    expect(held.signal.reason).toMatchObject({ message: 'Ownership was released by the holder' });
     const taken = await new Lock(a, '/signal').acquire();
     for (const place of await placesOf('/signal')) await client.delete(place);
     await until(() => taken.signal.aborted);
-    expect(taken.signal.reason).toMatchObject({ message: 'It was taken away: its znode was deleted' });
+    expect(taken.signal.reason).toMatchObject({ message: "Ownership was lost: the holder's znode was deleted" });
     const lost = await new Lock(b, '/signal').acquire();
     await b.close();
     expect(lost.signal.aborted).toBe(true);

@@ -230,7 +230,7 @@ describe('a watch', () => {
       }
     })();
     await reading;
-    expect(() => client.watch('/snap', { scope: 'all' as never })).toThrow('scope is "all"');
+    expect(() => client.watch('/snap', { scope: 'all' as never })).toThrow('Invalid scope: "all"');
   });
 });
 

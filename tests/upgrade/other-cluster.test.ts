@@ -70,7 +70,7 @@ describe.skipIf(!isInHistory(LAST_RELEASE.commit))(
       await expect(client.create('/request', '')).rejects.toMatchObject({
         code: 'UNIMPLEMENTED',
         outcome: 'rejected',
-        message: expect.stringMatching(/Upgrade the servers before clients and pages/) as string,
+        message: expect.stringMatching(/upgrade servers before clients and web pages/) as string,
       });
       expect(await countOf(inside)).toBe(before);
     });

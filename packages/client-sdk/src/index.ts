@@ -64,8 +64,8 @@ export function createClient(input: string | NodeClientOptions): Client {
   const clear = tls && resolved.endpoints.find(({ url }) => url.startsWith('http:'));
   if (clear !== undefined) {
     throw badArguments(
-      `${clear.address} is reached in clear text, and tls is given`,
-      'Write https://, or leave tls away',
+      `${clear.address} is a clear-text endpoint, but the option tls is set`,
+      'Use https://, or omit tls',
     );
   }
   return new ZklClient({ ...resolved, observer }, nodeChannels(connect, tls));
@@ -81,7 +81,7 @@ function splitNode(input: unknown) {
   if (typeof input !== 'object' || input === null) return { connect: undefined, tls: undefined, options: input };
   const { connect, tls, ...options } = input as NodeClientOptions;
   if (connect !== undefined && typeof connect !== 'function') {
-    throw badArguments(`connect is ${show(connect)}`, 'Give a function that opens a connection');
+    throw badArguments(`Invalid connect: ${show(connect)}`, 'Pass a function that opens a connection');
   }
   return { connect, tls: toClientTls(tls), options: { ...options, credentials: withTokenOfFile(options.credentials) } };
 }

@@ -76,7 +76,7 @@ describe('errors', () => {
   it('say the code, what happened, whether it took effect, and what to do, each once', () => {
     const init = { code: 'CONNECTION_LOSS', message: 'CONNECTION_LOSS: It broke.', hint: 'Try again.' };
     expect(makeError({ ...init, outcome: 'unknown' }).message).toBe(
-      'CONNECTION_LOSS: It broke. It may have been applied, or may yet be. Try again.',
+      'CONNECTION_LOSS: It broke. The write may have been applied, or may still be applied later. Try again.',
     );
     expect(makeError({ ...init, outcome: 'rejected', message: 'Try again.' }).message).toBe(
       'CONNECTION_LOSS: Try again.',

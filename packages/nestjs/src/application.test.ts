@@ -145,7 +145,7 @@ it('a client that the module has made is closed with the application', async () 
 
 it('what makes no sense is refused when it is written, and a missing module when it is called', async () => {
   expect(() => OnlyOne('a/b', { quietMs: 1 })({ a: work }, 'a', { value: work })).toThrow('a name without a slash');
-  expect(() => Locked('a')({}, 'a', {})).toThrow('is no method');
-  await expect(async () => Jobs.prototype.report.call({} as Jobs)).rejects.toThrow('let Nest make it');
+  expect(() => Locked('a')({}, 'a', {})).toThrow('is not a method');
+  await expect(async () => Jobs.prototype.report.call({} as Jobs)).rejects.toThrow('let Nest create the object');
 });
 const work = (): void => undefined;

@@ -33,7 +33,9 @@ export function giveClient(prototype: object): void {
 export function clientOf(instance: unknown, method: string): Client {
   const given = (instance as { readonly [client]?: Client } | undefined)?.[client];
   if (given === undefined) {
-    throw new Error(`${method} was called on an object that has no client: let Nest make it, and import ZklModule`);
+    throw new Error(
+      `${method} was called on an object that has no zkl client: let Nest create the object, and import ZklModule`,
+    );
   }
   return given;
 }

@@ -54,7 +54,10 @@ export class Leaderships implements OnApplicationBootstrap, OnModuleDestroy {
         for await (const term of leaderTerms(this.#client, path, { signal })) await this.#serve(term, run);
         return;
       } catch (error) {
-        this.#logger.error(`${name}: this instance leads no more, because its method failed: ${String(error)}`, error);
+        this.#logger.error(
+          `${name}: this instance gave up leadership because its method failed: ${String(error)}`,
+          error,
+        );
         await delay(PAUSE_MS, undefined, { signal }).catch(() => undefined);
       }
     }

@@ -13,7 +13,7 @@ export function wrapMethod(wrap: (method: AnyMethod, name: string) => AnyMethod)
   return (prototype: object, key: string | symbol, descriptor: PropertyDescriptor): void => {
     const method = descriptor.value as AnyMethod | undefined;
     const name = `${prototype.constructor.name}.${String(key)}`;
-    if (typeof method !== 'function') throw new TypeError(`${name} is no method`);
+    if (typeof method !== 'function') throw new TypeError(`${name} is not a method`);
     giveClient(prototype);
     const wrapped = wrap(method, name);
     Object.defineProperty(wrapped, 'name', { value: method.name });

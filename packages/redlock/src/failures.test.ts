@@ -91,9 +91,11 @@ it('without a majority of the servers it says so, and a function loses its lock 
 });
 
 it('is refused without a list of resources', async () => {
-  await expect(new Redlock(cluster.client()).acquire('abc' as never, 1_000)).rejects.toThrow('a list, such as ["abc"]');
+  await expect(new Redlock(cluster.client()).acquire('abc' as never, 1_000)).rejects.toThrow(
+    'an array, such as ["abc"]',
+  );
 });
 
 it.each([[[]], [['a', 'b']], [{}], [undefined]])('is refused without one client: %o', (clients) => {
-  expect(() => new Redlock(clients as never)).toThrow('Give one: it knows all servers');
+  expect(() => new Redlock(clients as never)).toThrow('needs exactly one client from @zkl/client-sdk');
 });

@@ -63,7 +63,7 @@ export class Leases {
       const { token, taken } = await this.#tryTake(paths, durationMs);
       if (taken === undefined) return { resources, token, durationMs, since };
       const leftMs = endsAt - performance.now();
-      if (leftMs <= 0) throw new Taken(`Somebody else has "${nameOf(taken)}".`);
+      if (leftMs <= 0) throw new Taken(`Another client holds the lock on "${nameOf(taken)}".`);
       await this.#untilFree(taken, leftMs);
     }
   }

@@ -6,7 +6,7 @@ export function oneClient(given: Client | Iterable<Client>): Client {
   const [client] = clients;
   if (clients.length !== 1 || typeof client?.transaction !== 'function') {
     throw new Error(
-      `Redlock was given ${clients.length} clients, or none of @zkl/client-sdk. Give one: it knows all servers.`,
+      `Redlock needs exactly one client from @zkl/client-sdk, which connects to all servers. It was given ${clients.length} value(s).`,
     );
   }
   return client;

@@ -70,7 +70,8 @@ export class Redlock extends EventEmitter {
   async acquire(resources: string[], duration: number, settings?: Partial<Settings>): Promise<Lock> {
     checkDuration(duration);
     // The characters of a text would be taken for resources.
-    if (!Array.isArray(resources)) throw new Error(`The resources are a list, such as [${JSON.stringify(resources)}].`);
+    if (!Array.isArray(resources))
+      throw new Error(`The resources must be an array, such as [${JSON.stringify(resources)}].`);
     const used = withSettings(this.settings, settings);
     const taking = this.#execute(() => this.#leases.take(resources, duration, waitMsOf(used)));
     return this.#lockOf(await taking, duration - driftOf(duration, used));
@@ -181,7 +182,7 @@ function checkDuration(duration: number): void {
 
 function tokenOf(lock: Lock): bigint {
   if (!/^\d+$/.test(lock.value))
-    throw new Error(`The lock has the value ${lock.value}, which is none of this cluster.`);
+    throw new Error(`The lock has the value ${lock.value}, which is not a zkl fencing token.`);
   return BigInt(lock.value);
 }
 

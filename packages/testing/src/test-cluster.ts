@@ -65,7 +65,7 @@ const hostOf = (id: ServerId): string => `server-${id}.test`;
 export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   const { servers = 3 } = options;
   if (!Number.isInteger(servers) || servers < 1 || servers > SERVERS_MAX) {
-    throw new TestClusterError('BAD_ARGUMENTS', `servers = ${servers}: a whole number, 1 .. ${SERVERS_MAX}`);
+    throw new TestClusterError('BAD_ARGUMENTS', `servers = ${servers}: must be an integer from 1 to ${SERVERS_MAX}`);
   }
   const hosts = Array.from({ length: servers }, (_, index) => hostOf(index + 1));
   const certificates = options.tls === true ? await makeTestCertificates(hosts) : undefined;
@@ -234,7 +234,7 @@ export class TestCluster implements AsyncDisposable {
   async expireSession(session: { readonly id: bigint }): Promise<void> {
     const leader = await this.leader();
     if (!(await leader.server.expireSession(session.id))) {
-      throw new TestClusterError('WRONG_STATE', `server ${leader.id} no longer leads`);
+      throw new TestClusterError('WRONG_STATE', `server ${leader.id} is no longer the leader`);
     }
   }
 

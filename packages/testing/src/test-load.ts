@@ -15,7 +15,7 @@ export async function load(client: Client): Promise<{ readonly stop: () => Promi
     for (; !isOver; count += 1) {
       await client.set(`/n${at}`, `${count}`);
       const read = new TextDecoder().decode((await client.get(`/n${at}`)).data ?? undefined);
-      if (read !== `${count}`) throw new Error(`/n${at} holds ${read}, and ${count} was written`);
+      if (read !== `${count}`) throw new Error(`/n${at} holds ${read}, but ${count} was written`);
     }
     return count;
   };

@@ -77,7 +77,7 @@ export class TestServer {
    * waits until it serves.
    */
   async start(): Promise<void> {
-    if (this.#state !== 'down') throw new TestClusterError('WRONG_STATE', `server ${this.id} runs already`);
+    if (this.#state !== 'down') throw new TestClusterError('WRONG_STATE', `server ${this.id} is already running`);
     const clock = new TestClock();
     const server = await createServerIn(
       {

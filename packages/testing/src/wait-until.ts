@@ -10,7 +10,7 @@ export async function waitUntil<T>(what: string, timeoutMs: number, condition: (
     const value = condition();
     if (value !== undefined) return value;
     if (performance.now() > deadlineMs) {
-      throw new TestClusterError('DEADLINE_EXCEEDED', `waited ${timeoutMs} ms in vain for ${what}`);
+      throw new TestClusterError('DEADLINE_EXCEEDED', `timed out after ${timeoutMs} ms waiting for ${what}`);
     }
     await delay(1);
   }

@@ -83,7 +83,7 @@ function composeMessage(init: ZklErrorInit): string {
   const isNamed = init.path === undefined || happened.includes(init.path);
   let message = `${prefix}${withoutFullStop(happened)}${isNamed ? '' : ` (${init.path})`}.`;
   if (init.outcome === 'unknown' && !/may have been applied/.test(message))
-    message += ' It may have been applied, or may yet be.';
+    message += ' The write may have been applied, or may still be applied later.';
   if (init.hint !== undefined && init.hint !== '' && !message.includes(withoutFullStop(init.hint))) {
     message += ` ${withoutFullStop(init.hint)}.`;
   }

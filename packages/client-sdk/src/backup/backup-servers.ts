@@ -19,7 +19,7 @@ export class BackupServers {
     // A method of the client would put all this into the bundles of browsers.
     const access = (client as { caller?: Caller } | undefined)?.caller?.clusterAccess;
     if (access === undefined || !('cluster' in client)) {
-      throw badArguments('A backup needs a client', 'Give what createClient returns');
+      throw badArguments('A backup needs a zkl client', 'Pass the object that createClient returns');
     }
     this.access = access;
     this.#client = client;

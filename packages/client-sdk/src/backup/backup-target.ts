@@ -55,9 +55,14 @@ export function streamTarget(stream: BackupStream, signal: AbortSignal | undefin
 export async function pathTarget(path: string, keep: number | undefined): Promise<Target> {
   const found = await stat(path).catch(() => undefined);
   if (path.endsWith('/') || path.endsWith(sep) || found?.isDirectory() === true) return folderTarget(path, keep);
-  if (keep !== undefined) throw badArguments(`keep needs a folder, and ${path} is none`, 'End its name with a slash');
+  if (keep !== undefined)
+    throw badArguments(
+      `The option keep needs a directory, but ${path} is not one`,
+      'Add a trailing slash to have the directory created',
+    );
   // A rename would put a file in the place of a device, a pipe or a link.
-  if (found?.isFile() === false) throw badArguments(`${path} is no regular file`, 'Give a file, a folder or a stream');
+  if (found?.isFile() === false)
+    throw badArguments(`${path} is not a regular file`, 'Pass a file path, a directory path or a writable stream');
   const file = found === undefined ? path : await realpath(path);
   return async (attempt) => ({ ...(await saveFile(file, attempt, () => file)), path, removed: [] });
 }

@@ -59,7 +59,7 @@ export async function download(
   const sha256 = hash.digest();
   // The name of the cluster becomes part of the name of a file.
   if (!sha256.equals(page.summary.sha256) || !/^[\w.-]{1,64}$/.test(clusterId)) {
-    const message = `The backup from ${endpoint.address} was damaged on its way`;
+    const message = `The backup from ${endpoint.address} was corrupted in transit`;
     throw new ZklError({ code: 'PROTOCOL', outcome: 'rejected', retryable: true, message });
   }
   return {

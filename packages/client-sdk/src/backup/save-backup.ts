@@ -59,8 +59,11 @@ function targetOf(to: string | BackupStream, { keep, signal }: SaveBackupOptions
   wholeNumber('keep', keep, 1, Number.MAX_SAFE_INTEGER, 1);
   if (typeof to === 'string' && to !== '') return pathTarget(to, keep ?? undefined);
   if (typeof to === 'string' || typeof (to as Partial<BackupStream> | undefined)?.write !== 'function') {
-    throw badArguments(`The backup is to go to ${show(to)}`, 'Give a file, a folder or a stream');
+    throw badArguments(
+      `Invalid backup destination: ${show(to)}`,
+      'Pass a file path, a directory path or a writable stream',
+    );
   }
-  if (keep !== undefined) throw badArguments('keep needs a folder, and this is a stream');
+  if (keep !== undefined) throw badArguments('The option keep needs a directory, but the destination is a stream');
   return streamTarget(to, signal);
 }

@@ -8,10 +8,10 @@ import { badArguments, onlyKnown, show } from '../options/validate.js';
  */
 export function checkCallOptions(call: string, options: unknown, names: readonly string[]): void {
   if (typeof options !== 'object' || options === null)
-    throw badArguments(`The options of ${call} are ${show(options)}`);
+    throw badArguments(`The options of ${call} must be an object, got ${show(options)}`);
   onlyKnown(call, options, ['signal', 'timeoutMs', ...names]);
   const { signal } = options as { readonly signal?: Partial<AbortSignal> | null };
   if (signal !== undefined && typeof signal?.addEventListener !== 'function') {
-    throw badArguments(`The signal of ${call} is ${show(signal)}`, 'Give an AbortSignal');
+    throw badArguments(`Invalid signal for ${call}: ${show(signal)}`, 'Pass an AbortSignal');
   }
 }

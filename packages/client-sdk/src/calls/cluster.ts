@@ -40,7 +40,7 @@ export class Cluster implements ClusterApi {
     checkCallOptions('cluster.status', options, ['endpoint', 'serverId']);
     const { endpoint, serverId, ...call } = options;
     if (endpoint !== undefined && serverId !== undefined) {
-      throw badArguments('cluster.status has both endpoint and serverId', 'Give one of the two');
+      throw badArguments('cluster.status was given both endpoint and serverId', 'Pass only one of them');
     }
     if (endpoint !== undefined) return this.#statusAt(endpoint, call);
     if (serverId === undefined) return this.#clusterAccess.read(STATUS, call);
@@ -81,7 +81,8 @@ export class Cluster implements ClusterApi {
   /** It may be sent again: the same plan twice is one plan. */
   async planLevel(plan: LevelPlan, options: CallOptions = {}): Promise<ClusterLevel> {
     checkCallOptions('cluster.planLevel', options, []);
-    if (!Object.hasOwn(LEVEL_PLANS, plan)) throw badArguments(`The plan is ${show(plan)}`, 'Give wait, now or hold');
+    if (!Object.hasOwn(LEVEL_PLANS, plan))
+      throw badArguments(`Invalid feature level plan: ${show(plan)}`, 'Pass wait, now or hold');
     const request = () => ({ plan: LEVEL_PLANS[plan] });
     return this.#clusterAccess.read({ method: planLevel, route: LEADER, request, result: toClusterLevel }, options);
   }

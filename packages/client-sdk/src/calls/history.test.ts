@@ -84,9 +84,9 @@ it('is refused in clear words by servers of an earlier release', async () => {
 });
 
 it.each<[HistoryOptions, string]>([
-  [{ limit: 0 }, 'limit is 0'],
-  [{ limit: 10_001 }, 'limit is 10001'],
-  [{ until: 5 as never }, 'until is 5'],
+  [{ limit: 0 }, 'Invalid limit: 0'],
+  [{ limit: 10_001 }, 'Invalid limit: 10001'],
+  [{ until: 5 as never }, 'Invalid until: 5'],
   [{ at: 5n } as HistoryOptions, 'no option "at"'],
 ])('does not take %o', async (options, reason) => {
   await using client = clientOf(1n, 1n, 1n);

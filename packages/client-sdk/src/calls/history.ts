@@ -45,20 +45,21 @@ export async function getZnodeAt(caller: Caller, path: string, options: GetOptio
   const wanted = { until: at, limit: 1 };
   const history = await readVersions(caller, path, wanted, options, (found) => isKnownAt(found, at));
   const { zxid: applied, serverId, leaderId, rememberedAfter } = history;
-  if (at > applied) throw badArguments(`at is ${hex(at)}, and the newest write is ${hex(applied)}`, undefined, path);
+  if (at > applied)
+    throw badArguments(`The option at (${hex(at)}) is later than the newest write (${hex(applied)})`, undefined, path);
   if (!isKnownAt(history, at)) {
     throw makeError({
       code: 'HISTORY_GONE',
-      message: `The servers do not remember what ${path} held at ${hex(at)}`,
+      message: `The change history no longer contains the state of ${path} at zxid ${hex(at)}`,
       outcome: 'rejected',
       path,
-      hint: `They remember every change after ${hex(rememberedAfter)}`,
+      hint: `It contains every change after ${hex(rememberedAfter)}`,
     });
   }
   const [version] = history.versions;
   if (version?.stat === undefined) {
-    const message = `There was no znode ${path} at ${hex(at)}`;
-    throw makeError({ code: 'NO_NODE', message, outcome: 'rejected', path, hint: 'See its history' });
+    const message = `There was no znode ${path} at zxid ${hex(at)}`;
+    throw makeError({ code: 'NO_NODE', message, outcome: 'rejected', path, hint: 'Check its change history' });
   }
   const { data, stat } = version;
   return { data, text: () => decodeText(data), stat, zxid: applied, serverId, leaderId };
@@ -153,7 +154,7 @@ function toHistory({ header, versions, more, rememberedAfterZxid }: GetHistoryRe
   const { zxid: applied, serverId, leaderId } = requireHeader(header);
   const zxids = versions.map((version) => version.zxid);
   if (zxids.some((each, index) => index > 0 && each >= zxids[index - 1]!))
-    throw new GarbledReply('The versions are not in their order');
+    throw new GarbledReply('The versions in the reply are out of order');
   return {
     ...{ zxid: applied, serverId, leaderId, more, rememberedAfter: rememberedAfterZxid },
     versions: versions.map(toVersion),

@@ -7,5 +7,5 @@ export const READ_OPTION_NAMES = ['consistency', 'atLeast'];
 /** @throws {@link BadArgumentsError} */
 export function checkConsistency({ consistency }: ReadOptions): void {
   if (consistency === undefined || consistency === 'linearizable' || consistency === 'local') return;
-  throw badArguments(`consistency is ${show(consistency)}`, "Give 'linearizable' or 'local'");
+  throw badArguments(`Invalid consistency: ${show(consistency)}`, "Pass 'linearizable' or 'local'");
 }

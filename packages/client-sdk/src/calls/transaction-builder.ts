@@ -50,7 +50,7 @@ export class TransactionBuilder implements Transaction {
     const rooted = this.#rooted(path);
     const [[name, given] = [], ...others] = Object.entries(condition ?? {}) as [keyof Condition, unknown][];
     if (name === undefined || others.length > 0)
-      throw badArguments('A comparison has exactly one field', undefined, path);
+      throw badArguments('A comparison must have exactly one field', undefined, path);
     const isRelation = Array.isArray(given) && given.length === 2 && OPERATORS.includes(given[0] as string);
     const operator = isRelation ? (given[0] as Compare['operator']) : '=';
     const operand: unknown = isRelation ? given[1] : given;
@@ -59,7 +59,7 @@ export class TransactionBuilder implements Transaction {
   }
 
   otherwise(): Transaction {
-    if (this.#steps === this.#else) throw badArguments('The transaction has its other branch already');
+    if (this.#steps === this.#else) throw badArguments('otherwise() was already called on this transaction');
     this.#steps = this.#else;
     return this;
   }
@@ -114,7 +114,7 @@ export class TransactionBuilder implements Transaction {
       const { message, hint } = refusalText(code, path, { told: '', isCreate: kind === 'create', address });
       throw makeError({
         code,
-        message: `${message}: so step ${index + 1} of the transaction (${kind}) failed, and nothing was done`,
+        message: `${message}: step ${index + 1} of the transaction (${kind}) failed, so no step was applied`,
         outcome: 'rejected',
         retryable: ERROR_CODES[code].retryable,
         path,
@@ -122,7 +122,11 @@ export class TransactionBuilder implements Transaction {
         hint,
       });
     }
-    throw makeError({ code: 'PROTOCOL', message: 'A transaction failed without a reason', outcome: 'rejected' });
+    throw makeError({
+      code: 'PROTOCOL',
+      message: 'The server reported a failed transaction without an error code',
+      outcome: 'rejected',
+    });
   }
 
   async run(options: CallOptions = {}): Promise<TransactionResult> {
@@ -141,7 +145,7 @@ export class TransactionBuilder implements Transaction {
   }
 
   #mayGrow(): void {
-    if (this.#sent) throw badArguments('The transaction was sent already', 'Begin another one');
+    if (this.#sent) throw badArguments('commit() was already called on this transaction', 'Create a new transaction');
     if (this.#compares.length + this.#then.length + this.#else.length <= PARTS_MAX) return;
     throw badArguments(`The transaction has more than ${PARTS_MAX} comparisons and steps`);
   }
@@ -170,8 +174,8 @@ export class TransactionBuilder implements Transaction {
         return { path, operator, target, operand: flag(target, operand, true) };
       default:
         throw badArguments(
-          `A comparison has no field ${show(target)}`,
-          'There are version, cversion, czxid, mzxid, value, exists',
+          `Unknown comparison field ${show(target)}`,
+          'Valid fields: version, cversion, czxid, mzxid, value, exists',
         );
     }
   }

@@ -21,30 +21,31 @@ export function resolveCreateMode(options: CreateModeOptions): {
 } {
   const { ttlMs } = options;
   let mode: CreateMode = options.mode ?? (ttlMs === undefined ? 'persistent' : 'ttl');
-  if (!CREATE_MODES.includes(mode)) throw badArguments(`mode is ${show(mode)}`, `There are ${CREATE_MODES.join(', ')}`);
+  if (!CREATE_MODES.includes(mode))
+    throw badArguments(`Invalid mode: ${show(mode)}`, `Valid modes: ${CREATE_MODES.join(', ')}`);
   if (flag('sequential', options.sequential, false)) {
     const sequential = SEQUENTIAL[mode] ?? (mode.endsWith('Sequential') ? mode : undefined);
     if (sequential === undefined) throw badArguments(`A ${mode} znode cannot be sequential`);
     mode = sequential;
   }
   if (mode !== 'ttl' && mode !== 'ttlSequential') {
-    if (ttlMs !== undefined) throw badArguments(`ttlMs does not go with the mode ${mode}`);
+    if (ttlMs !== undefined) throw badArguments(`ttlMs cannot be used with the mode ${mode}`);
     return { mode, ttlMs: undefined };
   }
-  if (ttlMs === undefined) throw badArguments('A znode with a time to live needs ttlMs');
+  if (ttlMs === undefined) throw badArguments('A TTL znode needs the option ttlMs');
   return { mode, ttlMs: wholeNumber('ttlMs', ttlMs, 1, TTL_MS_MAX, 1) };
 }
 
 /** An ephemeral needs a session. @throws {@link BadArgumentsError} */
 export function requireSessionFor(caller: Caller, mode: CreateMode, path: string): void {
   if (caller.hasSession || (mode !== 'ephemeral' && mode !== 'ephemeralSequential')) return;
-  throw badArguments('An ephemeral znode belongs to a session', 'Create it with a session of client.session()', path);
+  throw badArguments('An ephemeral znode needs a session', 'Call create on the result of client.session()', path);
 }
 
 /** @throws {@link BadArgumentsError} */
 export function requireIfAbsent(given: unknown, mode: CreateMode): boolean {
   const ifAbsent = flag('ifAbsent', given, false);
-  if (ifAbsent && isSequential(mode)) throw badArguments('ifAbsent does not go with a sequential znode');
+  if (ifAbsent && isSequential(mode)) throw badArguments('ifAbsent cannot be used with a sequential znode');
   return ifAbsent;
 }
 
@@ -72,6 +73,6 @@ export function requireVersion(version: unknown): number {
 function requireName(name: unknown): string {
   if (name === undefined) return '';
   if (typeof name !== 'string' || name.includes('/'))
-    throw badArguments(`startAfter is ${show(name)}`, 'Give the name of a child');
+    throw badArguments(`Invalid startAfter: ${show(name)}`, 'Pass the name of a child, without a slash');
   return name;
 }

@@ -11,7 +11,7 @@ const PASSING_CODES: ReadonlySet<string> = new Set([
 ]);
 
 /** The ordinary end of a call: the server has said all, and named no error. */
-export const ENDED = lost('The server ended the stream');
+export const ENDED = lost('The server closed the stream');
 
 /** No answer will come. @param sent - False when the server certainly did not act on the call. */
 export function lost(reason: string, cause?: unknown, sent = true): Failed {
@@ -39,8 +39,8 @@ export function isUnknownMethod(end: StreamEnd): boolean {
 
 /** A refusal that zkl did not write is a sign of something else: this tells of what. */
 export function explained(end: StreamEnd): Failed {
-  if (end.kind === 'unimplemented') return garbled(`The server answered with HTTP status ${end.status ?? 404}`);
+  if (end.kind === 'unimplemented') return garbled(`The server responded with HTTP status ${end.status ?? 404}`);
   if (end.kind !== 'refused' || (end.detail !== undefined && end.detail.code !== '')) return end;
-  const reason = `The server answered ${end.code}: ${end.message}`;
+  const reason = `The server responded with ${end.code}: ${end.message}`;
   return PASSING_CODES.has(end.code) ? lost(reason) : garbled(reason);
 }

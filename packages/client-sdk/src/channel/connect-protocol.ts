@@ -31,7 +31,7 @@ export function tokenHeader(token: string | undefined): Record<string, string> {
 
 /** What a response says whose status is not 200. */
 export function failureOfResponse(status: number, body: Uint8Array): Failed {
-  const reason = `The server answered with HTTP status ${status}`;
+  const reason = `The server responded with HTTP status ${status}`;
   return parseErrorBody(body) ?? (PASSING_STATUS.has(status) ? lost(reason) : garbled(reason));
 }
 
@@ -40,7 +40,7 @@ export function parseEndOfStream(payload: Uint8Array): Failed {
   const json = parseJson(payload);
   const error = isRecord(json) ? json['error'] : null;
   if (error === undefined) return ENDED;
-  return toRefusal(error) ?? garbled('The end of the stream cannot be read');
+  return toRefusal(error) ?? garbled('The end-of-stream message cannot be decoded');
 }
 
 /**

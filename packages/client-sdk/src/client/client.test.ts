@@ -357,7 +357,7 @@ describe('writes exactly once', () => {
     const told = await Promise.all([failure(client.register.write('2')), failure(client.register.write('3'))]);
     for (const error of told) {
       expect(error).toMatchObject({ code: 'CLIENT_FORGOTTEN', outcome: 'unknown', attempts: 2 });
-      expect(error.message).toContain('Read what the write was to change');
+      expect(error.message).toContain('Read the affected znodes');
     }
     expect(cluster.counter).toBe(3);
     await client.register.write('4');
@@ -670,7 +670,7 @@ it('is connected as it is told', async () => {
   await own.create('/dialled');
   expect(cluster.endpoints).toEqual(expect.arrayContaining(dialled));
   expect(dialled.length).toBeGreaterThan(0);
-  expect(() => createClient({ endpoints: ['h:1'], connect: 1 as never })).toThrow('connect is 1');
+  expect(() => createClient({ endpoints: ['h:1'], connect: 1 as never })).toThrow('Invalid connect: 1');
   // What it throws is a lost connection.
   await using broken = createClient({ endpoints: cluster.endpoints, timeoutMs: 100, connect: () => raise('no way') });
   await expect(broken.get('/dialled')).rejects.toMatchObject({ code: 'CONNECTION_LOSS', outcome: 'rejected' });

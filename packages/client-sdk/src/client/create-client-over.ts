@@ -7,8 +7,8 @@ import { ZklClient } from './zkl-client.js';
 
 /** Why a client with connections of another making cannot use `zkl+srv://`. */
 export const NOT_ON_TCP = {
-  reason: 'DNS is only asked for connections on TCP that the client makes itself',
-  hint: 'Look the servers up, and give them as endpoints',
+  reason: 'SRV records are only resolved for TCP connections that the client opens itself',
+  hint: 'Resolve the servers yourself and pass them as endpoints',
 };
 
 /**

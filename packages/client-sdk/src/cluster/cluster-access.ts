@@ -192,7 +192,7 @@ export class ClusterAccess {
     const endpoint = this.router.byServerId(serverId);
     if (endpoint !== undefined) return endpoint;
     const ids = members.map((member) => member.serverId).join(', ');
-    throw badArguments(`There is no server ${serverId} in the cluster`, `There are ${ids}`);
+    throw badArguments(`There is no server ${serverId} in the cluster`, `Its server ids are ${ids}`);
   }
 
   /** Asks whoever answers, also when the client is pinned: the one server may be down. */

@@ -49,7 +49,7 @@ export function requireEndpoint(text: unknown, protocol?: 'http:' | 'https:'): E
   if (parsed !== undefined) return parsed;
   throw badArguments(
     `${show(text)} is not an endpoint`,
-    'Write host:port, [ipv6]:port, http://host:port or https://host:port',
+    'Use host:port, [ipv6]:port, http://host:port or https://host:port',
   );
 }
 
@@ -59,5 +59,8 @@ function requireClusterName(text: string, protocol = 'http:'): EndpointAddress {
   const spoken = /^zkls/i.test(text) ? 'https:' : protocol;
   // The port is that of each server, and this one is never used.
   if (service !== undefined) return { address: text, url: `${spoken}//${service}:80`, isClusterName: true };
-  throw badArguments(`${show(text)} names no cluster`, 'Write zkl+srv://name with no port: DNS tells it');
+  throw badArguments(
+    `${show(text)} is not a valid SRV name`,
+    'Use zkl+srv://name without a port: the SRV records contain the ports',
+  );
 }

@@ -23,7 +23,7 @@ export function encodeData(
 ): Uint8Array | undefined {
   if (data === null || data === undefined) return undefined;
   if (typeof data !== 'string' && !(data instanceof Uint8Array)) {
-    throw badArguments(`The data is ${show(data)}`, 'Give a string, a Uint8Array, or null', path);
+    throw badArguments(`Invalid data: ${show(data)}`, 'Pass a string, a Uint8Array, or null', path);
   }
   const byteLength = typeof data === 'string' ? data.length : data.byteLength;
   if (byteLength <= messageBytesMax - MESSAGE_OVERHEAD_BYTES) {
@@ -32,9 +32,9 @@ export function encodeData(
   }
   throw makeError({
     code: 'MESSAGE_TOO_LARGE',
-    message: `The data is larger than a message of ${messageBytesMax} bytes can carry`,
+    message: `The data does not fit into the message size limit of ${messageBytesMax} bytes`,
     outcome: 'rejected',
-    hint: 'Store it elsewhere, and its address here',
+    hint: 'Store large values elsewhere, and keep only a reference in the znode',
     path,
   });
 }

@@ -21,7 +21,7 @@ import { toBigint } from './zxid.js';
 
 /** The reply, if it is of the kind that was asked for. @throws {@link GarbledReply} */
 export function expectKind<K extends Reply['kind']>(reply: Reply, kind: K): Extract<Reply, { kind: K }> {
-  if (reply.kind !== kind) throw new GarbledReply(`The reply is ${reply.kind} where ${kind} was asked for`);
+  if (reply.kind !== kind) throw new GarbledReply(`Expected a reply of kind ${kind}, got ${reply.kind}`);
   return reply as Extract<Reply, { kind: K }>;
 }
 
@@ -49,7 +49,7 @@ export function toCreateResult(
   root: string,
 ): CreateResult {
   const { path, stat, created, zxid } = expectKind(reply, 'created');
-  if (!path.startsWith(prefix)) throw new GarbledReply('The reply is about another path');
+  if (!path.startsWith(prefix)) throw new GarbledReply('The reply is for a different path than the request');
   return {
     path: root === '' ? path : path.slice(root.length),
     stat: toStat(stat),
@@ -124,7 +124,8 @@ export function toChildrenPage(reply: Reply, { serverId, leaderId }: Origin, req
     last = child.name;
     return toChild(child, request);
   });
-  if (page.more && children.length === 0) throw new GarbledReply('The reply is an empty page of a list that goes on');
+  if (page.more && children.length === 0)
+    throw new GarbledReply('The reply is an empty page but reports more children');
   return { children, more: page.more, stat: toStat(page.stat), zxid: toBigint(page.zxid), serverId, leaderId };
 }
 

@@ -17,8 +17,9 @@ export function withTokenOfFile(credentials: unknown): unknown {
   onlyKnown('credentials', credentials, ['token', 'tokenFile', 'clearText']);
   const { tokenFile, ...rest } = credentials as { tokenFile?: unknown; token?: unknown };
   if (tokenFile === undefined) return rest;
-  if (rest.token !== undefined) throw badArguments('credentials has both token and tokenFile', 'Give one of the two');
-  if (typeof tokenFile !== 'string') throw badArguments('credentials.tokenFile is no path', 'Give the path of a file');
+  if (rest.token !== undefined) throw badArguments('credentials has both token and tokenFile', 'Pass only one of them');
+  if (typeof tokenFile !== 'string')
+    throw badArguments('credentials.tokenFile is not a string', 'Pass the path of a file');
   const first = readToken(tokenFile);
   // A pipe can be read only once.
   return { ...rest, token: statSync(tokenFile).isFile() ? () => readToken(tokenFile) : first };
@@ -29,11 +30,11 @@ function readToken(file: string): string {
   try {
     text = readFileSync(file, 'latin1');
   } catch (error) {
-    throw badArguments(`The token file cannot be read: ${(error as Error).message}`, 'Give the path of a file');
+    throw badArguments(`The token file cannot be read: ${(error as Error).message}`, 'Pass the path of a file');
   }
   // A token is ASCII, so UTF-16 adds only zeros to it.
   return requireToken(
     text.replace(/^(?:\xef\xbb\xbf|\xff\xfe|\xfe\xff)/, '').replaceAll('\0', ''),
-    `The text of ${file}`,
+    `The content of ${file}`,
   );
 }

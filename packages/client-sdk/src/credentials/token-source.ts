@@ -105,7 +105,7 @@ async function answerOf(token: Token): TokenAnswer {
   let timer: ReturnType<typeof setTimeout> | undefined;
   try {
     const late = new Promise((_, reject) => {
-      timer = setTimeout(() => reject(new Error(`No answer within ${ASK_TIMEOUT_MS} ms`)), ASK_TIMEOUT_MS);
+      timer = setTimeout(() => reject(new Error(`No result within ${ASK_TIMEOUT_MS} ms`)), ASK_TIMEOUT_MS);
     });
     return requireToken(await Promise.race([token(), late]));
   } catch (error) {
@@ -119,9 +119,9 @@ async function answerOf(token: Token): TokenAnswer {
 export function requireToken(value: unknown, what = 'credentials.token'): string {
   const token = typeof value === 'string' ? value.trim() : '';
   if (/^[!-~]{1,8192}$/.test(token)) return token;
-  throw badArguments(`${what} is no token`, 'Give 1 to 8,192 ASCII characters without spaces');
+  throw badArguments(`${what} is not a valid bearer token`, 'Use 1 to 8,192 ASCII characters without spaces');
 }
 
 function notInClearText(address: string): string {
-  return `No token is sent to ${address} in clear text: use TLS, or set clearText`;
+  return `The client does not send a bearer token to ${address} in clear text: use TLS, or set credentials.clearText`;
 }

@@ -106,11 +106,11 @@ function withoutRoot(path: string, root = ''): string {
 export function replacedError(history: CallHistory): ZklError {
   return makeError({
     code: 'OTHER_HISTORY',
-    message: 'The data of the cluster were replaced by others before the answer',
+    message: "The cluster's data were restored or replaced before a response arrived",
     outcome: outcomeOf(history),
     retryable: true,
     path: history.path,
-    hint: 'Read again what the call builds on',
+    hint: 'Re-read the data that the call depends on before you retry',
     attempts: history.attempts,
   });
 }
@@ -122,7 +122,11 @@ export function otherHistoryRefusal(): Refusal {
 
 /** A server does not know the requests of this client. */
 export function tooOldRefusal(): Refusal {
-  return ownRefusal('UNIMPLEMENTED', 'Upgrade the servers before clients and pages', false);
+  return ownRefusal(
+    'UNIMPLEMENTED',
+    'The servers are too old for this client: upgrade servers before clients and web pages',
+    false,
+  );
 }
 
 /** A refusal that the client finds by itself, in the form of a server's. */
@@ -135,10 +139,10 @@ export function ownRefusal(code: string, hint: string, retryable = true): Refusa
 export function garbledError(history: CallHistory, failure: Garbled, address: string): ZklError {
   return makeError({
     code: 'PROTOCOL',
-    message: `${address} does not answer as a zkl server: ${lowerFirst(failure.reason)}`,
+    message: `${address} does not respond like a zkl server: ${lowerFirst(failure.reason)}`,
     outcome: outcomeOf(history),
     path: history.path,
-    hint: 'Check that the endpoint is the client port of a zkl server, and what stands between',
+    hint: 'Check that the endpoint is the client port of a zkl server, and check any proxy in between',
     attempts: history.attempts,
     cause: failure.cause,
   });
@@ -156,7 +160,7 @@ export function failureError(history: CallHistory, failure: Failure, address: st
     case 'slow':
       return makeError({
         code: 'TIMEOUT',
-        message: `${address} did not answer`,
+        message: `${address} did not respond`,
         outcome: outcomeOf(history),
         retryable: true,
         path: history.path,
@@ -174,7 +178,7 @@ function connectionLossError(history: CallHistory, failure: Failure & { kind: 'l
     outcome: outcomeOf(history),
     retryable: true,
     path: history.path,
-    hint: 'Check that the servers run, and the endpoints',
+    hint: 'Check that the servers are running and that the endpoints are correct',
     attempts: history.attempts,
     cause,
   });
@@ -200,7 +204,7 @@ export function interruptedError(
 export function overloadedError(history: CallHistory): ZklError {
   return makeError({
     code: 'CLIENT_OVERLOADED',
-    message: `Too many ${history.kind}s wait in this client`,
+    message: `Too many ${history.kind}s are queued in this client`,
     outcome: 'rejected',
     retryable: true,
     path: history.path,
@@ -223,8 +227,8 @@ export function deadlineError(
   if (last === undefined) {
     const message =
       history.server === undefined
-        ? `The call did not come to its turn ${within}`
-        : `Server ${history.server}, the only one that the call may go to, was not found ${within}`;
+        ? `The call waited in the client's queue and was not sent ${within}`
+        : `Server ${history.server}, which the call is pinned to, was not found ${within}`;
     return makeError({ ...base, code: 'TIMEOUT', message });
   }
   const { failure, address } = last;
@@ -236,15 +240,15 @@ export function deadlineError(
     return makeError({
       ...base,
       code,
-      message: `Not served ${within}; ${address} said last: ${said}`,
+      message: `Not served ${within}; last error from ${address}: ${said}`,
       hint: advice,
     });
   }
   if (failure.kind === 'lost') {
-    return connectionLossError(history, failure, `No server answered ${within}; ${address} last`);
+    return connectionLossError(history, failure, `No server responded ${within}; last tried ${address}`);
   }
   const cause = failure.kind === 'garbled' ? failure.cause : undefined;
-  return makeError({ ...base, code: 'TIMEOUT', message: `No answer ${within}; ${address} was asked last`, cause });
+  return makeError({ ...base, code: 'TIMEOUT', message: `No response ${within}; last tried ${address}`, cause });
 }
 
 function lowerFirst(text: string): string {

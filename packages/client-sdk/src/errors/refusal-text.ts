@@ -9,19 +9,25 @@ export interface RefusalText {
 /** The refusals that are met in the ordinary course of a program, about the znode that was meant. Of the others the table of codes tells. */
 const TEXTS: Readonly<Record<string, (path: string) => readonly [message: string, hint: string]>> = {
   NO_NODE: (path) => [`There is no znode ${path}`, 'Create it first'],
-  NODE_EXISTS: (path) => [`There is a znode ${path} already`, 'Set its data, or choose another name'],
-  BAD_VERSION: (path) => [`${path} has another version than expected`, 'Read it again, and decide anew'],
+  NODE_EXISTS: (path) => [`The znode ${path} already exists`, 'Set its data, or choose another name'],
+  BAD_VERSION: (path) => [
+    `${path} does not have the expected version`,
+    'Read it again, then retry with the current version',
+  ],
   NOT_EMPTY: (path) => [`${path} has children`, 'Delete them first, or use deleteRecursive'],
   NO_CHILDREN_FOR_EPHEMERALS: (path) => [
     `The parent of ${path} is ephemeral, and so cannot have children`,
     'Choose another parent',
   ],
-  QUOTA_EXCEEDED: (path) => [`A quota on ${path}, or above it, is used up`, 'Delete something, or raise the quota'],
+  QUOTA_EXCEEDED: (path) => [
+    `A quota on ${path} or on an ancestor is exhausted`,
+    'Delete znodes or data, or raise the quota',
+  ],
   VALUE_TOO_LARGE: (path) => [
     `The value for ${path} is larger than the servers' limit`,
-    'Store it elsewhere, and its address here',
+    'Store large values elsewhere, and keep only a reference in the znode',
   ],
-  NO_AUTH: (path) => [`The caller has no grant for this at ${path}`, 'See its grants with whoami'],
+  NO_AUTH: (path) => [`The caller has no grant for this operation on ${path}`, "List the caller's grants with whoami"],
 };
 
 /**

@@ -39,11 +39,11 @@ export function parseConnectionString(text: string): Record<string, unknown> {
     text.length > CHARS_MAX ? null : /^(?:(zkls?(?:\+srv)?):\/\/)?([^?#]*)(?:\?([^#]*))?$/i.exec(text.trim());
   const [, scheme = 'zkl', servers = '', query = ''] = match ?? [];
   if (match === null || servers.includes('://')) {
-    throw badArguments(`${show(text)} is not a connection string`, 'Write zkl://host:port,host:port/?option=value');
+    throw badArguments(`${show(text)} is not a connection string`, 'Use zkl://host:port,host:port/?option=value');
   }
   const { endpoints, root } = parseServers(servers);
   if (endpoints.length === 0)
-    throw badArguments(`The connection string ${show(text)} names no server`, 'Write zkl://host:port,host:port');
+    throw badArguments(`The connection string ${show(text)} names no server`, 'Use zkl://host:port,host:port');
   const before = { zkls: 'https://', 'zkl+srv': 'zkl+srv://', 'zkls+srv': 'zkls+srv://' }[scheme.toLowerCase()] ?? '';
   return {
     endpoints: endpoints.map((endpoint) => `${before}${endpoint}`),
@@ -72,7 +72,7 @@ function parseServers(text: string): { readonly endpoints: readonly string[]; re
   if (other !== undefined) {
     throw badArguments(
       `The servers of the connection string have different roots: ${show(other)} and ${show(root)}`,
-      'Write the root once, behind the last server',
+      'Write the root once, after the last server',
     );
   }
   return { endpoints: servers.map(({ endpoint }) => endpoint).filter((endpoint) => endpoint !== ''), root };
@@ -85,7 +85,7 @@ function parseQuery(query: string): Record<string, number | boolean> {
     if (kind === undefined) {
       throw badArguments(
         `The connection string has the unknown option ${show(name)}`,
-        `There are ${[...QUERY.keys()].join(', ')}`,
+        `Valid options: ${[...QUERY.keys()].join(', ')}`,
       );
     }
     if (Object.hasOwn(options, name)) throw badArguments(`The connection string has the option ${name} twice`);
@@ -97,8 +97,8 @@ function parseQuery(query: string): Record<string, number | boolean> {
 function parseValue(name: string, kind: Kind, value: string): number | boolean {
   if (kind === 'number' && /^\d{1,15}$/.test(value)) return Number(value);
   if (kind === 'boolean' && (value === 'true' || value === 'false')) return value === 'true';
-  const expected = kind === 'number' ? 'a whole number' : 'true or false';
-  throw badArguments(`The connection string gives ${name} as ${show(value)}`, `Give ${expected}`);
+  const expected = kind === 'number' ? 'an integer' : 'true or false';
+  throw badArguments(`The connection string sets ${name} to ${show(value)}`, `Use ${expected}`);
 }
 
 /** Takes options that only Node.js has out of the query. @throws {@link BadArgumentsError} */

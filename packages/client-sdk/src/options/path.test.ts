@@ -10,17 +10,17 @@ it.each([
   ['a', 'does not start with /'],
   ['//', 'ends with /'],
   ['/a/', 'ends with /'],
-  ['//a', 'has an empty name'],
-  ['/a//b', 'has an empty name'],
-  ['/.', 'has the name .'],
-  ['/a/../b', 'has the name ..'],
+  ['//a', 'has an empty segment'],
+  ['/a//b', 'has an empty segment'],
+  ['/.', 'has the segment .'],
+  ['/a/../b', 'has the segment ..'],
   ['/a\u0000', 'not allowed'],
   ['/a\u007f', 'not allowed'],
   ['/a\ud83d\ude00', 'not allowed'],
   ['/a\ufff0', 'not allowed'],
   [`/${'x'.repeat(4_096)}`, 'longer than 4096 bytes'],
   [`/${'é'.repeat(2_048)}`, 'longer than 4096 bytes'],
-  [5, 'Give a string'],
+  [5, 'Pass a string'],
 ])('%j is none', (path, reason) => {
   expect(() => requirePath(path)).toThrow(reason);
 });

@@ -20,7 +20,7 @@ const encoder = new TextEncoder();
  * @throws {@link BadArgumentsError}
  */
 export function requirePath(path: unknown, prefix = false): string {
-  if (typeof path !== 'string') throw badArguments(`The path is ${show(path)}`, 'Give a string');
+  if (typeof path !== 'string') throw badArguments(`Invalid path: ${show(path)}`, 'Pass a string');
   const problem = findProblem(path, prefix);
   if (problem === undefined) return path;
   throw badArguments(`The path ${show(path)} ${problem}`, undefined, path);
@@ -38,8 +38,8 @@ function findProblem(path: string, prefix: boolean): string | undefined {
   if (!ODD_NAME.test(whole)) return undefined;
   if (whole.endsWith('/')) return 'ends with /';
   for (const name of whole.slice(1).split('/')) {
-    if (name === '') return 'has an empty name';
-    if (name === '.' || name === '..') return `has the name ${name}, which is not allowed`;
+    if (name === '') return 'has an empty segment';
+    if (name === '.' || name === '..') return `has the segment ${name}, which is not allowed`;
   }
   return undefined;
 }

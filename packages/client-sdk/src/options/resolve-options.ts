@@ -71,14 +71,17 @@ export interface ClientSurroundings {
 export function resolveOptions(input: unknown, surroundings: ClientSurroundings): ResolvedOptions {
   const given = typeof input === 'string' ? parseConnectionString(input) : input;
   if (typeof given !== 'object' || given === null) {
-    throw badArguments('createClient needs a connection string or options', "Such as 'zkl://127.0.0.1:7001'");
+    throw badArguments('createClient needs a connection string or options', "Example: 'zkl://127.0.0.1:7001'");
   }
   onlyKnown('createClient', given, NAMES);
   const options = given as Partial<Record<(typeof NAMES)[number], unknown>>;
   const server = options.server === undefined ? undefined : requireServerId('server', options.server);
   const discover = flag('discover', options.discover, surroundings.discover);
   if (server !== undefined && !discover) {
-    throw badArguments('server needs discover', 'Without discovery the client does not know which server is which');
+    throw badArguments(
+      'The option server needs discover: true',
+      'Without discovery the client cannot map server ids to endpoints',
+    );
   }
   const writesInFlightMax = wholeNumber('writesInFlightMax', options.writesInFlightMax, 1, REPLIES_KEPT_MAX / 2, 1_024);
   const { noClusterNames, protocol } = surroundings;
@@ -123,12 +126,15 @@ export function requireServerId(name: string, value: unknown): number {
 
 function resolveEndpoints(endpoints: unknown, protocol?: 'http:' | 'https:'): readonly EndpointAddress[] {
   if (!Array.isArray(endpoints) || endpoints.length === 0 || endpoints.length > ENDPOINTS_MAX) {
-    throw badArguments('endpoints is no list of endpoints', `Give 1 to ${ENDPOINTS_MAX}, such as '127.0.0.1:7001'`);
+    throw badArguments(
+      'endpoints is not a valid array of endpoints',
+      `Pass 1 to ${ENDPOINTS_MAX} addresses, such as '127.0.0.1:7001'`,
+    );
   }
   // A variable that is empty, split at its commas, is one empty text.
   const given = endpoints.filter((endpoint: unknown) => typeof endpoint !== 'string' || endpoint.trim() !== '');
   if (given.length === 0)
-    throw badArguments('endpoints names no server', `Give 1 to ${ENDPOINTS_MAX}, such as '127.0.0.1:7001'`);
+    throw badArguments('endpoints names no server', `Pass 1 to ${ENDPOINTS_MAX} addresses, such as '127.0.0.1:7001'`);
   const parsed = given.map((endpoint) => requireEndpoint(endpoint, protocol));
   const distinct = new Map(parsed.map((endpoint) => [endpoint.url, endpoint]));
   return [...distinct.values()];

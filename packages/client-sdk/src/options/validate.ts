@@ -9,28 +9,28 @@ export function badArguments(message: string, hint?: string, path?: string): Zkl
 export function wholeNumber(name: string, value: unknown, least: number, most: number, fallback: number): number {
   if (value === undefined) return fallback;
   if (typeof value === 'number' && Number.isInteger(value) && value >= least && value <= most) return value;
-  throw badArguments(`${name} is ${show(value)}`, `Give a whole number from ${least} to ${most}`);
+  throw badArguments(`Invalid ${name}: ${show(value)}`, `Pass an integer from ${least} to ${most}`);
 }
 
 /** True or false, or the default when it is undefined. @throws {@link BadArgumentsError} */
 export function flag(name: string, value: unknown, fallback: boolean): boolean {
   if (value === undefined) return fallback;
   if (typeof value === 'boolean') return value;
-  throw badArguments(`${name} is ${show(value)}`, 'Give true or false');
+  throw badArguments(`Invalid ${name}: ${show(value)}`, 'Pass true or false');
 }
 
 /** A zxid, or 0n when it is undefined. @throws {@link BadArgumentsError} */
 export function zxid(name: string, value: unknown): bigint {
   if (value === undefined) return 0n;
   if (typeof value === 'bigint' && value >= 0n && value < 1n << 64n) return value;
-  throw badArguments(`${name} is ${show(value)}`, 'Give the zxid of a result, a bigint');
+  throw badArguments(`Invalid ${name}: ${show(value)}`, 'Pass the zxid of a result, a bigint');
 }
 
 /** @throws {@link BadArgumentsError} when a name is not one of those known: a typo must not be silently ignored. */
 export function onlyKnown(what: string, given: object, known: readonly string[]): void {
   for (const name of Object.keys(given)) {
     if (!known.includes(name))
-      throw badArguments(`${what} has no option ${show(name)}`, `There are ${known.join(', ')}`);
+      throw badArguments(`${what} has no option ${show(name)}`, `Valid options: ${known.join(', ')}`);
   }
 }
 
@@ -38,7 +38,7 @@ export function onlyKnown(what: string, given: object, known: readonly string[])
 export function show(value: unknown): string {
   if (typeof value === 'bigint') return `${value}n`;
   if (typeof value === 'function') return 'a function';
-  if (Array.isArray(value)) return `a list of ${value.length}`;
+  if (Array.isArray(value)) return `an array of length ${value.length}`;
   if (typeof value === 'object' && value !== null) return kindOf(value);
   const text = typeof value === 'string' ? JSON.stringify(value) : String(value);
   return text.length > 100 ? `${text.slice(0, 99)}…` : text;
@@ -46,5 +46,5 @@ export function show(value: unknown): string {
 
 function kindOf(value: object): string {
   const name: unknown = (value.constructor as { name?: unknown } | undefined)?.name;
-  return typeof name !== 'string' || name === '' || name === 'Object' ? 'an object' : `an object of ${name}`;
+  return typeof name !== 'string' || name === '' || name === 'Object' ? 'an object' : `an instance of ${name}`;
 }

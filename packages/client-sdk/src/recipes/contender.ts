@@ -217,7 +217,7 @@ export function lostError(path: string, cause?: unknown) {
     message: `The lock ${path} was lost before the work was done`,
     outcome: 'rejected',
     path,
-    hint: 'Somebody else may hold it: see what was done, and begin again',
+    hint: 'Another client may hold it: check how much of the work was done, then retry',
     cause,
   });
 }

@@ -17,7 +17,7 @@ const integers: Codec<bigint> = {
   encode: (value) => String(value),
   decode: (data) => {
     const text = new TextDecoder().decode(data ?? new Uint8Array(0));
-    if (!/^-?\d+$/.test(text)) throw new TypeError('not a whole number');
+    if (!/^-?\d+$/.test(text)) throw new TypeError('not an integer');
     return BigInt(text);
   },
 };

@@ -14,9 +14,9 @@ import { isZklError, makeError, type ZklError } from '../api/zkl-error.js';
 function staleError(token: bigint, highest: bigint, path?: string): ZklError {
   return makeError({
     code: 'BAD_VERSION',
-    message: `The fencing token ${token} is out of date: ${highest} has been here`,
+    message: `The fencing token ${token} is out of date: the higher token ${highest} was already seen`,
     outcome: 'rejected',
-    hint: 'The lock is held by somebody else now: stop',
+    hint: 'Another client has acquired the lock since: stop the work that it protects',
     path,
   });
 }

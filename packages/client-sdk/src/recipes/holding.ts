@@ -104,7 +104,7 @@ export class SessionHolding implements Holding {
   /** A session that ended took it along. */
   #onTakenAway(failure: Error | undefined): void {
     if (this.#session.signal.aborted) this.#onSessionEnd();
-    else this.#end(failure ?? new Error('It was taken away: its znode was deleted'));
+    else this.#end(failure ?? new Error("Ownership was lost: the holder's znode was deleted"));
   }
 
   #onSessionEnd(): void {
@@ -127,4 +127,4 @@ export class SessionHolding implements Holding {
 }
 
 /** The reason of the signal of what was given back. */
-export const RELEASED = new Error('It was released');
+export const RELEASED = new Error('Ownership was released by the holder');

@@ -56,13 +56,20 @@ export function onlyOne<This, A extends unknown[], T>(
   options: OnlyOneOptions,
   fn: (this: This, ...args: A) => T | Promise<T>,
 ): (this: This, ...args: A) => Promise<T | undefined> {
-  if (typeof name !== 'string') throw badArguments(`The name of the job is ${show(name)}`, 'Give text');
+  if (typeof name !== 'string') throw badArguments(`Invalid job name: ${show(name)}`, 'Pass a string');
   if (name === '' || name.includes('/'))
-    throw badArguments(`The job has the name ${show(name)}`, 'Give a name without a slash; the option path says where');
+    throw badArguments(
+      `Invalid job name: ${show(name)}`,
+      'Pass a name without a slash; the option path sets the parent znode',
+    );
   if (typeof options !== 'object' || options === null || options.quietMs === undefined)
-    throw badArguments(`The job ${show(name)} has no quietMs`, 'Give milliseconds, such as half the time between runs');
+    throw badArguments(
+      `The job ${show(name)} has no quietMs`,
+      'Pass a duration in milliseconds, such as half the time between runs',
+    );
   onlyKnown('onlyOne', options, ['quietMs', 'path', 'timeoutMs']);
-  if (typeof fn !== 'function') throw badArguments(`The job ${show(name)} is ${show(fn)}`, 'Give a function');
+  if (typeof fn !== 'function')
+    throw badArguments(`Invalid function for the job ${show(name)}: ${show(fn)}`, 'Pass a function');
   const { quietMs, path = '/only-one', timeoutMs } = options;
   const turns = new Turns(calls, `${path}/${name}`, wholeNumber('quietMs', quietMs, 1, TTL_MS_MAX, 1));
   return async function (...args) {

@@ -45,7 +45,7 @@ describe('a recipe refuses options that it does not have', () => {
     const running = (async () => run())();
     await expect(running).rejects.toMatchObject({
       code: 'BAD_ARGUMENTS',
-      message: expect.stringMatching(new RegExp(`${call} has no option "wait".*There are ${known}`)) as string,
+      message: expect.stringMatching(new RegExp(`${call} has no option "wait".*Valid options: ${known}`)) as string,
     });
   });
 });

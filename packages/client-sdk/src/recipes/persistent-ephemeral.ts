@@ -49,7 +49,9 @@ export class PersistentEphemeral implements AsyncDisposable {
     this.#timeoutMs = timeoutMs;
     this.ready = this.#made.promise;
     this.ready.catch(() => undefined);
-    onAbort(this.#closing.signal, () => this.#made.reject(new Error('It was closed')));
+    onAbort(this.#closing.signal, () =>
+      this.#made.reject(new Error('The recipe was closed before its znode was created')),
+    );
     this.#keeping = this.#keep();
   }
 

@@ -202,6 +202,6 @@ function lostClaimError(path: string) {
     message: `The claim ${path} was lost`,
     outcome: 'rejected',
     path,
-    hint: 'Somebody else may have the item',
+    hint: 'Another consumer may have taken the item',
   });
 }

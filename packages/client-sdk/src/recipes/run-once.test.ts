@@ -3,11 +3,11 @@ import type { Session } from '../api/session.js';
 import { runOnce } from './run-once.js';
 
 it.each([
-  ['a', new Date(0), 'The slot is an object of Date', 'Give text or a number'],
-  ['a', Number.NaN, 'The slot is NaN', 'Give text or a number'],
-  ['a', undefined, 'The slot is undefined', 'Give text or a number'],
+  ['a', new Date(0), 'Invalid slot: an instance of Date', 'Pass a string or a number'],
+  ['a', Number.NaN, 'Invalid slot: NaN', 'Pass a string or a number'],
+  ['a', undefined, 'Invalid slot: undefined', 'Pass a string or a number'],
   ['a', '2026/01/31', 'The slot "2026/01/31" has a slash', 'It is a name, not a path'],
-  [7, 1, 'The key is 7', 'Give text'],
+  [7, 1, 'Invalid key: 7', 'Pass a string'],
   ['/jobs/a', 1, 'The key "/jobs/a" has a slash', 'It is a name, not a path'],
 ])('a job is refused whose key is %s and whose slot is %s', async (key, slot, message, hint) => {
   // It is refused before anything is asked of the session.

@@ -83,10 +83,14 @@ export async function runOnce<T>(
 
 /** Key and slot are names of znodes. @throws {@link BadArgumentsError} */
 function checkName(what: 'key' | 'slot', name: unknown): void {
-  const needed = what === 'key' ? 'Give text' : 'Give text or a number, such as date.toISOString().slice(0, 10)';
-  if (typeof name !== 'string') throw badArguments(`The ${what} is ${show(name)}`, needed);
+  const needed =
+    what === 'key' ? 'Pass a string' : 'Pass a string or a number, such as date.toISOString().slice(0, 10)';
+  if (typeof name !== 'string') throw badArguments(`Invalid ${what}: ${show(name)}`, needed);
   if (name.includes('/'))
-    throw badArguments(`The ${what} ${show(name)} has a slash`, 'It is a name, not a path; the option path says where');
+    throw badArguments(
+      `The ${what} ${show(name)} has a slash`,
+      'It is a name, not a path; the option path sets the parent znode',
+    );
 }
 
 /** Linearizable: who comes after a success knows of it. */

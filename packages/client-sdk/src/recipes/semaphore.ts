@@ -27,7 +27,7 @@ export class Semaphore {
   /** @param permits - 1 or more. All users of the path must give the same number. */
   constructor(session: Session, path: string, permits: number) {
     if (!Number.isInteger(permits) || permits < 1)
-      throw badArguments(`permits is ${permits}`, 'Give a whole number above 0');
+      throw badArguments(`Invalid permits: ${permits}`, 'Pass an integer greater than 0');
     this.#session = session;
     this.path = path;
     this.permits = permits;

@@ -94,7 +94,8 @@ function joining(session: Session, terms: PlaceTerms, missing: readonly string[]
 function placeIn({ results, zxid }: TransactionResult, { folder, prefix }: PlaceTerms): OwnPlace {
   const [found, created] = [results[0], results.at(-1)];
   const place = created?.kind === 'created' ? placeOf(created.path.slice(folder.length + 1)) : undefined;
-  if (created?.kind !== 'created' || place === undefined) throw new Error(`There is no place in ${folder}`);
+  if (created?.kind !== 'created' || place === undefined)
+    throw new Error(`The server did not return the new queue entry under ${folder}`);
   const countBefore = found?.kind === 'existed' ? (found.stat?.numChildren ?? Infinity) : 0;
   return { name: place.name, prefix, number: place.number, path: created.path, czxid: zxid, countBefore };
 }

@@ -52,7 +52,7 @@ export function limitOf(
   checkCallOptions(call, options, []);
   const { signal, timeoutMs } = options;
   if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs >= 0))
-    throw badArguments(`timeoutMs is ${show(timeoutMs)}`, 'Give milliseconds, 0 or more');
+    throw badArguments(`Invalid timeoutMs: ${show(timeoutMs)}`, 'Pass 0 or more milliseconds');
   return joinSignals([signal], timeoutMs);
 }
 

@@ -119,7 +119,7 @@ export async function withLock<T>(
   { endsWithConnection, ...options }: WithLockOptions = {},
 ): Promise<T> {
   if (typeof fn !== 'function')
-    throw badArguments(`The work is ${show(fn)}`, 'Give a function, after the path of the lock', path);
+    throw badArguments(`Invalid callback: ${show(fn)}`, 'Pass a function after the path of the lock', path);
   const shared = sharedSessionOf(client, flag('endsWithConnection', endsWithConnection, false));
   const leave = shared.join();
   try {

@@ -124,7 +124,7 @@ export class ZklSession extends ZklCalls implements Session {
 
   /** The data behind the client are not those any more that the session is of. */
   onHistory(kind: HistoryChange['kind']): void {
-    this.#expire('SESSION_EXPIRED', `is over: the data of the cluster were ${kind}`);
+    this.#expire('SESSION_EXPIRED', `has expired: the cluster's data were ${kind}`);
   }
 
   /** The server to be on has changed. */
@@ -168,7 +168,7 @@ export class ZklSession extends ZklCalls implements Session {
         if (!FINAL_CODES.has(code)) return false;
         // It was closed, and only the reply to that was lost: nothing is left to wait for.
         if (this.#isOver) this.#release();
-        else this.#expire(code, 'is over, as the cluster says');
+        else this.#expire(code, 'is no longer valid, according to the cluster');
         return true;
       },
       onUnsupported: () => this.caller.turnToRequests(),
@@ -203,7 +203,7 @@ export class ZklSession extends ZklCalls implements Session {
     if (!this.#isOver && this.#clock.nowMs() >= this.#expiry.expiresAtMs) {
       const failure = this.caller.pipeline.problem?.failure;
       const why = failure?.kind === 'refused' && failure.detail ? `; it was refused with ${failure.detail.code}` : '';
-      this.#expire('SESSION_EXPIRED', `has expired: nothing was confirmed for ${this.timeoutMs} ms${why}`);
+      this.#expire('SESSION_EXPIRED', `has expired: the cluster did not confirm it for ${this.timeoutMs} ms${why}`);
     }
   }
 
@@ -241,7 +241,7 @@ export class ZklSession extends ZklCalls implements Session {
 
   #error(code: string, what: string): ZklError {
     const message = `The session 0x${this.id.toString(16)} ${what}`;
-    const hint = 'Its ephemeral znodes are gone, or will be: begin a new one';
+    const hint = 'Its ephemeral znodes are deleted, or soon will be: open a new session';
     return makeError({ code, message, outcome: 'rejected', hint });
   }
 

@@ -71,7 +71,8 @@ export class AttachStream implements SessionStream {
     if (response.kind !== 'answer') return this.#end(response);
     const { welcome, leader, events, replies, pong, goodbye } = response.message;
     if (!this.#welcomed && goodbye === undefined) {
-      if (welcome?.layout !== LAYOUT) return this.#end(garbled('The server does not begin with a welcome in layout 1'));
+      if (welcome?.layout !== LAYOUT)
+        return this.#end(garbled('The session stream does not start with a Welcome message of layout version 1'));
       this.#welcomed = true;
       this.#listener.onWelcome(welcome);
     }

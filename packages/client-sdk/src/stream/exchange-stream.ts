@@ -146,7 +146,7 @@ export class ExchangeStream implements SessionStream {
   #onResponse({ welcome, leader, events, replies, goodbye }: AttachResponse): void {
     if (this.#isOver) return;
     if (!this.#isHeard && goodbye === undefined && welcome?.layout !== LAYOUT) {
-      return this.#end(garbled('The server does not begin with a welcome in layout 1'));
+      return this.#end(garbled('The session stream does not start with a Welcome message of layout version 1'));
     }
     this.#isHeard = true;
     if (welcome !== undefined) this.#onWelcome(welcome);
@@ -163,7 +163,8 @@ export class ExchangeStream implements SessionStream {
 
   #onWelcome(welcome: AttachWelcome): void {
     if (!this.#isOpen) this.#welcome = welcome;
-    else if (welcome.header === undefined) this.#end(garbled('The welcome has no header'));
+    else if (welcome.header === undefined)
+      this.#end(garbled('The Welcome message of the session stream has no header'));
     else this.#listener.onMet(welcome.header);
   }
 

@@ -65,10 +65,11 @@ export function abortedError(operation: Operation, signal: AbortSignal): ZklErro
 export function forgottenError(operation: Operation): ZklError {
   return makeError({
     code: 'CLIENT_FORGOTTEN',
-    message: 'The cluster no longer knows whether the write took effect, because its client was away for too long',
+    message:
+      'The cluster no longer knows whether the write took effect, because this client was disconnected for too long',
     outcome: 'unknown',
     path: operation.path,
-    hint: 'Read what the write was to change, and repeat it only if it did not take effect',
+    hint: 'Read the affected znodes, and repeat the write only if it did not take effect',
     attempts: operation.attempts,
   });
 }

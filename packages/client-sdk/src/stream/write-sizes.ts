@@ -37,8 +37,8 @@ export function sizeError({ body, path, bytes: carried }: Operation, bytes: numb
   if (body.kind === 'write' && body.command.kind !== 'transaction' && carried > sizes.value) {
     return valueTooLarge(carried, sizes, path);
   }
-  const hint = 'Make several transactions of it';
-  return tooLarge('MESSAGE_TOO_LARGE', `The write has ${bytes} bytes, and the limit is ${sizes.write}`, hint, path);
+  const hint = 'Split it into several transactions';
+  return tooLarge('MESSAGE_TOO_LARGE', `The write has ${bytes} bytes, but the limit is ${sizes.write}`, hint, path);
 }
 
 /** A server's word that a value is too large, with both numbers, if they are known here. */
@@ -47,8 +47,8 @@ export function valueError({ path, bytes }: Operation, code: string | undefined,
 }
 
 function valueTooLarge(bytes: number, { value }: WriteSizes, path: string | undefined): ZklError {
-  const hint = 'Store it elsewhere, and its address here';
-  return tooLarge('VALUE_TOO_LARGE', `The value has ${bytes} bytes, and the limit is ${value}`, hint, path);
+  const hint = 'Store large values elsewhere, and keep only a reference in the znode';
+  return tooLarge('VALUE_TOO_LARGE', `The value has ${bytes} bytes, but the limit is ${value}`, hint, path);
 }
 
 function tooLarge(code: string, message: string, hint: string, path: string | undefined): ZklError {

@@ -35,17 +35,17 @@ export class ClientInstruments {
   constructor(meter: TelemetryMeter) {
     const histogram = (name: string, description: string, explicitBucketBoundaries: number[]): Histogram =>
       meter.createHistogram(name, { description, unit: 's', advice: { explicitBucketBoundaries } });
-    this.#calls = histogram('zkl.client.operation.duration', 'How long calls took.', DURATION_BUCKETS_S);
+    this.#calls = histogram('zkl.client.operation.duration', 'Duration of calls.', DURATION_BUCKETS_S);
     this.#locks = new Map([
-      [LOCK_WAIT, histogram('zkl.client.lock.wait.duration', 'How long locks were waited for.', LOCK_BUCKETS_S)],
+      [LOCK_WAIT, histogram('zkl.client.lock.wait.duration', 'Time spent waiting for locks.', LOCK_BUCKETS_S)],
       [LOCK_HOLD, histogram('zkl.client.lock.hold.duration', 'How long locks were held.', LOCK_BUCKETS_S)],
     ]);
     this.#retries = meter.createCounter('zkl.client.operation.retries', {
-      description: 'Attempts of calls after their first one.',
+      description: 'Retries of calls.',
       unit: '{attempt}',
     });
     this.#leaderless = meter.createCounter('zkl.client.leaderless.time', {
-      description: 'Time in which calls waited for a leader.',
+      description: 'Time that calls spent waiting for a leader.',
       unit: 's',
     });
   }

@@ -21,10 +21,10 @@ export function splitTelemetry(input: unknown): { readonly rest: unknown; readon
   if (telemetry === undefined) return { rest };
   const problem = telemetryProblem(telemetry, ['shouldTrace']);
   if (problem !== undefined) {
-    throw badArguments(problem, "Give telemetry: { tracer: trace.getTracer('zkl'), meter: metrics.getMeter('zkl') }");
+    throw badArguments(problem, "Pass telemetry: { tracer: trace.getTracer('zkl'), meter: metrics.getMeter('zkl') }");
   }
   if (telemetry.shouldTrace !== undefined && typeof telemetry.shouldTrace !== 'function') {
-    throw badArguments('shouldTrace is no function', 'Give one that says whether a span is to be made');
+    throw badArguments('shouldTrace is not a function', 'Pass a function that returns whether to create a span');
   }
   return { rest, observer: new OpenTelemetry(telemetry) };
 }

@@ -73,7 +73,7 @@ describe('what is given as a codec', () => {
     expect(() => toCodec(given as never)).toThrow(
       expect.objectContaining({
         code: 'BAD_ARGUMENTS',
-        message: expect.stringMatching(new RegExp(`The codec is ${shown}.*jsonCodec\\(\\)`)) as string,
+        message: expect.stringMatching(new RegExp(`Invalid codec: ${shown}.*jsonCodec\\(\\)`)) as string,
       }),
     );
   });

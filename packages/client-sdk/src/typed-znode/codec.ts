@@ -53,7 +53,7 @@ export function jsonCodec<T>(schema?: StandardSchema<T>): Codec<T> {
   return {
     encode: async (value) => {
       const text = JSON.stringify(value) as string | undefined;
-      if (text === undefined) throw new TypeError('The value has no JSON');
+      if (text === undefined) throw new TypeError('The value has no JSON representation');
       if (schema !== undefined) await read(JSON.parse(text));
       return text;
     },
@@ -67,7 +67,7 @@ export function toCodec<T>(given: Codec<T> | StandardSchema<T>): Codec<T> {
   const { '~standard': standard, encode, decode } = Object(given) as Partial<Codec<T> & StandardSchema<T>>;
   if (standard !== undefined) return jsonCodec(given as StandardSchema<T>);
   if (typeof encode === 'function' && typeof decode === 'function') return given as Codec<T>;
-  throw badArguments(`The codec is ${show(given)}`, 'Give a codec, such as jsonCodec(), or a schema');
+  throw badArguments(`Invalid codec: ${show(given)}`, 'Pass a codec, such as jsonCodec(), or a schema');
 }
 
 /** Runs a step of a codec. @throws {@link ZklError} `INVALID_VALUE` */

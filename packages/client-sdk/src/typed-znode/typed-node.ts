@@ -139,11 +139,11 @@ export class TypedNode<T> {
   }
 
   #encode(value: T) {
-    return convert(this.path, 'The value cannot be written', () => this.#codec.encode(value));
+    return convert(this.path, 'The value cannot be encoded', () => this.#codec.encode(value));
   }
 
   #decode(data: Uint8Array | null): Promise<T> {
-    return convert(this.path, 'The data are no value', () => this.#codec.decode(data));
+    return convert(this.path, 'The data of the znode cannot be decoded', () => this.#codec.decode(data));
   }
 }
 

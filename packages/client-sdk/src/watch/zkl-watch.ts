@@ -62,10 +62,10 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
     const { scope = 'node', signal } = options;
     const types: readonly ChangeType[] = options.types ?? [];
     if (!['node', 'children', 'subtree'].includes(scope)) {
-      throw badArguments(`scope is ${show(scope)}`, 'There are node, children and subtree');
+      throw badArguments(`Invalid scope: ${show(scope)}`, 'Valid scopes: node, children, subtree');
     }
     if (!Array.isArray(types) || !types.every((type: unknown) => CHANGE_TYPES.has(type))) {
-      throw badArguments('types is no list of types', 'There are created, set and deleted');
+      throw badArguments('types is not an array of event types', 'Valid types: created, set, deleted');
     }
     const carried = {
       data: flag('data', options.data, false),
@@ -124,7 +124,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
   forEach(listener: (event: WatchEvent) => void | PromiseLike<void>): Promise<void> {
     return attempt(() => {
       if (typeof listener !== 'function')
-        throw badArguments(`The listener is ${show(listener)}`, 'Give a function', this.#path);
+        throw badArguments(`Invalid listener: ${show(listener)}`, 'Pass a function', this.#path);
       this.#consume();
       this.#callout = new ListenerDelivery(this.#buffer, eventsOf, listener, this);
       this.#start();
@@ -152,7 +152,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
   }
 
   #consume(): void {
-    if (this.#iterated) throw badArguments('A watch is iterated once', 'Make another one', this.#path);
+    if (this.#iterated) throw badArguments('A watch can be consumed only once', 'Create another watch', this.#path);
     this.#iterated = true;
   }
 

@@ -5,8 +5,8 @@ import { resolveOptions } from '../options/resolve-options.js';
 import type { ClientObserver } from '../telemetry/client-observer.js';
 
 const noClusterNames = {
-  reason: 'browsers cannot ask DNS for the servers',
-  hint: 'Give an address, such as https://example.org/zkl',
+  reason: 'browsers cannot look up SRV records',
+  hint: 'Pass an address, such as https://example.org/zkl',
 };
 
 /** The client of both entries for browsers. */

@@ -185,7 +185,7 @@ export class DirectConnection implements Connection {
     while (!this.#isOver && this.#cutter.next()) {
       if (!this.#onFrame(this.#cutter.kind, this.#cutter.payload)) return this.#garbled('A frame cannot be decoded');
     }
-    if (this.#cutter.isTooLarge) this.#garbled('The message is larger than allowed');
+    if (this.#cutter.isTooLarge) this.#garbled('The message exceeds the size limit');
   }
 
   /** The first bytes: what is left of them when they are a server's greeting. */
@@ -268,7 +268,7 @@ export class DirectConnection implements Connection {
 /** What a refusal means to the caller. Without a detail it was not zkl's own code that said it. */
 function readRefusal({ code, message, detail }: CallRefusal): Failed {
   if (detail.byteLength === 0) {
-    if (code === 'unavailable') return lost('The server starts or stops');
+    if (code === 'unavailable') return lost('The server is starting or shutting down');
     return { kind: 'refused', code, message, detail: undefined };
   }
   const decoded = decodeAnswer(ErrorDetailSchema, detail);

@@ -64,7 +64,7 @@ class FetchChannel implements Channel {
       if (response.status !== 200) return failureOf(response);
       const type = response.headers.get('content-type');
       const body = await readBounded(response, this.#target.messageBytesMax);
-      if (type !== UNARY_TYPE) return garbled(`The reply is not of zkl: content-type ${JSON.stringify(type)}`);
+      if (type !== UNARY_TYPE) return garbled(`The reply has the unexpected content-type ${JSON.stringify(type)}`);
       return decodeAnswer(method.output, body);
     }, onResult);
   }
@@ -86,7 +86,7 @@ class FetchChannel implements Channel {
       const type = response.headers.get('content-type');
       if (type !== STREAM_TYPE || response.body === null) {
         controller.abort();
-        return garbled(`The reply is not a stream of zkl: content-type ${JSON.stringify(type)}`);
+        return garbled(`The response stream has the unexpected content-type ${JSON.stringify(type)}`);
       }
       const stream: OpenStream = {
         heardAtMs: performance.now(),
@@ -119,7 +119,7 @@ class FetchChannel implements Channel {
     setTimeout(() => {
       this.#isProbed = false;
       for (const { heardAtMs, lose } of [...this.#streams]) {
-        if (performance.now() - heardAtMs > STREAM_SILENCE_MS) lose('The server fell silent');
+        if (performance.now() - heardAtMs > STREAM_SILENCE_MS) lose('The server stopped sending on the stream');
       }
     }, timeoutMs);
   }
@@ -183,7 +183,7 @@ class FetchChannel implements Channel {
     const cutter = new FrameCutter(messageBytesMax);
     for (;;) {
       const { done, value } = await reader.read();
-      if (done) return lost('The answer broke off');
+      if (done) return lost('The response was cut off');
       this.aliveAtMs = stream.heardAtMs = performance.now();
       cutter.push(value);
       while (cutter.next()) {
@@ -194,7 +194,9 @@ class FetchChannel implements Channel {
           return toStreamEnd(parseEndOfStream(payload));
         }
         const wrong =
-          kind === 0 ? await onPayload(payload) : garbled('The message is compressed, which nobody asked for');
+          kind === 0
+            ? await onPayload(payload)
+            : garbled('The message is compressed, but the client did not ask for compression');
         if (wrong !== undefined) return giveUp(reader, wrong);
       }
       if (cutter.isTooLarge) return giveUp(reader, garbled(`The message is larger than ${messageBytesMax} bytes`));

@@ -77,7 +77,7 @@ export class Http2Call implements CallWriter {
     const { 'content-type': type = '', 'content-encoding': encoding } = headers;
     const isPlain = !encoding || encoding === 'identity';
     const isOurs = this.#call.isUnary ? type === UNARY_TYPE && isPlain : GRPC_TYPES.has(type);
-    if (!isOurs) this.#foreign = `The reply is not of zkl: content-type ${JSON.stringify(type)}`;
+    if (!isOurs) this.#foreign = `The reply has the unexpected content-type ${JSON.stringify(type)}`;
     this.#status = headers[':status'] ?? 0;
     // An error before the first message has no trailers: its headers are all there is.
     if (headers['grpc-status'] !== undefined) this.#trailers = headers;
@@ -93,7 +93,8 @@ export class Http2Call implements CallWriter {
     const cutter = this.#cutter;
     cutter.push(chunk);
     while (cutter.next()) {
-      if (cutter.kind !== 0) return this.#garbled('The message is compressed, which nobody asked for');
+      if (cutter.kind !== 0)
+        return this.#garbled('The message is compressed, but the client did not ask for compression');
       this.#call.onMessage(cutter.payload);
     }
     if (cutter.isTooLarge) this.#garbled(`The message is larger than ${this.#messageBytesMax} bytes`);

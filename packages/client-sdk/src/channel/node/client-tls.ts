@@ -69,8 +69,8 @@ export class ClientTls {
       return context;
     } catch (error) {
       throw badArguments(
-        `The certificates of the option tls cannot be used: ${(error as Error).message}`,
-        'Check that the files are PEM, and that the key is the one of the certificate',
+        `The certificates in the option tls cannot be used: ${(error as Error).message}`,
+        'Check that the files are in PEM format and that the key matches the certificate',
       );
     }
   }
@@ -80,20 +80,20 @@ export class ClientTls {
 export function toClientTls(given: unknown): ClientTls | undefined {
   if (given === undefined) return undefined;
   if (typeof given !== 'object' || given === null)
-    throw badArguments(`tls is ${show(given)}`, 'Give an object such as { caFile }');
+    throw badArguments(`Invalid tls: ${show(given)}`, 'Pass an object such as { caFile }');
   onlyKnown('tls', given, NAMES);
   const options = given as Record<string, unknown>;
   for (const name of NAMES) {
     const value = options[name];
     if (value !== undefined && (typeof value !== 'string' || value === '')) {
       throw badArguments(
-        `tls.${name} is ${show(value)}`,
-        `Give ${name === 'serverName' ? 'a name' : 'the path of a file'}`,
+        `Invalid tls.${name}: ${show(value)}`,
+        `Pass ${name === 'serverName' ? 'a host name' : 'the path of a file'}`,
       );
     }
   }
   if ((options.certFile === undefined) !== (options.keyFile === undefined)) {
-    throw badArguments('tls has one of certFile and keyFile', 'Give both, or none');
+    throw badArguments('tls has only one of certFile and keyFile', 'Pass both or neither');
   }
   return new ClientTls(options);
 }
@@ -107,10 +107,10 @@ function read(name: string, file: string | undefined): string {
     const kind = name === 'keyFile' ? 'PRIVATE KEY' : 'CERTIFICATE';
     const instead = text.includes('-----END ') ? ' (are certificate and key swapped?)' : '';
     if (!new RegExp(`-----END [A-Z0-9 ]*${kind}-----`).test(text))
-      throw new Error(`${file} holds no ${kind} as PEM${instead}`);
+      throw new Error(`${file} contains no PEM-encoded ${kind}${instead}`);
     return text;
   } catch (error) {
-    throw badArguments(`tls.${name} cannot be read: ${(error as Error).message}`, 'Give the path of a PEM file');
+    throw badArguments(`tls.${name} cannot be read: ${(error as Error).message}`, 'Pass the path of a PEM file');
   }
 }
 

@@ -67,7 +67,7 @@ it.each([
     'DNS has no SRV records',
   ],
   ['there is no such service', null, [{ name: '', port: 0, priority: 0, weight: 0 }], 'DNS has no SRV records'],
-  ['DNS does not answer', Object.assign(new Error('timeout'), { code: 'ETIMEOUT' }), [], 'could not be asked'],
+  ['DNS does not answer', Object.assign(new Error('timeout'), { code: 'ETIMEOUT' }), [], 'The DNS lookup of'],
 ])('breaks the connection when %s', async (_, error, records, reason) => {
   answerSrv(error, records);
   const [broken] = (await once(dial(service), 'error').catch((thrown: unknown) => [thrown])) as [Error];

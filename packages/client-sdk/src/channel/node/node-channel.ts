@@ -97,7 +97,7 @@ class NodeChannel implements Channel {
     this.#fallback?.probe(timeoutMs);
     const connection = this.#connection;
     if (connection === undefined || !this.#isReady || this.#probe.isUnderWay) return;
-    this.#probe.begin(timeoutMs, () => connection.destroy(new Error('The server does not answer pings')));
+    this.#probe.begin(timeoutMs, () => connection.destroy(new Error('The server does not respond to pings')));
     connection.ping();
   }
 

@@ -5,12 +5,12 @@ export class TlsMistake extends Error {}
 
 type TlsError = NodeJS.ErrnoException & { host?: string; cert?: PeerCertificate; reason?: string };
 
-const NO_TLS = 'This port speaks no TLS: write zkl:// and leave tls away, or give the server a tls.mode';
+const NO_TLS = 'This port does not use TLS: use zkl:// and omit the option tls, or set tls.mode on the server';
 
 const CURES: Readonly<Record<string, string>> = {
-  CERT_HAS_EXPIRED: "The server's certificate, or its authority, has expired: renew it",
-  CERT_NOT_YET_VALID: "The server's certificate is not valid yet: compare the clocks",
-  INVALID_PURPOSE: 'The server shows the certificate of a client: make one with `zkl cert server`',
+  CERT_HAS_EXPIRED: "The server's certificate, or its CA certificate, has expired: renew it",
+  CERT_NOT_YET_VALID: "The server's certificate is not valid yet: check the clocks of the client and the server",
+  INVALID_PURPOSE: 'The server presents a client certificate: create a server certificate with `zkl cert server`',
   ERR_SSL_WRONG_VERSION_NUMBER: NO_TLS,
   ERR_SSL_PACKET_LENGTH_TOO_LONG: NO_TLS,
 };
@@ -20,17 +20,20 @@ export function explainTlsError(error: TlsError, socket: TLSSocket): Error {
   const cure = cureOf(error, Boolean(socket.authorizationError));
   if (cure !== undefined) return new TlsMistake(cure, { cause: error });
   if (error.code !== 'ECONNRESET') return error;
-  return new Error('the server ended the TLS handshake: it stops, is full, or speaks no TLS', { cause: error });
+  return new Error(
+    'the server closed the connection during the TLS handshake: it is shutting down, is at its connection limit, or does not use TLS',
+    { cause: error },
+  );
 }
 
 function cureOf({ code = '', message, host = '', cert, reason }: TlsError, isDistrusted: boolean): string | undefined {
   if (Object.hasOwn(CURES, code)) return CURES[code];
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
     const names = cert?.subjectaltname ?? 'no host';
-    return `The server's certificate names ${names}, and not ${host}: reach it by one of its names, or give tls.serverName`;
+    return `The server's certificate is for ${names}, not for ${host}: connect with one of those names, or set tls.serverName`;
   }
   if (isDistrusted)
-    return `No known authority vouches for the server's certificate (${message}): caFile is missing, or is of another authority`;
+    return `The server's certificate is not signed by a trusted CA (${message}): caFile is missing or contains a different CA`;
   if (!code.startsWith('ERR_SSL_')) return undefined;
-  return `The handshake failed (${reason ?? code}): check that a zkl server, or a proxy with HTTP/2, is at this port`;
+  return `The TLS handshake failed (${reason ?? code}): check that a zkl server or an HTTP/2 proxy listens on this port`;
 }
