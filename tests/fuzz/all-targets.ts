@@ -2,13 +2,13 @@ import type { FuzzTarget } from './engine/target.js';
 import { authTargets } from './targets/auth.js';
 import { backupTargets } from './targets/backup.js';
 import { clientTargets } from './targets/client.js';
-import { directDoorTargets } from './targets/direct-door.js';
-import { doorTargets } from './targets/doors.js';
+import { directEndpointTargets } from './targets/direct-endpoint.js';
+import { doorTargets } from './targets/endpoints.js';
 import { hostileServerTargets } from './targets/hostile-server.js';
 import { hostileWebTargets } from './targets/hostile-web.js';
 import { logStoreTargets } from './targets/log-store.js';
 import { peerTargets } from './targets/peer.js';
-import { peerWordTargets } from './targets/peer-words.js';
+import { peerControlTargets } from './targets/peer-control.js';
 import { stateMachineTargets } from './targets/state-machine.js';
 import { telemetryTargets } from './targets/telemetry.js';
 import { textTargets } from './targets/text.js';
@@ -19,7 +19,7 @@ import { wireTargets } from './targets/wire.js';
 export const allTargets: readonly FuzzTarget[] = [
   ...wireTargets,
   ...peerTargets,
-  ...peerWordTargets,
+  ...peerControlTargets,
   ...logStoreTargets,
   ...stateMachineTargets,
   ...backupTargets,
@@ -31,5 +31,5 @@ export const allTargets: readonly FuzzTarget[] = [
   ...hostileServerTargets,
   ...hostileWebTargets,
   ...doorTargets,
-  ...directDoorTargets,
+  ...directEndpointTargets,
 ];

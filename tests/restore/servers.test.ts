@@ -2,21 +2,21 @@
 import { openDataFolder } from '@zkl/log-store';
 import { createServerIn } from '@zkl/server/testing';
 import { describe, it, vi } from 'vitest';
-import type * as contradictions from '../../packages/server/src/replica/identity/contradictions.js';
+import type * as contradictions from '../../packages/server/src/replica/identity/mismatch-tracker.js';
 import { endOf, ServerProcess, zklServer } from '../edge/server-process.js';
 import { Cleanup, until } from '../edge/support.js';
 import { Site, WAIT_MS } from './support.js';
 
 // A server ends when it was contradicted for half a minute. Here each time counts as four seconds.
-vi.mock('../../packages/server/src/replica/identity/contradictions.js', async (original) => {
-  const { Contradictions } = await original<typeof contradictions>();
-  class Hurried extends Contradictions {
+vi.mock('../../packages/server/src/replica/identity/mismatch-tracker.js', async (original) => {
+  const { MismatchTracker } = await original<typeof contradictions>();
+  class Hurried extends MismatchTracker {
     constructor(id: number) {
       let nowMs = 0;
       super(id, () => (nowMs += 4_000));
     }
   }
-  return { Contradictions: Hurried };
+  return { MismatchTracker: Hurried };
 });
 
 const ALL = [1, 2, 3];

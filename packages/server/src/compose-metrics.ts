@@ -6,7 +6,7 @@ import type { Admission } from './coordination/request/admission.js';
 import type { ServerDependencies } from './server-dependencies.js';
 import type { ServerEvents } from './server-events.js';
 import type { ServerStatus } from './api/services/cluster-service.js';
-import { isTroubled } from './replica/digests/state-marks.js';
+import { isTroubled } from './replica/digests/digest-checker.js';
 import { VERSION } from './base/version.js';
 import { roomOf } from './metrics/disk-metrics.js';
 import type { Measures } from './metrics/measures.js';

@@ -5,14 +5,14 @@ import { LEVEL_MAX } from '@zkl/wire';
 import { backupPages } from './backup/backup-pages.js';
 import { BackupSender } from './backup/backup-sender.js';
 import type { LeaderDuty } from './coordination/coordination.js';
-import { composeHistory } from './replica/identity/compose-history.js';
-import type { HistoryKeeper } from './replica/identity/history-keeper.js';
-import { isReceived, isRestored } from './replica/identity/restored-history.js';
+import { composeIdentity } from './replica/identity/compose-identity.js';
+import type { ClusterIdentity } from './replica/identity/cluster-identity.js';
+import { isReceived, isRestored } from './replica/identity/restored-cluster.js';
 import { composeLevels, connectLevels, withLevels } from './replica/levels/compose-levels.js';
-import type { LevelKeeper } from './replica/levels/level-keeper.js';
+import type { FeatureLevels } from './replica/levels/feature-levels.js';
 import type { Logger } from './base/logger.js';
 import type { ServerOptions } from './options/resolve-options.js';
-import type { Introductions } from './peer/handshake.js';
+import type { HandshakeHooks } from './peer/handshake.js';
 import type { PeerSecurity } from './peer/peer-security.js';
 import { TcpPeerTransport } from './peer/tcp-peer-transport.js';
 import { DigestedState } from './replica/digests/digested-state.js';
@@ -26,8 +26,8 @@ export interface Replica {
   readonly digested: DigestedState;
   readonly transport: TcpPeerTransport;
   readonly node: ConsensusNode<Result>;
-  readonly keeper: HistoryKeeper;
-  readonly levels: LevelKeeper;
+  readonly keeper: ClusterIdentity;
+  readonly levels: FeatureLevels;
   readonly backups: BackupSender;
   readonly duties: readonly LeaderDuty[];
 }
@@ -49,7 +49,12 @@ export function composeReplica(
   const digested = new DigestedState(state);
   const { levelMax = LEVEL_MAX } = dependencies;
   const own = { options, logger, logStore, state, levelMax, node: () => node, transport: () => transport };
-  const past = composeHistory({ ...own, aroundNaming: dependencies.aroundNaming, onEnd: onFatal });
+  const past = composeIdentity({
+    ...own,
+    delays: dependencies.bounds?.identity,
+    aroundUuidAssigner: dependencies.aroundUuidAssigner,
+    onEnd: onFatal,
+  });
   const { keeper } = past;
   const levels = composeLevels({ ...own, isEnforcing: around.isEnforcing });
   const transport = createTransport(options, logger, around, withLevels(keeper, levels));
@@ -75,7 +80,7 @@ function createTransport(
   options: ServerOptions,
   logger: Logger,
   { dependencies, security }: { dependencies: ServerDependencies; security: PeerSecurity },
-  introductions: Introductions,
+  hooks: HandshakeHooks,
 ): TcpPeerTransport {
   return new TcpPeerTransport({
     id: options.serverId,
@@ -86,7 +91,7 @@ function createTransport(
     versions: dependencies.peerVersions,
     limits: dependencies.bounds?.peers,
     logger,
-    introductions,
+    hooks,
   });
 }
 
@@ -97,8 +102,8 @@ function createNode(
     dependencies: ServerDependencies;
     transport: TcpPeerTransport;
     state: StateMachine<Result>;
-    keeper: HistoryKeeper;
-    levels: LevelKeeper;
+    keeper: ClusterIdentity;
+    levels: FeatureLevels;
     onFatal: (error: Error) => void;
   },
 ): ConsensusNode<Result> {

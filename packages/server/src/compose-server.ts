@@ -16,14 +16,14 @@ import { createHttpHandler } from './api/http/http-handler.js';
 import type { HttpRequest, HttpResponse } from './api/http/http-types.js';
 import { ArrivingRequests } from './api/http/arriving-requests.js';
 import { serveAttach, serveExchange } from './api/rpc/attach-rpc.js';
-import type { HistoryKeeper } from './replica/identity/history-keeper.js';
+import type { ClusterIdentity } from './replica/identity/cluster-identity.js';
 import type { DirectOptions } from './api/direct/direct-connection.js';
 import { PlainGrpc } from './api/grpc/plain-grpc.js';
 import { addToBoth } from './api/rpc/both-routers.js';
 import { serveWatch } from './api/rpc/watch-rpc.js';
 import { wrapped, type WrapHandler } from './api/rpc/wrapped-router.js';
 import { LevelGate } from './replica/levels/level-gate.js';
-import type { LevelKeeper } from './replica/levels/level-keeper.js';
+import type { FeatureLevels } from './replica/levels/feature-levels.js';
 import type { Logger } from './base/logger.js';
 import { composeMetrics } from './compose-metrics.js';
 import { Measures } from './metrics/measures.js';
@@ -40,7 +40,7 @@ import { UnaryRequests } from './api/services/unary-requests.js';
 import { addServices, type RoutesDependencies } from './api/services/routes.js';
 import type { Propose } from './coordination/session/session-endings.js';
 import { SessionAccess } from './coordination/session/session-access.js';
-import { compareStates } from './replica/digests/compare-states.js';
+import { composeDigests } from './replica/digests/compose-digests.js';
 import type { DigestedState } from './replica/digests/digested-state.js';
 import { serverSpans } from './api/tracing/server-spans.js';
 import type { ServerEvents } from './server-events.js';
@@ -124,7 +124,7 @@ function putTogether(
   const { bounds } = dependencies;
   const coordination = new Coordination({ ...shared, logger, history, duties, measures, bounds });
   forwardHere(transport, coordination.propose);
-  compareStates({ ...shared, logger, events, ring: digested.ring });
+  composeDigests({ ...shared, logger, events, ring: digested.ring });
   connectState(digested, { keeper, levels, coordination });
   const status = statusReader(options, { node, view, transport, state, digested, coordination, events });
   const counted = { replica, admission, status, events, coordination, dependencies };
@@ -164,7 +164,7 @@ function putTogether(
   };
 }
 
-function gateOf({ serverId }: ServerOptions, state: ZnodeStateMachine, levels: LevelKeeper): LevelGate {
+function gateOf({ serverId }: ServerOptions, state: ZnodeStateMachine, levels: FeatureLevels): LevelGate {
   return new LevelGate({
     level: () => state.rules.level,
     members: () => levels.with({ id: serverId, release: VERSION }),
@@ -172,7 +172,7 @@ function gateOf({ serverId }: ServerOptions, state: ZnodeStateMachine, levels: L
 }
 
 /** What clients are told of the data here. */
-function connectView(view: ClusterView, state: ZnodeStateMachine, keeper: HistoryKeeper): void {
+function connectView(view: ClusterView, state: ZnodeStateMachine, keeper: ClusterIdentity): void {
   view.obstacleSource = () => keeper.obstacle;
   keeper.onClaimed = (reason) => view.withhold(reason);
   // What is applied is committed. It is the first write of all, so that it is known before any other is answered.
@@ -182,7 +182,7 @@ function connectView(view: ClusterView, state: ZnodeStateMachine, keeper: Histor
 /** Who is told of what was applied; the history first, since others ask for it. */
 function connectState(
   digested: DigestedState,
-  { keeper, levels, coordination }: { keeper: HistoryKeeper; levels: LevelKeeper; coordination: Coordination },
+  { keeper, levels, coordination }: { keeper: ClusterIdentity; levels: FeatureLevels; coordination: Coordination },
 ): void {
   digested.resultsWanted = () => coordination.resultsWanted;
   digested.onApplied = (results) => {

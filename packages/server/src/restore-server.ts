@@ -3,7 +3,7 @@ import { RestoreTarget } from '@zkl/log-store';
 import { HISTORY_ID_BYTES } from '@zkl/wire';
 import type { CreateServerOptions } from './create-server.js';
 import { hexOf, randomId } from './replica/identity/ids.js';
-import { RESTORE_EPOCHS } from './replica/identity/judge.js';
+import { RESTORE_EPOCHS } from './replica/identity/find-mismatch.js';
 import type { OrHostname } from './options/define-options.js';
 import { resolveOptions, type ServerOptions } from './options/resolve-options.js';
 import { zxidToBigint } from './base/zxid-codec.js';

@@ -3,7 +3,7 @@ import { systemClock, type Clock, type LogStore, type StateMachine } from '@zkl/
 import { openDataFolder } from '@zkl/log-store';
 import type { Result, ZnodeStateMachine } from '@zkl/state-machine';
 import type { Telemetry } from '@zkl/wire';
-import type { HistoryNamerDependencies } from './replica/identity/history-namer.js';
+import type { UuidAssignerDependencies } from './replica/identity/uuid-assigner.js';
 import type { RpcCalls } from './api/rpc/rpc-calls.js';
 import type { Logger } from './base/logger.js';
 import type { MemberAddress, Members } from './options/members.js';
@@ -41,7 +41,7 @@ export interface ServerDependencies {
   /**
    * Stands between the one that gives an old history its id and what it knows of the other servers.
    */
-  readonly aroundNaming?: ((known: HistoryNamerDependencies) => HistoryNamerDependencies) | undefined;
+  readonly aroundUuidAssigner?: ((known: UuidAssignerDependencies) => UuidAssignerDependencies) | undefined;
   /** Is given what serves calls that come as whole messages, as HTTP/2 gives them elsewhere. */
   readonly onCalls?: ((calls: RpcCalls) => void) | undefined;
   /**

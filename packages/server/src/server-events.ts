@@ -1,10 +1,10 @@
 import type { AccessControl } from './security/auth/access-control.js';
-import type { BeginAnewOptions } from './replica/begin-anew.js';
+import type { ResyncOptions } from './replica/resync.js';
 import type { ReloadState } from './base/watched-files.js';
 import type { MemberAddress } from './options/members.js';
 import type { TlsStatus } from './security/tls/tls-status.js';
 import type { PeerSecurity } from './peer/peer-security.js';
-import type { StateMemory } from './replica/digests/state-marks.js';
+import type { StateMemory } from './replica/digests/digest-checker.js';
 
 /** What the parts ask of the server that they make up. */
 export interface ServerEvents {
@@ -14,8 +14,8 @@ export interface ServerEvents {
   readonly peers: () => PeerSecurity;
   readonly tls: () => TlsStatus;
   readonly ownAddress: () => MemberAddress;
-  /** Ends this run, and begins another one; see `ZklServer.beginAnew`. */
-  readonly beginAnew: (options: BeginAnewOptions) => void;
+  /** Ends this run, and begins another one; see `ZklServer.resync`. */
+  readonly resync: (options: ResyncOptions) => void;
   readonly accessControl: () => AccessControl;
   readonly stateMemory: StateMemory;
 }

@@ -1,5 +1,5 @@
 import type { NodeStatus } from '@zkl/consensus';
-import type { BeginAnewOptions } from './replica/begin-anew.js';
+import type { ResyncOptions } from './replica/resync.js';
 import { composeServer, type ServerParts } from './compose-server.js';
 import type { ServerEvents } from './server-events.js';
 import { ServerError } from './base/server-error.js';
@@ -84,7 +84,7 @@ export class ServerRun {
   }
 
   /** Notes what the next run is to find. Rejects, and has changed nothing, when the disk has no room for that. */
-  async leaveNote({ reason, setAside, damage }: BeginAnewOptions): Promise<void> {
+  async leaveNote({ reason, setAside, damage }: ResyncOptions): Promise<void> {
     const { logStore } = this.parts;
     if (setAside) {
       if (logStore.setAside === undefined) throw new Error('this log store cannot put its data aside');

@@ -2,7 +2,7 @@ import { compareZxid, formatZxid, ZXID_ZERO, type NodeStatus } from '@zkl/consen
 import { LogStoreError } from '@zkl/log-store';
 import { AdminPort } from './api/admin/admin-port.js';
 import { AccessControl } from './security/auth/access-control.js';
-import { AnewTurns, type BeginAnewOptions } from './replica/begin-anew.js';
+import { ResyncQueue, type ResyncOptions } from './replica/resync.js';
 import { deferred } from './base/deferred.js';
 import { DirectPort } from './api/direct/direct-port.js';
 import { ServerError } from './base/server-error.js';
@@ -56,7 +56,7 @@ export class ZklServer implements AsyncDisposable {
       clearText: this.#port?.clearText() ?? { clients: 0, from: [], total: 0 },
     }),
     ownAddress: () => this.address,
-    beginAnew: (options) => void this.beginAnew(options),
+    resync: (options) => void this.resync(options),
     accessControl: () => this.#accessControl,
     stateMemory: { verdict: 'unknown' },
   };
@@ -69,8 +69,8 @@ export class ZklServer implements AsyncDisposable {
   readonly #tls: ServerTls | undefined;
   #admin: AdminPort | undefined;
   #stopping: Promise<void> | undefined;
-  readonly #anew = new AnewTurns((options, onRunEnded) =>
-    this.#beginAnew(options, onRunEnded).catch((error: unknown) => this.#onFatal(error)),
+  readonly #anew = new ResyncQueue((options, onRunEnded) =>
+    this.#resync(options, onRunEnded).catch((error: unknown) => this.#onFatal(error)),
   );
   /** Resolves when the first run has started, or has failed to. */
   readonly #started = deferred<void>();
@@ -175,7 +175,7 @@ export class ZklServer implements AsyncDisposable {
    *
    * @internal
    */
-  beginAnew(options: BeginAnewOptions): Promise<void> {
+  resync(options: ResyncOptions): Promise<void> {
     return this.#anew.take(options);
   }
 
@@ -310,7 +310,7 @@ export class ZklServer implements AsyncDisposable {
     );
   }
 
-  async #beginAnew(options: BeginAnewOptions, onRunEnded: () => void): Promise<void> {
+  async #resync(options: ResyncOptions, onRunEnded: () => void): Promise<void> {
     await this.#started.promise;
     if (this.#isStopping()) return;
     const { reason, setAside } = options;
@@ -327,7 +327,7 @@ export class ZklServer implements AsyncDisposable {
     this.#logger.warn({ event: 'begins_anew', reason, setAside }, `begins anew: ${reason}`);
     await run.end({
       graceful: true,
-      graceMs: Math.min(this.#options.timing.shutdownGraceMs, ANEW_GRACE_MS),
+      graceMs: Math.min(this.#options.timing.shutdownGraceMs, RESYNC_GRACE_MS),
       endConnections: async (graceMs) => this.#port?.endConnections({ graceMs }),
     });
     onRunEnded();
@@ -378,4 +378,4 @@ export class ZklServer implements AsyncDisposable {
  * How long requests under way may hold up a server that begins anew: its clients have others to
  * ask.
  */
-const ANEW_GRACE_MS = 1_000;
+const RESYNC_GRACE_MS = 1_000;

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { idsOf } from '../replica/identity/found-log.js';
+import { idsOf } from '../replica/identity/recovered-log.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 import { restore } from '../restore-server.js';
 import type { RestoreReport } from '../backup/restore/restore-types.js';

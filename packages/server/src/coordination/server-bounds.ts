@@ -1,4 +1,5 @@
 import type { PeerLimits } from '../peer/peer-limits.js';
+import type { IdentityDelays } from '../replica/identity/identity-delays.js';
 import type { StreamBounds } from './stream/stream-bounds.js';
 
 /** What may wait within a server, beside what its options say. Only simulations set it. */
@@ -13,4 +14,5 @@ export interface ServerBounds {
   readonly joinWaitMs?: number;
   /** On the links with other servers. */
   readonly peers: PeerLimits;
+  readonly identity?: IdentityDelays;
 }

@@ -51,7 +51,7 @@ export const FRAME = {
   dataBound: 69,
   stateMark: 70,
   stateMarkAnswer: 71,
-  beginAnew: 72,
+  resync: 72,
   word: 75,
   snapshotChunk: 80,
   snapshotEnd: 81,

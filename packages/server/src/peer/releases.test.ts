@@ -5,7 +5,7 @@ import { FrameCursor } from './frame-cursor.js';
 import type { FrameSocket } from './frame-socket.js';
 import { decodeChallenge, decodeHello, decodeHelloVersions } from './handshake-codec.js';
 import { acceptHandshake, dialHandshake, PEER_PROTOCOL_VERSIONS, type LocalIdentity } from './handshake.js';
-import { SILENT_INTRODUCTIONS } from './silent-introductions.js';
+import { EMPTY_HANDSHAKE_HOOKS } from './empty-handshake-hooks.js';
 import { meaningOf } from './test-frame-meaning.js';
 
 const releases = new URL('../../testdata/releases/', import.meta.url);
@@ -54,7 +54,7 @@ describe.each(readdirSync(releases))('servers of release %s', (release) => {
     const cursor = new FrameCursor(Buffer.from(dialler[0] as string, 'base64'));
     const hello = decodeHello(cursor, decodeHelloVersions(cursor));
     const challenge = decodeChallenge(new FrameCursor(Buffer.from(acceptor[0] as string, 'base64')));
-    const known = { clusterId, secret, isMember: () => true, introductions: SILENT_INTRODUCTIONS };
+    const known = { clusterId, secret, isMember: () => true, hooks: EMPTY_HANDSHAKE_HOOKS };
     return { hello, challenge, known };
   }
 

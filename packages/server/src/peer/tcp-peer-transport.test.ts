@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import type { Block, Message, ServerId } from '@zkl/consensus';
 import { afterEach, describe, expect, it } from 'vitest';
-import { SILENT_INTRODUCTIONS } from './silent-introductions.js';
+import { EMPTY_HANDSHAKE_HOOKS } from './empty-handshake-hooks.js';
 import { dialPeer, type Dialled } from './dial.js';
 import { FrameCursor } from './frame-cursor.js';
 import { decodeRefusal } from './handshake-codec.js';
@@ -155,7 +155,7 @@ describe('a peer that breaks the protocol after the handshake', () => {
       versions: PEER_PROTOCOL_VERSIONS,
       incarnation: Buffer.alloc(8, 2),
       isMember: () => true,
-      introductions: SILENT_INTRODUCTIONS,
+      hooks: EMPTY_HANDSHAKE_HOOKS,
     };
     const address = { host: '127.0.0.1', port: cluster.get(1).port.address.port };
     const link = await dialPeer(

@@ -1,6 +1,6 @@
 import type { NodeStatus, ServerId, Status } from '@zkl/consensus';
 import { rejected, type Failure } from '../base/failure.js';
-import { historyFailure, NO_HISTORY, type HistoryIds } from './history.js';
+import { uuidMismatchFailure, NO_CLUSTER_UUID, type ClusterUuids } from './cluster-uuid.js';
 
 /** What the view is told of. */
 type ViewStatus = Status & Partial<Pick<NodeStatus, 'caughtUp'>>;
@@ -22,7 +22,7 @@ export class ClusterView {
   #apartSinceMs: number | undefined = performance.now();
   readonly #waiters = new Set<() => void>();
   /** Where `history` is read: what the state has applied. */
-  historySource: () => HistoryIds = () => NO_HISTORY;
+  historySource: () => ClusterUuids = () => NO_CLUSTER_UUID;
   /** Where `obstacle` is read: what the server knows of why it has not served yet. */
   obstacleSource: () => string | undefined = () => undefined;
   #hasServed = false;
@@ -81,13 +81,13 @@ export class ClusterView {
   }
 
   /** The history that the data here are of, as far as that is committed. */
-  history(): HistoryIds {
+  history(): ClusterUuids {
     return this.historySource();
   }
 
   /** Why a client that knows this history (none, or an empty one: any) is not served here; undefined when it is. */
   otherThan(named: Uint8Array | undefined): Failure | undefined {
-    return historyFailure(named, this.history());
+    return uuidMismatchFailure(named, this.history());
   }
 
   /**

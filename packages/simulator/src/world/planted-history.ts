@@ -52,9 +52,9 @@ function idIn({ blocks }: LogWrite): string | undefined {
 }
 
 /** `id-drawn-while-one-is-away`: a leader asks no other server before it names the history. */
-export function plantInNaming(bugs: ReadonlySet<string>): Pick<ServerDependencies, 'aroundNaming'> {
+export function plantInNaming(bugs: ReadonlySet<string>): Pick<ServerDependencies, 'aroundUuidAssigner'> {
   if (!bugs.has('id-drawn-while-one-is-away')) return {};
-  return { aroundNaming: (known) => ({ ...known, others: [], allSpeak: () => true }) };
+  return { aroundUuidAssigner: (known) => ({ ...known, others: [], allSpeak: () => true }) };
 }
 
 const METHODS = new Map<string, DescMethod>(

@@ -7,12 +7,12 @@ import { WatchedLogStore } from '../shared/watched-log-store.js';
  * What each release speaks and knows: 0.1 (version 1 of the peer protocol, no levels), the present one, and a later one that does not know
  * version 1 any more.
  */
-export const RELEASES: readonly Pick<ServerDependencies, 'peerVersions' | 'levelMax' | 'aroundNaming'>[] = [
+export const RELEASES: readonly Pick<ServerDependencies, 'peerVersions' | 'levelMax' | 'aroundUuidAssigner'>[] = [
   // It gives no history an id, not even a server that is alone.
   {
     peerVersions: { min: 1, max: 1 },
     levelMax: 0,
-    aroundNaming: (known) => ({ ...known, allSpeak: () => false }),
+    aroundUuidAssigner: (known) => ({ ...known, allSpeak: () => false }),
   },
   { peerVersions: { min: 1, max: 2 }, levelMax: 1 },
   { peerVersions: { min: 2, max: 2 }, levelMax: 1 },

@@ -24,7 +24,7 @@ export class ServerConnection {
   readonly #server: CallServer;
   readonly #arrive: (message: ServerMessage) => void;
   readonly #calls = new Map<number, () => void>();
-  readonly #streams = new Map<number, DoorStream>();
+  readonly #streams = new Map<number, EndpointStream>();
 
   /** `arrive`: hands a message to the client's end, when it has come there. */
   constructor(
@@ -82,7 +82,7 @@ export class ServerConnection {
   #open(id: number, path: string): void {
     const { door, bufferedBytesMax } = this.#server;
     if (door === undefined) return this.#send({ kind: 'end', id, end: STARTING });
-    const stream = new DoorStream(bufferedBytesMax, {
+    const stream = new EndpointStream(bufferedBytesMax, {
       send: (bytes) => this.#send({ kind: 'message', id, bytes }),
       taken: (bytes) => this.#send({ kind: 'taken', id, bytes }),
       end: (error) => {
@@ -121,18 +121,18 @@ function toMessage(id: number, answer: CallAnswer): ServerMessage {
 }
 
 /** What a stream does to its connection. */
-interface DoorStreamHooks {
+interface EndpointStreamHooks {
   readonly send: (bytes: Uint8Array) => void;
   readonly taken: (bytes: number) => void;
   readonly end: (error: ConnectError | undefined) => void;
 }
 
 /** A stream of the lane that messages come to from the virtual network. */
-class DoorStream implements RpcStream {
+class EndpointStream implements RpcStream {
   /** No session of a world ends with its connection. */
   readonly tellsClientGone = false;
   readonly #bufferedBytesMax: number;
-  readonly #hooks: DoorStreamHooks;
+  readonly #hooks: EndpointStreamHooks;
   #events: RpcStreamEvents | undefined;
   readonly #waiting: Uint8Array[] = [];
   #isPaused = false;
@@ -140,7 +140,7 @@ class DoorStream implements RpcStream {
   #wasFull = false;
   #isOver = false;
 
-  constructor(bufferedBytesMax: number, hooks: DoorStreamHooks) {
+  constructor(bufferedBytesMax: number, hooks: EndpointStreamHooks) {
     this.#bufferedBytesMax = bufferedBytesMax;
     this.#hooks = hooks;
   }

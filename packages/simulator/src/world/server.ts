@@ -13,7 +13,7 @@ import { beyondBounds, ServerProcess } from './server-process.js';
 import { networkOf } from './server-network.js';
 import { sharedOptions, type ServerSlip } from './shared-options.js';
 import { toldLog } from './told-log.js';
-import { plantInDoor } from './planted-door.js';
+import { plantInEndpoint } from './planted-endpoint.js';
 import { comparesNothing, plantInNaming } from './planted-history.js';
 import { VirtualProcess } from './virtual-process.js';
 import type { WorldServerSurroundings } from './server-surroundings.js';
@@ -255,7 +255,7 @@ export class WorldServer {
       ...RELEASES[this.release],
       ...(settings.levels ? {} : { levelMax: 0 }),
       onCalls: (door) => {
-        run.door = plantInDoor(settings.plantedBugs, door);
+        run.door = plantInEndpoint(settings.plantedBugs, door);
       },
       aroundState: (machine, state) => this.#observe(run, machine, state),
       ...networkOf({ id: this.id, process: run.process, network, bounds: settings.bounds }, () => {

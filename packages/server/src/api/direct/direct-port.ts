@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import { CALL_GREETING, encodeCallEnd, encodeGoing } from '@zkl/wire';
 import { toConnectError } from '../rpc/connect-error.js';
 import { refusalOf } from '../rpc/rpc-calls.js';
-import type { LastWords } from '../port/last-words.js';
+import type { Rejection } from '../port/rejection.js';
 import type { ResolvedPortLimits } from '../../options/port-limits.js';
 import { rejected } from '../../base/failure.js';
 import { DirectConnection, refusalIn, type DirectOptions } from './direct-connection.js';
@@ -37,7 +37,7 @@ export class DirectPort {
   }
 
   /** A connection beyond what the port may have: the first calls on it, which clients make as soon as they are greeted, have their answer already. */
-  refuse(socket: Socket, why: 'TOO_MANY_CONNECTIONS' | LastWords): void {
+  refuse(socket: Socket, why: 'TOO_MANY_CONNECTIONS' | Rejection): void {
     const failure = typeof why === 'string' ? rejected(why) : rejected(why.code, { message: why.message });
     const refused = refusalOf(toConnectError(failure, 0));
     // What is special about this case says more than the code's own words.

@@ -11,8 +11,8 @@ import {
 } from '@zkl/protocol';
 import type { PolicyStatus } from '../../security/auth/policy-status.js';
 import { formatAddress, type Members } from '../../options/members.js';
-import type { HistoryIds } from '../../replica/history.js';
-import type { StateVerdict } from '../../peer/state-codec.js';
+import type { ClusterUuids } from '../../replica/cluster-uuid.js';
+import type { StateVerdict } from '../../peer/digest-codec.js';
 import type { DigestPoint } from '../../replica/digests/digest-ring.js';
 import { zxidToBigint } from '../../base/zxid-codec.js';
 import type { TlsStatus } from '../../security/tls/tls-status.js';
@@ -51,7 +51,7 @@ export interface ServerStatus extends Omit<NodeStatus, 'peers'> {
   /** Recent ones, the newest last. */
   readonly digests: readonly DigestPoint[];
   /** The history that the data are of. */
-  readonly history: HistoryIds;
+  readonly history: ClusterUuids;
   /** Why it serves nobody, as far as it knows, or `''`. */
   readonly notServing: string;
   /** What a leader made of this server's state when it compared it last. */
@@ -135,6 +135,6 @@ function membersToProto(status: ServerStatus, members: Members): ListMembersResp
   });
 }
 
-function historyToProto({ id, parent }: HistoryIds): { history?: Uint8Array; parentHistory?: Uint8Array } {
+function historyToProto({ id, parent }: ClusterUuids): { history?: Uint8Array; parentHistory?: Uint8Array } {
   return { ...(id && { history: id }), ...(parent && { parentHistory: parent }) };
 }

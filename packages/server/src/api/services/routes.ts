@@ -11,7 +11,7 @@ import {
   ZnodeService,
 } from '@zkl/protocol';
 import type { Coordination } from '../../coordination/coordination.js';
-import type { LevelKeeper } from '../../replica/levels/level-keeper.js';
+import type { FeatureLevels } from '../../replica/levels/feature-levels.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import type { ClusterView } from '../../replica/cluster-view.js';
 import { valueBytesPossible } from '../../options/message-sizes.js';
@@ -39,7 +39,7 @@ export interface RoutesDependencies extends ClusterServiceDependencies, BackupSe
   readonly sessionTimeouts: SessionTimeouts;
   readonly view: ClusterView;
   readonly options: ServerOptions;
-  readonly levels: LevelKeeper;
+  readonly levels: FeatureLevels;
   readonly reflection: boolean;
   /** Ends open streams when the server stops. Only for services that stream: each call listens to it. */
   readonly shutdownSignal: AbortSignal;

@@ -3,9 +3,9 @@ import type { RestoredData } from '@zkl/log-store';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import { encodeCommand, LEVEL_WITHOUT_POLICY } from '@zkl/wire';
 import { ServerError } from '../../base/server-error.js';
-import { idsOf } from '../../replica/identity/found-log.js';
-import { newLife } from '../../replica/identity/ids.js';
-import { ORIGIN_NOTE } from '../../replica/identity/restored-history.js';
+import { idsOf } from '../../replica/identity/recovered-log.js';
+import { newDataIncarnation } from '../../replica/identity/ids.js';
+import { ORIGIN_NOTE } from '../../replica/identity/restored-cluster.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 
 /** Sessions that one write ends. */
@@ -44,7 +44,7 @@ export function beginHistory(state: ZnodeStateMachine, begun: NewHistory, option
     chunks: state.snapshot(),
     // Servers with empty folders count only for a history that has adopted no epoch.
     hardState: { acceptedEpoch: epoch, currentEpoch: 0 },
-    notes: { history, parent, members: idsOf(options).join(','), life: newLife(), [ORIGIN_NOTE]: 'yes' },
+    notes: { history, parent, members: idsOf(options).join(','), life: newDataIncarnation(), [ORIGIN_NOTE]: 'yes' },
     format: level + 1,
     segmentBytes: options.limits.logSegmentBytes,
   };

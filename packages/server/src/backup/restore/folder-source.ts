@@ -6,7 +6,7 @@ import type { ClusterLimits } from '@zkl/wire';
 import { writesWanted, type Until } from '../load-backup.js';
 import { ServerError } from '../../base/server-error.js';
 import { hexOf } from '../../replica/identity/ids.js';
-import { limitsOf } from '../../replica/levels/level-keeper.js';
+import { limitsOf } from '../../replica/levels/feature-levels.js';
 import type { Source } from './source.js';
 
 /**

@@ -4,8 +4,8 @@ import { formatZxid, SERVER_ID_MAX, type ServerId } from '@zkl/consensus';
 import { VALUE_BYTES_LIMIT_MAX } from '@zkl/wire';
 import { ServerError } from '../../base/server-error.js';
 import { WatchedFiles } from '../../base/watched-files.js';
-import type { Introduction } from '../../peer/introduction.js';
-import { nameOf } from '../../replica/identity/judge.js';
+import type { HandshakeInfo } from '../../peer/handshake-info.js';
+import { nameOf } from '../../replica/identity/find-mismatch.js';
 import { silentLogger } from '../../base/logger.js';
 import { formatAddress, type MemberAddress, type Members } from '../../options/members.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
@@ -15,7 +15,7 @@ import { PEER_PROTOCOL_VERSIONS, type LocalIdentity } from '../../peer/handshake
 import { PeerError, peerErrorOf, type PeerErrorCode } from '../../peer/peer-error.js';
 import { resolvePeerLimits } from '../../peer/peer-limits.js';
 import { peerSecurityOf } from '../../peer/peer-security.js';
-import { SILENT_INTRODUCTIONS } from '../../peer/silent-introductions.js';
+import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/empty-handshake-hooks.js';
 import { ServerTls } from '../../security/tls/server-tls.js';
 
 const ASK_EVERY_MS = 1_000;
@@ -70,7 +70,7 @@ export class OldServers {
       const who = `server ${id} at ${formatAddress(address)}`;
       if (answer instanceof PeerError && (NOBODY.has(answer.code) || (!this.#isStrict && isUnclear(answer)))) {
         if (address !== members.get(serverId)) unreached.push(who);
-      } else if (answer instanceof PeerError || !answer?.knowsItself || !answer.empty || answer.serving) {
+      } else if (answer instanceof PeerError || !answer?.logRecovered || !answer.empty || answer.serving) {
         running.push(`${who} ${describe(answer)}`);
       }
     }
@@ -91,7 +91,7 @@ export class OldServers {
 
   async #askPatiently(id: ServerId, address: MemberAddress): Promise<Answer> {
     const answer = await this.#ask(id, address);
-    if (answer instanceof PeerError || answer?.knowsItself !== false) return answer;
+    if (answer instanceof PeerError || answer?.logRecovered !== false) return answer;
     await delay(STARTING_MS);
     return this.#ask(id, address);
   }
@@ -102,7 +102,7 @@ export class OldServers {
     try {
       const dialled = await dialPeer(id, address, { kind: 'messages' }, local, resolvePeerLimits(), this.#signal, true);
       dialled.frames.close(new PeerError('LINK_CLOSED', 'it was only asked'));
-      return dialled.remote.introduction;
+      return dialled.remote.info;
     } catch (error) {
       return peerErrorOf(error, 'CONNECT_FAILED');
     }
@@ -110,7 +110,7 @@ export class OldServers {
 }
 
 /** Release 0.1 says nothing of itself. */
-type Answer = Introduction | PeerError | undefined;
+type Answer = HandshakeInfo | PeerError | undefined;
 
 /** Something listens, and is silent or closes in TLS: a frozen server, or no server at all. */
 function isUnclear({ code, cause }: PeerError): boolean {
@@ -139,10 +139,13 @@ function askerOf(options: ServerOptions): LocalIdentity {
       versions: PEER_PROTOCOL_VERSIONS,
       incarnation: randomBytes(INCARNATION_BYTES),
       isMember: () => false,
-      introductions: {
-        ...SILENT_INTRODUCTIONS,
+      hooks: {
+        ...EMPTY_HANDSHAKE_HOOKS,
         // A server refuses limits for which anybody that it has met has no room.
-        introduce: (to) => ({ ...SILENT_INTRODUCTIONS.introduce(to, true), valueBytesPossible: VALUE_BYTES_LIMIT_MAX }),
+        localInfo: (to) => ({
+          ...EMPTY_HANDSHAKE_HOOKS.localInfo(to, true),
+          valueBytesPossible: VALUE_BYTES_LIMIT_MAX,
+        }),
       },
     };
   } finally {

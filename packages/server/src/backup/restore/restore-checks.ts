@@ -3,7 +3,7 @@ import { OtherLimitsError, SnapshotDamagedError } from '@zkl/state-machine';
 import { BackupError } from '../index.js';
 import { ServerError } from '../../base/server-error.js';
 import { toServerError } from '../../base/to-server-error.js';
-import { idsOf } from '../../replica/identity/found-log.js';
+import { idsOf } from '../../replica/identity/recovered-log.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import { missingRoom } from '../../options/message-sizes.js';
 import type { RestoreRequest } from './restore-types.js';

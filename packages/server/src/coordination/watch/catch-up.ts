@@ -1,12 +1,12 @@
 import type { ChangeSource } from './change-source.js';
-import { ChangeTeller, type ChangeTellerEvents } from './change-teller.js';
+import { ChangeDispatcher, type ChangeDispatcherEvents } from './change-dispatcher.js';
 import type { Watcher } from './watcher.js';
 
 /** Watches that go over to the present before the clock is looked at. */
 const STEP = 64;
 
 /** Whom a catch-up tells of its watches. */
-export interface CatchUpEvents extends Pick<ChangeTellerEvents, 'onTold'> {
+export interface CatchUpEvents extends Pick<ChangeDispatcherEvents, 'onTold'> {
   /** A watch was told everything up to the end of the history, and is the events's from now on. */
   onCaughtUp(watcher: Watcher): void;
   /** What a watch should be told next is not kept any more. */
@@ -20,7 +20,7 @@ export interface CatchUpEvents extends Pick<ChangeTellerEvents, 'onTold'> {
 export class CatchUp {
   readonly #source: ChangeSource;
   readonly #events: CatchUpEvents;
-  readonly #teller: ChangeTeller;
+  readonly #teller: ChangeDispatcher;
   /** Those that are told. */
   readonly #joined = new Set<Watcher>();
   /** Those of this round that it has not come to, the next one last. */
@@ -30,7 +30,7 @@ export class CatchUp {
   constructor(source: ChangeSource, events: CatchUpEvents) {
     this.#source = source;
     this.#events = events;
-    this.#teller = new ChangeTeller(source, {
+    this.#teller = new ChangeDispatcher(source, {
       onTold: (watcher, changes) => events.onTold(watcher, changes),
       onFull: (watcher, position) => {
         this.#leave(watcher);

@@ -4,7 +4,7 @@ import { ChangeView } from '@zkl/state-machine';
 import { DeadlineWheel } from '../session/deadline-wheel.js';
 import { CatchUp } from './catch-up.js';
 import type { ChangeSource } from './change-source.js';
-import { ChangeTeller } from './change-teller.js';
+import { ChangeDispatcher } from './change-dispatcher.js';
 import { Resets } from './resets.js';
 import type { SnapshotState } from './scope-snapshot.js';
 import { SharedSnapshots, type SnapshotLimits } from './shared-snapshots.js';
@@ -59,7 +59,7 @@ export class WatchHub {
   readonly #watchesMax: number;
   readonly #snapshots: SharedSnapshots;
   /** Tells those that are synced. */
-  readonly #present: ChangeTeller;
+  readonly #present: ChangeDispatcher;
   readonly #near: CatchUp;
   readonly #far: CatchUp;
   readonly #resets: Resets;
@@ -79,7 +79,7 @@ export class WatchHub {
       this.counts.events += changes;
       this.#renew(watcher);
     };
-    this.#present = new ChangeTeller(source, {
+    this.#present = new ChangeDispatcher(source, {
       onTold,
       onFull: (watcher, position) => this.#fallBehind(watcher, position),
     });

@@ -1,5 +1,5 @@
 /** Of two lives of a folder the later one is greater: 6 bytes of time, and 2 random ones. In hex. */
-export function newLife(): string {
+export function newDataIncarnation(): string {
   return Date.now().toString(16).padStart(12, '0') + hexOf(randomId(2));
 }
 

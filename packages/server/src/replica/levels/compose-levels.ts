@@ -3,11 +3,11 @@ import type { Result, ZnodeStateMachine } from '@zkl/state-machine';
 import { decodeCommand, LEVEL_OF_CALLERS, LEVEL_WITHOUT_POLICY } from '@zkl/wire';
 import type { Logger } from '../../base/logger.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
-import type { Introductions } from '../../peer/handshake.js';
+import type { HandshakeHooks } from '../../peer/handshake.js';
 import { PeerError } from '../../peer/peer-error.js';
 import type { TcpPeerTransport } from '../../peer/tcp-peer-transport.js';
 import { missingRoom } from '../../options/message-sizes.js';
-import { LevelKeeper } from './level-keeper.js';
+import { FeatureLevels } from './feature-levels.js';
 
 /** From this version of the peer protocol on servers tell their levels. */
 const VERSION_WITH_LEVELS = 2;
@@ -22,9 +22,9 @@ export function composeLevels(parts: {
   readonly transport: () => TcpPeerTransport;
   readonly levelMax: number;
   readonly isEnforcing: () => boolean;
-}): LevelKeeper {
+}): FeatureLevels {
   const { levelMax, options, logger, logStore, state, node, transport } = parts;
-  return new LevelKeeper({
+  return new FeatureLevels({
     others: [...options.members.keys()].filter((id) => id !== options.serverId).sort((a, b) => a - b),
     levelMax,
     levelWanted: () => (parts.isEnforcing() ? LEVEL_OF_CALLERS : LEVEL_WITHOUT_POLICY),
@@ -64,14 +64,14 @@ async function beginsWithName(logStore: LogStore): Promise<boolean> {
 }
 
 /** What servers tell each other before there is a link: first whether they belong together, then whether both are prepared. */
-export function withLevels(history: Introductions, levels: LevelKeeper): Introductions {
+export function withLevels(history: HandshakeHooks, levels: FeatureLevels): HandshakeHooks {
   return {
-    introduce: (to, asks) => history.introduce(to, asks),
-    onIntroduced: (from, theirs, ...how) => {
-      const refusal = history.onIntroduced(from, theirs, ...how);
+    localInfo: (to, asks) => history.localInfo(to, asks),
+    onPeerInfo: (from, theirs, ...how) => {
+      const refusal = history.onPeerInfo(from, theirs, ...how);
       if (refusal !== undefined) return refusal;
-      const isEmpty = history.introduce(from, false).empty;
-      if (levels.onIntroduced(from, theirs, isEmpty)) return undefined;
+      const isEmpty = history.localInfo(from, false).empty;
+      if (levels.onPeerInfo(from, theirs, isEmpty)) return undefined;
       const words = `the data folder of one of the servers is prepared for level ${Math.max(theirs.levelPrepared, levels.prepared)}, and the other one prepares its own: it is tried again`;
       return new PeerError('NOT_PREPARED', words);
     },
@@ -79,7 +79,7 @@ export function withLevels(history: Introductions, levels: LevelKeeper): Introdu
 }
 
 /** To be called before the transport starts, behind all else that listens to it. */
-export function connectLevels(levels: LevelKeeper, transport: TcpPeerTransport): void {
+export function connectLevels(levels: FeatureLevels, transport: TcpPeerTransport): void {
   const { onWord, beforeSnapshot } = transport;
   transport.onWord = (from, word) => {
     if (word.case === 'prepareLevel') levels.onAsked(from, word.value);

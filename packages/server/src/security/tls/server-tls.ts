@@ -4,14 +4,14 @@ import type { Logger } from '../../base/logger.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import { CertifiedClients } from './certified-clients.js';
 import { whyUnfitForPeers } from './own-certificate.js';
-import { TlsDoor, type DoorRules, type Handshaken } from './tls-door.js';
+import { TlsAcceptor, type TlsAcceptRules, type Handshaken } from './tls-acceptor.js';
 import { watchTlsFiles, type TlsMaterial } from './tls-files.js';
 
 /** In this time each reason of a failure is logged once, and so many reasons at most. */
 const TELL_AGAIN_MS = 60_000;
 const REASONS_MAX = 32;
 
-type Visitors = DoorRules['visitors'];
+type Visitors = TlsAcceptRules['visitors'];
 
 /**
  * The TLS of a server's port, with the certificates of its files. Other servers have a door of
@@ -21,7 +21,7 @@ export class ServerTls {
   readonly #options: ServerOptions['tls'];
   readonly #logger: Logger;
   readonly #material: Watched<TlsMaterial>;
-  readonly #doors: Readonly<Record<Visitors, TlsDoor>>;
+  readonly #doors: Readonly<Record<Visitors, TlsAcceptor>>;
   readonly #certified = new CertifiedClients(() => this.material.authorities);
   readonly #told = new Set<string>();
   #toldSinceMs = 0;
@@ -38,8 +38,8 @@ export class ServerTls {
     const { material } = this;
     const certificates = options.clientCertificates;
     this.#doors = {
-      client: new TlsDoor(material, { visitors: 'client', certificates }),
-      server: new TlsDoor(material, {
+      client: new TlsAcceptor(material, { visitors: 'client', certificates }),
+      server: new TlsAcceptor(material, {
         visitors: 'server',
         certificates: certificates === 'required' ? 'required' : 'none',
       }),

@@ -1,0 +1,109 @@
+import type { ServerId, Zxid } from '@zkl/consensus';
+import { FRAME } from './frame.js';
+import type { FrameCursor } from './frame-cursor.js';
+import type { FrameWriter } from './frame-writer.js';
+
+const DIGEST_BYTES = 8;
+const ZXID_BYTES = 8;
+const MEMBERS_MAX = 1_024;
+const VERDICTS = ['unknown', 'agrees', 'differs', 'undecided'] as const;
+
+/**
+ * What a leader makes of a server's state. `agrees`: more than half of the members have the same.
+ * `differs`: these have another one. `undecided`: states differ, and none has so many.
+ */
+export type StateVerdict = (typeof VERDICTS)[number];
+
+/** The state of a server right after a block, as 16 hexadecimal digits. */
+export interface StatePoint {
+  readonly zxid: Zxid;
+  readonly digest: string;
+}
+
+/** What servers say to each other so that states that parted are found. */
+export type DigestMessage =
+  /** The leader's: its state at one place, how far its own log is durable, and what it makes of the receiver's state. */
+  | {
+      readonly kind: 'mark';
+      readonly epoch: number;
+      readonly point: StatePoint;
+      readonly durable: Zxid;
+      readonly verdict: StateVerdict;
+    }
+  /** A follower's state at that place; undefined when it does not know it. */
+  | { readonly kind: 'answer'; readonly zxid: Zxid; readonly digest: string | undefined }
+  /** The leader's: the receiver is to begin anew, since all these have another state at that place. */
+  | {
+      readonly kind: 'resync';
+      readonly epoch: number;
+      readonly point: StatePoint;
+      readonly agreeing: readonly ServerId[];
+    };
+
+export function encodeDigestMessage(writer: FrameWriter, word: DigestMessage): void {
+  switch (word.kind) {
+    case 'mark':
+      writer.open(FRAME.stateMark, 5 + 2 * ZXID_BYTES + DIGEST_BYTES);
+      writer.u32(word.epoch);
+      writePoint(writer, word.point);
+      writeZxid(writer, word.durable);
+      writer.u8(VERDICTS.indexOf(word.verdict));
+      break;
+    case 'answer':
+      writer.open(FRAME.stateMarkAnswer, 1 + ZXID_BYTES + DIGEST_BYTES);
+      writer.u8(Number(word.digest !== undefined));
+      writePoint(writer, { zxid: word.zxid, digest: word.digest ?? '0'.repeat(2 * DIGEST_BYTES) });
+      break;
+    case 'resync':
+      writer.open(FRAME.resync, 8 + ZXID_BYTES + DIGEST_BYTES + 4 * word.agreeing.length);
+      writer.u32(word.epoch);
+      writePoint(writer, word.point);
+      writer.u32(word.agreeing.length);
+      for (const id of word.agreeing) writer.u32(id);
+      break;
+  }
+  writer.seal(0);
+}
+
+export function decodeDigestMessage(cursor: FrameCursor): DigestMessage {
+  const word = decode(cursor);
+  cursor.end();
+  return word;
+}
+
+function decode(cursor: FrameCursor): DigestMessage {
+  if (cursor.kind === FRAME.stateMark) {
+    const epoch = cursor.u32();
+    const point = readPoint(cursor);
+    return { kind: 'mark', epoch, point, durable: readZxid(cursor), verdict: cursor.choice(VERDICTS) };
+  }
+  if (cursor.kind === FRAME.stateMarkAnswer) {
+    const isKnown = cursor.bool();
+    const { zxid, digest } = readPoint(cursor);
+    return { kind: 'answer', zxid, digest: isKnown ? digest : undefined };
+  }
+  const epoch = cursor.u32();
+  const point = readPoint(cursor);
+  const count = cursor.u32();
+  if (count > MEMBERS_MAX) throw cursor.fault(`${count} members; ${MEMBERS_MAX} are allowed`);
+  return { kind: 'resync', epoch, point, agreeing: Array.from({ length: count }, () => cursor.u32()) };
+}
+
+function writePoint(writer: FrameWriter, { zxid, digest }: StatePoint): void {
+  writeZxid(writer, zxid);
+  writer.bytes(Buffer.from(digest, 'hex'));
+}
+
+function readPoint(cursor: FrameCursor): StatePoint {
+  const zxid = readZxid(cursor);
+  return { zxid, digest: cursor.bytes(DIGEST_BYTES).toString('hex') };
+}
+
+function writeZxid(writer: FrameWriter, { epoch, counter }: Zxid): void {
+  writer.u32(epoch);
+  writer.u32(counter);
+}
+
+function readZxid(cursor: FrameCursor): Zxid {
+  return { epoch: cursor.u32(), counter: cursor.u32() };
+}

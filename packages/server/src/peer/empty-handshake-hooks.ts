@@ -1,0 +1,30 @@
+import { ZXID_ZERO } from '@zkl/consensus';
+import type { HandshakeHooks } from './handshake.js';
+
+/** For links without a server behind them: nothing is told, and nothing compared. */
+export const EMPTY_HANDSHAKE_HOOKS: HandshakeHooks = {
+  localInfo: (_to, asks) => ({
+    release: '',
+    level: 0,
+    levelMax: 0,
+    levelPrepared: 0,
+    levelPlan: 'wait',
+    valueBytesPossible: 0,
+    members: [],
+    address: '',
+    asks,
+    logRecovered: false,
+    serving: false,
+    empty: true,
+    currentEpoch: 0,
+    committed: ZXID_ZERO,
+    history: undefined,
+    parent: undefined,
+    candidate: undefined,
+    epochs: [],
+    dataIncarnation: '',
+    remembered: undefined,
+    limits: { valueBytesMax: 0, sessionsMax: 0 },
+  }),
+  onPeerInfo: () => undefined,
+};

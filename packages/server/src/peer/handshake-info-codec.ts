@@ -1,0 +1,137 @@
+import { createHmac, timingSafeEqual } from 'node:crypto';
+import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
+import { peerV1 } from '@zkl/protocol';
+import type { HandshakeInfo } from './handshake-info.js';
+import { LEVEL_PLANS } from '@zkl/wire';
+import { zxidFromBigint, zxidToBigint } from '../base/zxid-codec.js';
+import { FRAME } from './frame.js';
+import type { FrameCursor } from './frame-cursor.js';
+import { FrameWriter } from './frame-writer.js';
+import { PeerError } from './peer-error.js';
+
+/**
+ * The frame `about`: a proof of 32 bytes, then an `About` of Protocol Buffers. The proof is over the
+ * conversation and over what is said, so that nobody can put other words into it.
+ */
+const PROOF_BYTES = 32;
+
+/** What the proof of an info is made with. */
+export interface AboutKey {
+  readonly secret: string;
+  readonly role: 'dialler' | 'acceptor';
+  readonly transcript: readonly Buffer[];
+}
+
+export function encodeAbout(info: HandshakeInfo, key: AboutKey): Buffer {
+  return frameAbout(toBinary(peerV1.AboutSchema, toMessage(info)), key);
+}
+
+/** The frame of an `About` that is encoded already. */
+export function frameAbout(body: Uint8Array, key: AboutKey): Buffer {
+  const writer = new FrameWriter();
+  writer.open(FRAME.about, PROOF_BYTES + body.byteLength);
+  writer.bytes(proofOf(key, body));
+  writer.bytes(body);
+  writer.seal(0);
+  return Buffer.concat(writer.take());
+}
+
+export function decodeAbout(cursor: FrameCursor, key: AboutKey): HandshakeInfo {
+  const proof = cursor.bytes(PROOF_BYTES);
+  const body = cursor.bytes(cursor.remaining);
+  if (!timingSafeEqual(proof, proofOf(key, body))) {
+    throw new PeerError('BAD_PROOF', 'what the other server says of itself was changed on its way');
+  }
+  try {
+    return fromMessage(fromBinary(peerV1.AboutSchema, body));
+  } catch (error) {
+    throw new PeerError('MALFORMED_FRAME', 'what the other server says of itself cannot be read', { cause: error });
+  }
+}
+
+function proofOf({ secret, role, transcript }: AboutKey, body: Uint8Array): Buffer {
+  const hmac = createHmac('sha256', secret).update(`zkl peer about ${role}\0`);
+  for (const part of transcript) hmac.update(part);
+  return hmac.update(body).digest();
+}
+
+function toMessage(own: HandshakeInfo): peerV1.About {
+  const { remembered } = own;
+  return create(peerV1.AboutSchema, {
+    release: own.release,
+    level: own.level,
+    levelMax: own.levelMax,
+    levelPrepared: own.levelPrepared,
+    levelPlan: LEVEL_PLANS.indexOf(own.levelPlan),
+    valueBytesPossible: BigInt(own.valueBytesPossible),
+    members: [...own.members],
+    address: own.address,
+    asks: own.asks,
+    knowsItself: own.logRecovered,
+    serving: own.serving,
+    empty: own.empty,
+    currentEpoch: own.currentEpoch,
+    committed: zxidToBigint(own.committed),
+    history: bytesOf(own.history),
+    parent: bytesOf(own.parent),
+    candidate: bytesOf(own.candidate),
+    epochs: own.epochs.map(({ epoch, leader, timeMs }) => ({ epoch, leader, timeMs: BigInt(timeMs) })),
+    life: bytesOf(own.dataIncarnation),
+    ...(remembered === undefined
+      ? {}
+      : {
+          remembered: {
+            epoch: remembered.epoch,
+            durable: zxidToBigint(remembered.durable),
+            life: bytesOf(remembered.dataIncarnation),
+          },
+        }),
+    limits: { valueBytesMax: BigInt(own.limits.valueBytesMax), sessionsMax: BigInt(own.limits.sessionsMax) },
+  });
+}
+
+function fromMessage(about: peerV1.About): HandshakeInfo {
+  const { remembered, limits } = about;
+  return {
+    release: about.release,
+    level: about.level,
+    levelMax: about.levelMax,
+    levelPrepared: about.levelPrepared,
+    levelPlan: LEVEL_PLANS[about.levelPlan] ?? 'wait',
+    valueBytesPossible: numberOf(about.valueBytesPossible),
+    members: [...about.members].sort((a, b) => a - b),
+    address: about.address,
+    asks: about.asks,
+    logRecovered: about.knowsItself,
+    serving: about.serving,
+    empty: about.empty,
+    currentEpoch: about.currentEpoch,
+    committed: zxidFromBigint(about.committed),
+    history: hexOf(about.history),
+    parent: hexOf(about.parent),
+    candidate: hexOf(about.candidate),
+    epochs: about.epochs.map(({ epoch, leader, timeMs }) => ({ epoch, leader, timeMs: numberOf(timeMs) })),
+    dataIncarnation: hexOf(about.life) ?? '',
+    remembered:
+      remembered === undefined
+        ? undefined
+        : {
+            epoch: remembered.epoch,
+            durable: zxidFromBigint(remembered.durable),
+            dataIncarnation: hexOf(remembered.life) ?? '',
+          },
+    limits: { valueBytesMax: numberOf(limits?.valueBytesMax), sessionsMax: numberOf(limits?.sessionsMax) },
+  };
+}
+
+function bytesOf(hex: string | undefined): Uint8Array {
+  return Buffer.from(hex ?? '', 'hex');
+}
+
+function hexOf(bytes: Uint8Array): string | undefined {
+  return bytes.byteLength === 0 ? undefined : Buffer.from(bytes).toString('hex');
+}
+
+function numberOf(value = 0n): number {
+  return Math.min(Number(value), Number.MAX_SAFE_INTEGER);
+}

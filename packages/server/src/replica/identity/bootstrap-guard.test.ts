@@ -1,0 +1,89 @@
+import { ZXID_ZERO } from '@zkl/consensus';
+import { describe, expect, it } from 'vitest';
+import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/empty-handshake-hooks.js';
+import { BootstrapGuard } from './bootstrap-guard.js';
+import type { ServerInfo } from './find-mismatch.js';
+
+/** A folder without data, as each of its runs finds it. */
+function folderOf(members: readonly number[], isForced = false) {
+  const notes = new Map<string, string>();
+  const note = async (changes: Readonly<Record<string, string | undefined>>): Promise<void> => {
+    for (const [name, text] of Object.entries(changes)) {
+      if (text === undefined) notes.delete(name);
+      else notes.set(name, text);
+    }
+  };
+  return (list = members): BootstrapGuard => {
+    const founding = new BootstrapGuard({ id: 1, members: list, logStore: { notes, note }, isForced });
+    founding.recall();
+    return founding;
+  };
+}
+
+function blank(id: number, members: readonly number[], changes: Partial<ServerInfo> = {}): ServerInfo {
+  return { ...EMPTY_HANDSHAKE_HOOKS.localInfo(1, false), id, members, logRecovered: true, ...changes };
+}
+
+const WITH_DATA = { empty: false, committed: { epoch: 1, counter: 4 }, currentEpoch: 1 };
+
+describe('servers without data begin no cluster', () => {
+  it.each([true, false])('with a guest that was never admitted (said to exist: %s)', (isExisting) => {
+    const members = [1, 2, 3];
+    const founding = new BootstrapGuard({ id: 1, members, logStore: {}, isForced: false, isExisting });
+    expect(founding.refuse(blank(2, members, { ...WITH_DATA, currentEpoch: 0 }))?.code).toBe('WAITS_FOR_DATA');
+    expect(founding.refuse(blank(2, members, WITH_DATA))).toBeUndefined();
+  });
+
+  it('while a member had another list when it was heard last, also after a restart', () => {
+    const run = folderOf([1, 2, 3]);
+    const founding = run();
+    expect(founding.refuse(blank(2, [1, 2, 3]))).toBeUndefined();
+    expect(founding.onFound(blank(3, [1, 2, 3, 4, 5]), false)).toBe(true);
+    // It is told once.
+    expect(founding.onFound(blank(3, [1, 2, 3, 4, 5]), false)).toBe(false);
+    const later = run();
+    expect(later.refuse(blank(2, [1, 2, 3]))).toMatchObject({ code: 'MEMBERS_DIFFER' });
+    expect(later.reason).toMatch(/server 1 has the members 1, 2, 3, server 3 has 1, 2, 3, 4, 5: no cluster begins/);
+    // Who has data is joined, and begins nothing.
+    expect(later.refuse(blank(2, [1, 2, 3], WITH_DATA))).toBeUndefined();
+    later.onFound(blank(3, [1, 2, 3]), true);
+    expect(later.refuse(blank(2, [1, 2, 3]))).toBeUndefined();
+    expect(run().reason).toBeUndefined();
+  });
+
+  it('unless it was this one that had the wrong list', () => {
+    const run = folderOf([1, 2, 3]);
+    run().onFound(blank(3, [1, 2, 3, 4, 5]), false);
+    expect(run([1, 2, 3, 4, 5]).reason).toBeUndefined();
+  });
+
+  it('but need not care for one that neither counts on them nor serves', () => {
+    const founding = folderOf([1, 2, 3])();
+    founding.onFound(blank(3, [3], { serving: true }), false);
+    expect(founding.reason).toMatch(/server 3 has 3: no cluster begins/);
+    founding.onFound(blank(3, [3]), false);
+    expect(founding.reason).toBeUndefined();
+  });
+
+  it('once they have seen committed data of their cluster, also when these are gone', () => {
+    const run = folderOf([1, 2, 3]);
+    const founding = run();
+    founding.onFound(blank(3, [1, 2, 3], { ...WITH_DATA, committed: ZXID_ZERO }), true);
+    founding.onFound(blank(3, [1, 2, 3], WITH_DATA), false);
+    // Another cluster, at a wrong address: who serves has a quorum already.
+    founding.onFound(blank(3, [1, 2, 3], { ...WITH_DATA, serving: true }), true);
+    expect(founding.reason).toBeUndefined();
+    expect(founding.onFound(blank(3, [1, 2, 3], WITH_DATA), true)).toBe(true);
+    founding.onFound(blank(3, [1, 2, 3]), true);
+    const later = run();
+    expect(later.refuse(blank(2, [1, 2, 3]))).toMatchObject({ code: 'WAITS_FOR_DATA' });
+    expect(later.refuse(blank(3, [1, 2, 3], WITH_DATA))).toBeUndefined();
+    expect(later.reason).toMatch(/has seen those of server 3: it waits for a leader that has them/);
+  });
+
+  it('unless the operator says that empty folders vote', () => {
+    const founding = folderOf([1, 2, 3], true)();
+    founding.onFound(blank(3, [1, 2, 3], WITH_DATA), true);
+    expect(founding.reason).toBeUndefined();
+  });
+});

@@ -1,0 +1,217 @@
+import { Readable } from 'node:stream';
+import { joinOperations, ZXID_ZERO, type Block, type RecoveredLog } from '@zkl/consensus';
+import { MemoryLogStore } from '@zkl/consensus/memory';
+import { ZnodeStateMachine } from '@zkl/state-machine';
+import { encodeCommand } from '@zkl/wire';
+import { describe, expect, it } from 'vitest';
+import { silentLogger } from '../../base/logger.js';
+import type { ServerOptions } from '../../options/resolve-options.js';
+import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/empty-handshake-hooks.js';
+import { ClusterIdentity } from './cluster-identity.js';
+import type { HandshakeInfo } from '../../peer/handshake-info.js';
+
+const members = new Map([1, 2, 3].map((id) => [id, { host: '127.0.0.1', port: 7_000 + id }]));
+const zxid = (epoch: number, counter: number) => ({ epoch, counter });
+
+/** A store that keeps notes. */
+class NotedStore extends MemoryLogStore {
+  readonly notes = new Map<string, string>();
+  readonly damage: string[] = [];
+
+  async note(changes: Readonly<Record<string, string | undefined>>): Promise<void> {
+    for (const [name, text] of Object.entries(changes)) {
+      if (text === undefined) this.notes.delete(name);
+      else this.notes.set(name, text);
+    }
+  }
+
+  async noteDamage(reason: string): Promise<void> {
+    this.damage.push(reason);
+  }
+}
+
+function keeperOf(...rounds: ReadonlyMap<number, HandshakeInfo>[]) {
+  const logStore = new NotedStore();
+  const state = new ZnodeStateMachine({ limits: { valueBytesMax: 1_024, sessionsMax: 10 } });
+  const parted: number[] = [];
+  const questions: number[] = [];
+  const forgotten: number[] = [];
+  const ended: Error[] = [];
+  const keeper = new ClusterIdentity({
+    options: {
+      serverId: 3,
+      members,
+      dataFolder: 'data',
+      timing: { electionTimeoutMs: 5 },
+      limits: {
+        valueBytesMax: 1_024,
+        historyBytesMax: 65_536,
+        pendingBytesMax: 65_536,
+        requestBytesInFlightMax: 1_048_576,
+      },
+    } as unknown as ServerOptions,
+    logger: silentLogger,
+    logStore,
+    state,
+    status: () => undefined,
+    levelMax: 1,
+    isNaming: () => true,
+    remembered: () => ({ epoch: 1, durable: zxid(1, 1) }),
+    forget: (server) => void forgotten.push(server),
+    ask: (timeoutMs) => {
+      questions.push(timeoutMs);
+      return Promise.resolve((rounds.length > 1 ? rounds.shift() : rounds[0]) ?? new Map());
+    },
+    part: (from) => void parted.push(from),
+    onEnd: (reason) => void ended.push(reason),
+  });
+  return { keeper, logStore, state, forgotten, ended, parted, questions };
+}
+
+function info(changes: Partial<HandshakeInfo>): HandshakeInfo {
+  const silent = EMPTY_HANDSHAKE_HOOKS.localInfo(3, false);
+  return { ...silent, levelMax: 1, members: [1, 2, 3], logRecovered: true, serving: true, empty: false, ...changes };
+}
+
+const WITH_DATA: RecoveredLog = {
+  hardState: { acceptedEpoch: 4, currentEpoch: 4 },
+  lastZxid: zxid(4, 9),
+  firstZxid: zxid(4, 2),
+  snapshotZxid: zxid(4, 2),
+  committedZxid: zxid(4, 8),
+  damage: undefined,
+};
+
+describe('a server of another cluster that dials in, because an address there is wrong', () => {
+  it('is refused, and gives this cluster neither its id nor its end', async () => {
+    const { keeper, forgotten, ended } = keeperOf();
+    await keeper.beforeVoting(WITH_DATA);
+    expect(keeper.onPeerInfo(1, info({ dataIncarnation: 'a' }), true)).toBeUndefined();
+    const stranger = info({ history: 'ff'.repeat(16), dataIncarnation: 'b' });
+    for (const id of [1, 2]) expect(keeper.onPeerInfo(id, stranger, false)?.code).toBe('OTHER_HISTORY');
+    expect(keeper.knownElsewhere).toBeUndefined();
+    expect(keeper.localInfo(1, false).remembered?.dataIncarnation).toBe('a');
+    expect({ forgotten, ended }).toEqual({ forgotten: [], ended: [] });
+  });
+});
+
+describe('what others remember of a server', () => {
+  const remembered = (dataIncarnation: string) =>
+    new Map([[1, info({ remembered: { epoch: 5, durable: zxid(5, 1), dataIncarnation } })]]);
+
+  it.each([
+    { folder: '01', other: '01', isOlder: true, why: 'of the same life' },
+    {
+      folder: '01',
+      other: '02',
+      isOlder: true,
+      why: 'of a later data incarnation, when a copy from before it is put back',
+    },
+    {
+      folder: undefined,
+      other: '02',
+      isOlder: true,
+      why: 'of a data incarnation, when the copy is from before there were any',
+    },
+    { folder: '02', other: '01', isOlder: false, why: 'of an earlier data incarnation, which is over' },
+  ])('counts or not: $why', async ({ folder, other, isOlder }) => {
+    const { keeper, logStore } = keeperOf(remembered(other));
+    if (folder !== undefined) logStore.notes.set('life', folder);
+    expect((await keeper.beforeVoting(WITH_DATA)) !== undefined).toBe(isOlder);
+    expect(logStore.damage.length).toBe(isOlder ? 1 : 0);
+    expect(logStore.notes.get('life')).toMatch(isOlder ? /^[0-9a-f]{16}$/ : /^02$/);
+  });
+});
+
+const EMPTY: RecoveredLog = {
+  hardState: { acceptedEpoch: 0, currentEpoch: 0 },
+  lastZxid: ZXID_ZERO,
+  firstZxid: ZXID_ZERO,
+  snapshotZxid: undefined,
+  committedZxid: ZXID_ZERO,
+  damage: undefined,
+};
+
+describe('a server without data', () => {
+  it('waits for one that still reads its own, and then until that one can be seen', async () => {
+    const reading = new Map([[1, info({ logRecovered: false, serving: false, empty: true })]]);
+    const known = new Map([[1, info({ serving: false })]]);
+    const { keeper, questions } = keeperOf(reading, reading, known, known);
+    await keeper.beforeVoting(EMPTY);
+    expect(questions.length).toBe(4);
+  });
+
+  it.each([
+    ['all are empty', info({ serving: false, empty: true })],
+    ['others serve', info({})],
+  ])('waits for nobody when %s', async (_, theirs) => {
+    const { keeper, questions } = keeperOf(new Map([[1, theirs]]));
+    await keeper.beforeVoting(EMPTY);
+    // What is silent for an election timeout counts as silent everywhere.
+    expect(questions).toEqual([5]);
+  });
+});
+
+describe('the id of the history', () => {
+  const id = new Uint8Array(16).fill(0xab);
+  const operation = encodeCommand({ kind: 'nameHistory', id });
+  const named: Block = {
+    ...{ epoch: 1, leader: 3, firstCounter: 1, count: 1, prevEpoch: 0, prevCounter: 0 },
+    ...{ committedEpoch: 0, committedCounter: 0, timeMs: 1, record: undefined },
+    payload: joinOperations([operation], operation.byteLength),
+  };
+
+  it('parts links that stood before it was known, and lead into another history', async () => {
+    const { keeper, state, parted, logStore } = keeperOf();
+    await keeper.beforeVoting(EMPTY);
+    // Both have no id yet, so nothing is between them: the first has data, the second has none.
+    expect(keeper.onPeerInfo(1, info({ committed: zxid(1, 5), currentEpoch: 1 }), true)).toBeUndefined();
+    expect(keeper.onPeerInfo(2, info({ empty: true }), true)).toBeUndefined();
+    state.apply(named);
+    keeper.onApplied();
+    await Promise.resolve();
+    await Promise.resolve();
+    expect(parted).toEqual([1]);
+    expect(logStore.notes.get('history')).toBe('ab'.repeat(16));
+  });
+
+  it.each([
+    { committed: zxid(1, 1), note: 'history' as const },
+    { committed: ZXID_ZERO, note: 'candidate' as const },
+  ])('is found in the log by a server that ended before it was noted: $note', async ({ committed, note }) => {
+    const { keeper, logStore } = keeperOf();
+    await logStore.open();
+    await logStore.write({ blocks: [named] });
+    await keeper.beforeVoting({ ...WITH_DATA, firstZxid: ZXID_ZERO, committedZxid: committed, lastZxid: zxid(1, 1) });
+    expect(keeper.localInfo(1, false)[note]).toBe('ab'.repeat(16));
+  });
+
+  it('is found in a snapshot when the notes are unreadable and the log is purged', async () => {
+    const { keeper, state, logStore } = keeperOf();
+    const limits = { valueBytesMax: 1_024, sessionsMax: 10 };
+    const raise = encodeCommand({ kind: 'raiseLevel', level: 1, limits, history: { id } });
+    const risen = new ZnodeStateMachine({ limits });
+    risen.apply({ ...named, payload: joinOperations([raise], raise.byteLength) });
+    const chunks = Array.from(risen.snapshot(), (chunk) => chunk.slice());
+    await state.restore(Readable.from(chunks));
+    await keeper.beforeVoting(WITH_DATA);
+    expect(keeper.localInfo(1, false)).toMatchObject({ history: 'ab'.repeat(16), parent: undefined });
+    expect(logStore.notes.get('history')).toBe('ab'.repeat(16));
+  });
+});
+
+describe('a server with another list of members', () => {
+  it('keeps the list that its data began with, or needs an empty folder', async () => {
+    const { keeper, logStore } = keeperOf();
+    logStore.notes.set('members', '3');
+    await expect(keeper.beforeVoting(WITH_DATA)).rejects.toThrow(
+      /of a cluster with the members 3, and the option members has 1, 2, 3: give .* or, .* an empty data folder$/,
+    );
+  });
+});
+
+it('tells how far its history goes also while it still applies its log', async () => {
+  const { keeper } = keeperOf();
+  await keeper.beforeVoting(WITH_DATA);
+  expect(keeper.localInfo(1, false).committed).toEqual(zxid(4, 8));
+});

@@ -1,0 +1,27 @@
+import { expect, it } from 'vitest';
+import { describeEmptyDirectories } from './empty-directories.js';
+
+it('names who has no vote, and who has the data', () => {
+  const words = describeEmptyDirectories([
+    { id: 3, empty: false },
+    { id: 2, empty: true },
+    { id: 1, empty: true },
+  ]);
+  expect(words).toMatch(/^no vote for servers 1, 2: their data folders are empty, and server 3 can be seen with data/);
+  expect(words).toContain('zkl-server restore');
+});
+
+it('is silent where all are empty, or none is', () => {
+  const both = (empty: boolean) => [1, 2, 3].map((id) => ({ id, empty }));
+  expect(describeEmptyDirectories(both(true))).toBeUndefined();
+  expect(describeEmptyDirectories(both(false))).toBeUndefined();
+});
+
+it('advises no second restore after one', () => {
+  expect(
+    describeEmptyDirectories([
+      { id: 1, empty: false, currentEpoch: 0 },
+      { id: 2, empty: true },
+    ]),
+  ).toBeUndefined();
+});

@@ -1,0 +1,70 @@
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { decodeCommand } from '@zkl/wire';
+import { UuidAssigner, type UuidAssignerDependencies } from './uuid-assigner.js';
+
+const KNOWN = '00112233445566778899aabbccddeeff';
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+/** A leader of three without an id. Server 3 is away. */
+function lead(more: Partial<UuidAssignerDependencies>) {
+  const proposed: unknown[] = [];
+  const namer = new UuidAssigner({
+    others: [2, 3],
+    isNamed: () => false,
+    knownElsewhere: () => undefined,
+    peers: () => [{ id: 2, synced: true, counts: true } as never],
+    allSpeak: () => false,
+    linkedSpeak: () => true,
+    say: () => undefined,
+    keep: () => Promise.resolve(),
+    onKept: () => undefined,
+    propose: (operation) => proposed.push(decodeCommand(operation)?.command),
+    ...more,
+  });
+  namer.begin();
+  vi.advanceTimersByTime(2_000);
+  namer.end();
+  return proposed;
+}
+
+it('draws no id while a member is away', () => {
+  expect(lead({})).toEqual([]);
+});
+
+it('takes the id that a member has already, though another one is away: that may be let in only then (world, seed 47)', () => {
+  const id = new Uint8Array(Buffer.from(KNOWN, 'hex'));
+  expect(lead({ knownElsewhere: () => KNOWN })).toEqual([expect.objectContaining({ kind: 'nameHistory', id })]);
+});
+
+it('waits with that while a server is connected that does not know the command', () => {
+  expect(lead({ knownElsewhere: () => KNOWN, linkedSpeak: () => false })).toEqual([]);
+});
+
+it('goes on when a member was away for the moment in which the last one had kept the id', async () => {
+  const proposed: unknown[] = [];
+  const said: { readonly to: number; readonly id: Uint8Array }[] = [];
+  let isAway = false;
+  const namer = new UuidAssigner({
+    others: [2, 3],
+    isNamed: () => false,
+    knownElsewhere: () => undefined,
+    peers: () => [2, ...(isAway ? [] : [3])].map((id) => ({ id, synced: true, counts: true }) as never),
+    allSpeak: () => true,
+    linkedSpeak: () => true,
+    say: (to, { value }) => said.push({ to, id: value as Uint8Array }),
+    keep: () => Promise.resolve(),
+    onKept: () => undefined,
+    propose: (operation) => proposed.push(decodeCommand(operation)?.command),
+  });
+  namer.begin();
+  await vi.advanceTimersByTimeAsync(300);
+  isAway = true;
+  for (const { to, id } of said.slice(0, 2)) namer.onKept(to, id);
+  isAway = false;
+  expect(proposed).toEqual([]);
+  await vi.advanceTimersByTimeAsync(300);
+  expect(proposed).toEqual([expect.objectContaining({ kind: 'nameHistory' })]);
+  namer.end();
+});

@@ -1,0 +1,122 @@
+import { isDeepStrictEqual } from 'node:util';
+import fc from 'fast-check';
+import {
+  decodeAbout,
+  frameAbout,
+  encodeAbout,
+  type AboutKey,
+} from '../../../packages/server/src/peer/handshake-info-codec.js';
+import { FrameCursor } from '../../../packages/server/src/peer/frame-cursor.js';
+import { FrameWriter } from '../../../packages/server/src/peer/frame-writer.js';
+import { PeerError } from '../../../packages/server/src/peer/peer-error.js';
+import { EMPTY_HANDSHAKE_HOOKS } from '../../../packages/server/src/peer/empty-handshake-hooks.js';
+import {
+  decodeDigestMessage,
+  encodeDigestMessage,
+  type DigestMessage,
+} from '../../../packages/server/src/peer/digest-codec.js';
+import { decodeControlMessage, encodeControlMessage } from '../../../packages/server/src/peer/control-codec.js';
+import { u32, zxid } from '../../../packages/wire/src/testing/arbitraries.js';
+import { codeOf, must, type FuzzTarget } from '../engine/target.js';
+import { sealFrames } from './peer.js';
+
+const KEY: AboutKey = { secret: 'known to both', role: 'dialler', transcript: [Buffer.from('hello')] };
+/** Length, checksum and kind, then the proof. */
+const FRAME_BYTES_MIN = 9;
+const HEAD_BYTES = FRAME_BYTES_MIN + 32;
+
+const codec = (name: string): string => `packages/server/src/peer/${name}.ts`;
+const bytes = fc.uint8Array({ maxLength: 24 });
+const hex = fc.option(
+  fc.uint8Array({ minLength: 16, maxLength: 16 }).map((id) => Buffer.from(id).toString('hex')),
+  { nil: undefined },
+);
+
+/** The body alone is turned and cut: whoever says it knows the secret. */
+const about: FuzzTarget = {
+  name: 'peer-about',
+  covers: [codec('about-codec')],
+  valid: fc
+    .record({ history: hex, candidate: hex, committed: zxid, currentEpoch: u32, release: fc.string({ maxLength: 9 }) })
+    .map((told) => encodeAbout({ ...EMPTY_HANDSHAKE_HOOKS.localInfo(1, false), ...told }, KEY))
+    .map((frame) => new Uint8Array(frame.subarray(HEAD_BYTES))),
+  run: (input) => {
+    try {
+      const told = decodeAbout(new FrameCursor(frameAbout(input, KEY).subarray(4)), KEY);
+      const again = decodeAbout(new FrameCursor(encodeAbout(told, KEY).subarray(4)), KEY);
+      must(isDeepStrictEqual(again, told), 'an info that means something else when it is said again');
+      return told.history === undefined ? 'nameless' : 'named';
+    } catch (error) {
+      return codeOf(error, PeerError);
+    }
+  },
+};
+
+function written(write: (writer: FrameWriter) => void): Uint8Array {
+  const writer = new FrameWriter();
+  write(writer);
+  return new Uint8Array(Buffer.concat(writer.take()));
+}
+
+const words: FuzzTarget = {
+  name: 'peer-words',
+  covers: [codec('word-codec')],
+  valid: fc
+    .oneof(
+      fc.record({ case: fc.constantFrom('keepCandidate' as const, 'candidateKept' as const), value: bytes }),
+      fc.record({ case: fc.constantFrom('prepareLevel' as const, 'levelPrepared' as const), value: u32 }),
+    )
+    .map((word) => written((writer) => encodeControlMessage(writer, word))),
+  seal: sealFrames,
+  run: (input) => {
+    if (input.length < FRAME_BYTES_MIN) return 'no frame';
+    try {
+      return decodeControlMessage(new FrameCursor(Buffer.from(input.slice(4))))?.case ?? 'nothing known';
+    } catch (error) {
+      return codeOf(error, PeerError);
+    }
+  },
+};
+
+const digest = fc.uint8Array({ minLength: 8, maxLength: 8 }).map((eight) => Buffer.from(eight).toString('hex'));
+const point = fc.record({ zxid, digest });
+const states: FuzzTarget = {
+  name: 'peer-states',
+  covers: [codec('state-codec')],
+  valid: fc
+    .oneof(
+      fc.record({
+        kind: fc.constant('mark' as const),
+        epoch: u32,
+        point,
+        durable: zxid,
+        verdict: fc.constantFrom('unknown' as const, 'differs' as const),
+      }),
+      fc.record({ kind: fc.constant('answer' as const), zxid, digest: fc.option(digest, { nil: undefined }) }),
+      fc.record({
+        kind: fc.constant('resync' as const),
+        epoch: u32,
+        point,
+        agreeing: fc.array(fc.integer({ min: 1, max: 65_535 }), { maxLength: 5 }),
+      }),
+    )
+    .map((word: DigestMessage) => written((writer) => encodeDigestMessage(writer, word))),
+  seal: sealFrames,
+  run: (input) => {
+    if (input.length < FRAME_BYTES_MIN) return 'no frame';
+    try {
+      const word = decodeDigestMessage(new FrameCursor(Buffer.from(input.slice(4))));
+      const twin = written((writer) => encodeDigestMessage(writer, word));
+      must(
+        isDeepStrictEqual(decodeDigestMessage(new FrameCursor(Buffer.from(twin.subarray(4)))), word),
+        'a word about a state that means something else when it is said again',
+      );
+      return word.kind;
+    } catch (error) {
+      return codeOf(error, PeerError);
+    }
+  },
+};
+
+/** What servers say of themselves and of their states. */
+export const peerControlTargets: readonly FuzzTarget[] = [about, words, states];
