@@ -1,3 +1,11 @@
+/**
+ * The Node.js entry of the client SDK. A client turns calls on znodes into requests to a cluster
+ * whose servers can fail at any time: it finds the leader, retries without applying a write twice,
+ * and keeps sessions and watches alive across reconnects. `api/` declares the public types,
+ * `client/` and `calls/` implement them, `stream/` orders and retries operations, `cluster/`
+ * chooses servers, and `channel/` carries the bytes.
+ */
+
 import type { Dial } from './channel/node/dial.js';
 import { splitTls, toClientTls, type TlsOptions } from './channel/node/client-tls.js';
 import { nodeChannels } from './channel/node/node-channel.js';
@@ -17,33 +25,33 @@ export type { TelemetryOptions };
 export type { TlsOptions } from './channel/node/client-tls.js';
 export type { Dial, DialedConnection } from './channel/node/dial.js';
 
-/** What {@link createClient} is told in Node.js. */
+/** Options of {@link createClient} in Node.js. */
 export interface NodeClientOptions extends ClientOptions {
   /**
-   * How to reach a server: used for every connection of the client. For tunnels, and for servers
-   * within this process. Default: TCP.
+   * A custom dialer that opens every connection of the client, for tunnels and for servers embedded
+   * in this process. Default: TCP.
    */
   readonly connect?: Dial | undefined;
   /**
-   * Reach servers over TLS, and prove them by these certificates. Default: only those whose address
-   * begins with `https://` or `zkls://`, proved by the authorities that Node.js knows. A connection
-   * string has the same by their names: `zkls://host:7001/?caFile=ca.pem`.
+   * Connects with TLS, using these certificates. By default only `https://` and `zkls://` addresses
+   * use TLS, and servers are verified against the CAs that Node.js trusts. A connection string
+   * accepts the same options: `zkls://host:7001/?caFile=ca.pem`.
    */
   readonly tls?: TlsOptions | undefined;
   /**
-   * A tracer and a meter of OpenTelemetry, for calls and locks. In browsers take `createClient` of
-   * `@zkl/client-sdk/web/telemetry`. Default: none.
+   * An OpenTelemetry tracer and meter, which record calls and locks. In browsers, use
+   * `createClient` from `@zkl/client-sdk/web/telemetry`. Default: none.
    */
   readonly telemetry?: TelemetryOptions | undefined;
 }
 
 /**
- * Makes a client for Node.js. It connects when it is first used.
+ * Creates a client for Node.js. It connects on first use.
  *
- * @param input - Options, or a connection string: `zkl://host:port,host:port/?timeoutMs=5000`. The
- *   options of the query have the names and bounds of {@link ClientOptions}; `zkls://` is the same
- *   over TLS. `zkl+srv://name` names a cluster whose servers DNS tells, at each connection anew.
- * @throws {@link BadArgumentsError} when it is malformed.
+ * @param input - Options, or a connection string: `zkl://host:port,host:port/?timeoutMs=5000`.
+ *   Query parameters have the names and ranges of {@link ClientOptions}. `zkls://` enables TLS.
+ *   `zkl+srv://name` looks up the servers in DNS SRV records, again for each new connection.
+ * @throws {@link BadArgumentsError} if `input` is malformed.
  *
  * @example
  * ```ts
@@ -71,7 +79,7 @@ export function createClient(input: string | NodeClientOptions): Client {
   return new ZklClient({ ...resolved, observer }, nodeChannels(connect, tls));
 }
 
-/** What is of Node.js alone, and the rest. */
+/** Separates the options that only Node.js supports from the rest. */
 function splitNode(input: unknown) {
   if (typeof input === 'string') {
     const { rest: withTls, credentials } = splitCredentials(input);

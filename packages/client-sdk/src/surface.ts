@@ -1,4 +1,4 @@
-/** What both entries of the package export, for Node.js and for browsers. */
+/** The exports that the Node.js entry and the browser entries have in common. */
 export type { ErrorOutcome, KnownErrorCode, ZklErrorCode } from './api/error-code.js';
 export {
   AbortedError,

@@ -1,31 +1,32 @@
 import type { CreateMode } from '@zkl/wire';
 
-/** How long a call may take, and how to end it early. */
+/** The deadline and cancellation of a call. */
 export interface CallOptions {
   /**
-   * Ends the call, which then rejects with `ABORTED`. A write that was already sent may still be
-   * applied (outcome `unknown`). One that was not sent yet never will be (`rejected`).
+   * Aborts the call, which then rejects with `ABORTED`. A write that was already sent may still be
+   * applied (outcome `unknown`). A write that was not sent yet is never applied (outcome
+   * `rejected`).
    */
   readonly signal?: AbortSignal | undefined;
   /**
-   * The deadline of the whole call in milliseconds, with its retries and its time in the client's
+   * The deadline of the whole call in milliseconds, including retries and time in the client's
    * queue: 1 to 3,600,000. Default: the client's `timeoutMs`.
    */
   readonly timeoutMs?: number | undefined;
 }
 
-/** Which state a read has to show. */
+/** How up to date the result of a read must be. */
 export interface ReadOptions {
   /**
-   * - `linearizable` (default): every write that was acknowledged, to anyone, before the read was
-   *   sent. The server asks a quorum for that.
-   * - `local`: what one server has applied. It is fast and needs no quorum, and may lag. Within one
-   *   client it never goes back in time (see `monotonicReads`).
+   * - `linearizable` (default): the read sees every write that was acknowledged to any client
+   *   before the read was sent. This costs the server a round trip to a quorum.
+   * - `local`: the read sees what one server has applied. It is fast and needs no quorum, but may
+   *   be stale. Reads of one client never go back in time (see `monotonicReads`).
    */
   readonly consistency?: 'linearizable' | 'local' | undefined;
   /**
-   * The read waits until the server has applied this zxid. Pass the zxid of a write to see it from
-   * another process. It works with both consistencies.
+   * Makes the read wait until the server has applied this zxid. Pass the zxid of a write to see
+   * that write from another process. Works with both consistency modes.
    */
   readonly atLeast?: bigint | undefined;
 }
@@ -33,8 +34,8 @@ export interface ReadOptions {
 /** Options of writes that can be conditional. */
 export interface VersionOptions {
   /**
-   * The version that the znode must have; otherwise the call rejects with `BAD_VERSION`. Default,
-   * and -1: any version.
+   * The version that the znode must have; otherwise the call rejects with `BAD_VERSION`. If omitted
+   * or -1, any version matches.
    */
   readonly version?: number | undefined;
 }
@@ -42,33 +43,34 @@ export interface VersionOptions {
 /** Which kind of znode to create. */
 export interface CreateModeOptions {
   /**
-   * - `persistent` (default): it stays until it is deleted.
-   * - `ephemeral`: it goes with its session, and cannot have children. Sessions only.
-   * - `container`: it goes soon after its last child.
-   * - `ttl`: it goes when it has no children and was not set for `ttlMs`.
-   * - modes with `Sequential`: the same with `sequential`.
+   * - `persistent` (default): the znode exists until it is deleted.
+   * - `ephemeral`: deleted when its session expires or is closed. It cannot have children, and only
+   *   a session can create it.
+   * - `container`: deleted soon after its last child is deleted.
+   * - `ttl`: deleted when it has no children and has not been set for `ttlMs`.
+   * - modes that end in `Sequential`: the same as the base mode with `sequential: true`.
    */
   readonly mode?: CreateMode | undefined;
   /**
-   * The path is a prefix, and the cluster adds the parent's counter of creations: `/a/b-` becomes
-   * `/a/b-0000000007`. Default: false.
+   * Treats the path as a prefix, to which the cluster appends the parent's sequence number: `/a/b-`
+   * becomes `/a/b-0000000007`. Default: false.
    */
   readonly sequential?: boolean | undefined;
-  /** The time to live, in milliseconds: 1 to 2^40 - 1. The mode is then `ttl`, if none is given. */
+  /** The time to live in milliseconds: 1 to 2^40 - 1. If set, `mode` defaults to `ttl`. */
   readonly ttlMs?: number | undefined;
 }
 
 /**
- * Data to write. A string is encoded as UTF-8. Bytes are copied before the call returns, so that
- * you may reuse them at once.
+ * Data to write. A string is encoded as UTF-8. Bytes are copied before the call returns, so you can
+ * reuse the buffer immediately.
  */
 export type DataInput = Uint8Array | string | null;
 
 /** Options of {@link Calls.create}. */
 export interface CreateOptions extends CallOptions, CreateModeOptions {
   /**
-   * Accept a znode that exists already (`created: false`) instead of rejecting with `NODE_EXISTS`.
-   * Not for sequential znodes. Default: false.
+   * If the znode already exists, resolve with `created: false` instead of rejecting with
+   * `NODE_EXISTS`. Cannot be used with sequential znodes. Default: false.
    */
   readonly ifAbsent?: boolean | undefined;
 }
@@ -81,31 +83,29 @@ export interface ReadCallOptions extends CallOptions, ReadOptions {}
 
 /** Options of {@link Calls.children}. */
 export interface ChildrenOptions extends ReadCallOptions {
-  /** Whether each child has its stat. Default: false. */
+  /** Include the stat of each child. Default: false. */
   readonly withStat?: boolean | undefined;
-  /** Whether each child has its data. Default: false. */
+  /** Include the data of each child. Default: false. */
   readonly withData?: boolean | undefined;
   /**
-   * Children in a page, at most: 1 to 10,000. Default: 1,000. The server makes a page shorter when
-   * it would not fit into a message.
+   * The maximum number of children per page: 1 to 10,000. Default: 1,000. The server returns fewer
+   * if the page would exceed the message size limit.
    */
   readonly pageSize?: number | undefined;
-  /**
-   * Only children whose names come after this one, in the order of their UTF-8 bytes. Default: all.
-   */
+  /** List only children whose names sort after this name, compared as UTF-8 bytes. Default: all. */
   readonly startAfter?: string | undefined;
 }
 
-/** Options of {@link ClusterApi.status}: at most one of the two. */
+/** Options of {@link ClusterApi.status}. Set at most one of `endpoint` and `serverId`. */
 export interface StatusOptions extends CallOptions {
-  /** The server at this endpoint. It does not have to be one of the client's. */
+  /** Query the server at this address, which need not be one of the client's endpoints. */
   readonly endpoint?: string | undefined;
-  /** The server with this id. */
+  /** Query the server with this id. */
   readonly serverId?: number | undefined;
 }
 
 /** Options of {@link Client.connect}. */
 export interface ConnectOptions extends CallOptions {
-  /** From now on talk to this server only; null ends that. Default: no change. */
+  /** Pins all later calls to this server; null removes the pin. Default: no change. */
   readonly serverId?: number | null | undefined;
 }

@@ -2,13 +2,13 @@ import type { Codec, StandardSchema } from '../typed-znode/codec.js';
 import type { TypedNode } from '../typed-znode/typed-node.js';
 import type { ZnodeCalls } from './znode-calls.js';
 
-/** The calls of a client, and of a session. */
+/** The calls that clients and sessions have in common. */
 export interface Calls extends ZnodeCalls {
   /**
-   * A znode whose data is a value of one type: see {@link TypedNode}.
+   * Returns a typed handle for a znode, which encodes and decodes its data: see {@link TypedNode}.
    *
-   * @param codec - `textCodec`, `bytesCodec`, `jsonCodec()` or your own; or a validator of the
-   *   Standard Schema, for JSON that it checks.
+   * @param codec - `textCodec`, `bytesCodec`, `jsonCodec()` or a custom codec. A Standard Schema
+   *   validator is accepted too: the data is then JSON that the validator checks.
    */
   node<T>(path: string, codec: Codec<T> | StandardSchema<T>): TypedNode<T>;
 }

@@ -15,18 +15,19 @@ import type { RegisterGuessResult, RegisterReadResult, RegisterWriteResult } fro
 import type { Session, SessionOptions } from './session.js';
 
 /**
- * Whether the cluster serves.
+ * The availability of the cluster, as seen by the client.
  *
- * - `connecting`: no server has answered yet.
- * - `connected`: a majority of the servers answers.
- * - `suspended`: no majority has answered for a second or longer. Calls wait until their deadlines.
- *   Watches and sessions continue when the cluster is back.
- * - `closed`: the client was closed, for good.
+ * - `connecting`: no server has responded yet.
+ * - `connected`: a majority of the servers is responding.
+ * - `suspended`: no majority has responded for at least a second. Calls wait until their deadlines.
+ *   Watches and sessions resume when the cluster is available again.
+ * - `closed`: the client was closed. This state is final.
  */
 export type ClientState = 'connecting' | 'connected' | 'suspended' | 'closed';
 
 /**
- * One replicated value that can be written, read and guessed. It is in the znode `/zkl/register`.
+ * The register: a single replicated value that can be written, read and guessed. It is stored in
+ * the znode `/zkl/register`.
  */
 export interface RegisterApi {
   /** Writes the value. Resolves when the write is committed. It is applied exactly once. */
@@ -34,48 +35,48 @@ export interface RegisterApi {
   /** Reads the value. The read is linearizable by default. */
   read(options?: ReadCallOptions): Promise<RegisterReadResult>;
   /**
-   * Asks whether the value is this one. A guess goes through the leader and the log, so it has its
-   * place in the order of the writes. It changes only the counters of guesses and hits.
+   * Checks whether the register holds the given value. A guess goes through the leader and the log,
+   * so it is ordered with the writes. It changes only the counters of guesses and hits.
    */
   guess(value: Uint8Array | string, options?: CallOptions): Promise<RegisterGuessResult>;
 }
 
-/** What the servers tell about themselves and the cluster. Most of it needs no quorum. */
+/** Status and administration of the servers and the cluster. Most calls need no quorum. */
 export interface ClusterApi {
   /**
-   * Resolves with the status of one server: that of `endpoint` or `serverId`, which is asked once,
-   * or else of any server that answers.
+   * Resolves with the status of one server. With `endpoint` or `serverId`, that server is queried
+   * once, without retries. Otherwise any responding server is used.
    */
   status(options?: StatusOptions): Promise<ServerStatus>;
   /**
-   * Resolves with the status of every member, in the order of their ids. All are asked at the same
-   * time, once each. Where the members are not known, the client's endpoints are asked. A server
-   * that does not answer is reported as failed, and the call still resolves. Default deadline:
-   * 2,000 ms.
+   * Resolves with the status of every member, ordered by server id. All members are queried
+   * concurrently, once each. If the members are not known, the client's endpoints are queried
+   * instead. A server that does not respond is reported as `failed`, and the call still resolves.
+   * Default deadline: 2,000 ms.
    */
   statusAll(options?: CallOptions): Promise<readonly ServerStatusReport[]>;
   /**
-   * Resolves with whom a server takes this client for, and what it may do. It also resolves when
-   * the credentials are refused, and tells why.
+   * Resolves with the identity and the grants that a server assigns to this client. If the
+   * credentials are refused, the call still resolves, and `note` gives the reason.
    */
   whoami(options?: CallOptions): Promise<Identity>;
-  /** Resolves with the members of the cluster, as one server knows them. */
+  /** Resolves with the members of the cluster, as reported by one server. */
   members(options?: CallOptions): Promise<ClusterMembers>;
   /**
-   * Resolves with the level of the cluster, as the leader knows it, and when the cluster rises to
-   * the next one.
+   * Resolves with the cluster's feature level as reported by the leader, and with when the level
+   * will be raised.
    */
   level(options?: CallOptions): Promise<ClusterLevel>;
-  /** Sets when the cluster rises to the next level. Resolves with the level after that. */
+  /** Sets when the cluster raises its feature level. Resolves with the updated status. */
   planLevel(plan: LevelPlan, options?: CallOptions): Promise<ClusterLevel>;
-  /** Resolves with the limits that all servers share. */
+  /** Resolves with the cluster-wide limits. */
   limits(options?: CallOptions): Promise<ClusterLimits>;
   /**
-   * Changes limits for all servers at once. A limit that is left out stays as it is. Resolves with
-   * the new limits.
+   * Changes cluster-wide limits on all servers at once. An omitted limit keeps its value. Resolves
+   * with the new limits.
    *
-   * @throws {@link ZklError} `UNIMPLEMENTED` while the cluster is at level 0, `BAD_ARGUMENTS` for a
-   *   limit that a server has no room for.
+   * @throws {@link ZklError} `UNIMPLEMENTED` while the cluster is at feature level 0;
+   *   `BAD_ARGUMENTS` if a limit is higher than some server can support.
    */
   setLimits(limits: Partial<ClusterLimits>, options?: CallOptions): Promise<ClusterLimits>;
 }
@@ -83,59 +84,60 @@ export interface ClusterApi {
 /**
  * A client of one cluster. It opens connections when they are first needed.
  *
- * *Order*: calls take effect in the order in which they were made, also without `await`, and also
- * across lost connections and changes of leader.
+ * *Ordering*: calls take effect in the order in which they were made, even without `await`, and
+ * even across lost connections and leader changes.
  *
- * *Retries*: a call survives lost connections, killed servers and changes of leader until its
- * deadline. Every write has a number, by which the cluster applies it exactly once, however often
- * it is sent.
+ * *Retries*: a call is retried through lost connections, server crashes and leader changes until
+ * its deadline. Each write carries a sequence number, so the cluster applies it exactly once no
+ * matter how often it is sent.
  *
- * *Errors*: all are {@link ZklError}. At its deadline a call rejects with what stood in its way
- * last: `TIMEOUT` when a server did not answer, `CONNECTION_LOSS` when no server was reached, or
- * the refusal of a server, such as `NO_QUORUM`.
+ * *Errors*: every error is a {@link ZklError}. At its deadline a call rejects with the last failure
+ * that it met: `TIMEOUT` if a server did not respond, `CONNECTION_LOSS` if no server could be
+ * reached, or a server's error such as `NO_QUORUM`. Any call can fail with these *common errors*,
+ * as well as with `ABORTED` and `CLIENT_CLOSED`.
  */
 export interface Client extends Calls, AsyncDisposable {
   readonly register: RegisterApi;
   readonly cluster: ClusterApi;
   /**
-   * Whether the cluster serves. From the first time that a program reads it, the client asks the
-   * cluster every two seconds. That does not keep the process alive.
+   * The availability of the cluster. Once the application has read this property, the client polls
+   * the cluster every two seconds. The polling does not keep the process alive.
    */
   readonly state: ClientState;
   /**
-   * Iterates the states as they change, beginning with the present one, and ends after `closed`.
-   * States that come and go between two steps are left out.
+   * Yields the current state and then each change, and finishes after `closed`. A state that has
+   * already passed when the loop asks for the next value is skipped.
    */
   states(): AsyncIterable<ClientState>;
-  /** Calls back with every change of the state, in order. Returns a function that stops it. */
+  /** Calls `callback` on every state change, in order. Returns a function that unsubscribes. */
   onState(callback: (state: ClientState) => void): () => void;
 
   /**
-   * Calls back when the client goes on with other data than it knew: the cluster began anew
-   * (`replaced`), or was restored from a backup (`restored`). By then its sessions have expired,
-   * and calls that relied on lost data have rejected with `OTHER_HISTORY`. Its watches continue
-   * with a `reset`. The client never does this while any server still has the data that it knows.
-   * Returns a function that stops it.
+   * Calls `callback` when the client switches to a cluster with a different cluster UUID: the
+   * cluster was bootstrapped again (`replaced`) or restored from a backup (`restored`). By then the
+   * client's sessions have expired, and calls that depended on the lost data have rejected with
+   * `OTHER_HISTORY`. Watches continue with a `reset` event. The client never switches while any
+   * server still has the data of the old cluster UUID. Returns a function that unsubscribes.
    */
   onHistory(callback: (change: HistoryChange) => void): () => void;
 
   /**
    * Opens a session, which can own ephemeral znodes: see {@link Session}.
    *
-   * @throws {@link ZklError} `TOO_MANY_SESSIONS`, and the errors of every call.
+   * @throws {@link ZklError} `TOO_MANY_SESSIONS`, and the common errors.
    */
   session(options?: SessionOptions): Promise<Session>;
 
   /**
-   * Makes sure that a server answers, and resolves with which one. Other calls do not need it. With
-   * `serverId` every later call goes to that server only, until `connect({ serverId: null })`. It
-   * forwards writes to the leader.
+   * Checks that a server responds, and resolves with information about that server. Calling this is
+   * optional, because other calls connect on demand. With `serverId`, all later calls go to that
+   * server only, until `connect({ serverId: null })`. That server forwards writes to the leader.
    */
   connect(options?: ConnectOptions): Promise<ServerInfo>;
   /**
-   * Closes the client. Calls that have no answer reject with `CLIENT_CLOSED`, and so do later ones.
-   * Writes that were sent may still be applied: await those whose outcome matters. Closing it again
-   * does nothing.
+   * Closes the client. Pending and later calls reject with `CLIENT_CLOSED`. Writes that were
+   * already sent may still be applied, so first await those whose outcome matters. Closing a closed
+   * client has no effect.
    */
   close(): Promise<void>;
 }

@@ -1,80 +1,80 @@
 import type { SecurityStatus } from './credentials.js';
 import type { ZklError } from './zkl-error.js';
 
-/** What a server does in the cluster. `looking`: it takes part in an election. */
+/** A server's role in the cluster. `looking` means that it is taking part in an election. */
 export type ServerRole = 'looking' | 'following' | 'leading' | 'unknown';
 
-/** The digest of the whole state at a zxid: 16 hexadecimal digits, the same on all servers. */
+/** A hash of the entire state at a zxid: 16 hexadecimal digits, equal on all servers. */
 export interface DigestPoint {
   readonly zxid: bigint;
   readonly digest: string;
 }
 
-/** How the leader sees another server. */
+/** The replication status of another server, as seen by the leader. */
 export interface PeerStatus {
   readonly serverId: number;
   readonly connected: boolean;
-  /** True when it is synchronised, and counts for commits. */
+  /** True if the server is synchronised with the leader and counts towards commit quorums. */
   readonly synced: boolean;
-  /** The last zxid that it has on disk. */
+  /** The last zxid that the server has on disk. */
   readonly durableZxid: bigint;
-  /** How far it lags, in bytes of log. */
+  /** The server's replication lag, in bytes of log. */
   readonly lagBytes: number;
 }
 
-/** How one server sees itself and the cluster. It answers without a quorum. */
+/** One server's view of itself and the cluster. The server needs no quorum to report it. */
 export interface ServerStatus {
   readonly clusterId: string;
   readonly serverId: number;
-  /** Where it was asked. */
+  /** The address at which the server was queried. */
   readonly address: string;
   readonly role: ServerRole;
   /**
-   * True when it serves: a leader with a synchronised quorum, or a follower synchronised with such
-   * a leader.
+   * True if the server is serving clients: it is a leader with a synchronised quorum, or a follower
+   * that is synchronised with such a leader.
    */
   readonly serving: boolean;
   readonly epoch: number;
-  /** 0 when it knows none. */
+  /** 0 if the server knows of no leader. */
   readonly leaderId: number;
   readonly lastLoggedZxid: bigint;
   readonly committedZxid: bigint;
   readonly appliedZxid: bigint;
   readonly digest: string;
   readonly digestZxid: bigint;
-  /** Recent digests, the newest last. */
+  /** Recent digests, oldest first. */
   readonly digests: readonly DigestPoint[];
-  /** Known to the leader only. */
+  /** Reported only by the leader. */
   readonly peers: readonly PeerStatus[];
-  /** zkl's version on the server. */
+  /** The zkl version that the server runs. */
   readonly version: string;
   readonly uptimeMs: number;
   readonly znodes: number;
-  /** The snapshot on disk that recovery would start from; 0n when there is none. */
+  /** The zxid of the snapshot that recovery would start from; 0n if there is no snapshot. */
   readonly snapshotZxid: bigint;
   readonly logBytes: number;
-  /** Why the server refuses writes at present (its disk is full), or `''`. */
+  /** Why the server currently refuses writes (for example, a full disk), or `''`. */
   readonly writesRefused: string;
-  /** Why the server serves nobody at present, as far as it knows, or `''`. */
+  /** Why the server is currently not serving clients, if it knows, or `''`. */
   readonly notServing: string;
   /**
-   * The id of the history that its data belongs to, 32 hexadecimal digits. Servers with another id
-   * have other data. Undefined while the server does not know it.
+   * The cluster UUID: 32 hexadecimal digits that identify the cluster's data. Servers with
+   * different cluster UUIDs hold unrelated data. Undefined while the server does not know it yet.
    */
   readonly history: string | undefined;
-  /** The history that this one is a copy of, when it was restored from a backup. */
+  /** If the cluster was restored from a backup: the cluster UUID of the backed-up cluster. */
   readonly parentHistory: string | undefined;
-  /** Undefined for servers of earlier releases, which check no rights. */
+  /** Undefined for servers of earlier releases, which have no access control. */
   readonly security?: SecurityStatus | undefined;
 }
 
-/** What one server answered to `statusAll`, or why it did not. */
+/** One server's result in `statusAll`: its status, or the error that prevented getting it. */
 export type ServerStatusReport =
   | { readonly kind: 'ok'; readonly address: string; readonly serverId: number; readonly status: ServerStatus }
   | {
       readonly kind: 'failed';
       readonly address: string;
-      /** Undefined when no server has told whose address this is. */
+      /** Undefined if no server has reported which member has this address. */
       readonly serverId: number | undefined;
       readonly error: ZklError;
     };
@@ -82,19 +82,19 @@ export type ServerStatusReport =
 /** A server of the cluster. */
 export interface Member {
   readonly serverId: number;
-  /** `host:port`, as other servers and clients reach it. */
+  /** The `host:port` at which other servers and clients reach this server. */
   readonly address: string;
 }
 
-/** The members, as the server `serverId` knows them. */
+/** The cluster's members, as reported by the server `serverId`. */
 export interface ClusterMembers {
   readonly clusterId: string;
   readonly members: readonly Member[];
-  /** 0 when it knows none. */
+  /** 0 if the server knows of no leader. */
   readonly leaderId: number;
   readonly epoch: number;
   readonly serverId: number;
-  /** As in {@link ServerStatus}. */
+  /** The cluster UUID: see {@link ServerStatus.history}. */
   readonly history: string | undefined;
 }
 
@@ -102,58 +102,61 @@ export interface ClusterMembers {
 export interface ServerInfo {
   readonly serverId: number;
   readonly address: string;
-  /** The leader that it knows of; 0 when none. */
+  /** 0 if the server knows of no leader. */
   readonly leaderId: number;
   readonly epoch: number;
 }
 
 /**
- * When a cluster rises to the next level.
+ * When a cluster raises its feature level.
  *
- * - `wait`: by itself, once all its servers have known that level for some time
- *   (`timing.upgradeDelayMs` of the servers).
- * - `now`: as soon as all of them know it.
- * - `hold`: not before the plan is changed.
+ * - `wait`: automatically, once all servers have supported the next level for
+ *   `timing.upgradeDelayMs` (a server option).
+ * - `now`: as soon as all servers support the next level.
+ * - `hold`: not until the plan is changed.
  */
 export type LevelPlan = 'wait' | 'now' | 'hold';
 
-/** What a member can do, as the server that was asked knows it. */
+/** The feature levels that one member supports, as known to the queried server. */
 export interface LevelMember {
   readonly serverId: number;
-  /** False when the server that was asked has no connection to it. */
+  /** False if the queried server has no peer connection to this member. */
   readonly connected: boolean;
-  /** Its release. Undefined when it does not say so, as release 0.1 does not. */
+  /** The member's zkl version. Undefined if the member is too old to report it. */
   readonly version: string | undefined;
-  /** The highest level that it knows. */
+  /** The highest feature level that the member supports. */
   readonly levelMax: number;
   /**
-   * The highest level that its data folder is prepared for. Earlier releases cannot open the folder
-   * any more.
+   * The highest feature level that the member's data directory has been prepared for. Releases that
+   * do not support this level cannot open the directory.
    */
   readonly levelPrepared: number;
 }
 
-/** The level of a cluster: what may stand in its log. It never goes back. */
+/**
+ * The feature level of a cluster, which determines the kinds of entries that its log may contain.
+ * It is never lowered.
+ */
 export interface ClusterLevel {
   readonly level: number;
-  /** Where it ends with the present releases. */
+  /** The highest feature level that the cluster can reach with the releases that it runs. */
   readonly levelMax: number;
   readonly plan: LevelPlan;
-  /** In the order of ids. */
+  /** Ordered by server id. */
   readonly members: readonly LevelMember[];
   /**
-   * In how many milliseconds the cluster rises by itself, if nothing changes until then. Undefined
-   * when it does not.
+   * Milliseconds until the cluster raises its feature level automatically, if nothing changes
+   * before then. Undefined if no raise is scheduled.
    */
   readonly risesInMs: number | undefined;
-  /** 0 when none is known. */
+  /** 0 if no leader is known. */
   readonly leaderId: number;
 }
 
-/** Limits that all servers of a cluster share. */
+/** Limits that apply to all servers of a cluster. */
 export interface ClusterLimits {
-  /** Bytes of one value. */
+  /** The maximum size of a znode's data, in bytes. */
   readonly valueBytesMax: number;
-  /** Sessions open at a time. */
+  /** The maximum number of open sessions. */
   readonly sessionsMax: number;
 }

@@ -1,65 +1,71 @@
-/** The token by which a client shows who it is: one of `token` and `tokenFile`. */
+/** The bearer token with which a client authenticates. Set either `token` or `tokenFile`. */
 export interface Credentials {
   /**
-   * A token of `zkl auth token`, or a signed one (JWT). A function is asked at the first call, when
-   * 80 % of its token's time has passed, and after a refusal. It has 5 s to answer.
+   * A static token from `zkl auth token`, a JWT, or a function that returns either. A function is
+   * called before the first request, when 80 % of the token's lifetime has passed, and after the
+   * token is refused. It must return within 5 s.
    */
   readonly token?: string | (() => string | Promise<string>) | undefined;
   /**
-   * In Node.js: a file with the token, which is read whenever a function would be asked. A
-   * connection string names it too: `zkls://host:7001/?tokenFile=app.token`.
+   * Node.js only: a file that contains the token. It is re-read whenever a `token` function would
+   * be called. It can also be set in a connection string: `zkls://host:7001/?tokenFile=app.token`.
    */
   readonly tokenFile?: string | undefined;
   /**
-   * Send the token without TLS to any server: for a mesh whose proxies encrypt. Default: false, and
-   * then without TLS it goes only to those of `endpoints` that are on loopback.
+   * Allows sending the token to any server without TLS, for example in a service mesh whose proxies
+   * encrypt the traffic. Default: false, in which case the token is sent without TLS only to
+   * loopback addresses listed in `endpoints`.
    */
   readonly clearText?: boolean | undefined;
 }
 
-/** What a caller may do at a path and below it. */
+/** The permissions that a caller has on a path and its descendants. */
 export interface Grant {
-  /** As the server knows it, whatever `chroot` is. */
+  /** The absolute path on the server, regardless of `chroot`. */
   readonly path: string;
-  /** `read`, `write`, `admin`. */
+  /** Any of `read`, `write` and `admin`. */
   readonly allow: readonly string[];
-  /** The caller or group that the policy names, or `anyone`. */
+  /** The caller or group to which the policy gives this grant, or `anyone`. */
   readonly to: string;
 }
 
-/** Whom one server takes a client for. */
+/** The identity and permissions that one server assigns to a client. */
 export interface Identity {
-  /** A name of the policy, or `anyone`; `''` when the credentials are refused. */
+  /** The caller's name in the policy, or `anyone`; `''` if the credentials were refused. */
   readonly caller: string;
-  /** The credential that counts: `none`, `certificate`, `token` or `jwt`. */
+  /** The credential that identified the caller: `none`, `certificate`, `token` or `jwt`. */
   readonly by: string;
   readonly groups: readonly string[];
   readonly grants: readonly Grant[];
-  /** `observe`, `operate`. */
+  /** Any of `observe` and `operate`. */
   readonly clusterRights: readonly string[];
-  /** The DNS names and URIs of the certificate that was shown. */
+  /** The DNS names and URIs (SANs) of the client certificate. */
   readonly certificateNames: readonly string[];
-  /** Why the credentials are refused or fit no caller, or `''`. */
+  /** Why the credentials were refused or match no caller, or `''`. */
   readonly note: string;
-  /** The first 8 digits of the policy's SHA-256; `''` without a policy. */
+  /** The first 8 hexadecimal digits of the policy's SHA-256; `''` if there is no policy. */
   readonly policyDigest: string;
-  /** False: everybody may do everything. */
+  /** If false, every caller is allowed every operation. */
   readonly policyEnforced: boolean;
-  /** How much longer the token holds; 0 when it does not run out. */
+  /** The remaining lifetime of the bearer token in milliseconds; 0 if it does not expire. */
   readonly tokenHoldsMs: number;
 }
 
-/** How well one server is protected. */
+/** The security configuration of one server. */
 export interface SecurityStatus extends Pick<Identity, 'policyDigest' | 'policyEnforced'> {
-  /** It listens beyond loopback without an enforced policy. */
+  /** True if the server listens on a non-loopback address without an enforced policy. */
   readonly openToEverybody: boolean;
-  /** Its option `tls.mode`. */
+  /** The server's `tls.mode` option. */
   readonly tlsMode: string;
-  /** Connections of clients without TLS, and up to 16 of their addresses. */
+  /** The number of client connections without TLS. */
   readonly clearTextClients: number;
+  /** Up to 16 addresses of clients that are connected without TLS. */
   readonly clearTextFrom: readonly string[];
-  /** What has changed on disk and cannot be used, such as `policy`. The version before counts. */
+  /**
+   * Files that changed on disk but failed to reload, such as `policy`. The server keeps using their
+   * previous content.
+   */
   readonly reloadsFailed: readonly string[];
-  /** When its certificate expires, in milliseconds since 1970; 0 without one. */
+  /** When the server's certificate expires, in milliseconds since 1970; 0 if it has none. */
   readonly certificateExpiresAtMs: number;
 }

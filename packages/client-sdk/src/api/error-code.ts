@@ -1,4 +1,4 @@
-/** The codes that the cluster tells, as a typed detail of its errors. */
+/** The error codes of the server protocol, sent as a typed detail of an error response. */
 export const SERVER_ERROR_CODES = [
   // The tree.
   'NO_NODE',
@@ -58,8 +58,8 @@ export const SERVER_ERROR_CODES = [
 ] as const;
 
 /**
- * The codes that arise in the client; `CONNECTION_LOSS`, `BAD_ARGUMENTS` and `MESSAGE_TOO_LARGE`
- * may arise on both sides.
+ * The codes that only the client generates. `CONNECTION_LOSS`, `BAD_ARGUMENTS` and
+ * `MESSAGE_TOO_LARGE` can come from either the client or a server.
  */
 type ClientErrorCode =
   | 'TIMEOUT'
@@ -72,16 +72,17 @@ type ClientErrorCode =
   | 'HISTORY_GONE'
   | 'LOCK_LOST';
 
-/** The stable names of the errors that this version knows. */
+/** The stable error codes that this version of the client knows. */
 export type KnownErrorCode = (typeof SERVER_ERROR_CODES)[number] | ClientErrorCode;
 
-/** A {@link KnownErrorCode}, or the name that a newer server sent: it arrives unchanged. */
+/** A {@link KnownErrorCode}, or a code from a newer server, which is passed on unchanged. */
 export type ZklErrorCode = KnownErrorCode | (string & {});
 
 /**
  * Whether the failed request took effect.
  *
- * - `rejected`: it certainly did not, and never will. Every error of a read is `rejected`.
- * - `unknown`: the write may have been applied, or may yet be. Read before writing again.
+ * - `rejected`: it did not, and never will. Every failed read is `rejected`.
+ * - `unknown`: the write may have been applied, or may still be applied later. Read before you
+ *   write again.
  */
 export type ErrorOutcome = 'rejected' | 'unknown';

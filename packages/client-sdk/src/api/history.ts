@@ -4,44 +4,46 @@ import type { ReadResult, Stat } from './results.js';
 /** Options of {@link Calls.get}. */
 export interface GetOptions extends ReadCallOptions {
   /**
-   * Read what the znode held at this zxid, as far back as the servers remember: see
-   * {@link Calls.history}. Default: what it holds now.
+   * Read the znode as it was at this zxid, which must still be within the servers' change history:
+   * see {@link Calls.history}. Default: the current state.
    */
   readonly at?: bigint | undefined;
 }
 
 /** Options of {@link Calls.history}. */
 export interface HistoryOptions extends ReadCallOptions {
-  /** Only what was there at this zxid, and before. Default: up to now. */
+  /** Return only the version that was current at this zxid, and older ones. Default: up to now. */
   readonly until?: bigint | undefined;
-  /** Versions, at most: 1 to 10,000. Default: 100. */
+  /** The maximum number of versions: 1 to 10,000. Default: 100. */
   readonly limit?: number | undefined;
 }
 
-/** What a znode held from one write on, until the next version. */
+/** The state of a znode from one write until the next. */
 export interface ZnodeVersion {
   /**
-   * The write that made it so. Undefined when the servers have forgotten which it was: it is not
-   * after {@link ZnodeHistory.rememberedAfter}.
+   * The zxid of the write that produced this version. Undefined if that write has dropped out of
+   * the change history, that is, if it is not later than {@link ZnodeHistory.rememberedAfter}.
    */
   readonly zxid: bigint | undefined;
   /**
-   * As it was after that write, or later. Undefined: the znode was deleted. Where `zxid` is
+   * The stat at or after that write; undefined if the write deleted the znode. If `zxid` is
    * undefined, `mzxid` and `mtime` are 0.
    */
   readonly stat: Stat | undefined;
-  /** Null and empty are different. The bytes belong to the caller. */
+  /** Null is distinct from empty data. The caller owns the bytes. */
   readonly data: Uint8Array | null;
   /** The data as UTF-8; `''` when it is null. */
   text(): string;
 }
 
-/** What `history` resolves with. */
+/** The result of `history`. */
 export interface ZnodeHistory extends ReadResult {
-  /** The newest first. Of several changes by one transaction it has the last. */
+  /**
+   * Newest first. If a transaction changed the znode several times, only its last change is listed.
+   */
   readonly versions: readonly ZnodeVersion[];
-  /** Older ones remain: ask again with a later `limit`, or with `until`. */
+  /** True if there are older versions. Call again with a higher `limit`, or with `until`. */
   readonly more: boolean;
-  /** Every change after this zxid is remembered. */
+  /** The change history contains every change after this zxid. */
   readonly rememberedAfter: bigint;
 }

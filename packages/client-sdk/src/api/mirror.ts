@@ -2,36 +2,39 @@ import type { Stat } from './results.js';
 
 /** Options of {@link Calls.mirror}. */
 export interface MirrorOptions {
-  /** Ends the mirror, also before it is complete. */
+  /** Closes the mirror, even while its initial copy is still loading. */
   readonly signal?: AbortSignal | undefined;
 }
 
 /** A znode in a mirror. */
 export interface MirrorNode {
   readonly path: string;
-  /** Null and empty are different. Do not change the bytes: they belong to the mirror. */
+  /** Null is distinct from empty data. Do not modify the bytes: the mirror owns them. */
   readonly data: Uint8Array | null;
   /** The data as UTF-8; `''` when it is null. */
   text(): string;
   /**
-   * The stat at the last change of this znode itself. Creating a child does not update
-   * `numChildren`, `cversion` and `pzxid` here.
+   * The stat as of the last change to this znode itself. Creating a child does not update
+   * `numChildren`, `cversion` and `pzxid` in the mirror.
    */
   readonly stat: Stat;
 }
 
-/** What one step changed in a mirror. */
+/** One update of a mirror. */
 export interface MirrorChange {
   readonly zxid: bigint;
-  /** Paths of znodes that were created, changed or deleted. After a reset: of all that differ. */
+  /**
+   * The paths of the znodes that were created, changed or deleted. After a reset, the paths of all
+   * znodes that differ from the previous copy.
+   */
   readonly paths: readonly string[];
 }
 
 /**
- * A copy of a subtree in memory. It always shows the whole state at one zxid: the changes of one
- * write or transaction appear together. It lags behind the cluster by the time that an event takes;
- * `reached` waits for a zxid. It continues through lost connections and elections, and never goes
- * back in time, unless the data itself is replaced.
+ * An in-memory copy of a subtree that a watch keeps up to date. It always shows the complete state
+ * at one zxid: the changes of one write or transaction appear together. It lags behind the cluster
+ * by the time it takes to deliver an event; use `reached` to wait for a zxid. It survives lost
+ * connections and elections, and never goes back in time unless the cluster's data are replaced.
  *
  * @example
  * ```ts
@@ -46,29 +49,29 @@ export interface MirrorChange {
  */
 export interface Mirror extends AsyncDisposable {
   readonly path: string;
-  /** What it is a picture of. */
+  /** The zxid of the state that the mirror shows. */
   readonly zxid: bigint;
-  /** Number of znodes, with the one at the top. */
+  /** The number of znodes, including the root of the subtree. */
   readonly size: number;
   /**
-   * Returns a znode, or undefined when there is none.
+   * Returns a znode, or undefined if it does not exist.
    *
-   * @param path - The whole path, as for the client.
+   * @param path - The absolute path, as you would pass it to the client.
    */
   get(path: string): MirrorNode | undefined;
-  /** Returns the names of a znode's children, in order. */
+  /** Returns the sorted names of a znode's children. */
   children(path: string): readonly string[];
   /** Iterates all znodes, in no particular order. */
   nodes(): Iterable<MirrorNode>;
   /**
    * Resolves once the mirror shows this zxid or a later one.
    *
-   * @throws {@link ZklError} when the mirror ends before.
+   * @throws {@link ZklError} if the mirror is closed or fails first.
    */
   reached(zxid: bigint): Promise<void>;
-  /** Calls back after every step, when the mirror shows it. Returns a function that stops it. */
+  /** Calls `callback` after each update has been applied. Returns a function that unsubscribes. */
   onChange(callback: (change: MirrorChange) => void): () => void;
-  /** Aborted when the mirror ends and is no longer updated. The reason tells why. */
+  /** Aborted when the mirror stops being updated. The signal's `reason` gives the cause. */
   readonly signal: AbortSignal;
   close(): Promise<void>;
 }

@@ -2,13 +2,13 @@ import type { ChildrenOptions } from './call-options.js';
 import type { ChildrenPage, GetResult, ReadResult, Stat } from './results.js';
 import type { ZklError } from './zkl-error.js';
 
-/** One read of a multi-read: exactly one of the three. */
+/** One read of a multi-read. Set exactly one of `get`, `exists` and `children`. */
 export type MultiReadItem =
   | { readonly get: string }
   | { readonly exists: string }
   | ({ readonly children: string } & Pick<ChildrenOptions, 'startAfter' | 'withStat' | 'withData' | 'pageSize'>);
 
-/** What one read of a multi-read came to. */
+/** The result of one read of a multi-read. */
 export type MultiReadAnswer<I extends MultiReadItem> =
   | (I extends { readonly get: string }
       ? { readonly kind: 'node'; readonly node: GetResult }
@@ -17,7 +17,7 @@ export type MultiReadAnswer<I extends MultiReadItem> =
         : { readonly kind: 'children'; readonly page: ChildrenPage })
   | { readonly kind: 'failed'; readonly error: ZklError };
 
-/** What `multiRead` resolves with: the answers, in the order of the reads, all of one state. */
+/** The result of `multiRead`: one entry per read, in order, all read at the same zxid. */
 export interface MultiReadResult<R extends readonly MultiReadItem[]> extends ReadResult {
   readonly answers: { readonly [K in keyof R]: MultiReadAnswer<R[K]> };
 }

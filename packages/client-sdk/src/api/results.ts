@@ -7,18 +7,18 @@ export interface Stat {
   /** The zxid that last created or deleted a child. */
   readonly pzxid: bigint;
   /**
-   * When it was created: milliseconds since 1970 on the leader's wall clock, as from `Date.now()`.
+   * The creation time, in milliseconds since 1970 on the leader's wall clock (like `Date.now()`).
    */
   readonly ctime: number;
-  /** When its data last changed: milliseconds since 1970 on the leader's wall clock. */
+  /** The time of the last data change, in milliseconds since 1970 on the leader's wall clock. */
   readonly mtime: number;
-  /** How often the data changed since the znode was created. */
+  /** The number of data changes since the znode was created. */
   readonly version: number;
-  /** How often children were created or deleted. */
+  /** The number of times that a child was created or deleted. */
   readonly cversion: number;
-  /** How often the access control list changed. */
+  /** The number of changes to the access control list. */
   readonly aversion: number;
-  /** The session that owns an ephemeral znode; 0n for all others. */
+  /** The id of the session that owns an ephemeral znode; 0n for other znodes. */
   readonly ephemeralOwner: bigint;
   /** The length of the data, in bytes. */
   readonly dataLength: number;
@@ -28,81 +28,82 @@ export interface Stat {
 /** A committed write: it is durable on a quorum, and every later linearizable read sees it. */
 export interface WriteResult {
   /**
-   * The place of the write in the order of all writes: epoch in the upper 32 bits, counter in the
-   * lower.
+   * The position of the write in the total order of writes: the epoch in the upper 32 bits, and a
+   * counter in the lower 32 bits.
    */
   readonly zxid: bigint;
-  /** The server that answered. */
+  /** The server that responded. */
   readonly serverId: number;
-  /** The leader, as that server knows it; 0 when it knows none. */
+  /** The leader according to that server; 0 if it knows of none. */
   readonly leaderId: number;
 }
 
-/** What `create` resolves with. */
+/** The result of `create`. */
 export interface CreateResult extends WriteResult {
-  /** The full path, with the number of a sequential znode. */
+  /** The full path, including the sequence number of a sequential znode. */
   readonly path: string;
   readonly stat: Stat;
   /**
-   * False when the znode existed already and `ifAbsent` was given. Path and stat are then those of
-   * that znode.
+   * False if `ifAbsent` was set and the znode already existed. `path` and `stat` then describe the
+   * existing znode.
    */
   readonly created: boolean;
 }
 
-/** What `deleteRecursive` resolves with. */
+/** The result of `deleteRecursive`. */
 export interface DeleteRecursiveResult extends WriteResult {
-  /** Number of znodes removed, with the one at the top. */
+  /** The number of deleted znodes, including the root of the subtree. */
   readonly deleted: number;
 }
 
-/** What `set` resolves with. */
+/** The result of `set`. */
 export interface SetResult extends WriteResult {
   readonly stat: Stat;
 }
 
 /** Where and when a read was served. */
 export interface ReadResult {
-  /** The last zxid applied on the server that answered, when it read. */
+  /** The last zxid that the responding server had applied when it served the read. */
   readonly zxid: bigint;
-  /** The server that answered. */
+  /** The server that responded. */
   readonly serverId: number;
-  /** The leader that it knows of; 0 when none. */
+  /** The leader according to that server; 0 if it knows of none. */
   readonly leaderId: number;
 }
 
-/** What `count` resolves with. */
+/** The result of `count`. */
 export interface CountResult extends ReadResult {
-  /** Number of znodes below the znode. */
+  /** The number of descendants of the znode. */
   readonly count: number;
 }
 
 /**
- * Bounds of a subtree, with the znode at its top. A bound that is left out does not apply. Beyond a
- * soft bound the server warns, beyond a hard one it refuses writes.
+ * Limits on a subtree, including its root znode. An omitted limit does not apply. A write that
+ * would exceed a hard limit is rejected with `QUOTA_EXCEEDED`. Soft limits are only stored and
+ * reported: servers do not compare usage against them.
  */
 export interface Quota {
-  /** Number of znodes. */
+  /** Limits on the number of znodes. */
   readonly countSoft?: number | undefined;
   readonly countHard?: number | undefined;
-  /** Bytes of data. */
+  /** Limits on the total size of the znodes' data, in bytes. */
   readonly bytesSoft?: number | undefined;
   readonly bytesHard?: number | undefined;
 }
 
-/** What `quota` resolves with. */
+/** The result of `quota`. */
 export interface QuotaResult extends ReadResult {
-  /** Undefined when the path has no quota. Then nothing is counted. */
+  /** Undefined if the path has no quota, in which case usage is not tracked. */
   readonly quota: Quota | undefined;
-  /** Znodes of the subtree at present. */
+  /** The current number of znodes in the subtree. */
   readonly count: number;
-  /** Bytes of their data. */
+  /** The current total size of their data, in bytes. */
   readonly bytes: number;
 }
 
-/** What `get` resolves with. */
+/** The result of `get`. */
 export interface GetResult extends ReadResult {
-  /** The data. Null and empty are different. The bytes belong to the caller. */
+  /** The data. Null is distinct from empty data. The caller owns the bytes. */
   readonly data: Uint8Array | null;
   /** The data as UTF-8; `''` when it is null. Ill-formed bytes become U+FFFD. */
   text(): string;
@@ -115,53 +116,53 @@ export interface Child {
   readonly name: string;
   /** The full path. */
   readonly path: string;
-  /** Present when asked for by `withStat`. */
+  /** Present if `withStat` was set. */
   readonly stat?: Stat;
-  /** Present when asked for by `withData`; null and empty are different. */
+  /** Present if `withData` was set. Null is distinct from empty data. */
   readonly data?: Uint8Array | null;
 }
 
 /** One page of children. It shows one consistent state of the parent. */
 export interface ChildrenPage extends ReadResult {
-  /** In the order of their names' UTF-8 bytes. */
+  /** Sorted by the UTF-8 bytes of their names. */
   readonly children: readonly Child[];
   /**
-   * True when more names remain. Ask again with `startAfter`, and with the zxid of this page as
-   * `atLeast`.
+   * True if there are more children. Call again with the last name as `startAfter`, and with this
+   * page's zxid as `atLeast`.
    */
   readonly more: boolean;
   /** The parent's own stat. */
   readonly stat: Stat;
 }
 
-/** What `register.write` resolves with. */
+/** The result of `register.write`. */
 export interface RegisterWriteResult extends WriteResult {
   /** The register's version after the write: 1 for the first. */
   readonly version: number;
 }
 
-/** What `register.read` resolves with. */
+/** The result of `register.read`. */
 export interface RegisterReadResult extends ReadResult {
-  /** Null while nothing was ever written. The bytes belong to the caller. */
+  /** Null if the register has never been written. The caller owns the bytes. */
   readonly value: Uint8Array | null;
-  /** The value as UTF-8; `''` while nothing was ever written. */
+  /** The value as UTF-8; `''` if the register has never been written. */
   text(): string;
-  /** 0 while nothing was ever written. */
+  /** 0 if the register has never been written. */
   readonly version: number;
-  /** The zxid of the write that is read; 0n while nothing was ever written. */
+  /** The zxid of the write that set the value; 0n if the register has never been written. */
   readonly mzxid: bigint;
-  /** How many guesses there were. */
+  /** The total number of guesses. */
   readonly guesses: bigint;
-  /** How many of them were right. */
+  /** The number of guesses that matched. */
   readonly hits: bigint;
 }
 
-/** What `register.guess` resolves with. */
+/** The result of `register.guess`. */
 export interface RegisterGuessResult extends WriteResult {
   /** Whether the guess equals the value committed at that point of the log. */
   readonly matched: boolean;
-  /** The leader that ordered it. */
+  /** The leader that ordered the guess. */
   readonly leaderId: number;
-  /** The version of the value that it was held against; 0 when there was none. */
+  /** The version of the value that the guess was compared with; 0 if there was no value. */
   readonly version: number;
 }

@@ -4,19 +4,20 @@ import type { CallOptions } from './call-options.js';
 /** Options of {@link Client.session}. */
 export interface SessionOptions extends CallOptions {
   /**
-   * After how long without a sign of life the session expires, in milliseconds: 1 to 86,400,000.
-   * The server grants the nearest timeout within its bounds (500 to 120,000 by default). Default:
-   * 10,000. Here `timeoutMs` is not the deadline of the call.
+   * The session timeout in milliseconds: 1 to 86,400,000. Default: 10,000. The session expires if
+   * the cluster receives no heartbeat for this long. The server clamps the value to its own range
+   * (500 to 120,000 by default). Unlike in other calls, `timeoutMs` is not the call's deadline.
    */
   readonly timeoutMs?: number | undefined;
   /**
-   * The session ends as soon as this process does, killed or not: what it owned is free after some
-   * milliseconds, and not after the timeout. Default: false.
+   * Expires the session as soon as its connection closes, for example because this process exits or
+   * is killed. Its ephemeral znodes and locks are then released within milliseconds instead of
+   * after the session timeout. Default: false.
    *
-   * The price: whatever cuts the connection (a proxy that restarts, say) ends the session as well,
-   * though this process lives. Until it hears of that, two may believe that they hold a lock, so
-   * have its token checked. In browsers, with `stream: false` and over HTTP/2 the session lives
-   * until its timeout all the same.
+   * The trade-off: anything that breaks the connection, such as a proxy restart, also expires the
+   * session while this process is still running. Until the client notices, two processes may both
+   * believe that they hold a lock, so check fencing tokens. The option has no effect in browsers,
+   * with `stream: false`, or over HTTP/2: there the session lasts until its timeout.
    */
   readonly endsWithConnection?: boolean | undefined;
 }
@@ -24,24 +25,26 @@ export interface SessionOptions extends CallOptions {
 /**
  * The state of a session.
  *
- * - `connected`: the cluster has confirmed the session lately, and a stream is open.
- * - `suspended`: the stream was lost, and no other one is open yet. The session is alive, and may
- *   be connected again before it expires.
- * - `expired`: it has ended, or may have: its ephemeral znodes are gone, or will be. For good.
- * - `closed`: it was closed here, for good.
+ * - `connected`: a stream is open, and the cluster has recently confirmed the session.
+ * - `suspended`: the stream was lost and has not been replaced yet. The session is still valid, and
+ *   may reconnect before it expires.
+ * - `expired`: the session has expired or may have. Its ephemeral znodes are deleted, or soon will
+ *   be. This state is final.
+ * - `closed`: the application closed the session. This state is final.
  */
 export type SessionState = 'connected' | 'suspended' | 'expired' | 'closed';
 
 /**
- * A session. It can own ephemeral znodes, and has all the calls of a client, on a stream of its
- * own. It keeps itself alive, and moves to another server when it must. It ends when it is closed,
- * or when the cluster heard nothing of it for its timeout.
+ * A session owns ephemeral znodes, much like a lease in etcd. It has all the calls of a client, and
+ * sends them on its own stream. It sends heartbeats automatically, and reconnects to another server
+ * when needed. It lasts until it is closed, or until the cluster has received no heartbeat for the
+ * session timeout.
  *
- * It **expires at the client before it can expire at the cluster**. The client counts from when it
- * *sent* the last sign of life that the leader has confirmed, on a clock that never jumps, and
- * gives up 5 % of the timeout earlier. So whoever looks at `signal` or `state` knows in time. Both
- * look at the clock when they are read, so that a process that was frozen knows as soon as it goes
- * on.
+ * A session **expires on the client before it can expire in the cluster**. The client measures the
+ * timeout on a monotonic clock from when it *sent* the last heartbeat that the leader confirmed,
+ * and subtracts a safety margin of 5 %. Code that checks `signal` or `state` therefore learns of
+ * the expiry in time. Both properties check the clock when they are read, so a process that was
+ * paused sees the expiry as soon as it resumes.
  *
  * @example
  * ```ts
@@ -55,33 +58,34 @@ export type SessionState = 'connected' | 'suspended' | 'expired' | 'closed';
  */
 export interface Session extends Calls, AsyncDisposable {
   /**
-   * The zxid that created the session: unique for ever, and the `stat.ephemeralOwner` of its
-   * znodes.
+   * The session id, which is the zxid that created the session. It is never reused, and appears as
+   * `stat.ephemeralOwner` of the session's znodes.
    */
   readonly id: bigint;
   /** The timeout that the server granted, in milliseconds. */
   readonly timeoutMs: number;
   readonly state: SessionState;
   /**
-   * Aborted when the session is `expired` or `closed`, before the cluster gives what it owned to
-   * anybody else. The reason is a {@link ZklError}.
+   * Aborted when the session becomes `expired` or `closed`, before the cluster can give its znodes
+   * and locks to another session. The reason is a {@link ZklError}.
    */
   readonly signal: AbortSignal;
   /**
-   * Iterates the states as they change, beginning with the present one, and ends after the last
-   * one. States that come and go between two steps are left out.
+   * Yields the current state and then each change, and finishes after `expired` or `closed`. A
+   * state that has already passed when the loop asks for the next value is skipped.
    */
   states(): AsyncIterable<SessionState>;
-  /** Calls back with every change of the state, in order. Returns a function that stops it. */
+  /** Calls `callback` on every state change, in order. Returns a function that unsubscribes. */
   onState(callback: (state: SessionState) => void): () => void;
   /**
-   * Milliseconds until the session expires, if nothing is confirmed from now on. 0 when it has
-   * ended.
+   * Milliseconds until the session expires if no further heartbeat is confirmed. 0 once the session
+   * is expired or closed.
    */
   readonly remainingMs: number;
   /**
-   * Ends the session. Its ephemeral znodes go at once, in one zxid. If the cluster cannot be
-   * reached they go at the timeout. Closing it again does nothing.
+   * Closes the session. Its ephemeral znodes are deleted immediately, all at one zxid. If the
+   * cluster cannot be reached, they are deleted when the session times out. Closing a closed
+   * session has no effect.
    */
   close(options?: CallOptions): Promise<void>;
 }

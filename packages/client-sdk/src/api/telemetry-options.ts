@@ -1,10 +1,11 @@
 import type { Telemetry } from '@zkl/wire';
 
-/** Where the spans and metrics of a client go: see docs/operating/telemetry.md. */
+/** The destination of a client's spans and metrics: see docs/operating/telemetry.md. */
 export interface TelemetryOptions extends Telemetry {
   /**
-   * Is asked before each span, in the caller's context; false makes none. That costs less than a
-   * span which the tracer's sampler drops. Metrics are not affected. Default: always true.
+   * Called before each span, in the caller's context; if it returns false, no span is created. This
+   * is cheaper than creating a span that the tracer's sampler then drops. Metrics are not affected.
+   * Default: always true.
    */
   readonly shouldTrace?: (() => boolean) | undefined;
 }

@@ -6,25 +6,25 @@ import type { ErrorCode } from '@zkl/wire';
 
 /** Options of a create within a transaction. */
 export interface TransactionCreateOptions extends CreateModeOptions {
-  /** Accept a znode that exists already instead of failing with `NODE_EXISTS`. Default: false. */
+  /** Succeed if the znode already exists, instead of failing with `NODE_EXISTS`. Default: false. */
   readonly ifAbsent?: boolean | undefined;
 }
 
-/** What one comparison of a transaction asks: exactly one field. */
+/** One comparison of a transaction. Set exactly one field. */
 export type Condition =
   | { readonly version: number | Relation<number> }
   | { readonly cversion: number | Relation<number> }
   | { readonly czxid: bigint | Relation<bigint> }
   | { readonly mzxid: bigint | Relation<bigint> }
-  /** Bytes in their order; null is before empty, and equal to nothing else. */
+  /** Compared byte by byte. Null sorts before empty data, and equals only null. */
   | { readonly value: DataInput | Relation<DataInput> }
   | { readonly exists: boolean };
 
-/** `['<', 3]`: the field of the znode is less than 3. A value without an operator means `=`. */
+/** An operator and an operand: `['<', 3]` means "less than 3". A bare value means `=`. */
 export type Relation<T> = readonly ['=' | '!=' | '<' | '>', T];
 
 /**
- * The steps of one branch of a transaction. Each step sees what the steps before it did. All
+ * The steps of one branch of a transaction. Each step sees the effects of the preceding steps. All
  * methods return the builder.
  */
 export interface TransactionSteps<Self> {
@@ -33,18 +33,18 @@ export interface TransactionSteps<Self> {
   delete(path: string, options?: { readonly version?: number | undefined }): Self;
   deleteRecursive(path: string, options?: { readonly version?: number | undefined }): Self;
   /**
-   * Fails the transaction unless the znode has this version (`BAD_VERSION`). Without a version:
-   * unless it exists (`NO_NODE`).
+   * Fails the transaction with `BAD_VERSION` unless the znode has this version. Without a version,
+   * it only checks that the znode exists (`NO_NODE`).
    */
   check(path: string, version?: number): Self;
   /** Fails the transaction if the znode exists (`NODE_EXISTS`). */
   checkAbsent(path: string): Self;
   /**
-   * Reads data and stat as the steps before have left them. Fails the transaction when there is no
-   * such znode.
+   * Reads the data and stat, including the effects of the preceding steps. Fails the transaction if
+   * the znode does not exist.
    */
   get(path: string): Self;
-  /** Reads the stat as the steps before have left it. A missing znode is not a failure. */
+  /** Reads the stat, including the effects of the preceding steps. The znode need not exist. */
   exists(path: string): Self;
 }
 
@@ -55,26 +55,28 @@ export type StepResult =
   | { readonly kind: 'deleted'; readonly deleted: number }
   | { readonly kind: 'got'; readonly data: Uint8Array | null; readonly stat: Stat; text(): string }
   | { readonly kind: 'existed'; readonly stat: Stat | undefined }
-  /** A check that held, or a step before one that failed. */
+  /** A check that passed, or any step that precedes a failed step. */
   | { readonly kind: 'ok' }
-  /** The step that failed; `RUNTIME_INCONSISTENCY` for those after it. */
+  /** The step that failed. The steps after it have the code `RUNTIME_INCONSISTENCY`. */
   | { readonly kind: 'failed'; readonly code: ErrorCode; readonly path: string | undefined };
 
 /** The result of a transaction. */
 export interface TransactionResult extends WriteResult {
   /** Which branch was executed. */
   readonly branch: 'then' | 'else';
-  /** True when every step of the branch took effect. False when one failed, and none did. */
+  /**
+   * True if every step of the branch was applied. False if a step failed: then none was applied.
+   */
   readonly committed: boolean;
   /** One result for each step of the branch, in order. */
   readonly results: readonly StepResult[];
 }
 
 /**
- * Several steps as one write, at one zxid: all of them take effect, or none does. With `when` it
- * chooses between two branches: if all comparisons hold, the steps that follow are executed
- * (`then`), otherwise those after `otherwise` (`else`). A transaction without steps succeeds. A
- * builder can be sent once.
+ * Applies several steps atomically, at one zxid. With `when`, the transaction has two branches,
+ * like etcd's `Txn`: if all comparisons are true, the steps before `otherwise` run (`then`); if
+ * not, the steps after `otherwise` run (`else`). A transaction without steps succeeds. A builder
+ * can be sent only once.
  *
  * @example
  * ```ts
@@ -94,23 +96,24 @@ export interface TransactionResult extends WriteResult {
  */
 export interface Transaction extends TransactionSteps<Transaction> {
   /**
-   * Adds a comparison with the state of a znode before the transaction. For a znode that does not
-   * exist, only `exists` can hold.
+   * Adds a comparison against the state of a znode before the transaction. If the znode does not
+   * exist, every comparison other than `exists` is false.
    */
   when(path: string, condition: Condition): Transaction;
-  /** Begins the steps of the other branch. It can be called once. */
+  /** Starts the `else` branch. Can be called only once. */
   otherwise(): Transaction;
   /**
-   * Sends the transaction. Resolves when it is committed. It is applied exactly once.
+   * Sends the transaction, and resolves when it is committed. It is applied exactly once.
    *
-   * @throws {@link ZklError} the failure of the first step that failed, and then no step took
-   *   effect; and the errors of every call.
+   * @throws {@link ZklError} the error of the first failed step, in which case no step was applied;
+   *   and the common errors.
    */
   commit(options?: CallOptions): Promise<TransactionResult>;
   /**
-   * Does the same as `commit`, but reports a failed step in the result (`committed: false`).
+   * Like `commit`, but reports a failed step in the result (`committed: false`) instead of
+   * throwing.
    *
-   * @throws {@link ZklError} the errors of every call.
+   * @throws {@link ZklError} the common errors.
    */
   run(options?: CallOptions): Promise<TransactionResult>;
 }

@@ -11,54 +11,57 @@ export interface WatchOptions {
    * - `subtree`: the znode and everything below it.
    */
   readonly scope?: WatchScope | undefined;
-  /** Only changes of these types. Default: all. */
+  /** Report only changes of these types. Default: all. */
   readonly types?: readonly ChangeType[] | undefined;
   /**
-   * Only changes after this zxid, such as `watch.zxid` of an earlier watch, also of another
-   * process. Default: changes from now on (see `ready`).
+   * Report changes after this zxid, such as `watch.zxid` of an earlier watch, which may have run in
+   * another process. Default: changes from the time the watch is registered (see `ready`).
    */
   readonly from?: bigint | undefined;
-  /** Whether events have the new data. Default: false. */
+  /** Include the new data in events. Default: false. */
   readonly data?: boolean | undefined;
   /**
-   * Whether events have the stat: that after the change, and for a deleted znode the last one.
+   * Include the stat in events: the stat after the change, or the last stat of a deleted znode.
    * Default: false.
    */
   readonly stat?: boolean | undefined;
-  /** Whether events have the data before the change. Default: false. */
+  /** Include the data from before the change in events. Default: false. */
   readonly previousData?: boolean | undefined;
-  /** Begin with a `reset` that has the present state. Default: false. */
+  /** Start with a `reset` event that contains the current state. Default: false. */
   readonly snapshot?: boolean | undefined;
   /**
-   * Events that wait here for a slow consumer, at most: 1 to 1,000,000. Default: 10,000. With more,
-   * the client takes the watch off the server, and puts it back where it was when half of them are
-   * consumed.
+   * The maximum number of events that the client buffers for a slow consumer: 1 to 1,000,000.
+   * Default: 10,000. When the buffer is full, the client cancels the watch on the server, and
+   * resumes it from the same position once half of the buffer has been consumed.
    */
   readonly bufferMax?: number | undefined;
   /**
-   * Ends the watch. The consumer still gets the events that were there. Then a loop ends normally,
-   * and `forEach` rejects with `ABORTED`.
+   * Stops the watch. The consumer still receives the buffered events. After that a `for await` loop
+   * finishes normally, and `forEach` rejects with `ABORTED`.
    */
   readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * A znode was created or deleted, or its data was set. Watches of one client that hear of the same
- * change get the same object: copy `data` before you change it.
+ * A znode was created or deleted, or its data was set. Watches of one client that receive the same
+ * change share one event object, so copy `data` before you modify it.
  */
 export interface ChangeEvent {
   readonly type: ChangeType;
   readonly path: string;
   /**
-   * The place of the change in the order of all writes. Events of one write or transaction share
-   * it.
+   * The position of the change in the total order of writes. All events of one write or transaction
+   * have the same zxid.
    */
   readonly zxid: bigint;
-  /** Present when it was asked for. */
+  /** Present if the watch has the option `stat`. */
   readonly stat?: Stat;
-  /** Present when it was asked for, except for a deleted znode. Null and empty are different. */
+  /**
+   * Present if the watch has the option `data`, except for a deleted znode. Null is distinct from
+   * empty data.
+   */
   readonly data?: Uint8Array | null;
-  /** Present when it was asked for, except for a created znode. */
+  /** Present if the watch has the option `previousData`, except for a created znode. */
   readonly previousData?: Uint8Array | null;
 }
 
@@ -66,24 +69,24 @@ export interface ChangeEvent {
 export interface SnapshotNode {
   readonly path: string;
   readonly stat: Stat;
-  /** Present when asked for by `data`. */
+  /** Present if the watch has the option `data`. */
   readonly data?: Uint8Array | null;
 }
 
 /**
- * The whole state of the scope, when the changes since the last event are not known. Events after
- * its zxid follow.
+ * A snapshot of the watched scope. It is sent on request, or when the individual changes since the
+ * last event are unavailable. Changes after its zxid follow as ordinary events.
  */
 export interface ResetEvent {
   readonly type: 'reset';
   /**
-   * Why the state comes instead of changes.
+   * Why the watch reports a snapshot instead of changes.
    *
-   * - `requested`: the watch asked for it with `snapshot`.
-   * - `historyGone`: no server has the changes any more.
-   * - `tooSlow`: the server could not wait any longer.
-   * - `otherHistory`: the data was replaced, or restored from a backup. Earlier zxids have nothing
-   *   to do with it.
+   * - `requested`: the watch has the option `snapshot`.
+   * - `historyGone`: the missed changes have dropped out of the change history of every server.
+   * - `tooSlow`: the client fell so far behind that the server stopped buffering events for it.
+   * - `otherHistory`: the cluster's data were replaced or restored from a backup. Earlier zxids are
+   *   not comparable with the new ones.
    */
   readonly reason: 'requested' | 'historyGone' | 'tooSlow' | 'otherHistory';
   readonly zxid: bigint;
@@ -104,8 +107,9 @@ export interface ReadyOptions {
 export type WatchEvent = ChangeEvent | ResetEvent;
 
 /**
- * One step of a watch: everything that one write or transaction changed within the scope, in order;
- * or a reset; or a mark that everything up to its zxid was reported.
+ * One step of a watch: all changes that one write or transaction made within the scope, in order;
+ * or a reset; or a progress notification, which says that all changes up to its zxid have been
+ * reported.
  */
 export type WatchStep =
   | { readonly kind: 'events'; readonly zxid: bigint; readonly events: readonly ChangeEvent[] }
@@ -113,53 +117,60 @@ export type WatchStep =
   | { readonly kind: 'progress'; readonly zxid: bigint };
 
 /**
- * The changes of a scope, each exactly once and in order, for as long as somebody consumes them. It
- * continues where it was after lost connections, dead servers and elections. When changes can no
- * longer be told it reports a `reset`, and never leaves them out silently. Every event comes before
- * any reply of the same client that shows the change.
+ * A persistent watch: it reports each change in its scope exactly once and in order, for as long as
+ * it is consumed. It resumes from its position after lost connections, server failures and
+ * elections. If missed changes are no longer available, it reports a `reset`; it never skips
+ * changes silently.
  *
- * A watch has one consumer: iteration, `forEach` or `steps`. It begins when it is first consumed,
- * or by `ready`. Leaving the loop ends it.
+ * On a streaming connection (the default in Node.js), an event arrives before any response to the
+ * same client that reflects the change. In browsers and with `stream: false`, the response may
+ * arrive first.
  *
- * A loop ends without an error when the program ends the watch: by its signal, or by closing its
- * session or client. Any other end is thrown, such as `SESSION_EXPIRED` or a refusal, and so is
- * `CLIENT_CLOSED` when it begins on a closed client.
+ * A watch has a single consumer: a `for await` loop, `forEach` or `steps`. It starts when it is
+ * first consumed, or when `ready` is called. Leaving the loop stops it.
+ *
+ * A loop finishes without an error if the application stops the watch, by aborting its signal or by
+ * closing its session or client. In every other case the loop throws, for example `SESSION_EXPIRED`
+ * or a server's error. Starting a watch on a closed client throws `CLIENT_CLOSED`.
  */
 export interface Watch extends AsyncIterable<WatchEvent> {
   /**
-   * Everything up to this zxid was handed to the consumer; 0n at first. Pass it as `from` to go on
-   * from there later.
+   * All changes up to this zxid have been delivered to the consumer; initially 0n. Pass it as
+   * `from` to resume from this position later.
    */
   readonly zxid: bigint;
   /**
-   * Begins the watch. Resolves once a server watches, with the zxid after which every change will
-   * be reported (or `from`).
+   * Starts the watch. Resolves once a server has registered it, with the zxid after which every
+   * change will be reported (`from`, if that was given).
    *
-   * Rejects when no server does in time, with what stood in the way. That ends the watch, unless
-   * somebody consumes it already: then it goes on trying, and may be asked again.
+   * If no server registers the watch in time, it rejects with the last failure. That stops the
+   * watch, unless it already has a consumer: then the watch keeps retrying, and `ready` can be
+   * called again.
    */
   ready(options?: ReadyOptions): Promise<bigint>;
   /**
-   * Calls a function with each event, in order, as `AsyncIterator.prototype.forEach` does. It costs
-   * a fraction of iterating where many watches hear of the same changes.
+   * Calls `listener` with each event, in order, like `AsyncIterator.prototype.forEach`. This is
+   * much cheaper than iterating when many watches receive the same changes.
    *
-   * A listener that returns nothing is called from where the event arrived, so long work in it
-   * holds up the whole client. One that returns a promise gets the next event when that has
-   * resolved; other events wait, up to `bufferMax`. The listener may end this watch (by its signal)
-   * and others, and begin new ones. It is never called from within `forEach` itself.
+   * A listener that returns nothing is called synchronously as the event arrives, so slow work in
+   * it delays the whole client. If the listener returns a promise, the next event is delivered
+   * after the promise resolves, and up to `bufferMax` events are buffered meanwhile. The listener
+   * may stop this watch (through its signal) or other watches, and may start new ones. It is never
+   * called synchronously from `forEach` itself.
    *
-   * @returns A promise that rejects when the watch has ended, after the last event: with `ABORTED`
-   *   by the signal, `CLIENT_CLOSED` by the end of the client, the error that ended the watch, or
-   *   what the listener threw. An end that the program wanted does not end the process when nobody
-   *   waits for the promise. It rejects with {@link BadArgumentsError} when the watch already has a
-   *   consumer, or the listener is no function.
+   * @returns A promise that settles after the last event. It resolves if `close` stopped the watch.
+   *   Otherwise it rejects: with `ABORTED` if the signal was aborted, `CLIENT_CLOSED` if the client
+   *   was closed, the error that stopped the watch, or the listener's exception. A stop that the
+   *   application requested does not cause an unhandled rejection if the promise is ignored. It
+   *   rejects with {@link BadArgumentsError} if the watch already has a consumer, or if `listener`
+   *   is not a function.
    */
   forEach(listener: (event: WatchEvent) => void | PromiseLike<void>): Promise<void>;
-  /** Iterates the same by steps, with progress marks. */
+  /** Iterates the same changes grouped by write, together with progress notifications. */
   steps(): AsyncIterable<WatchStep>;
   /**
-   * Ends the watch, without a signal. Its consumer still gets what has arrived. Then a loop ends,
-   * and `forEach` resolves.
+   * Stops the watch without the need for a signal. The consumer still receives the buffered events.
+   * After that a loop finishes, and `forEach` resolves.
    */
   close(): void;
 }

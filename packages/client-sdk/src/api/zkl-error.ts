@@ -1,15 +1,15 @@
 import type { ErrorOutcome, ZklErrorCode } from './error-code.js';
 
 /**
- * Shared by every copy of this package in a process (ESM beside CommonJS, two versions), where
- * `instanceof` is not.
+ * Marks a ZklError. A registered symbol is shared by all copies of this package in a process (ESM
+ * and CommonJS, or two versions), whereas `instanceof` only recognises errors of one copy.
  */
 const brand = Symbol.for('@zkl/client-sdk/ZklError');
 
-/** What a {@link ZklError} is made of. */
+/** The constructor argument of {@link ZklError}. */
 export interface ZklErrorInit {
   readonly code: ZklErrorCode;
-  /** What happened, in one sentence, without the outcome: the constructor adds it. */
+  /** What happened, in one sentence. The constructor appends the outcome. */
   readonly message: string;
   readonly outcome: ErrorOutcome;
   /** Default: false. */
@@ -18,14 +18,15 @@ export interface ZklErrorInit {
   readonly zxid?: bigint | undefined;
   /** What to do, in one sentence. */
   readonly hint?: string | undefined;
-  /** How often the request was sent. Default: 0. */
+  /** The number of times that the request was sent. Default: 0. */
   readonly attempts?: number | undefined;
   readonly cause?: unknown;
 }
 
 /**
- * Every error that this package throws. Tell errors apart by {@link ZklError.code}, with {@link
- * isZklError}, or with the subclasses, and never by the message.
+ * The base class of all errors that this package throws. Distinguish errors by
+ * {@link ZklError.code}, with {@link isZklError}, or by subclass. Do not match on the message,
+ * which may change.
  *
  * @example
  * ```ts
@@ -41,20 +42,19 @@ export interface ZklErrorInit {
  * ```
  */
 export class ZklError extends Error {
-  /** The stable name of what happened. */
+  /** The stable error code. */
   readonly code: ZklErrorCode;
   /** Whether the request took effect. */
   readonly outcome: ErrorOutcome;
   /**
-   * True when the same call may succeed later, unchanged. The client has already retried until the
-   * deadline.
+   * True if the same call may succeed later. The client has already retried it until its deadline.
    */
   readonly retryable: boolean;
   /** The path that the error is about, if any. */
   readonly path: string | undefined;
-  /** The zxid at which a refused write was ordered, if it was. */
+  /** The zxid of a write that was ordered in the log and then rejected; otherwise undefined. */
   readonly zxid: bigint | undefined;
-  /** How often the request was sent to a server. */
+  /** The number of times that the request was sent to a server. */
   readonly attempts: number;
 
   constructor(init: ZklErrorInit) {
@@ -74,8 +74,8 @@ export class ZklError extends Error {
 }
 
 /**
- * For people only: the code, what happened and to which znode, whether it took effect, and what to
- * do, each said once.
+ * Builds the human-readable message from the code, what happened, the path, the outcome and the
+ * hint. A part is left out if the text already contains it.
  */
 function composeMessage(init: ZklErrorInit): string {
   const prefix = `${init.code}: `;
@@ -98,7 +98,7 @@ function withoutFullStop(sentence: string): string {
  * {@link ZklErrorCode} `NO_NODE`: there is no znode at the path (or, for a create, at its parent).
  */
 export class NoNodeError extends ZklError {}
-/** {@link ZklErrorCode} `NODE_EXISTS`: there is a znode at the path already. */
+/** {@link ZklErrorCode} `NODE_EXISTS`: a znode already exists at the path. */
 export class NodeExistsError extends ZklError {}
 /**
  * {@link ZklErrorCode} `BAD_VERSION`: the znode does not have the version that the call expected.
@@ -109,11 +109,11 @@ export class NotEmptyError extends ZklError {}
 /** {@link ZklErrorCode} `BAD_ARGUMENTS`: a path, an option or a value is malformed. */
 export class BadArgumentsError extends ZklError {}
 /**
- * {@link ZklErrorCode} `NO_QUORUM`: until the deadline no majority of servers could order the
- * request.
+ * {@link ZklErrorCode} `NO_QUORUM`: no majority of servers was available to order the request
+ * before its deadline.
  */
 export class NoQuorumError extends ZklError {}
-/** {@link ZklErrorCode} `TIMEOUT`: the deadline passed while the client waited for an answer. */
+/** {@link ZklErrorCode} `TIMEOUT`: the deadline passed while the client waited for a response. */
 export class TimeoutError extends ZklError {}
 /**
  * {@link ZklErrorCode} `ABORTED`: the caller's signal was aborted. The signal's reason is the
@@ -121,12 +121,12 @@ export class TimeoutError extends ZklError {}
  */
 export class AbortedError extends ZklError {}
 /**
- * {@link ZklErrorCode} `CONNECTION_LOSS`: until the deadline no server could be reached, or every
+ * {@link ZklErrorCode} `CONNECTION_LOSS`: no server could be reached before the deadline, or every
  * connection broke.
  */
 export class ConnectionLossError extends ZklError {}
 
-/** The subclass of each code that has one. */
+/** The codes that have a subclass of their own. */
 interface ErrorClasses {
   NO_NODE: NoNodeError;
   NODE_EXISTS: NodeExistsError;
@@ -151,18 +151,18 @@ const classes: ReadonlyMap<string, typeof ZklError> = new Map<keyof ErrorClasses
   ['CONNECTION_LOSS', ConnectionLossError],
 ]);
 
-/** Makes the error of the class that belongs to the code. @internal */
+/** Creates an error of the subclass that belongs to the code. @internal */
 export function makeError(init: ZklErrorInit): ZklError {
   const ErrorClass = classes.get(init.code) ?? ZklError;
   return new ErrorClass(init);
 }
 
 /**
- * Tells whether something caught is a {@link ZklError}, and has this code if one is given. Unlike
- * `instanceof` it also knows errors of another copy of this package.
+ * Checks whether a caught value is a {@link ZklError}, optionally with a given code. Unlike
+ * `instanceof`, it also recognises errors from another copy of this package.
  *
- * @param error - What was caught.
- * @param code - The code that it must have. Default: any.
+ * @param error - The caught value.
+ * @param code - The required code. Default: any.
  */
 export function isZklError(error: unknown): error is ZklError;
 export function isZklError<C extends ZklErrorCode>(error: unknown, code: C): error is ZklError & { readonly code: C };

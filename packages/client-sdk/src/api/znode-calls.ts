@@ -25,33 +25,35 @@ import type {
 import type { Transaction } from './transaction.js';
 import type { Watch, WatchOptions } from './watch.js';
 
-/** The calls of a client, and of a session, but for those of typed znodes. */
+/**
+ * The untyped znode calls of clients and sessions. In addition to the errors listed here, every
+ * call can fail with the common errors: see {@link Client}.
+ */
 export interface ZnodeCalls {
   /**
    * Creates a znode. Resolves when the write is committed.
    *
    * @param path - An absolute path. With `sequential` it is a prefix, which may end with `/`.
-   * @param data - Default: null, which is not the same as empty data.
-   * @throws {@link ZklError} `NODE_EXISTS`, `NO_NODE` (there is no parent), `BAD_ARGUMENTS`,
-   *   `VALUE_TOO_LARGE`, and the errors of every call.
+   * @param data - Default: null, which is distinct from empty data.
+   * @throws {@link ZklError} `NODE_EXISTS`, `NO_NODE` (the parent does not exist), `BAD_ARGUMENTS`,
+   *   `VALUE_TOO_LARGE`, and the common errors.
    */
   create(path: string, data?: DataInput, options?: CreateOptions): Promise<CreateResult>;
   /**
-   * Reads the data and the stat of a znode; with `at`, those that it had at an earlier zxid.
+   * Reads the data and stat of a znode. With `at`, reads them as they were at an earlier zxid.
    *
-   * @throws {@link ZklError} `NO_NODE`, `BAD_ARGUMENTS`, `HISTORY_GONE` (the servers do not
-   * remember   what was there at that zxid), and the errors of every call.
+   * @throws {@link ZklError} `NO_NODE`, `BAD_ARGUMENTS`, `HISTORY_GONE` (`at` is older than the
+   *   servers' change history), and the common errors.
    */
   get(path: string, options?: GetOptions): Promise<GetResult>;
   /**
-   * Reads what a znode held before, the newest first, as far back as the servers remember. They
-   * keep the changes that watches go on from (`limits.historyChangesMax`), in memory: a server that
-   * was
-   * restarted remembers less, and the others are asked then. An earlier value is put back by an
-   * ordinary `set`.
+   * Reads the earlier versions of a znode, newest first, from the servers' change history. This is
+   * the in-memory buffer from which watches resume (`limits.historyChangesMax`). A recently
+   * restarted server has a shorter change history; the client then asks the other servers. To
+   * restore an earlier value, write it with `set`. A path that never existed has no versions.
    *
-   * @throws {@link ZklError} `UNIMPLEMENTED` by servers of earlier releases,
-   * `BAD_ARGUMENTS`, and the   errors of every call. A path that never existed has no versions.
+   * @throws {@link ZklError} `UNIMPLEMENTED` from servers of earlier releases, `BAD_ARGUMENTS`, and
+   *   the common errors.
    *
    * @example
    * ```ts
@@ -59,8 +61,8 @@ export interface ZnodeCalls {
    *
    * await using client = createClient('zkl://127.0.0.1:7001');
    * const { versions } = await client.history('/config');
-   * for (const version of versions) console.log(version.zxid, version.stat?.version,
-   * version.text()); const before = versions[1];
+   * for (const each of versions) console.log(each.zxid, each.stat?.version, each.text());
+   * const before = versions[1];
    * if (before?.stat) await client.set('/config', before.data);
    * ```
    */
@@ -69,65 +71,65 @@ export interface ZnodeCalls {
    * Replaces the data of a znode. Resolves when the write is committed.
    *
    * @throws {@link ZklError} `NO_NODE`, `BAD_VERSION`, `BAD_ARGUMENTS`, `VALUE_TOO_LARGE`, and the
-   *   errors of every call.
+   *   common errors.
    */
   set(path: string, data: DataInput, options?: ConditionalWriteOptions): Promise<SetResult>;
   /**
    * Deletes a znode that has no children. Resolves when the write is committed.
    *
-   * @throws {@link ZklError} `NO_NODE`, `BAD_VERSION`, `NOT_EMPTY`, `BAD_ARGUMENTS`, and the errors
-   *   of every call.
+   * @throws {@link ZklError} `NO_NODE`, `BAD_VERSION`, `NOT_EMPTY`, `BAD_ARGUMENTS`, and the common
+   *   errors.
    */
   delete(path: string, options?: ConditionalWriteOptions): Promise<WriteResult>;
-  /** Reads the stat of a znode. Resolves with undefined when there is no such znode. */
+  /** Reads the stat of a znode. Resolves with undefined if the znode does not exist. */
   exists(path: string, options?: ReadCallOptions): Promise<Stat | undefined>;
   /**
-   * Iterates all children, page after page, in the order of their names' UTF-8 bytes. Each page is
-   * one consistent state, and no page is older than the one before. Children that are created or
-   * deleted meanwhile may be missing. `timeoutMs` is the deadline of each page.
+   * Iterates all children, sorted by the UTF-8 bytes of their names, and fetches them in pages.
+   * Each page is consistent, and no page is older than the previous one. Children that are created
+   * or deleted during the iteration may be missed. `timeoutMs` applies to each page.
    *
-   * @throws {@link ZklError} `NO_NODE` (also when the parent is deleted meanwhile), and the errors
-   *   of every call.
+   * @throws {@link ZklError} `NO_NODE` (also if the parent is deleted during the iteration), and
+   *   the common errors.
    */
   children(path: string, options?: ChildrenOptions): AsyncIterable<Child>;
   /** Reads one page of {@link Calls.children}. */
   listChildren(path: string, options?: ChildrenOptions): Promise<ChildrenPage>;
   /**
-   * Deletes a znode and everything below it in one zxid: all of it or nothing. `version` is that of
-   * the znode at the top.
+   * Deletes a znode and all its descendants atomically, at one zxid. The option `version` applies
+   * to the znode at `path`.
    *
    * @throws {@link ZklError} `NO_NODE`, `BAD_VERSION`, `TOO_MANY_NODES` (more than 100,000 by
-   *   default), and the errors of every call.
+   *   default), and the common errors.
    */
   deleteRecursive(path: string, options?: ConditionalWriteOptions): Promise<DeleteRecursiveResult>;
   /**
-   * Counts the znodes below a znode.
+   * Counts the descendants of a znode.
    *
-   * @throws {@link ZklError} `NO_NODE`, and the errors of every call.
+   * @throws {@link ZklError} `NO_NODE`, and the common errors.
    */
   count(path: string, options?: ReadCallOptions): Promise<CountResult>;
   /**
-   * Reads the quota of a subtree, and what the subtree uses.
+   * Reads the quota of a subtree and its current usage.
    *
-   * @throws {@link ZklError} `NO_NODE`, and the errors of every call.
+   * @throws {@link ZklError} `NO_NODE`, and the common errors.
    */
   quota(path: string, options?: ReadCallOptions): Promise<QuotaResult>;
   /**
-   * Sets the quota of a subtree, or removes it (null). Writes beyond a hard bound reject with
-   * `QUOTA_EXCEEDED`.
+   * Sets the quota of a subtree; null removes it. Writes that would exceed a hard limit reject with
+   * `QUOTA_EXCEEDED`. Soft limits are only stored and reported.
    */
   setQuota(path: string, quota: Quota | null, options?: CallOptions): Promise<WriteResult>;
-  /** Begins a {@link Transaction}. Nothing is sent before its `commit` or `run`. */
+  /** Starts building a {@link Transaction}. Nothing is sent until its `commit` or `run`. */
   transaction(): Transaction;
   /**
-   * Does several reads of the same state, at one zxid. When one of them fails, its answer is the
+   * Performs several reads at the same zxid. If one read fails, its entry in the result holds the
    * error, and the call still resolves.
    *
-   * @param reads - At most 128.
+   * @param reads - At most 128 reads.
    */
   multiRead<const R extends readonly MultiReadItem[]>(reads: R, options?: ReadCallOptions): Promise<MultiReadResult<R>>;
   /**
-   * Reports changes, each once and in order, for as long as it is iterated: see {@link Watch}.
+   * Watches for changes, and reports each one once and in order: see {@link Watch}.
    *
    * @example
    * ```ts
@@ -139,7 +141,8 @@ export interface ZnodeCalls {
    */
   watch(path: string, options?: WatchOptions): Watch;
   /**
-   * Keeps a copy of a subtree in memory: see {@link Mirror}. Resolves when the copy is complete.
+   * Keeps an up-to-date copy of a subtree in memory: see {@link Mirror}. Resolves when the initial
+   * copy has been loaded.
    */
   mirror(path: string, options?: MirrorOptions): Promise<Mirror>;
 }

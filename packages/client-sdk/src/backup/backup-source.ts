@@ -6,8 +6,9 @@ import { BackupServers } from './backup-servers.js';
 import { saveBackup } from './save-backup.js';
 
 /**
- * The cluster of a client, as `followCluster` of `@zkl/server/backup` wants it. The client's
- * `messageBytesMax` must be above the largest write and `limits.blockBytesMax`.
+ * Adapts a client to the source that `followCluster` from `@zkl/server/backup` expects. The
+ * client's `messageBytesMax` must exceed both the largest write and the servers'
+ * `limits.blockBytesMax`.
  */
 export function backupSource(client: Client) {
   const servers = new BackupServers(client);

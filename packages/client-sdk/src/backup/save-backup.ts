@@ -8,22 +8,29 @@ import { BackupServers } from './backup-servers.js';
 import { pathTarget, streamTarget, type BackupStream, type SavedBackup, type Target } from './backup-target.js';
 import { download } from './download.js';
 
-/** Options of {@link saveBackup}. `timeoutMs` bounds each page, and not the whole backup. */
+/** Options of {@link saveBackup}. `timeoutMs` applies to each page, not to the whole backup. */
 export interface SaveBackupOptions extends CallOptions {
-  /** The server takes a snapshot first, if it has room: the file needs no log. Default: false. */
+  /**
+   * Makes the server take a new snapshot first if it has disk space, so that the backup needs no
+   * log entries. Default: false.
+   */
   readonly fresh?: boolean | undefined;
-  /** In a folder: how many backups of this cluster stay, with the new one. Default: all. */
+  /**
+   * When saving to a directory: the number of this cluster's backups to keep, including the new
+   * one. Default: all.
+   */
   readonly keep?: number | undefined;
 }
 
 /**
- * Saves all data of the cluster, with every write that was acknowledged before the call. It asks a
- * follower, and begins again with another server when that fails. It needs a quorum, and under a
- * policy `operate` and `read` at `/`.
+ * Saves a backup of the cluster that includes every write acknowledged before the call. It
+ * downloads from a follower, and restarts with another server if that fails. It needs a quorum. If
+ * a policy is enforced, the caller needs `operate`, and `read` on `/`.
  *
- * @param to - A file, which is whole afterwards or as it was before. Or a folder (one that exists,
- *   or ends with a slash), in which the file is named. Or a stream, which is not ended.
- * @throws {@link ZklError}, or the error of the file system or the stream.
+ * @param to - A file, which is replaced atomically; or a directory (an existing one, or a path with
+ *   a trailing slash), in which the file is named automatically; or a writable stream, which is
+ *   left open.
+ * @throws {@link ZklError}, or an error of the file system or the stream.
  */
 export async function saveBackup(
   client: Client,
@@ -47,7 +54,8 @@ export async function saveBackup(
         return download(servers.access, endpoint, noting, { ...call, fresh, onBegun: () => (hasBegun = true) });
       });
     } catch (error) {
-      // The server has purged its log, or found its snapshot damaged. A new one needs neither.
+      // The server has purged the log that the backup needs, or found its snapshot corrupt. Retry
+      // with a new snapshot, which depends on neither.
       fresh ||= hasBegun && isZklError(error, 'NOT_SYNCED');
       throw error;
     }

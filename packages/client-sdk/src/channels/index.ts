@@ -1,6 +1,7 @@
 /**
- * Clients over a way of your own to carry messages, in place of HTTP/2: what simulations and tests are built on. It promises less than the rest of the
- * package: its shape may change with any version.
+ * Builds a client on a custom message transport instead of a network connection. The simulator and
+ * tests use this entry. Unlike the rest of the package it is not stable: it may change in any
+ * version.
  */
 export type {
   CancelCall,

@@ -1,11 +1,11 @@
 /**
- * A barrier: everybody waits while it exists.
+ * A barrier: callers of `wait` block while its znode exists.
  *
- * Guarantees: whoever waits goes on after it was lifted, however short that was. Nobody who began
- * to wait while it existed goes on before.
+ * Guarantees: every waiter continues once the barrier is lifted, even if it is raised again
+ * immediately. A caller that started waiting while the barrier existed does not continue earlier.
  *
- * Not guaranteed: that it is lifted when whoever raised it dies. Raise it with a session and
- * `ephemeral` for that.
+ * Not guaranteed: that the barrier is lifted if the process that raised it dies. For that, raise it
+ * from a session with the option `ephemeral`.
  */
 import type { Calls } from '../api/calls.js';
 import { isZklError } from '../api/zkl-error.js';
@@ -17,11 +17,11 @@ import type { WatchEvent } from '../api/watch.js';
 
 export type { AcquireOptions } from './holding.js';
 
-/** A barrier on a path whose parent exists. The header of this file has its guarantees. */
+/** A barrier at a path whose parent must exist. For its guarantees see docs/recipes.md. */
 export class Barrier {
   readonly path: string;
   readonly #calls: Calls;
-  /** The one that was raised here. */
+  /** The barrier znode, if this object created it. */
   #own: OwnZnode | undefined;
 
   /** @param calls - A client, or a session. */
@@ -31,10 +31,10 @@ export class Barrier {
   }
 
   /**
-   * Raises the barrier. Resolves with false when it existed already.
+   * Raises the barrier. Resolves with false if it was already raised.
    *
-   * @param options - `ephemeral`: it is lifted when the session ends. Sessions only. Default:
-   *   false.
+   * @param options - `ephemeral`: lift the barrier when the session expires or is closed. Requires
+   *   a session. Default: false.
    */
   async raise(options: { readonly ephemeral?: boolean | undefined } = {}): Promise<boolean> {
     onlyKnown('raise', options, ['ephemeral']);
@@ -45,9 +45,9 @@ export class Barrier {
   }
 
   /**
-   * Lifts the barrier. Resolves with false when there was none. If it was raised by this object,
-   * only that one is lifted: when somebody else has lifted it and a third one has raised another,
-   * that one stays.
+   * Lifts the barrier. Resolves with false if it was not raised. If this object raised the barrier,
+   * it deletes only the znode that it created: a barrier that another client has raised since then
+   * stays in place.
    */
   async lift(): Promise<boolean> {
     const own = this.#own;
@@ -67,7 +67,7 @@ export class Barrier {
     using limit = limitOf('wait', options);
     const { signal } = limit;
     let stat;
-    // A linearizable read: one that was raised before this call is seen.
+    // The read is linearizable, so it sees any barrier that was raised before this call.
     try {
       stat = (await this.#calls.get(this.path, { ...PATIENTLY, signal })).stat;
     } catch (error) {
@@ -76,7 +76,7 @@ export class Barrier {
     }
     const { czxid } = stat;
     const watch = this.#calls.watch(this.path, { types: ['deleted'], from: czxid, signal });
-    // A snapshot may show another one, that was raised since.
+    // A reset may show a newer barrier at the same path. Ours was lifted in that case too.
     const isLifted = (event: WatchEvent) =>
       event.type !== 'reset' || event.nodes.every((node) => node.stat.czxid !== czxid);
     await untilEvent(watch, isLifted, signal);

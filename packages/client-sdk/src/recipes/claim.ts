@@ -1,11 +1,12 @@
 /**
- * A claim: of all that ask for the same thing, one gets it. Nobody waits.
+ * A claim: of all callers that claim the same path, exactly one succeeds. No caller waits.
  *
- * Guarantees: for one path `claim` resolves with true once at most, until the claim is forgotten.
- * When the answer was lost on its way, the retry gets it: whoever has claimed it hears of that.
+ * Guarantees: for a given path, `claim` resolves with true at most once until the claim expires. If
+ * the response is lost, the client's retry returns the original result, so the winner still learns
+ * that it won.
  *
- * Not guaranteed: that anything is done with it. Whoever claimed it may die, or give up before the
- * answer is there, and then nobody gets it. For work that must be done take `run-once`.
+ * Not guaranteed: that the claimed work is done. The winner may die, or give up before the response
+ * arrives, and no other caller gets the claim then. For work that must be done, use `run-once`.
  */
 import { TTL_MS_MAX } from '@zkl/wire';
 import { checkCallOptions } from '../calls/call-arguments.js';
@@ -14,27 +15,27 @@ import type { CallOptions } from '../api/call-options.js';
 import { wholeNumber } from '../options/validate.js';
 import { createClaim } from './create-claim.js';
 
-/** Options of {@link claim}. The deadline, `timeoutMs`, is that of each call to the cluster. */
+/** Options of {@link claim}. The deadline `timeoutMs` applies to each request to the cluster. */
 export interface ClaimOptions extends CallOptions {
   /**
-   * How long the claim is kept, in milliseconds. Choose it longer than anybody may come late.
-   * Default: an hour.
+   * How long the claim is kept, in milliseconds. Choose a value longer than the latest caller can
+   * be delayed. Default: one hour.
    */
   readonly keepMs?: number | undefined;
-  /** What others see at the path, such as who claimed it. Default: nothing. */
+  /** The data of the claim's znode, such as the name of the caller. Default: none. */
   readonly data?: string | undefined;
 }
 
 const KEEP_MS = 3_600_000;
 
 /**
- * Asks for something that only one may have, such as a job at its planned time.
+ * Claims something that only one caller may have, such as one scheduled run of a job.
  *
- * @param calls - A client, or a session. The claim does not end with it.
- * @param path - What is claimed. The folders above it are created when they are needed.
- * @returns Whether it is yours. False when somebody claimed it before.
- * @throws {@link ZklError} the errors of every call. It is not yours then; after `unknown` it may
- *   be nobody's.
+ * @param calls - A client or a session. The claim outlives either.
+ * @param path - The path to claim. Missing ancestors are created.
+ * @returns True if this call won the claim, false if it was already claimed.
+ * @throws {@link ZklError} the common errors. The caller does not own the claim then. If the
+ *   outcome is `unknown`, the path may be claimed without any caller knowing that it won.
  *
  * @example
  * ```ts

@@ -7,58 +7,61 @@ import { PlacesAhead, type Ahead } from './places.js';
 import { takePlace, type OwnPlace, type PlaceTerms } from './take-place.js';
 import { limitIfAny, untilAborted, closedError } from './until-aborted.js';
 
-/** Where to queue, and for whom to wait. */
+/** The queue to join, and the entries to wait for. */
 export interface QueueTerms extends PlaceTerms {
   /**
-   * Whether places with this prefix that are before the own one keep it waiting. Default: all do.
+   * Whether earlier entries with this name prefix block this contender. Default: all earlier
+   * entries do.
    */
   readonly waitsFor?: ((prefix: string) => boolean) | undefined;
 }
 
-/** What is known when the one in the way is gone. */
+/** The result of waiting for the blocking entry. */
 type End =
-  /** It said that nobody was before it. */
+  /** It was deleted, with the mark which says that no entry was ahead of it. */
   | 'wasFirst'
   | 'isGone'
-  /** Its end was not told, and it may be there still. */
+  /** No deletion event was received, so it may still exist. */
   | 'isUnknown';
 
 /**
- * One's place in a queue of ephemeral sequential znodes. Nobody is woken but by the one that stands
- * in the way (no herd), and who came first is served first.
+ * One entry in a queue of ephemeral sequential znodes, as in ZooKeeper's lock recipe. Entries are
+ * served in order, and each waiter watches only the entry that blocks it, so a release does not
+ * wake the whole queue.
  *
- * Why a stale view does no harm: whoever stands before a place was there when it was taken, and
- * leaves for good. So the list of a state that has the own place shows all that can ever be in the
- * way, and a place that is free stays so.
+ * Stale reads are safe: entries are only added at the end of the queue, and never come back once
+ * deleted. Any state that contains our entry therefore contains every entry that can ever block it,
+ * and once no entry blocks ours, none ever will.
  *
- * What it costs: one write to take a place, which makes the folder if there is none and tells
- * whether anybody is before; and one to leave it. Who has to wait mostly does so for the place with
- * the number before its own. It watches that at once, and lists the queue only if it is not there.
+ * Cost: one write to join, which also creates the parent znode if needed and reports whether the
+ * queue was empty, and one write to leave. A waiter is usually blocked by the entry with the
+ * preceding sequence number. It watches that entry right away, and lists the queue only if the
+ * entry does not exist.
  *
- * The next one does not look again. Who had to wait, and was first in the end, sets its place in
- * the write that deletes it, so the event of its end has the zxid of that write as `mzxid`. That is
- * a mark that nobody was before it. A client that does not know of it leaves without it. Then the
- * next one looks, as it does after every other end.
+ * A handover needs no read. A contender that had to wait and then reached the front sets its entry
+ * in the same transaction that deletes it, so the deletion event has `mzxid` equal to its own zxid.
+ * This mark tells the successor that no entry was ahead of the deleted one. After an unmarked
+ * deletion, such as by a client that does not use the mark, the successor lists the queue.
  *
- * While it waits the own place is watched, too: somebody may remove it, and then it is not its
- * turn.
+ * While waiting, a contender also watches its own entry: if another client deletes it, the
+ * contender must not conclude that it has reached the front.
  */
 export class Contender implements OwnZnode {
   readonly #session: Session;
   readonly #terms: QueueTerms;
   readonly #ahead: PlacesAhead;
   readonly path: string;
-  /** The zxid that took the place: it grows from each holder of the queue to the next. */
+  /** The zxid that created the entry. It increases from holder to holder: the fencing token. */
   readonly czxid: bigint;
-  /** How many were in the queue when the place was taken. */
+  /** The length of the queue before this entry was added. */
   readonly #countBefore: number;
-  /** A state in which the place was there. */
+  /** The zxid of a state in which this entry existed. */
   #seenAt: bigint;
-  /** Nobody is before it, and so nobody ever will be. */
+  /** No entry is ahead of this one. Once true, it stays true. */
   #isFirst: boolean;
-  /** Those that are behind it may have seen others before it. */
+  /** This entry has waited, so the entries behind it may have seen others ahead of it. */
   #hasWaited = false;
-  /** Since it had to wait. */
+  /** The watch on this contender's own entry, started when it first has to wait. */
   #removal: Removal | undefined;
 
   private constructor(session: Session, terms: QueueTerms, own: OwnPlace) {
@@ -73,8 +76,8 @@ export class Contender implements OwnZnode {
   }
 
   /**
-   * Takes a place. When it is aborted the place is given back as soon as it is known, so that
-   * nobody waits for it in vain.
+   * Adds an entry to the queue. If the signal is aborted first, the entry is deleted as soon as its
+   * name is known, so that it does not block other contenders.
    */
   static async join(session: Session, terms: QueueTerms, signal: AbortSignal | undefined): Promise<Contender> {
     signal?.throwIfAborted();
@@ -87,14 +90,14 @@ export class Contender implements OwnZnode {
     }
   }
 
-  /** Whether nobody is in the way. Undefined when somebody removed the place. */
+  /** Whether no entry blocks this one. Undefined if another client has deleted this entry. */
   async isFree(): Promise<boolean | undefined> {
     if (this.#isFirst) return true;
     const ahead = await this.#look();
     return ahead === undefined ? undefined : ahead.inTheWay === undefined;
   }
 
-  /** Waits until nobody is in the way. False when somebody removed the place meanwhile. */
+  /** Waits until no entry blocks this one. False if another client deleted this entry meanwhile. */
   async untilFree(signal: AbortSignal | undefined): Promise<boolean> {
     while (!this.#isFirst) {
       const guess = this.#hasWaited ? undefined : this.#ahead.guess(this.#countBefore);
@@ -103,7 +106,7 @@ export class Contender implements OwnZnode {
       if (ahead === undefined) return false;
       const { inTheWay, isNext, isSecond } = ahead;
       if (inTheWay === undefined) return true;
-      // Before the other watch: of two events the own one is to be heard first.
+      // Watch our own entry first, so that if both entries are deleted, its event arrives first.
       this.#removal ??= new Removal(this.#session, this, this.#seenAt);
       const end = await this.#untilGone(`${this.#terms.folder}/${inTheWay.name}`, ahead.zxid, ahead === guess, signal);
       this.#session.signal.throwIfAborted();
@@ -116,7 +119,7 @@ export class Contender implements OwnZnode {
     return true;
   }
 
-  /** What it is to be first. */
+  /** Returns the {@link Holding} of an entry that nothing blocks. */
   hold(): Holding {
     const follow = (callback: OnLoss): (() => void) => {
       this.#removal ??= new Removal(this.#session, this, this.#seenAt);
@@ -126,14 +129,17 @@ export class Contender implements OwnZnode {
     return observedHolding(this.#session, this.#terms.folder, holding);
   }
 
-  /** Gives the place back. Does nothing when it is gone. */
+  /** Deletes the entry. Does nothing if it is already gone. */
   async leave(): Promise<void> {
     this.#removal?.ignore();
     if (this.#isFirst && this.#hasWaited && (await this.#leaveMarked())) return;
     await giveBack(this.#session, this);
   }
 
-  /** False when it failed, as a `set` may where a `delete` does not. */
+  /**
+   * Deletes the entry with the mark that it was first. Returns false on failure: the mark needs a
+   * `set`, which can be refused where a plain `delete` is not.
+   */
   async #leaveMarked(): Promise<boolean> {
     const { path, czxid } = this;
     const leaving = this.#session.transaction().when(path, { czxid });
@@ -158,7 +164,10 @@ export class Contender implements OwnZnode {
     return ahead;
   }
 
-  /** From the state in which it was seen on: its end cannot be missed. */
+  /**
+   * Waits for the deletion of an entry. The watch starts at the zxid `from`, at which the entry was
+   * seen, so the deletion cannot be missed.
+   */
   async #untilGone(path: string, from: bigint, isGuess: boolean, signal: AbortSignal | undefined): Promise<End> {
     const events = this.#session.watch(path, { types: ['deleted'], from, stat: true })[Symbol.asyncIterator]();
     try {
@@ -180,7 +189,7 @@ export class Contender implements OwnZnode {
 
 const ends = new WeakMap<Session, AbortSignal>();
 
-/** The signal of a session, to wait for. Each read of `session.signal` asks the system's clock. */
+/** Returns the session's signal from a cache, because reading `session.signal` reads the clock. */
 function endOf(session: Session): AbortSignal {
   const end = ends.get(session) ?? session.signal;
   ends.set(session, end);
@@ -188,9 +197,9 @@ function endOf(session: Session): AbortSignal {
 }
 
 /**
- * Queues until it is first. Who gives up, by the signal or the timeout, does not wait for anything
- * more: the place is given back behind its back. When somebody removes the place while it waits,
- * another one is taken, at the end.
+ * Joins a queue and waits until no entry blocks ours. On abort or timeout it rejects immediately,
+ * and deletes the entry in the background. If another client deletes the entry during the wait, it
+ * joins again at the end of the queue.
  */
 export function untilFirst(session: Session, terms: QueueTerms, options: AcquireOptions): Promise<Contender> {
   return observedWait(session, terms.folder, queue(session, terms, options));
@@ -210,7 +219,7 @@ async function queue(session: Session, terms: QueueTerms, options: AcquireOption
   }
 }
 
-/** What a holder is told whose lock was lost before it was done. */
+/** The error for a holder whose lock was lost before its work was done. */
 export function lostError(path: string, cause?: unknown) {
   return makeError({
     code: 'LOCK_LOST',

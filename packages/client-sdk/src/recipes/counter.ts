@@ -1,11 +1,11 @@
 /**
- * A counter and an atomic value, each in one znode.
+ * A counter and an atomic value, each stored in one znode.
  *
- * Guarantees: every change is applied exactly once, on top of the one before. Reads are
+ * Guarantees: every update is applied exactly once, to the result of the previous update. Reads are
  * linearizable.
  *
- * Not guaranteed: speed when many change it at once: one succeeds at a time, and the others try
- * again. It is not made for thousands of changes a second.
+ * Not guaranteed: throughput under contention. Updates use compare-and-set, so one succeeds at a
+ * time and the others retry. This is not meant for thousands of updates per second.
  */
 import type { Calls } from '../api/calls.js';
 import type { ReadCallOptions } from '../api/call-options.js';
@@ -23,8 +23,8 @@ const integers: Codec<bigint> = {
 };
 
 /**
- * A whole number of any size, 0 at first, on a path whose parent exists. The header of this file
- * has its guarantees.
+ * An integer of any size, initially 0, at a path whose parent must exist. For its guarantees see
+ * docs/recipes.md.
  */
 export class Counter {
   readonly #node: TypedNode<bigint>;
@@ -43,7 +43,7 @@ export class Counter {
     }
   }
 
-  /** Adds a number. Resolves with the sum. */
+  /** Adds a number. Resolves with the new value. */
   async add(by: bigint | number = 1n, options: Omit<UpdateOptions, 'create'> = {}): Promise<bigint> {
     const { value } = await this.#node.update((now) => (now ?? 0n) + BigInt(by), { ...options, create: true });
     return value;
@@ -51,17 +51,17 @@ export class Counter {
 }
 
 /**
- * A value of any type, on a path whose parent exists. The header of this file has its guarantees.
+ * A value of any type, at a path whose parent must exist. For its guarantees see docs/recipes.md.
  */
 export class AtomicValue<T> {
   readonly #node: TypedNode<T>;
 
-  /** @param codec - As of `client.node`. */
+  /** @param codec - A codec or schema, as for `client.node`. */
   constructor(calls: Calls, path: string, codec: Codec<T> | StandardSchema<T>) {
     this.#node = calls.node(path, codec);
   }
 
-  /** Reads the value. Resolves with undefined while it was never set. */
+  /** Reads the value. Resolves with undefined if it has never been set. */
   async get(options: ReadCallOptions = {}): Promise<TypedValue<T> | undefined> {
     try {
       return await this.#node.get(options);
@@ -72,8 +72,8 @@ export class AtomicValue<T> {
   }
 
   /**
-   * Replaces the value by what `fn` makes of it. `fn` may be called several times, and with
-   * undefined while the value was never set.
+   * Replaces the value with the result of `fn`. `fn` is called again after a conflicting update,
+   * and receives undefined if the value has never been set.
    */
   update(
     fn: (value: T | undefined) => T | Promise<T>,
@@ -83,7 +83,8 @@ export class AtomicValue<T> {
   }
 
   /**
-   * Sets the value if it is still what `get` showed. Resolves with false when somebody was faster.
+   * Sets the value if it has not changed since `get` returned `seen`. Resolves with false if it
+   * has.
    */
   async compareAndSet(seen: Pick<TypedValue<T>, 'stat'> | undefined, value: T): Promise<boolean> {
     try {

@@ -5,7 +5,7 @@ import { isZklError } from '../api/zkl-error.js';
 import type { CallOptions } from '../api/call-options.js';
 import { ensureFolder } from './own-znode.js';
 
-/** Creates a znode with a time to live unless it is there, and the folders above it. */
+/** Creates a TTL znode unless it already exists, along with any missing ancestors. */
 export async function createClaim(
   calls: Pick<Calls, 'create'>,
   path: string,

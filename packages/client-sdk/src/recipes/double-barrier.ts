@@ -1,11 +1,12 @@
 /**
- * A double barrier: a fixed number of participants begin together, and end together.
+ * A double barrier: a fixed number of participants start together and finish together.
  *
- * Guarantees: nobody enters before all have come. Nobody leaves before all have come to leave, or
- * their sessions have ended. One write tells all that they may begin.
+ * Guarantees: `enter` resolves only after all participants have called it. `leave` resolves only
+ * after every participant has called it or has lost its session. A single write releases all
+ * participants from `enter`.
  *
- * Not guaranteed: that it opens when a participant dies before it has entered: then one more must
- * come. The path can be used again only after all have left.
+ * Not guaranteed: that the barrier opens if a participant dies before it opens. Another participant
+ * must then take its place. The path can be reused only after all participants have left.
  */
 import type { Session } from '../api/session.js';
 import { joinSignals } from '../signals/join-signals.js';
@@ -17,23 +18,25 @@ import { limitOf, reasonOf, untilAborted, untilEvent } from './until-aborted.js'
 
 export type { AcquireOptions } from './holding.js';
 
-/** A double barrier on a path. The header of this file has its guarantees. */
+/** A double barrier at a path. For its guarantees see docs/recipes.md. */
 export class DoubleBarrier {
   readonly path: string;
   readonly size: number;
   readonly #session: Session;
   #own: Contender | undefined;
-  /** What told this round that all may begin. */
+  /** The `open` znode, whose creation started the current round. */
   #open: OwnZnode | undefined;
 
-  /** @param size - The number of participants, 1 or more. All must give the same. */
+  /**
+   * @param size - The number of participants, at least 1. All participants must use the same value.
+   */
   constructor(session: Session, path: string, size: number) {
     this.#session = session;
     this.path = path;
     this.size = size;
   }
 
-  /** Comes, and waits until all have come. */
+  /** Registers this participant, and waits until all participants have entered. */
   async enter(options: AcquireOptions = {}): Promise<void> {
     using limit = limitOf('enter', options);
     const { signal } = limit;
@@ -48,7 +51,7 @@ export class DoubleBarrier {
     }
   }
 
-  /** Reports that the work is done, and waits until all have. */
+  /** Reports that this participant is done, and waits until all participants are. */
   async leave(options: AcquireOptions = {}): Promise<void> {
     using limit = limitOf('leave', options);
     const { signal } = limit;
@@ -67,8 +70,8 @@ export class DoubleBarrier {
       await watch.ready(PATIENTLY);
       await untilAborted(own.leave(), either.signal);
       if (!(await isOver())) await untilEvent(watch, isOver, signal, this.#session.signal);
-      // Whoever sees that all have left closes it for the next time; all do, and one does it. By
-      // then others may have begun, and opened it anew.
+      // Close the barrier for the next round. Every participant tries, and one succeeds. The delete
+      // is conditional on the czxid, because the next round may already have opened it again.
       if (this.#open !== undefined) await untilAborted(giveBack(this.#session, this.#open), either.signal);
     } catch (error) {
       throw reasonOf(error, signal, this.#session.signal);
@@ -79,7 +82,10 @@ export class DoubleBarrier {
     return `${this.path}/members`;
   }
 
-  /** Who completes the number opens it. Resolves with the zxid of that. */
+  /**
+   * Waits for the `open` znode, which the last participant to arrive creates. Resolves with its
+   * czxid.
+   */
   async #untilOpen(from: bigint, signal: AbortSignal): Promise<bigint> {
     const open = `${this.path}/open`;
     const call = { ...PATIENTLY, signal };

@@ -1,16 +1,16 @@
 /**
- * Checks of the fencing token, for whatever a lock or a leadership guards.
+ * Fencing token checks, for resources that a lock or a leadership protects.
  *
- * A holder may be frozen for longer than its session lives (a pause of its process or its machine),
- * and go on without knowing that somebody else holds the lock. No client can prevent that. So
- * whatever it writes to must refuse a token that is lower than the highest one it has seen. Tokens
- * are zxids, and grow from each holder of a lock to the next.
+ * A holder's process or machine can pause for longer than the session timeout, and then continue
+ * without knowing that another client now holds the lock. No client library can prevent this. The
+ * protected resource must therefore reject any fencing token that is lower than the highest one it
+ * has seen. Fencing tokens are zxids, and increase from each holder of a lock to the next.
  */
 import type { Calls } from '../api/calls.js';
 import type { DataInput } from '../api/call-options.js';
 import { isZklError, makeError, type ZklError } from '../api/zkl-error.js';
 
-/** A token below the highest one: `BAD_VERSION`, since somebody newer has been there. */
+/** The error for a stale fencing token: `BAD_VERSION`, because a later holder has been seen. */
 function staleError(token: bigint, highest: bigint, path?: string): ZklError {
   return makeError({
     code: 'BAD_VERSION',
@@ -22,16 +22,16 @@ function staleError(token: bigint, highest: bigint, path?: string): ZklError {
 }
 
 /**
- * Keeps the highest token that a resource has seen, in the memory of the one process that guards
- * the resource. A database does the same in the write itself: `UPDATE t SET ..., token = $1 WHERE
- * id = $2 AND token <= $1`.
+ * Tracks the highest fencing token that a resource has seen, in the memory of the single process
+ * that guards the resource. With a database, do the same check in the write itself: `UPDATE t SET
+ * ..., token = $1 WHERE id = $2 AND token <= $1`.
  */
 export class TokenGuard {
   #highest: bigint;
 
   /**
-   * @param highest - The token to begin with after a restart, as it was stored with the resource.
-   *   Default: 0n.
+   * @param highest - The initial token. After a restart, pass the token that was stored with the
+   *   resource. Default: 0n.
    */
   constructor(highest = 0n) {
     this.#highest = highest;
@@ -42,9 +42,10 @@ export class TokenGuard {
   }
 
   /**
-   * Accepts a holder, or refuses it. Call it in the same turn of the event loop as the effect.
+   * Accepts or rejects a holder's fencing token. Call it in the same event loop iteration as the
+   * protected operation, with no `await` in between.
    *
-   * @throws {@link ZklError} `BAD_VERSION` for a token below the highest one.
+   * @throws {@link ZklError} `BAD_VERSION` if the token is lower than the highest one seen.
    */
   admit(token: bigint): void {
     if (token < this.#highest) throw staleError(token, this.#highest);
@@ -53,12 +54,11 @@ export class TokenGuard {
 }
 
 /**
- * Sets a znode in the name of a holder, unless a later holder has been there. The highest token is
- * kept in the znode `<path>/token`, which is created when it is needed. Both change in one
- * transaction.
+ * Sets a znode on behalf of a lock holder, unless a later holder has already written it. The
+ * highest fencing token is stored in the znode `<path>/token`, which is created on demand. Both
+ * znodes are updated in one transaction.
  *
- * @throws {@link ZklError} `BAD_VERSION`, `NO_NODE` (`path` must exist), and the errors of every
- *   call.
+ * @throws {@link ZklError} `BAD_VERSION`, `NO_NODE` (`path` must exist), and the common errors.
  */
 export async function fencedSet(calls: Calls, path: string, data: DataInput, token: bigint): Promise<void> {
   const tokenPath = `${path}/token`;

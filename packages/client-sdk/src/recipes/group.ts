@@ -1,11 +1,11 @@
 /**
- * Group membership: who is there.
+ * Group membership, with one ephemeral znode per member.
  *
- * Guarantees: a member is in the group until it leaves or its session ends. A view shows the whole
- * group at one zxid.
+ * Guarantees: a member stays in the group until it leaves or its session expires. A view shows the
+ * whole group at one zxid.
  *
- * Not guaranteed: that a member of the group is alive at this moment. One that died stays until its
- * session expires.
+ * Not guaranteed: that a listed member is alive right now. A member that has died stays listed
+ * until its session expires.
  */
 import type { Calls } from '../api/calls.js';
 import type { Session } from '../api/session.js';
@@ -18,20 +18,20 @@ import { isZklError } from '../api/zkl-error.js';
 /** A member of a group. */
 export interface Member {
   readonly name: string;
-  /** What it tells about itself. */
+  /** The data that the member published when it joined. */
   readonly data: string;
 }
 
-/** A view of the group that follows its changes. */
+/** A view of the group that is kept up to date. */
 export interface GroupView extends AsyncDisposable {
-  /** In the order of their names. */
+  /** Returns the members, sorted by name. */
   members(): readonly Member[];
-  /** Calls back when the group has changed. Returns a function that stops it. */
+  /** Calls `callback` when the group changes. Returns a function that unsubscribes. */
   onChange(callback: (members: readonly Member[]) => void): () => void;
   close(): Promise<void>;
 }
 
-/** A group on a path. The header of this file has its guarantees. */
+/** A group at a path. For its guarantees see docs/recipes.md. */
 export class Group {
   readonly path: string;
   readonly #calls: Calls;
@@ -43,9 +43,9 @@ export class Group {
   }
 
   /**
-   * Joins the group for as long as a session lives, under a name of its own.
+   * Joins the group under a unique name, for the lifetime of a session.
    *
-   * @throws {@link ZklError} `NODE_EXISTS` when the name is taken.
+   * @throws {@link ZklError} `NODE_EXISTS` if the name is taken.
    */
   async join(session: Session, name: string, data = ''): Promise<void> {
     for (;;) {
@@ -60,14 +60,14 @@ export class Group {
   }
 
   /**
-   * Joins the group for as long as this process lives. When a session expires, it joins again with
-   * another one. Leave with `close`.
+   * Joins the group for the lifetime of this process: if the session expires, it joins again with a
+   * new session. Call `close` on the result to leave.
    */
   stay(client: Pick<Client, 'session'>, name: string, data = ''): PersistentEphemeral {
     return new PersistentEphemeral(client, `${this.path}/${name}`, data);
   }
 
-  /** Resolves with the present members. */
+  /** Resolves with the current members. */
   async members(): Promise<readonly Member[]> {
     const members: Member[] = [];
     try {
@@ -80,7 +80,7 @@ export class Group {
     return members;
   }
 
-  /** Opens a view that follows the group. */
+  /** Opens a view of the group that is kept up to date. */
   async follow(): Promise<GroupView> {
     const mirror = await this.#calls.mirror(this.path);
     return viewOf(mirror, this.path);

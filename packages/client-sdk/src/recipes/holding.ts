@@ -2,46 +2,49 @@ import type { Session } from '../api/session.js';
 import { onAbort } from '../signals/on-abort.js';
 import type { OnLoss } from './own-znode.js';
 
-/** How long to wait until something is acquired. */
+/** Options that limit the wait for a lock, a permit or a leadership. */
 export interface AcquireOptions {
   /**
-   * Ends the wait, which then rejects with the reason of the signal. What was acquired meanwhile is
-   * given back.
+   * Aborts the wait, which then rejects with the signal's reason. Anything that was acquired in the
+   * meantime is released.
    */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Ends the wait after so many milliseconds, with the platform's `TimeoutError`. Default: never.
+   * Aborts the wait after this many milliseconds, with a `DOMException` named `TimeoutError`.
+   * Default: no timeout.
    */
   readonly timeoutMs?: number | undefined;
 }
 
-/** Something that is held: a lock, a permit, a leadership. */
+/** Ownership of a lock, a semaphore permit or a leadership. */
 export interface Holding extends AsyncDisposable {
   /**
-   * The fencing token. It grows from each holder to the next, for ever. Whatever the lock guards
-   * must refuse a token below the highest one that it has seen (see `fencing`).
+   * The fencing token, which always increases from one holder to the next. The protected resource
+   * must reject a token that is lower than the highest one it has seen (see the recipe `fencing`).
    */
   readonly token: bigint;
   /**
-   * Aborted when the lock is no longer held, or may not be: it was released, the session expired
-   * here, or somebody deleted the znode. In the first two cases that is before anybody else can
-   * hold it. Look at it again after every pause: it looks at the clock when it is read.
+   * Aborted when ownership is lost or may be lost: it was released, the session expired on the
+   * client, or another client deleted the znode. In the first two cases the signal is aborted
+   * before another client can become the holder. Read this property again after every `await` or
+   * long computation: reading it checks the session's expiry against the clock.
    */
   readonly signal: AbortSignal;
   /**
-   * Gives it back. Resolves when others can have it. Releasing it again does nothing. When the
-   * cluster refuses, it rejects, and the client goes on trying for as long as the session lasts.
+   * Releases ownership, and resolves when other clients can acquire it. Further calls have no
+   * effect. If the cluster refuses the release, the promise rejects, and the client keeps retrying
+   * in the background for as long as the session lasts.
    */
   release(): Promise<void>;
 }
 
 /**
- * How long something is held before it is watched whether somebody takes it away, in milliseconds.
- * Most is given back before.
+ * How long after acquisition the holder starts watching its znode for deletion, in milliseconds.
+ * Most locks are released sooner, and so never pay for the watch.
  */
 const FOLLOW_AFTER_MS = 25;
 
-/** {@link Holding} of one session. It costs next to nothing until somebody asks for its signal. */
+/** A {@link Holding} tied to a session. Its signal is created lazily, on first use. */
 export class SessionHolding implements Holding {
   readonly token: bigint;
   readonly #session: Session;
@@ -49,15 +52,15 @@ export class SessionHolding implements Holding {
   #controller: AbortController | undefined;
   #leaveSession: (() => void) | undefined;
   #stopFollowing: (() => void) | undefined;
-  /** Why it is held no more. */
+  /** Why ownership ended, once it has. */
   #ended: { readonly reason: unknown } | undefined;
   #released: Promise<void> | undefined;
 
   /**
-   * @param giveBack - Does nothing when the session is over: it took everything with it.
-   *
-   * @param follow - Calls back when it is taken away by somebody else, also when that was before;
-   *   returns how to stop that.
+   * @param giveBack - Deletes the znode. Does nothing if the session is over, because the cluster
+   *   then deletes the znode.
+   * @param follow - Registers a callback for when another client deletes the znode, or already has.
+   *   Returns a function that unsubscribes.
    */
   constructor(
     session: Session,
@@ -78,7 +81,8 @@ export class SessionHolding implements Holding {
       if (this.#ended !== undefined) this.#controller.abort(this.#ended.reason);
       else this.#leaveSession = onAbort(signal, () => this.#onSessionEnd());
     }
-    // Asks the session's clock, which a timer that is late does not.
+    // Reading `session.signal` above checked the clock, so this detects an expiry even if the
+    // expiry timer is late.
     if (signal.aborted) this.#onSessionEnd();
     return this.#controller.signal;
   }
@@ -101,7 +105,7 @@ export class SessionHolding implements Holding {
     this.#stopFollowing = () => clearTimeout(timer);
   }
 
-  /** A session that ended took it along. */
+  /** Handles the loss of the znode. If the session has ended, that is reported as the reason. */
   #onTakenAway(failure: Error | undefined): void {
     if (this.#session.signal.aborted) this.#onSessionEnd();
     else this.#end(failure ?? new Error("Ownership was lost: the holder's znode was deleted"));
@@ -112,7 +116,7 @@ export class SessionHolding implements Holding {
   }
 
   async #release(): Promise<void> {
-    // First here, then there.
+    // Abort the local signal first, so that it fires before another client can acquire.
     this.#end(RELEASED);
     await this.#giveBack();
   }
@@ -126,5 +130,5 @@ export class SessionHolding implements Holding {
   }
 }
 
-/** The reason of the signal of what was given back. */
+/** The abort reason of a holding's signal after `release`. */
 export const RELEASED = new Error('Ownership was released by the holder');

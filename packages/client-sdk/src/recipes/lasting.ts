@@ -4,18 +4,18 @@ import type { Session, SessionOptions } from '../api/session.js';
 import { joinSignals } from '../signals/join-signals.js';
 import { onAbort } from '../signals/on-abort.js';
 
-/** Between tries that failed, in milliseconds. */
+/** The delay between failed attempts, in milliseconds. */
 const PAUSE_MS = 250;
 
-/** Whether the same may go well later: the cluster was away, or a session has ended. */
+/** Whether an error is transient: the cluster was unavailable, or a session has ended. */
 export function isPassing(error: unknown): boolean {
   return isZklError(error) && (error.retryable || error.code === 'SESSION_EXPIRED' || error.code === 'SESSION_MOVED');
 }
 
 /**
- * Opens a session, however long the cluster is away.
+ * Opens a session, retrying for as long as the cluster is unavailable.
  *
- * @throws the signal's error, `CLIENT_CLOSED`, and what no time mends.
+ * @throws `ABORTED` if the signal is aborted, `CLIENT_CLOSED`, and any other non-transient error.
  */
 export async function openPatiently(client: Pick<Client, 'session'>, options: SessionOptions): Promise<Session> {
   for (;;) {
@@ -28,7 +28,7 @@ export async function openPatiently(client: Pick<Client, 'session'>, options: Se
   }
 }
 
-/** Between two tries; shorter when the signal is aborted. */
+/** Waits between two attempts. Returns early if the signal is aborted. */
 export async function pause(signal: AbortSignal | undefined): Promise<void> {
   using pausing = joinSignals([signal], PAUSE_MS);
   await new Promise<void>((resolve) => {

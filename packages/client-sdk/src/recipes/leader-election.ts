@@ -1,13 +1,13 @@
 /**
- * Leader election: one leader at a time among all candidates.
+ * Leader election: at most one of the candidates is the leader at any time.
  *
- * Guarantees: those of `lock`. No two leaders have a `signal` that is not aborted. The candidate
- * that came first leads next, and the end of a leader wakes one candidate. The token grows from
- * term to term.
+ * Guarantees: the same as for `lock`. At most one leader has a `signal` that is not aborted.
+ * Candidates become leader in the order in which they joined, and the end of a term wakes only one
+ * candidate. The fencing token increases from term to term.
  *
- * Not guaranteed: that there is a leader at every moment. After the death of a leader the next one
- * leads when its session has expired, which takes its timeout. As for `lock`: let whatever the
- * leader writes to check the token.
+ * Not guaranteed: that there is always a leader. If the leader dies, the next candidate takes over
+ * only after the leader's session has timed out. As with `lock`, resources that the leader writes
+ * to should check the fencing token.
  */
 import { checkCallOptions } from '../calls/call-arguments.js';
 import type { Client } from '../api/client.js';
@@ -26,37 +26,37 @@ import { untilAborted } from './until-aborted.js';
 export type { AcquireOptions, Holding } from './holding.js';
 
 /**
- * How long the end of the terms waits for the end of their session, in milliseconds; it expires by
- * itself otherwise.
+ * How long `leaderTerms` waits for its session to close, in milliseconds. If closing takes longer,
+ * the session is left to expire.
  */
 const CLOSE_MS = 1_000;
-/** Candidates that are looked at to find the leader, which is the first. */
+/** The number of candidates that are listed to find the leader, which is the first in the queue. */
 const FIRST = 64;
 
-/** Who leads. */
+/** The current leader. */
 export interface LeaderInfo {
-  /** What it tells about itself. */
+  /** The `data` option of the leading candidate. */
   readonly data: string;
   readonly token: bigint;
 }
 
 /** Options of {@link LeaderElection}. */
 export interface LeaderElectionOptions {
-  /** What others see of the candidate, such as its address. Default: nothing. */
+  /** Data that other clients can read about this candidate, such as its address. Default: none. */
   readonly data?: string | undefined;
 }
 
 /** Options of {@link leaderTerms}. */
 export interface LeaderTermsOptions extends LeaderElectionOptions {
-  /** The timeout of the sessions that it opens, in milliseconds. Default: 10,000. */
+  /** The timeout of the sessions that `leaderTerms` opens, in milliseconds. Default: 10,000. */
   readonly sessionTimeoutMs?: number | undefined;
-  /** Ends the iteration. */
+  /** Stops the iteration. */
   readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * An election on a path, in the name of one session. The header of this file has its guarantees.
- * Releasing what `lead` resolves with is the resignation.
+ * An election at a path, on behalf of one session. To resign, release the {@link Holding} that
+ * `lead` resolves with. For the guarantees see docs/recipes.md.
  *
  * @example
  * ```ts
@@ -81,13 +81,13 @@ export class LeaderElection {
     this.#lock = new Lock(session, path, { data: options.data });
   }
 
-  /** Becomes a candidate, and waits until it leads. */
+  /** Joins the election, and waits until this candidate is the leader. */
   async lead(options: AcquireOptions = {}): Promise<Holding> {
     checkCallOptions('lead', options, []);
     return this.#lock.acquire(options);
   }
 
-  /** Resolves with the present leader, or undefined when there is no candidate. */
+  /** Resolves with the current leader, or with undefined if there is no candidate. */
   leader(): Promise<LeaderInfo | undefined> {
     return this.#leader({});
   }
@@ -106,7 +106,7 @@ export class LeaderElection {
     }
   }
 
-  /** Iterates the present leader, then every later one; undefined while there is no candidate. */
+  /** Yields the current leader and then each new one; undefined while there is no candidate. */
   async *leaders(
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): AsyncGenerator<LeaderInfo | undefined, void, undefined> {
@@ -126,17 +126,18 @@ export class LeaderElection {
         yield told;
       }
     } catch (error) {
-      // As every loop over a watch it just ends when the program ends it.
+      // Like any loop over a watch, finish without an error if the application stopped it.
       if (!isAborted(options.signal) && this.#session.state !== 'closed') throw error;
     }
   }
 }
 
 /**
- * The terms of a candidate, for as long as it is iterated. A term is yielded when it begins. When
- * the loop comes back, the candidate resigns, and waits for its next term. It opens its own
- * sessions, so it goes on after one expired, however long the cluster is away. It ends without an
- * error when its signal is aborted, or when the client is closed.
+ * Takes part in an election for as long as it is iterated, and yields a term each time this
+ * candidate becomes the leader. When the loop body finishes, the candidate resigns and joins the
+ * election again. The function opens its own sessions, so it continues after a session expires,
+ * however long the cluster is unavailable. It finishes without an error when its signal is aborted
+ * or the client is closed.
  */
 export async function* leaderTerms(
   client: Pick<Client, 'session'>,
@@ -162,7 +163,7 @@ export async function* leaderTerms(
         await pause(signal);
       }
     } finally {
-      // It takes with it what was not released.
+      // Closing the session also deletes any queue entry that was not released.
       await session?.close({ timeoutMs: CLOSE_MS });
     }
   }

@@ -1,13 +1,20 @@
 /**
- * A lock: one holder at a time.
+ * A distributed lock, with at most one holder at a time.
  *
- * Guarantees: no two holders have a `signal` that is not aborted, also after lost connections, dead
- * servers and elections. First come, first served. A release or an expiry wakes only one waiter. A
- * waiter whose session ends leaves the queue. The token grows from holder to holder.
+ * This is ZooKeeper's lock recipe. Each contender creates an ephemeral sequential znode (a queue
+ * entry) under the lock's path. The entry with the lowest sequence number holds the lock, and every
+ * other contender watches the entry just ahead of its own. Releasing the lock deletes the entry,
+ * and so does the expiry of the holder's session. `contender.ts` implements the queue; this file
+ * adds the public API and re-entrancy.
  *
- * Not guaranteed: that a holder stops in time when it does not look at its `signal`, as after a
- * long pause of its process. Let whatever it writes to check the token (`fencing`). The lock ends
- * with its session.
+ * Guarantees: at most one holder has a `signal` that is not aborted, even across lost connections,
+ * server failures and elections. Waiters acquire the lock in order of arrival. A release or an
+ * expiry wakes only one waiter. A waiter whose session expires leaves the queue. The fencing token
+ * increases from holder to holder.
+ *
+ * Not guaranteed: that a holder stops in time if it does not check its `signal`, for example after
+ * a long pause of its process. Resources that the holder writes to should check the fencing token
+ * (see `fencing.ts`). The lock is lost when its session expires or is closed.
  */
 import { checkCallOptions } from '../calls/call-arguments.js';
 import { onlyKnown } from '../options/validate.js';
@@ -20,16 +27,17 @@ export type { AcquireOptions, Holding } from './holding.js';
 /** Options of {@link Lock}. */
 export interface LockOptions {
   /**
-   * Whether it can be acquired again through the same object while it is held. It is free when each
-   * holding was released. Default: false.
+   * Allows the lock to be acquired again through the same `Lock` object while it is held. The lock
+   * is freed once every acquisition has been released. Default: false.
    */
   readonly reentrant?: boolean | undefined;
-  /** What others see in the queue, such as who this is. Default: nothing. */
+  /** The data of this contender's queue entry, such as a host name. Default: none. */
   readonly data?: string | undefined;
 }
 
 /**
- * A lock on a path. The header of this file has its guarantees.
+ * A distributed lock at a path, held on behalf of a session. For its guarantees see
+ * docs/recipes.md.
  *
  * @example
  * ```ts
@@ -46,9 +54,10 @@ export class Lock {
   readonly path: string;
   readonly #session: Session;
   readonly #options: LockOptions;
+  /** For a re-entrant lock: the real holding, and the number of unreleased acquisitions. */
   #held: { readonly holding: Holding; count: number } | undefined;
 
-  /** @param path - The folder of the queue. It is created when it is needed. */
+  /** @param path - The parent znode of the queue entries. It is created on demand. */
   constructor(session: Session, path: string, options: LockOptions = {}) {
     onlyKnown('Lock', options, ['reentrant', 'data']);
     this.#session = session;
@@ -57,10 +66,10 @@ export class Lock {
   }
 
   /**
-   * Waits for the lock.
+   * Waits until the lock is acquired.
    *
-   * @throws the reason of the signal; {@link ZklError} `SESSION_EXPIRED`, and the errors of every
-   *   call.
+   * @throws the reason of `options.signal` if it is aborted, or a `TimeoutError` after
+   *   `options.timeoutMs`; {@link ZklError} `SESSION_EXPIRED`, and the common errors.
    */
   async acquire(options: AcquireOptions = {}): Promise<Holding> {
     checkCallOptions('acquire', options, []);
@@ -68,13 +77,13 @@ export class Lock {
     const again = this.#enter();
     if (again !== undefined) return again;
     const holding = await this.#acquire(options);
-    // Of two that asked at once the second waits in the queue, and not for long: then the first has
-    // left.
+    // If two calls start before the lock is held, each gets its own queue entry. The second gets
+    // here only after the first has released or lost the lock, so overwriting `#held` is safe.
     this.#held = { holding, count: 0 };
     return this.#enter() ?? holding;
   }
 
-  /** Acquires the lock if it is free. Otherwise it resolves with undefined at once. */
+  /** Acquires the lock if it is free. Otherwise resolves with undefined, without waiting. */
   async tryAcquire(): Promise<Holding | undefined> {
     const again = this.#options.reentrant === true ? this.#enter() : undefined;
     if (again !== undefined) return again;
@@ -88,6 +97,10 @@ export class Lock {
     return holding;
   }
 
+  /**
+   * Re-enters the lock: returns another handle to the current holding, or undefined if this object
+   * does not hold the lock. Releasing the last handle releases the lock.
+   */
   #enter(): Holding | undefined {
     const held = this.#held;
     if (held === undefined || held.holding.signal.aborted) return undefined;

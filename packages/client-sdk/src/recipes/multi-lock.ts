@@ -1,11 +1,11 @@
 /**
- * Several locks at once.
+ * Acquires several locks together.
  *
- * Guarantees: all of them or none. No deadlock among multi-locks, because each takes its locks in
- * the order of their paths.
+ * Guarantees: the caller gets all of the locks or none. Multi-locks cannot deadlock each other,
+ * because each acquires its locks in path order.
  *
- * Not guaranteed: as for `lock`. A deadlock with somebody who takes the same locks one by one in
- * another order is possible.
+ * Not guaranteed: the same as for `lock`. A deadlock is possible with a client that acquires the
+ * same locks individually in a different order.
  */
 import type { Session } from '../api/session.js';
 import { joinSignals } from '../signals/join-signals.js';
@@ -15,16 +15,16 @@ import { limitOf } from './until-aborted.js';
 
 export type { AcquireOptions, Holding } from './holding.js';
 
-/** What a {@link MultiLock} gives to its holder. */
+/** Ownership of all locks of a {@link MultiLock}. */
 export interface MultiHolding extends AsyncDisposable {
-  /** The token of each lock, by its path. Whatever a lock guards checks the token of that lock. */
+  /** The fencing token of each lock, by path. Each resource checks the token of its own lock. */
   readonly tokens: ReadonlyMap<string, bigint>;
-  /** Aborted when one of the locks is no longer held. */
+  /** Aborted as soon as any of the locks is lost or released. */
   readonly signal: AbortSignal;
   release(): Promise<void>;
 }
 
-/** Locks on several paths. The header of this file has the guarantees. */
+/** Locks on several paths. For the guarantees see docs/recipes.md. */
 export class MultiLock {
   readonly paths: readonly string[];
   readonly #session: Session;
@@ -38,14 +38,14 @@ export class MultiLock {
     using limit = limitOf('acquire', options);
     const { signal } = limit;
     const held = new Map<string, Holding>();
-    // In the opposite order: nobody gets the first while the last is held.
+    // Release in reverse order, so that no client gets the first lock while we still hold the last.
     const release = async (): Promise<void> => {
       for (const holding of [...held.values()].reverse()) await holding.release();
     };
     try {
       for (const path of this.paths) held.set(path, await new Lock(this.#session, path).acquire({ signal }));
     } catch (error) {
-      // Who gave up does not wait for anything more.
+      // Release in the background, so that a caller that has given up does not have to wait.
       release().catch(() => undefined);
       throw error;
     }

@@ -7,12 +7,15 @@ function observerOf(session: Session): ClientObserver | undefined {
   return (session as { readonly observer?: ClientObserver }).observer;
 }
 
-/** Tells the client's telemetry, if it has any, of the wait for a lock. */
+/** Reports the wait for a lock to the client's telemetry, if it has any. */
 export function observedWait<T>(session: Session, path: string, acquired: Promise<T>): Promise<T> {
   return observerOf(session)?.onLockWait(path, acquired) ?? acquired;
 }
 
-/** The same of the time in which it is held. Who closes the session gives the lock back. */
+/**
+ * Reports how long a lock is held, and whether it was lost. Closing the session counts as a
+ * release.
+ */
 export function observedHolding(session: Session, path: string, holding: Holding): Holding {
   const onEnd = observerOf(session)?.onLockHeld(path);
   if (onEnd === undefined) return holding;

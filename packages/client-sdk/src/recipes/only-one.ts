@@ -1,12 +1,12 @@
 /**
- * A job that every machine starts at about the same time, and only one runs: for schedulers that do
- * not tell a job its planned time.
+ * Runs a job on only one of the machines that all start it at about the same time. Use it with
+ * schedulers that do not pass the scheduled time to the job.
  *
- * Guarantees: after one run has begun, no other begins for `quietMs`, on no machine. Clocks of
- * different machines are not compared.
+ * Guarantees: once a run has started, no other run starts on any machine for `quietMs`. The clocks
+ * of different machines are never compared.
  *
- * Not guaranteed: that the job is done. If the machine that runs it dies, or the job fails, nobody
- * else runs it until the next time. For work that must be done take `run-once`.
+ * Not guaranteed: that the job completes. If the job fails or its machine dies, no other machine
+ * runs it until the next scheduled time. For work that must be done, use `run-once`.
  */
 import { TTL_MS_MAX } from '@zkl/wire';
 import type { Calls } from '../api/calls.js';
@@ -17,26 +17,29 @@ import { createClaim } from './create-claim.js';
 /** Options of {@link onlyOne}. */
 export interface OnlyOneOptions {
   /**
-   * For how long after a run has begun no other one begins, in milliseconds. It is longer than the
-   * clocks of the machines are apart, and shorter than the time between two runs. Half of that time
-   * is a good choice.
+   * How long other runs are skipped after a run has started, in milliseconds. It must be longer
+   * than the clock skew between the machines, and shorter than the interval between runs. Half the
+   * interval is a good choice.
    */
   readonly quietMs: number;
-  /** The folder of the claims. Default: `/only-one`. */
+  /** The parent znode of the jobs' claims. Default: `/only-one`. */
   readonly path?: string | undefined;
-  /** How late the job may begin, while the cluster does not answer. Default: that of the client. */
+  /**
+   * How long the start of the job may be delayed while the cluster does not respond, in
+   * milliseconds. Default: the client's `timeoutMs`.
+   */
   readonly timeoutMs?: number | undefined;
 }
 
 /**
- * Makes a function that only one machine runs at a time of its schedule. Hand it to the scheduler
- * in place of `fn`.
+ * Wraps `fn` so that only one machine runs it at each scheduled time. Pass the result to the
+ * scheduler instead of `fn`.
  *
  * @param calls - A client.
- * @param name - The name of the job, without a slash. It is the same on all machines.
- * @returns A function that resolves with what `fn` returns, or with undefined when the job was run
- *   elsewhere. It rejects with what `fn` throws; and with a {@link ZklError} when the cluster did
- *   not answer in time: then `fn` was not called.
+ * @param name - The name of the job, without a slash. It must be the same on all machines.
+ * @returns A function that resolves with the result of `fn`, or with undefined if another machine
+ *   ran the job. It rejects with any error of `fn`, or with a {@link ZklError} if the cluster did
+ *   not respond in time, in which case `fn` was not called.
  * @throws {@link BadArgumentsError}
  *
  * @example
@@ -78,14 +81,15 @@ export function onlyOne<This, A extends unknown[], T>(
 }
 
 /**
- * Turns that are apart by a time. The cluster forgets a turn after that time, but it may take
- * longer: minutes, when its servers were restarted. So whoever has seen a turn counts as well.
+ * Grants turns that are at least `apartMs` apart. A turn is a TTL znode. The cluster may delete it
+ * late, by minutes if the servers were restarted, so each client also times the last turn that it
+ * saw, and replaces the znode itself once that time has passed.
  */
 class Turns {
   readonly #calls: Pick<Calls, 'create' | 'transaction'>;
   readonly #path: string;
   readonly #apartMs: number;
-  /** The last turn that was seen, and since when it is known here, on a clock that nobody sets. */
+  /** The last turn that this client saw, and when it first saw it, on the monotonic clock. */
   #last: { readonly czxid: bigint; readonly at: number } | undefined;
 
   constructor(calls: Pick<Calls, 'create' | 'transaction'>, path: string, apartMs: number) {
@@ -104,7 +108,8 @@ class Turns {
         return created;
       }
       if (performance.now() - this.#last.at < ttlMs) return false;
-      // Of several that see that it is over one replaces it. The others see the next one then.
+      // The turn is overdue. Only one client can replace it; the others see the new turn when they
+      // retry.
       const next = this.#calls.transaction().when(path, { czxid: stat.czxid }).delete(path);
       const { branch, zxid } = await next.create(path, null, { mode: 'ttl', ttlMs }).commit(call);
       if (branch === 'else') continue;

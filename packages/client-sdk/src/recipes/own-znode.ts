@@ -5,12 +5,15 @@ import type { Session } from '../api/session.js';
 import type { Watch } from '../api/watch.js';
 import { pause } from './lasting.js';
 
-/** Operations that must not be left half known are given all the time that their session has. */
+/**
+ * The longest possible deadline, for operations whose outcome must not stay unknown. They are
+ * retried for as long as their session lasts.
+ */
 export const PATIENTLY = { timeoutMs: 3_600_000 } as const;
 
 /**
- * A znode by its path and by the zxid that created it: somebody may remove it, and then another one
- * may get its name.
+ * Identifies a znode by path and czxid. The path alone is ambiguous, because the znode may be
+ * deleted and another one created under the same name.
  */
 export interface OwnZnode {
   readonly path: string;
@@ -18,8 +21,8 @@ export interface OwnZnode {
 }
 
 /**
- * Makes the folder of a recipe, with all above it, unless it is there; containers, so that they go
- * when nobody uses them.
+ * Creates a recipe's parent znode and its ancestors if they are missing. They are container znodes,
+ * so the cluster deletes them when they are no longer used.
  */
 export async function ensureFolder(
   calls: Pick<Calls, 'create'>,
@@ -36,7 +39,10 @@ export async function ensureFolder(
   }
 }
 
-/** Says why a refusal names a folder that the program never did. */
+/**
+ * Rewords a `NO_AUTH` error about an ancestor znode that the recipe, not the application, tried to
+ * create.
+ */
 export function explainMissing(error: unknown, missing: readonly string[]): unknown {
   if (!isZklError(error, 'NO_AUTH') || !missing.includes(error.path ?? '')) return error;
   const { code, path, outcome } = error;
@@ -44,7 +50,7 @@ export function explainMissing(error: unknown, missing: readonly string[]): unkn
   return makeError({ code, path, outcome, message, hint: 'Have an admin create it', cause: error });
 }
 
-/** The folders above a path, the highest first. */
+/** The ancestors of a path, outermost first, without the root. */
 export function foldersAbove(path: string): string[] {
   const folders: string[] = [];
   for (let end = path.indexOf('/', 1); end > 0; end = path.indexOf('/', end + 1)) folders.push(path.slice(0, end));
@@ -52,9 +58,9 @@ export function foldersAbove(path: string): string[] {
 }
 
 /**
- * Deletes a znode, and never another one that has its name by now.
+ * Deletes a znode, but never a newer znode with the same path.
  *
- * @returns Whether it was there.
+ * @returns Whether the znode existed.
  */
 export async function removeOwn(
   calls: Pick<Calls, 'transaction'>,
@@ -66,9 +72,10 @@ export async function removeOwn(
 }
 
 /**
- * The same where it is as well that it is gone, with its session or otherwise. When that is
- * refused, as by a mistake in the policy, the caller hears of it. It is then tried again for as
- * long as the session lasts: a place that stayed would keep all others waiting.
+ * Like `removeOwn`, but also succeeds if the session has ended or the client is closed. If the
+ * cluster refuses the delete, for example because of a mistake in the policy, this throws and keeps
+ * retrying in the background while the session lasts: a leftover queue entry would block all other
+ * contenders.
  */
 export async function giveBack(session: Session, own: OwnZnode): Promise<void> {
   try {
@@ -82,13 +89,13 @@ export async function giveBack(session: Session, own: OwnZnode): Promise<void> {
   }
 }
 
-/** Is told that a znode was removed, or why it can no longer be watched. */
+/** Called when a znode was deleted, or with an error when it can no longer be watched. */
 export type OnLoss = (failure?: Error) => void;
 
 /**
- * Hears when somebody removes a znode, or when it cannot be watched any more: a holder that would
- * not hear of it holds nothing. It is known from within the arrival of the event: before anybody
- * goes on who waited for another event of the same message.
+ * Watches a holder's znode for deletion. A failed watch also counts as a loss, because a holder
+ * that cannot detect the deletion cannot trust its lock. The state is updated synchronously when
+ * the event arrives, before any code resumes that awaits another event of the same message.
  */
 export class Removal {
   readonly #watch: Watch;
@@ -97,13 +104,13 @@ export class Removal {
   #failure: Error | undefined;
   #callback: OnLoss | undefined;
 
-  /** @param from - A state in which it was there. */
+  /** @param from - The zxid of a state in which the znode existed. */
   constructor(calls: Pick<Calls, 'watch'>, { path, czxid }: OwnZnode, from: bigint) {
     const onEnd = (): void => this.#onEnd(undefined);
     this.#watch = calls.watch(path, { types: ['deleted'], from });
     this.#watch
       .forEach((event) => {
-        // A snapshot may show another one of its name.
+        // A reset may show a newer znode with the same path. Ours is gone in that case too.
         if (event.type !== 'reset' || event.nodes.every(({ stat }) => stat.czxid !== czxid)) onEnd();
       })
       .then(onEnd, (error: Error) => this.#onEnd(error));
@@ -113,12 +120,15 @@ export class Removal {
     return this.#isKnown;
   }
 
-  /** Why it cannot be watched, if that is what is known. Then the znode may still be there. */
+  /** The error, if the watch failed. The znode may still exist in that case. */
   get failure(): Error | undefined {
     return this.#failure;
   }
 
-  /** Calls back when it is known. Returns how to listen no more, to anything. */
+  /**
+   * Calls `callback` on the loss, or immediately if it has already happened. Returns a function
+   * that stops the watch.
+   */
   tell(callback: OnLoss): () => void {
     this.#callback = callback;
     if (this.#isKnown) callback(this.#failure);

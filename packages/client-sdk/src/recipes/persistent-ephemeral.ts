@@ -1,13 +1,12 @@
 /**
- * An ephemeral znode that is created again, with another session, when its session has expired. So
- * it exists for as long as its process lives.
+ * An ephemeral znode that is recreated with a new session whenever its session expires, so that it
+ * exists for as long as its process runs.
  *
- * Guarantees: it exists, except for the time between an expiry and the next session, however long
- * the cluster is away. It goes when it is closed, or when the process has been dead for the
- * timeout.
+ * Guarantees: the znode exists except between an expiry and the next session, however long the
+ * cluster is unavailable. It is deleted on `close`, or one session timeout after the process dies.
  *
- * Not guaranteed: an exclusive right. When another session has the path, this one waits until that
- * session ends. Use `lock` for that.
+ * Not guaranteed: mutual exclusion; use `lock` for that. If another session owns the path, this
+ * object waits until that session ends.
  */
 import { withResolvers } from '../signals/with-resolvers.js';
 import type { Client } from '../api/client.js';
@@ -19,12 +18,16 @@ import { isPassing, openPatiently, pause } from './lasting.js';
 import { ensureFolder, PATIENTLY, type OwnZnode } from './own-znode.js';
 import { untilAborted } from './until-aborted.js';
 
-/** An ephemeral znode that outlives its session. The header of this file has its guarantees. */
+/**
+ * An ephemeral znode that is recreated after its session expires. For its guarantees see
+ * docs/recipes.md.
+ */
 export class PersistentEphemeral implements AsyncDisposable {
   readonly path: string;
   /**
-   * Resolves when the znode exists for the first time. Rejects when it is closed before, or with
-   * the reason why it cannot be created. It is tried again all the same.
+   * Resolves when the znode has been created for the first time. Rejects if this object is closed
+   * first, or with the error that prevents the creation. After such an error the object keeps
+   * retrying.
    */
   readonly ready: Promise<void>;
   readonly #client: Pick<Client, 'session'>;
@@ -33,14 +36,13 @@ export class PersistentEphemeral implements AsyncDisposable {
   readonly #keeping: Promise<void>;
   #data: string;
   #session: Session | undefined;
-  /** The znode, when it was last made here. */
+  /** The znode that this object created most recently. */
   #own: OwnZnode | undefined;
   readonly #made = withResolvers<void>();
 
   /**
-   * @param path - Folders above it are made when they are needed.
-   *
-   * @param timeoutMs - Of its sessions. Default: 10,000.
+   * @param path - The path of the znode. Missing ancestors are created.
+   * @param timeoutMs - The session timeout, in milliseconds. Default: 10,000.
    */
   constructor(client: Pick<Client, 'session'>, path: string, data = '', timeoutMs?: number) {
     this.#client = client;
@@ -56,8 +58,8 @@ export class PersistentEphemeral implements AsyncDisposable {
   }
 
   /**
-   * Changes the data, now and for later znodes. It never changes the znode of another session that
-   * has the path.
+   * Changes the data of the current znode and of any recreated one. It never changes a znode that
+   * another session owns at the same path.
    */
   async set(data: string): Promise<void> {
     this.#data = data;
@@ -70,7 +72,7 @@ export class PersistentEphemeral implements AsyncDisposable {
     }
   }
 
-  /** Removes the znode. */
+  /** Deletes the znode, and stops recreating it. */
   async close(): Promise<void> {
     this.#closing.abort();
     await this.#keeping;
@@ -97,8 +99,8 @@ export class PersistentEphemeral implements AsyncDisposable {
   }
 
   /**
-   * Until the session ends. Whenever it is gone it is made again, and one of another session is
-   * waited out.
+   * Keeps the znode in existence until the session ends, by recreating it after each deletion. If
+   * another session owns the path, this waits for that znode's deletion.
    */
   async #keepIn(session: Session, signal: AbortSignal): Promise<void> {
     const watch = session.watch(this.path, { types: ['deleted'], signal });
@@ -115,7 +117,7 @@ export class PersistentEphemeral implements AsyncDisposable {
       if (stat.ephemeralOwner !== session.id) return;
       this.#own = { path: this.path, czxid: stat.czxid };
       this.#made.resolve();
-      // It was changed while this was under way.
+      // `set` was called while the create was in flight.
       if (data !== this.#data) await this.set(this.#data);
     } catch (error) {
       if (!isZklError(error, 'NO_NODE')) throw error;

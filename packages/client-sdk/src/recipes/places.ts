@@ -2,52 +2,52 @@ import type { ChildrenPage } from '../api/results.js';
 import type { Session } from '../api/session.js';
 import { PATIENTLY, type OwnZnode } from './own-znode.js';
 
-/** Digits at the end of a sequential znode's name. */
+/** The number of digits at the end of a sequential znode's name. */
 const SUFFIX_CHARS = 10;
-/** Places that are looked at together. Most queues are shorter. */
+/** The page size for listing a queue. Most queues fit into one page. */
 const LOOK = 64;
-/** In the order of bytes the first after all digits. */
+/** The first character that sorts after all digits. */
 const AFTER_DIGITS = ':';
 
-/** One place in a queue, as all see it. */
+/** One queue entry: a sequential znode. */
 export interface Place {
   readonly name: string;
-  /** What stands before the number. */
+  /** The part of the name before the sequence number. */
   readonly prefix: string;
   readonly number: number;
 }
 
-/** Undefined for a name that is not of a queue. */
+/** Parses the name of a queue entry. Undefined if the name has no sequence number. */
 export function placeOf(name: string): Place | undefined {
   const suffix = name.slice(-SUFFIX_CHARS);
   return /^\d{10}$/.test(suffix) ? { name, prefix: name.slice(0, -SUFFIX_CHARS), number: Number(suffix) } : undefined;
 }
 
-/** The queue in its order. */
+/** The queue entries among `names`, sorted by sequence number. */
 export function queueOf(names: readonly string[]): readonly Place[] {
   return names.flatMap((name) => placeOf(name) ?? []).sort((a, b) => a.number - b.number);
 }
 
-/** What is seen of those before a place. */
+/** What is known about the entries ahead of our own. */
 export interface Ahead {
-  /** Who is in the way, the last before the place: it is to leave first. */
+  /** The nearest earlier entry that blocks ours, which is the one to wait for. */
   readonly inTheWay: Place | undefined;
   /**
-   * Nobody is between those two; and where nobody is in the way, nobody is before at all. False
-   * also when not all were seen.
+   * No entry lies between `inTheWay` and ours; if `inTheWay` is undefined, no entry is ahead at
+   * all. Also false if the listing was incomplete.
    */
   readonly isNext: boolean;
-  /** Nobody but the one in the way is before. False also when not all were seen. */
+  /** `inTheWay` is the only entry ahead of ours. Also false if the listing was incomplete. */
   readonly isSecond: boolean;
-  /** A state in which it was there, and the own place too. */
+  /** The zxid of a state that contained both `inTheWay` and our entry. */
   readonly zxid: bigint;
 }
 
 /**
- * Looks who is before a place. What that costs does not depend on how many wait: names are listed
- * in their order, so the first of each kind are found at the start of the kind, and the last ones
- * before the place shortly before its number. Only where there is a long gap the whole queue is
- * listed.
+ * Finds the entries ahead of our own, at a cost that does not depend on the length of the queue.
+ * Children are listed in name order, so the entries of each prefix are contiguous: the oldest come
+ * first, and our nearest predecessors sort just below our sequence number. The whole queue is
+ * listed only if there is a long gap in the numbers.
  */
 export class PlacesAhead {
   readonly #session: Session;
@@ -56,8 +56,8 @@ export class PlacesAhead {
   readonly #waitsFor: ((prefix: string) => boolean) | undefined;
 
   /**
-   * @param waitsFor - Whether places with this prefix that are before the own one keep it waiting.
-   *   Undefined: all do.
+   * @param waitsFor - Whether earlier entries with this name prefix block ours. If undefined, all
+   *   earlier entries do.
    */
   constructor(
     session: Session,
@@ -72,11 +72,11 @@ export class PlacesAhead {
   }
 
   /**
-   * Who is most likely in the way, without a look: the place of the same kind with the number
-   * before the own one. It may be gone, or never have been. Undefined when that kind is in nobody's
-   * way.
+   * Guesses the blocking entry without a read: the entry with our prefix and the preceding sequence
+   * number. That entry may have been deleted, or may never have existed. Undefined if entries with
+   * our prefix do not block ours.
    *
-   * @param count - How many children the folder had before the own place was taken.
+   * @param count - The length of the queue before our entry was added.
    */
   guess(count: number): Ahead | undefined {
     const { prefix, czxid } = this.#own;
@@ -86,16 +86,17 @@ export class PlacesAhead {
     return { inTheWay, isNext: true, isSecond: count === 1, zxid: czxid };
   }
 
-  /** Whether a place is there, and has been since before the own one was taken. */
+  /** Whether the entry at `path` exists and is older than ours. */
   async isThere(path: string): Promise<boolean> {
     const stat = await this.#session.exists(path, this.#options);
     return stat !== undefined && stat.czxid < this.#own.czxid;
   }
 
-  /** Undefined when the own place was removed. */
+  /** Reads the queue. Undefined if our entry has been deleted. */
   async look(): Promise<Ahead | undefined> {
     const { path, czxid, prefix } = this.#own;
-    // Mostly these say all: what comes first, and what comes after all places of the own kind.
+    // Two pages are usually enough: the start of the queue, and the names that sort after all
+    // entries with our prefix.
     const reads = [
       { exists: path },
       { children: this.#folder, pageSize: LOOK },
@@ -117,8 +118,8 @@ export class PlacesAhead {
   }
 
   /**
-   * Who was seen in one state and not in another is gone: places are never taken again. So the
-   * pages need not be of one state.
+   * Finds the nearest earlier entry that blocks ours. The pages need not be read at the same zxid,
+   * because earlier entries can only disappear and are never recreated.
    */
   async #last(first: ChildrenPage, others: ChildrenPage): Promise<Place | undefined> {
     let last: Place | undefined;
@@ -167,7 +168,7 @@ export class PlacesAhead {
     return number < this.#own.number && (this.#waitsFor?.(prefix) ?? true);
   }
 
-  /** Any server will do that knows of the own place. */
+  /** A local read is enough, from any server that has applied the creation of our entry. */
   get #options() {
     return { ...PATIENTLY, consistency: 'local', atLeast: this.#own.czxid } as const;
   }

@@ -1,16 +1,16 @@
 /**
- * A queue with claims: one consumer gets an item, and the item is removed when that consumer has
- * acknowledged it.
+ * A work queue: one consumer claims an item, and the item is removed when that consumer
+ * acknowledges it.
  *
- * Guarantees: no item is lost once `put` has resolved. An item is with one live consumer at a time.
- * It comes back when its consumer's session ends, or when it is released. First in, first out,
- * except for items that come back. Consumers are served in the order in which they ask, and an item
- * wakes one of them.
+ * Guarantees: no item is lost once `put` has resolved. At most one live consumer holds an item at a
+ * time. The item returns to the queue if it is released or its consumer's session ends. Items are
+ * delivered first in, first out, except for returned items. Consumers are served in order of
+ * arrival, and a new item wakes only one of them.
  *
- * Not guaranteed: that an item is processed only once. A consumer that dies after the work and
- * before `acknowledge` leaves the item to the next one (at least once). `acknowledge` fails when
- * the claim was lost: make the effect of the work depend on it, or on the token. For many thousands
- * of items use a message broker.
+ * Not guaranteed: that an item is processed only once. Delivery is at least once: if a consumer
+ * dies after the work but before `acknowledge`, the next consumer gets the item. `acknowledge`
+ * fails if the claim was lost, so make the effect of the work depend on it, or on the fencing
+ * token. For many thousands of items, use a message broker.
  */
 import type { Calls } from '../api/calls.js';
 import type { DataInput } from '../api/call-options.js';
@@ -27,24 +27,21 @@ import { limitOf, reasonOf, untilAborted } from './until-aborted.js';
 export type { AcquireOptions, Holding } from './holding.js';
 
 /**
- * A claimed item. `release` puts it back, and so does disposing of it, unless it was acknowledged.
+ * A claimed item. Unless it was acknowledged, releasing or disposing of it returns it to the queue.
  */
 export interface QueueItem extends Holding {
   readonly data: Uint8Array | null;
   /** The data as UTF-8. */
   text(): string;
   /**
-   * Removes the item, because the work is done.
+   * Marks the work as done, and removes the item from the queue.
    *
-   * @throws {@link ZklError} `NO_NODE` when the claim was lost: somebody else may have the item.
+   * @throws {@link ZklError} `NO_NODE` if the claim was lost: another consumer may have the item.
    */
   acknowledge(): Promise<void>;
 }
 
-/**
- * Puts an item at the end of a queue, also without a session. Resolves when the item is stored
- * durably.
- */
+/** Appends an item to a queue. Needs no session. Resolves when the item is stored durably. */
 export async function enqueue(calls: Calls, path: string, data: DataInput): Promise<void> {
   for (;;) {
     try {
@@ -57,7 +54,7 @@ export async function enqueue(calls: Calls, path: string, data: DataInput): Prom
   }
 }
 
-/** A queue on a path, for its consumers. The header of this file has its guarantees. */
+/** A work queue at a path. For its guarantees see docs/recipes.md. */
 export class Queue {
   readonly path: string;
   readonly #session: Session;
@@ -75,7 +72,8 @@ export class Queue {
   async take(options: AcquireOptions = {}): Promise<QueueItem> {
     using limit = limitOf('take', options);
     const { signal } = limit;
-    // Only the first of those that wait looks at the items: nobody else is woken.
+    // Consumers queue for a lock, and only its holder watches the items. A new item therefore wakes
+    // one consumer.
     const first = await new Lock(this.#session, `${this.path}/takers`).acquire({ signal });
     using either = joinSignals([signal, this.#session.signal]);
     const taking = this.#next(either.signal);
@@ -85,7 +83,7 @@ export class Queue {
       taking.then((late) => late.release()).catch(() => undefined);
       throw reasonOf(error, signal, this.#session.signal);
     } finally {
-      // Nobody waits for that: who gave up does not want to, and who has an item need not.
+      // Release in the background: the caller need not wait, whether it got an item or gave up.
       first.release().catch(() => undefined);
     }
   }
@@ -113,7 +111,7 @@ export class Queue {
     }
   }
 
-  /** The items without a claim, the oldest first. */
+  /** Lists the unclaimed items, oldest first. */
   async #look(): Promise<{ free: readonly string[]; zxid: bigint }> {
     const reads = [{ children: `${this.path}/items` }, { children: `${this.path}/claims`, pageSize: 10_000 }] as const;
     const { answers, zxid } = await this.#session.multiRead(reads, PATIENTLY);

@@ -1,11 +1,12 @@
 /**
  * A read-write lock: many readers, or one writer.
  *
- * Guarantees: those of `lock`. First come, first served, so neither readers nor writers starve: a
- * reader that comes after a waiting writer waits for it. A release wakes the next writer, or all
- * readers before it, and nobody else.
+ * Guarantees: the same as for `lock`. Requests are served in order of arrival, so neither readers
+ * nor writers starve: a reader that arrives after a waiting writer waits for that writer. A release
+ * wakes only the next writer, or all readers ahead of that writer.
  *
- * Not guaranteed: as for `lock`. It is not re-entrant, and a reader cannot become a writer.
+ * Not guaranteed: the same as for `lock`. The lock is not re-entrant, and a read lock cannot be
+ * upgraded to a write lock.
  */
 import type { Session } from '../api/session.js';
 import { untilFirst, type QueueTerms } from './contender.js';
@@ -16,7 +17,7 @@ export type { AcquireOptions, Holding } from './holding.js';
 const READ = 'read-';
 const WRITE = 'write-';
 
-/** A read-write lock on a path. The header of this file has its guarantees. */
+/** A read-write lock at a path. For its guarantees see docs/recipes.md. */
 export class ReadWriteLock {
   readonly path: string;
   readonly #session: Session;
@@ -26,13 +27,13 @@ export class ReadWriteLock {
     this.path = path;
   }
 
-  /** Waits until no writer is ahead in the queue. */
+  /** Acquires a read lock: waits until no writer is ahead in the queue. */
   acquireRead(options: AcquireOptions = {}): Promise<Holding> {
-    // Also those that take the path as a plain lock exclude readers.
+    // Any other prefix blocks a reader, including that of a plain `Lock` on the same path.
     return this.#acquire(READ, (prefix) => prefix !== READ, options);
   }
 
-  /** Waits until nobody is ahead in the queue. */
+  /** Acquires the write lock: waits until no reader or writer is ahead in the queue. */
   acquireWrite(options: AcquireOptions = {}): Promise<Holding> {
     return this.#acquire(WRITE, undefined, options);
   }

@@ -1,12 +1,13 @@
 /**
- * A job that runs once for a slot of time, although many processes have it in their cron.
+ * Runs a job once per time slot, even though many processes have it scheduled.
  *
- * Guarantees: for one job and slot, `fn` runs in one live process at a time, and not again after it
- * succeeded. If its process dies, or `fn` fails, the next process that asks runs it. The success is
- * recorded only if the lock was held until then.
+ * Guarantees: for a given job and slot, `fn` runs in at most one live process at a time, and never
+ * again after it has succeeded. If `fn` fails or its process dies, the next process that asks runs
+ * it. Success is recorded only if the lock was held throughout.
  *
- * Not guaranteed: that `fn` begins only once. A process that dies after the work and before the
- * record leaves the job to another one (at least once). Let whatever it writes to check the token.
+ * Not guaranteed: that `fn` starts only once. Execution is at least once: if a process dies after
+ * the work but before recording it, another process runs the job again. Resources that the job
+ * writes to should check the fencing token.
  */
 import { checkCallOptions } from '../calls/call-arguments.js';
 import { isZklError } from '../api/zkl-error.js';
@@ -21,29 +22,30 @@ export type { Holding } from './holding.js';
 
 /** Options of {@link runOnce}. */
 export interface RunOnceOptions extends AcquireOptions {
-  /** The folder of the records. Default: `/run-once`. */
+  /** The parent znode of the jobs' locks and completion records. Default: `/run-once`. */
   readonly path?: string | undefined;
   /**
-   * How long a record is kept, in milliseconds. Choose it longer than anybody may ask for the slot.
-   * Default: 7 days.
+   * How long a completion record is kept, in milliseconds. Choose a value longer than the latest
+   * process may still ask for the slot. Default: 7 days.
    */
   readonly keepMs?: number | undefined;
 }
 
-/** The result of {@link runOnce}: this process ran the job, or it was done already. */
+/** The result of {@link runOnce}: either this process ran the job, or it was already done. */
 export type RunOnceResult<T> = { readonly ran: true; readonly value: T } | { readonly ran: false };
 
 const KEEP_MS = 7 * 86_400_000;
 
 /**
- * Runs `fn`, unless it has run for this job and slot. Waits while another process runs it.
+ * Runs `fn` unless it has already succeeded for this job and slot. Waits while another process is
+ * running it.
  *
  * @param key - The name of the job, without a slash.
  * @param slot - The time slot, such as `2026-01-31` or the number of the hour, without a slash.
- * @param fn - Gets the holding: its `signal`, which is aborted when somebody else may run the job,
- *   and its fencing `token`.
- * @throws what `fn` throws; {@link ZklError} `SESSION_EXPIRED` or `LOCK_LOST` when the success
- *   could not be recorded; and the errors of every call.
+ * @param fn - Receives the fencing `token`, and a `signal` that is aborted when another process may
+ *   take over the job.
+ * @throws any error of `fn`; {@link ZklError} `SESSION_EXPIRED` or `LOCK_LOST` if the success could
+ *   not be recorded; and the common errors.
  *
  * @example
  * ```ts
@@ -81,7 +83,7 @@ export async function runOnce<T>(
   return { ran: true, value };
 }
 
-/** Key and slot are names of znodes. @throws {@link BadArgumentsError} */
+/** Checks that a key or slot can be used as a znode name. @throws {@link BadArgumentsError} */
 function checkName(what: 'key' | 'slot', name: unknown): void {
   const needed =
     what === 'key' ? 'Pass a string' : 'Pass a string or a number, such as date.toISOString().slice(0, 10)';
@@ -93,7 +95,7 @@ function checkName(what: 'key' | 'slot', name: unknown): void {
     );
 }
 
-/** Linearizable: who comes after a success knows of it. */
+/** The read is linearizable, so it sees any success that was recorded before this call. */
 async function isDone(session: Session, done: string, signal: AbortSignal): Promise<boolean> {
   try {
     return (await session.exists(done, { ...PATIENTLY, signal })) !== undefined;
@@ -103,8 +105,8 @@ async function isDone(session: Session, done: string, signal: AbortSignal): Prom
 }
 
 /**
- * The write is in the session's name, and asks for the place in the lock's queue: it is refused
- * when the lock may be somebody else's.
+ * Records the success. The write is sent on the session and is conditional on our queue entry, so
+ * it fails if another process may hold the lock.
  */
 async function record(session: Session, { path, czxid }: OwnZnode, done: string, keepMs: number): Promise<void> {
   for (;;) {

@@ -1,11 +1,12 @@
 /**
- * A semaphore: as many holders at a time as there are permits.
+ * A counting semaphore: up to `permits` holders at a time.
  *
- * Guarantees: never more holders with a live `signal` than permits, if all use the same number.
- * First come, first served. A permit that is given back wakes one waiter.
+ * Guarantees: if all clients use the same `permits`, no more than that many holders have a `signal`
+ * that is not aborted. Waiters are served in order of arrival. Releasing a permit wakes one waiter.
  *
- * Not guaranteed: as for `lock`. Tokens grow in the order in which permits were given, but
- * something that accepts several holders at a time cannot refuse by the highest token alone.
+ * Not guaranteed: the same as for `lock`. Fencing tokens increase in the order in which permits
+ * were granted, but a resource that accepts several holders at once cannot simply reject all tokens
+ * below the highest.
  */
 import { badArguments } from '../options/validate.js';
 import type { Session } from '../api/session.js';
@@ -18,13 +19,13 @@ import { limitOf, reasonOf, untilAborted } from './until-aborted.js';
 
 export type { AcquireOptions, Holding } from './holding.js';
 
-/** A semaphore on a path. The header of this file has its guarantees. */
+/** A counting semaphore at a path. For its guarantees see docs/recipes.md. */
 export class Semaphore {
   readonly path: string;
   readonly permits: number;
   readonly #session: Session;
 
-  /** @param permits - 1 or more. All users of the path must give the same number. */
+  /** @param permits - At least 1. All clients that use the path must pass the same number. */
   constructor(session: Session, path: string, permits: number) {
     if (!Number.isInteger(permits) || permits < 1)
       throw badArguments(`Invalid permits: ${permits}`, 'Pass an integer greater than 0');
@@ -37,7 +38,8 @@ export class Semaphore {
   async acquire(options: AcquireOptions = {}): Promise<Holding> {
     using limit = limitOf('acquire', options);
     const { signal } = limit;
-    // Only the first in the queue looks at the permits: that is why nobody else is woken.
+    // Waiters queue for a lock, and only its holder watches the permits. A release therefore wakes
+    // one waiter.
     const first = await new Lock(this.#session, `${this.path}/queue`).acquire({ signal });
     try {
       await this.#untilFree(signal);
@@ -46,7 +48,7 @@ export class Semaphore {
     } catch (error) {
       throw reasonOf(error, signal, this.#session.signal);
     } finally {
-      // Nobody waits for that: who gave up does not want to, and who has a permit need not.
+      // Release in the background: the caller need not wait, whether it got a permit or gave up.
       first.release().catch(() => undefined);
     }
   }
@@ -55,8 +57,8 @@ export class Semaphore {
     using either = joinSignals([signal, this.#session.signal]);
     const folder = `${this.path}/permits`;
     for (;;) {
-      // Linearizable: a permit that was given by the one before in the queue must be seen. The
-      // first one brings the folder.
+      // The read must be linearizable, to see the permit that the previous waiter took. The parent
+      // znode may be missing: taking the first permit creates it.
       const reading = this.#session.multiRead([{ exists: folder }], PATIENTLY);
       const { answers, zxid } = await untilAborted(reading, signal);
       const [found] = answers;

@@ -1,9 +1,11 @@
 /**
- * Service discovery: instances announce where they are, and callers pick one.
+ * Service discovery: instances announce their addresses, and callers pick an instance.
  *
- * Guarantees: those of `group`. An instance is announced again by itself after its session expired.
+ * Guarantees: the same as for `group`. An instance is announced again automatically after its
+ * session expires.
  *
- * Not guaranteed: as for `group`. An instance that is picked may have died: try another one.
+ * Not guaranteed: the same as for `group`. A picked instance may have died, so be ready to try
+ * another one.
  */
 import type { Calls } from '../api/calls.js';
 import type { Client } from '../api/client.js';
@@ -16,24 +18,24 @@ export interface Instance<T> {
   readonly value: T;
 }
 
-/** The instances of a service, in a view that follows their changes. */
+/** A view of a service's instances that is kept up to date. */
 export interface ServiceView<T> extends AsyncDisposable {
   /**
-   * Returns the instances in the order of their ids. Those whose data does not fit the type are
-   * left out.
+   * Returns the instances, sorted by id. Instances whose data fails to decode or validate are
+   * omitted.
    */
   instances(): readonly Instance<T>[];
-  /** Returns a random instance, or undefined when there is none. */
+  /** Returns a random instance, or undefined if there is none. */
   pickRandom(): Instance<T> | undefined;
-  /** Returns one instance after the other. */
+  /** Returns the next instance in round-robin order, or undefined if there is none. */
   pickNext(): Instance<T> | undefined;
-  /** Calls back when the instances have changed. */
+  /** Calls `callback` when the instances change. Returns a function that unsubscribes. */
   onChange(callback: (instances: readonly Instance<T>[]) => void): () => void;
   close(): Promise<void>;
 }
 
 /**
- * The services below a path. The header of this file has the guarantees.
+ * A directory of the services under a path. For its guarantees see docs/recipes.md.
  *
  * @example
  * ```ts
@@ -53,19 +55,19 @@ export class ServiceDirectory<T> {
   readonly #client: Client;
   readonly #schema: StandardSchema<T> | undefined;
 
-  /** @param schema - Checks what instances tell about themselves. Default: nothing is checked. */
+  /** @param schema - Validates the values that instances announce. Default: no validation. */
   constructor(client: Client, path: string, schema?: StandardSchema<T>) {
     this.#client = client;
     this.path = path;
     this.#schema = schema;
   }
 
-  /** Announces an instance for as long as this process lives, or until `close`. */
+  /** Announces an instance until the result is closed or this process exits. */
   announce(service: string, id: string, value: T): PersistentEphemeral {
     return new PersistentEphemeral(this.#client, `${this.path}/${service}/${id}`, JSON.stringify(value));
   }
 
-  /** Opens a view that follows a service. */
+  /** Opens a view of a service's instances that is kept up to date. */
   async follow(service: string, calls: Calls = this.#client): Promise<ServiceView<T>> {
     const path = `${this.path}/${service}`;
     const codec = this.#schema === undefined ? jsonCodec<T>() : toCodec(this.#schema);

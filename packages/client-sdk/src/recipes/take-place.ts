@@ -4,39 +4,43 @@ import { isZklError } from '../api/zkl-error.js';
 import { explainMissing, foldersAbove, PATIENTLY, type OwnZnode } from './own-znode.js';
 import { placeOf, type Place } from './places.js';
 
-/** Where to queue. */
+/** Describes the queue entry to create. */
 export interface PlaceTerms {
-  /** The queue: a folder, which is made when it is needed. */
+  /** The parent znode of the queue, which is created on demand. */
   readonly folder: string;
-  /** Before the number of the name. */
+  /** The part of the entry's name before the sequence number. */
   readonly prefix: string;
-  /** What others see of this place. Default: nothing. */
+  /** The data of the entry. Default: none. */
   readonly data?: Uint8Array | string | undefined;
 }
 
-/** A place that was taken. */
+/** A queue entry that this client created. */
 export interface OwnPlace extends Place, OwnZnode {
-  /** How many children the folder had before it. */
+  /** The length of the queue before this entry was added. */
   readonly countBefore: number;
 }
 
-/** What a session has found to be there. It may be gone again. */
+/** A per-session cache of znodes that were seen to exist. They may have been deleted since. */
 interface Known {
-  /** The parents of queues. */
+  /** The znodes one level above the queues' parent znodes. */
   readonly parents: Set<string>;
-  /** The folders of queues, and when a join found them last. */
+  /** The queues' parent znodes, each with the time at which a join last found it. */
   readonly folders: Map<string, number>;
 }
 
 const knownBy = new WeakMap<Session, Known>();
 const KNOWN_MAX = 256;
-/** A folder that was in use so recently is hardly gone: empty ones stay for ten seconds. */
+/**
+ * A parent znode that was in use this recently almost certainly still exists, because an empty
+ * container is kept for ten seconds.
+ */
 const RECENT_MS = 1_000;
 const SEQUENTIAL = { mode: 'ephemeralSequential' } as const;
 
 /**
- * Takes a place at the end of a queue by one write, which also makes the folders that are missing.
- * It names no other folders: a caller needs the right to write at each path of a transaction.
+ * Appends an entry to a queue with one transaction, which also creates missing ancestors. Existing
+ * ancestors are left out of the transaction, because the caller needs write permission on every
+ * path in it.
  */
 export async function takePlace(session: Session, terms: PlaceTerms): Promise<OwnPlace> {
   const { folder } = terms;
@@ -55,9 +59,11 @@ export async function takePlace(session: Session, terms: PlaceTerms): Promise<Ow
     } catch (error) {
       folders.delete(folder);
       if (isRecent && isZklError(error, 'NO_NODE')) continue;
-      // There may be a place whose name nobody knows, and only the end of the session removes it.
+      // The entry may exist although we never learned its name. Only closing the session can delete
+      // it.
       if (isZklError(error) && error.outcome === 'unknown') await session.close();
-      // With all folders in the write, it is the client's root that is missing.
+      // If the transaction already created every ancestor, the missing znode is the client's
+      // chroot.
       if (!isZklError(error, 'NO_NODE') || missing.length === foldersAbove(folder).length)
         throw explainMissing(error, missing);
       missing = await missingAbove(session, folder);
@@ -66,8 +72,9 @@ export async function takePlace(session: Session, terms: PlaceTerms): Promise<Ow
 }
 
 /**
- * Any server may say that a folder is there: if it is wrong, the write fails. That one is missing
- * must be certain, since the caller may have no right to make it.
+ * Returns the missing ancestors. A local read is enough to find that an ancestor exists: if the
+ * read was stale, the transaction just fails. Absence is confirmed by a linearizable read, because
+ * the caller may lack the permission to create the ancestor.
  */
 async function missingAbove(session: Session, folder: string): Promise<string[]> {
   let missing = foldersAbove(folder);
@@ -78,7 +85,10 @@ async function missingAbove(session: Session, folder: string): Promise<string[]>
   return missing;
 }
 
-/** @param missing - Undefined when the folder should be there: that write is half as long. */
+/**
+ * @param missing - The ancestors to create. Undefined if the parent znode is expected to exist,
+ *   which halves the size of the transaction.
+ */
 function joining(session: Session, terms: PlaceTerms, missing: readonly string[] | undefined): Transaction {
   const { folder, prefix, data = null } = terms;
   const path = `${folder}/${prefix}`;

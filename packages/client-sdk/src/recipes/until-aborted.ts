@@ -6,7 +6,8 @@ import { onAbort } from '../signals/on-abort.js';
 import type { Watch, WatchEvent } from '../api/watch.js';
 
 /**
- * What a promise comes to, or the signal's reason if that is first. The promise goes on by itself.
+ * Settles like `promise`, or rejects with the signal's reason if the signal is aborted first. The
+ * underlying operation is not cancelled.
  */
 export function untilAborted<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   if (signal === undefined) return promise;
@@ -17,12 +18,13 @@ export function untilAborted<T>(promise: Promise<T>, signal: AbortSignal | undef
 }
 
 /**
- * Waits for an event. A loop over a watch just ends when the program ends it; who waits for
- * something must not take that for the event.
+ * Waits for a matching watch event. A loop over a watch finishes normally when the application
+ * stops the watch; this function throws in that case, so that the caller cannot mistake it for the
+ * event.
  *
- * @param signals - Those that end the watch.
- * @throws the reason of the signal that was aborted first; {@link ZklError} `CLIENT_CLOSED`, and
- *   all that ends a watch.
+ * @param signals - The signals that can stop the watch.
+ * @throws the reason of the first aborted signal; {@link ZklError} `CLIENT_CLOSED`, and any error
+ *   that stops a watch.
  */
 export async function untilEvent(
   watch: Watch,
@@ -34,16 +36,16 @@ export async function untilEvent(
   throw closedError();
 }
 
-/** What it means when a watch just ends, and no signal has ended it. */
+/** The error for a watch that finished although none of its signals was aborted. */
 export function closedError(): ZklError {
   return makeError({ code: 'CLIENT_CLOSED', message: 'The client was closed', outcome: 'rejected' });
 }
 
 /**
- * The caller's signal and timeout as one signal, to be released once it was waited.
+ * Combines the caller's signal and timeout into one signal. Dispose of it after the wait.
  *
- * @param call - Whose options they are, for errors.
- * @throws {@link BadArgumentsError} also when there are other options.
+ * @param call - The name of the calling method, for error messages.
+ * @throws {@link BadArgumentsError} if an option is invalid or unknown.
  */
 export function limitOf(
   call: string,
@@ -56,7 +58,7 @@ export function limitOf(
   return joinSignals([signal], timeoutMs);
 }
 
-/** The same where most callers wait for as long as it takes: then it costs no signal. */
+/** Like `limitOf`, but allocates no signal in the common case that neither option is set. */
 export function limitIfAny(
   call: string,
   options: { readonly signal?: AbortSignal | undefined; readonly timeoutMs?: number | undefined },
@@ -67,8 +69,8 @@ export function limitIfAny(
 }
 
 /**
- * Why something was given up: the reason of the signal that ended it, in place of the error that
- * says that one did.
+ * Replaces an `ABORTED` error with the reason of the signal that caused it. Other errors are
+ * returned unchanged.
  */
 export function reasonOf(error: unknown, ...signals: readonly (AbortSignal | undefined)[]): unknown {
   if (!isZklError(error, 'ABORTED')) return error;

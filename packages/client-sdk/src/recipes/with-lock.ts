@@ -1,13 +1,13 @@
 /**
- * A lock for the time of a function. It needs no session.
+ * Holds a lock while a function runs. The caller does not have to manage a session.
  *
- * Guarantees: those of `lock`. The lock is free again when the call has settled. A waiter whose
- * session ends during an outage joins the queue again, at its end. The function is called once at
- * most.
+ * Guarantees: the same as for `lock`. The lock is released by the time the call settles. A waiter
+ * whose session expires during an outage rejoins at the end of the queue. The function is called at
+ * most once.
  *
- * Not guaranteed: that the function stops when the lock is lost. It gets the signal that tells it
- * so, and the token. All calls with one client share one session: when that expires, all of them
- * lose their locks. If that is not acceptable, use `Lock` with a session of its own.
+ * Not guaranteed: that the function stops when the lock is lost. It receives a signal that reports
+ * the loss, and the fencing token. All calls on one client share a session, so they all lose their
+ * locks if that session expires. If that is not acceptable, use `Lock` with a dedicated session.
  */
 import type { Client } from '../api/client.js';
 import { badArguments, flag, show } from '../options/validate.js';
@@ -19,25 +19,28 @@ import { limitOf, untilAborted } from './until-aborted.js';
 
 export type { AcquireOptions } from './holding.js';
 
-/** How to wait for the lock, and when it ends. */
+/** Options of {@link withLock}. */
 export interface WithLockOptions extends AcquireOptions {
   /**
-   * The lock is free milliseconds after this process was killed, and not after ten seconds: see
-   * `endsWithConnection` of a session, which has its price. Default: false.
+   * Frees the lock within milliseconds if this process is killed, instead of after the session
+   * timeout of ten seconds. For the trade-off see the session option `endsWithConnection`. Default:
+   * false.
    */
   readonly endsWithConnection?: boolean | undefined;
 }
 
-/** What the function gets while it holds the lock. */
+/** The argument of the function that runs under the lock. */
 export type Held = Pick<Holding, 'signal' | 'token'>;
 
 /**
- * How long the shared session outlives its last use, in milliseconds. It keeps the process alive.
+ * How long the shared session stays open after its last use, in milliseconds. The process cannot
+ * exit during this time.
  */
 const IDLE_MS = 1_000;
 
 /**
- * The session that all calls with one client share: opened for the first, closed after the last.
+ * The session that all `withLock` calls on one client share. It is opened for the first call, and
+ * closed shortly after the last.
  */
 class SharedSession {
   readonly #client: Pick<Client, 'session'>;
@@ -51,7 +54,7 @@ class SharedSession {
     this.#endsWithConnection = endsWithConnection;
   }
 
-  /** Returns how to leave it. */
+  /** Registers a user of the session. Returns a function that unregisters it. */
   join(): () => void {
     this.#users += 1;
     clearTimeout(this.#idle);
@@ -61,12 +64,12 @@ class SharedSession {
     };
   }
 
-  /** The present one, or the next. */
+  /** Returns the current session, or opens a new one if it has ended. */
   async open(): Promise<Session> {
     const present = this.#session;
     const session = await present?.catch(() => undefined);
     if (session?.signal.aborted === false) return session;
-    // Of several that find it ended the first opens another one.
+    // If several callers find that the session has ended, only the first opens a new one.
     if (this.#session === present) {
       this.#session = openPatiently(this.#client, { endsWithConnection: this.#endsWithConnection });
     }
@@ -80,7 +83,7 @@ class SharedSession {
   }
 }
 
-/** Of each client: those that end with the connection have another one. */
+/** The shared sessions by client: index 0 without `endsWithConnection`, and index 1 with it. */
 const sessions = [false, true].map(() => new WeakMap<Pick<Client, 'session'>, SharedSession>());
 
 function sharedSessionOf(client: Pick<Client, 'session'>, endsWithConnection: boolean): SharedSession {
@@ -91,15 +94,15 @@ function sharedSessionOf(client: Pick<Client, 'session'>, endsWithConnection: bo
 }
 
 /**
- * Waits for a lock, calls a function, and releases the lock.
+ * Acquires a lock, calls a function, and releases the lock.
  *
- * @param path - The path of the lock. `Lock` with the same path excludes the same holders.
- * @param fn - Gets the `signal` that is aborted when the lock is lost, and the fencing `token`.
- * @param options - `signal` and `timeoutMs` end the wait for the lock, not the function.
- * @returns What the function returns.
- * @throws {@link ZklError} `LOCK_LOST`, once the function has ended, when the lock was lost
- *   meanwhile: the `cause` is what the function threw, or why the lock was lost. Otherwise what the
- *   function throws. When the wait was given up: the reason of the signal, or the platform's
+ * @param path - The path of the lock. A `Lock` with the same path is the same lock.
+ * @param fn - Receives the fencing `token`, and a `signal` that is aborted if the lock is lost.
+ * @param options - `signal` and `timeoutMs` limit the wait for the lock, not the function.
+ * @returns The result of the function.
+ * @throws {@link ZklError} `LOCK_LOST` after the function has finished, if the lock was lost
+ *   meanwhile; its `cause` is the function's error, or else the reason for the loss. Otherwise any
+ *   error of the function. If the wait is aborted: the signal's reason, or a `DOMException` named
  *   `TimeoutError`.
  *
  * @example

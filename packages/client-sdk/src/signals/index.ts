@@ -1,3 +1,3 @@
-/** Signals to abort with: several as one, without the faults of the platform's own. */
+/** Helpers that combine and observe abort signals, and avoid the defects of `AbortSignal.any`. */
 export { joinSignals, type JoinedSignal } from './join-signals.js';
 export { onAbort } from './on-abort.js';

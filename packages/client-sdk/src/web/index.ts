@@ -5,13 +5,13 @@ import { createWebClient } from './web-client.js';
 export * from '../surface.js';
 
 /**
- * Makes a client for browsers, over `fetch`. It is the same client, but that `discover` is off by
- * default: a browser mostly reaches the cluster at one address, behind which the members' own are
- * not for it.
+ * Creates a client for browsers, based on `fetch`. It has the same API as the Node.js client, but
+ * `discover` is off by default: a browser usually reaches the cluster through one address, and
+ * cannot reach the members' own addresses.
  *
  * @param input - Options, or a connection string, as in Node.js. Endpoints may have a path:
  *   `https://example.org/zkl`.
- * @throws {@link BadArgumentsError} when it is malformed.
+ * @throws {@link BadArgumentsError} if `input` is malformed.
  *
  * @example
  * ```ts

@@ -8,10 +8,10 @@ export * from '../surface.js';
 export type { TelemetryOptions };
 
 /**
- * Makes a client for browsers that takes `telemetry`, as the one for Node.js does. It has an entry
- * of its own, so that other pages do not load the code for that.
+ * Creates a browser client that accepts the option `telemetry`, as the Node.js client does. This is
+ * a separate entry so that pages without telemetry do not load its code.
  *
- * @throws {@link BadArgumentsError} when the options are malformed.
+ * @throws {@link BadArgumentsError} if the options are malformed.
  */
 export function createClient(input: ClientOptions & { readonly telemetry?: TelemetryOptions | undefined }): Client {
   const { rest, observer } = splitTelemetry(input);

@@ -9,7 +9,7 @@ const noClusterNames = {
   hint: 'Pass an address, such as https://example.org/zkl',
 };
 
-/** The client of both entries for browsers. */
+/** Creates the client for both browser entries. */
 export function createWebClient(input: unknown, observer?: ClientObserver): Client {
   // Browsers cannot stream requests.
   return new ZklClient(
