@@ -43,7 +43,7 @@ async function inShell(line: string) {
 it('saves into a folder, verifies, and refuses a flipped bit', async () => {
   const [saved] = (await zkl([...backup, 'save', `${folder}/new/`, '--keep', '7', '--fresh', '--json'])).json();
   const path = saved?.['path'] as string;
-  expect((await zkl(['backup', 'verify', `${folder}/new`])).stdout).toContain(`${path} is whole`);
+  expect((await zkl(['backup', 'verify', `${folder}/new`])).stdout).toContain(`${path} is intact`);
   const bytes = await readFile(path);
   bytes[1_050_000]! ^= 4;
   await writeFile(path, bytes);
@@ -55,7 +55,7 @@ it('saves into a folder, verifies, and refuses a flipped bit', async () => {
 it('saves to a pipe, and fails when that is closed or the disk takes no more', async () => {
   expect((await inShell('"$@" save - | "$@" verify -')).stdout).toContain('22 znodes');
   const full = await inShell('echo old > a.zklb; ulimit -f 512; "$@" save a.zklb');
-  expect(full).toMatchObject({ code: 1, stderr: expect.stringContaining('writing to a.zklb has failed') as string });
+  expect(full).toMatchObject({ code: 1, stderr: expect.stringContaining('writing to a.zklb failed') as string });
   expect([await readdir(folder), await readFile(join(folder, 'a.zklb'), 'utf8')]).toEqual([['a.zklb'], 'old\n']);
   const { leaderId } = await client.cluster.members();
   expect(await inShell(`"$@" save - --server ${leaderId} | head -c 4`)).toMatchObject({ code: 1, stdout: 'ZKLB' });

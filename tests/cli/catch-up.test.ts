@@ -68,7 +68,7 @@ describe('a server that comes back', () => {
     await write(4);
     const { stdout } = await zkl(['cluster', 'restart', String(id), '--folder', folder.path]);
     expect(stdout).toContain(`its own log ends at 0x${end.toString(16)} (`);
-    expect(stdout).toContain('the leader sends it the 4 writes that it has missed');
+    expect(stdout).toContain('the leader sends it the 4 writes that it missed');
   });
 
   test('one that lost its disk begins with nothing', async () => {

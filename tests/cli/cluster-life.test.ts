@@ -133,7 +133,7 @@ test(
     await writeFile(config, 'timing:\n  tickMs: 1000000\n');
     const run = await zkl(['cluster', 'start', '--size', '1', '--config', config, '--folder', folder.path]);
     expect(run.code).toBe(1);
-    expect(run.stderr).toMatch(/SERVER_EXITED {2}server 1 ended with code 2: its configuration/);
+    expect(run.stderr).toMatch(/SERVER_EXITED {2}server 1 exited with code 2: its configuration/);
     expect(run.stderr).toContain('tickMs');
     const file = JSON.parse(await readFile(join(folder.path, 'cluster.json'), 'utf8')) as {
       members: { process: unknown }[];

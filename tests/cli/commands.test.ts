@@ -107,12 +107,14 @@ describe('the shell, with lines piped in', () => {
     ]);
     expect([run.code, run.stderr]).toEqual([0, '']);
     const lines = run.stdout.split('\n');
-    expect(lines[0]).toMatch(/^connected to server 2 only: 127\.0\.0\.1:\d+, it (leads|follows server \d), epoch \d+$/);
+    expect(lines[0]).toMatch(
+      /^connected to server 2 only: 127\.0\.0\.1:\d+, (the leader|a follower of server \d), epoch \d+$/,
+    );
     expect(run.stdout).toContain('written "42"');
     expect(run.stdout).toContain('miss: the value is not "41"');
     expect(run.stdout).toContain('hit: the value is "42"');
     expect(run.stdout).toContain('answered by server 2');
-    expect(run.stdout).toContain('A guess is a question that travels like a write');
+    expect(run.stdout).toContain('A guess goes through the leader and the log like a write');
     expect(run.stdout).not.toContain('written "43"');
   });
 

@@ -126,7 +126,7 @@ describe('transactions', () => {
     const failed = await one(['txn', 'set /t z', 'check /t 7', 'delete /t/a']);
     expect([failed.code, failed.stdout]).toEqual([1, '']);
     expect(failed.stderr).toMatch(
-      /^BAD_VERSION {2}.*\n {2}ok {2}set \/t z\n {2}BAD_VERSION {2}check \/t 7\n {2}not done {2}delete \/t\/a\n {2}effect {2}none: it was ordered at zxid 0x/,
+      /^BAD_VERSION {2}.*\n {2}ok {2}set \/t z\n {2}BAD_VERSION {2}check \/t 7\n {2}not applied {2}delete \/t\/a\n {2}effect {2}none: it was ordered at zxid 0x/,
     );
     expect((await one(['get', '/t', '--raw'])).stdout).toBe('x');
   });

@@ -42,7 +42,7 @@ test('earlier values are listed, read byte for byte, and put back', async () => 
 
   const shown = await one('history', '/config', '--limit', '1');
   expect(shown.stdout).toMatch(
-    /version 2 {2}3 bytes 0xff000a\nthere are older ones: see --limit; the servers remember/,
+    /version 2 {2}3 bytes 0xff000a\nolder versions exist: see --limit; the change history has/,
   );
 });
 
@@ -53,7 +53,7 @@ test('wrong questions are refused', async () => {
     one('history', 'config'),
     one('set', '/nobody', '--from-zxid', '1:1'),
   ]);
-  expect([watching.code, watching.stderr]).toEqual([2, expect.stringContaining('do not go together')]);
+  expect([watching.code, watching.stderr]).toEqual([2, expect.stringContaining('cannot be combined')]);
   expect([twice.code, twice.stderr]).toEqual([2, expect.stringContaining('given twice')]);
   expect([neither.code, neither.stderr]).toEqual([2, expect.stringContaining('neither a path nor')]);
   expect([gone.code, gone.stderr]).toEqual([1, expect.stringContaining('NO_NODE')]);

@@ -68,7 +68,7 @@ test(
 
     // A second one finds the cluster, uses it, and leaves it alone when it ends.
     const second = start();
-    await second.line(/they run already/);
+    await second.line(/the servers are already running/);
     await second.line(/serving until SIGTERM/);
     second.child.kill('SIGTERM');
     expect((await once(second.child, 'exit'))[0]).toBe(0);
@@ -77,7 +77,7 @@ test(
 
     first.child.kill('SIGTERM');
     expect((await once(first.child, 'exit'))[0]).toBe(0);
-    expect(first.lines.at(-1)).toBe('stopped server 1, 2, 3; the data stays in ./.zkl');
+    expect(first.lines.at(-1)).toBe('stopped server 1, 2, 3; the data is kept in ./.zkl');
     await using cluster = await openProcessCluster(join(folder, '.zkl'));
     expect((await cluster.status()).map(({ process }) => process)).toEqual(['stopped', 'stopped', 'stopped']);
   },
@@ -89,5 +89,5 @@ test('npm run demo: the whole story, every step of it checked', async () => {
   expect(demo.code).toBe(0);
   expect(demo.stdout).toMatch(/none of \d+ acknowledged writes is lost/);
   expect(demo.stdout).toMatch(/five digests at zxid .*, all equal/);
-  expect(demo.stdout).toMatch(/All is well: \d+ checks held/);
+  expect(demo.stdout).toMatch(/All is well: \d+ checks passed/);
 });

@@ -149,7 +149,7 @@ describe('a command that is run for changes', () => {
       zkl(['watch', '/', '--restart', ...at]),
       zkl(['watch', '/', '--data', ...at, '--', 'true']),
     ]);
-    expect([none.code, none.stderr]).toEqual([2, expect.stringContaining('--restart is for a command')]);
-    expect([both.code, both.stderr]).toEqual([2, expect.stringContaining('--data is for changes')]);
+    expect([none.code, none.stderr]).toEqual([2, expect.stringContaining('--restart requires a command')]);
+    expect([both.code, both.stderr]).toEqual([2, expect.stringContaining('--data cannot be combined with a command')]);
   });
 });

@@ -105,7 +105,7 @@ describe.concurrent('a restored cluster', () => {
     ];
     const isTold = async (): Promise<boolean> => {
       const { stdout } = await endOf(new ServerProcess(cleanup, [process.execPath, ...status]));
-      return stdout.includes(`History ${history.slice(0, 8)} is the restored one`);
+      return stdout.includes(`Cluster UUID ${history.slice(0, 8)} is the restored one`);
     };
     await until('status to name the restored history', isTold, WAIT_MS);
     await site.start(2);

@@ -19,7 +19,7 @@ async function tell(narrator: Narrator, style: Style, signal: AbortSignal): Prom
     narrator.step('Five servers', 'Five processes on this machine, each with its own log on disk and one port.');
     await using cluster = await startProcessCluster({ size: 5, folder, signal });
     await using client = createClient({ endpoints: cluster.endpoints });
-    narrator.check('all five are up and serve', true);
+    narrator.check('all five servers are serving', true);
     const scene = { cluster, client, narrator, style, signal };
     await story.showElection(scene);
     const writtenAt = await story.writeGuessRead(scene);
@@ -28,9 +28,9 @@ async function tell(narrator: Narrator, style: Style, signal: AbortSignal): Prom
     await story.checkValue(scene, writtenAt);
     await story.bringBack(scene, killed);
     await story.compareStates(scene);
-    narrator.step('The end', 'The servers are stopped in good order.');
+    narrator.step('Shutdown', 'The servers are stopped gracefully.');
     const stopped = await cluster.stop();
-    narrator.check('all five have ended', stopped.length === 5, stopped.length);
+    narrator.check('all five have exited', stopped.length === 5, stopped.length);
   } finally {
     await rm(folder, { recursive: true, force: true });
   }
@@ -49,7 +49,7 @@ async function main(): Promise<number> {
   try {
     await tell(narrator, style, abort.signal);
     const seconds = ((performance.now() - began) / 1000).toFixed(1);
-    process.stdout.write(`\n${style.good('All is well')}: ${narrator.checks} checks held, in ${seconds} s.\n`);
+    process.stdout.write(`\n${style.good('All is well')}: ${narrator.checks} checks passed in ${seconds} s.\n`);
     return EXIT_OK;
   } catch (error) {
     const explanation = explainError(error, false);

@@ -66,7 +66,7 @@ async function run(signal: AbortSignal): Promise<number> {
   say(style.quiet(`zkl: three servers on this machine, with their data in ./${CLUSTER_FOLDER}`));
   const { cluster, started } = await serve(signal);
   try {
-    if (!started) say('they run already: this shell uses them, and leaves them running when it ends');
+    if (!started) say('the servers are already running: this shell uses them, and leaves them running on exit');
     say(formatCluster((await cluster.status()).map(rowOf), style, stdout.columns || undefined));
     say(`endpoints ${cluster.endpoints.join(',')}`);
     if (!stdin.isTTY || !stdout.isTTY) {
@@ -80,7 +80,7 @@ async function run(signal: AbortSignal): Promise<number> {
   } finally {
     if (started) {
       const stopped = await cluster.stop();
-      if (stopped.length > 0) say(`stopped server ${stopped.join(', ')}; the data stays in ./${CLUSTER_FOLDER}`);
+      if (stopped.length > 0) say(`stopped server ${stopped.join(', ')}; the data is kept in ./${CLUSTER_FOLDER}`);
     }
     await cluster.close();
   }

@@ -104,9 +104,9 @@ function seenLogEnd({ serving, lastLoggedZxid }: ServerStatus): bigint | undefin
 export function describeCatchUp({ ownLogEnd, target, bySnapshot }: CatchUp): string | undefined {
   if (ownLogEnd === undefined || target === undefined) return undefined;
   const end = `its own log ends at ${formatZxid(ownLogEnd)}`;
-  if (ownLogEnd === target) return `${end}: it has missed nothing`;
+  if (ownLogEnd === target) return `${end}: it missed no writes`;
   if (bySnapshot) return `${end}: the leader sends it a snapshot of the whole state`;
   if (epochOf(ownLogEnd) !== epochOf(target))
     return `${end}: the leader sends it the writes since then, up to ${formatZxid(target)}`;
-  return ownLogEnd < target ? `${end}: the leader sends it the ${target - ownLogEnd} writes that it has missed` : end;
+  return ownLogEnd < target ? `${end}: the leader sends it the ${target - ownLogEnd} writes that it missed` : end;
 }

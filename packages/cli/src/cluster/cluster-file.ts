@@ -81,7 +81,7 @@ export async function readClusterFile(folder: string): Promise<ClusterFile | und
   }
   // Whoever looked into it with an editor may have saved it, too.
   const text = decodeText(bytes);
-  if (text === undefined) throw invalid(path, 'its text is neither UTF-8 nor UTF-16', undefined);
+  if (text === undefined) throw invalid(path, 'it is encoded in neither UTF-8 nor UTF-16', undefined);
   try {
     return clusterSchema.parse(JSON.parse(text));
   } catch (error) {
@@ -135,8 +135,8 @@ async function isFile(path: string): Promise<boolean> {
 function invalid(path: string, why: string, cause: unknown): ClusterError {
   return new ClusterError(
     'CLUSTER_FILE_INVALID',
-    `${path} is not a cluster file of this version of zkl: ${why}`,
-    'Stop the servers that belong to it by hand, if any still run, and remove the file; the data folders beside it stay.',
+    `${path} is not a valid cluster file for this version of zkl: ${why}`,
+    'Stop any of its servers that are still running, then remove the file. Their data directories are not affected.',
     { cause },
   );
 }

@@ -18,7 +18,7 @@ const WAIT_MS = 10_000;
 export async function withClusterLock<T>(folder: string, work: () => Promise<T>): Promise<T> {
   const path = join(folder, LOCK_FILE);
   const self = await identifyProcess(process.pid);
-  if (!self) throw new Error('the system does not tell the start time of this process');
+  if (!self) throw new Error('cannot determine the start time of this process');
   const release = await acquire(path, self);
   try {
     return await work();
@@ -38,8 +38,8 @@ async function acquire(path: string, self: ProcessIdentity): Promise<() => Promi
     if (!(error instanceof ClusterError)) throw error;
     throw new ClusterError(
       'CLUSTER_LOCKED',
-      `another zkl process is at work on this cluster: it has held ${path} for more than ${WAIT_MS / 1000} s`,
-      'Wait until it is done, or end it, and try again.',
+      `another zkl process is working on this cluster: it has held ${path} for more than ${WAIT_MS / 1000} s`,
+      'Wait for that process to finish, or stop it, then try again.',
       { cause: error },
     );
   }

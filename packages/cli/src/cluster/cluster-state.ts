@@ -98,8 +98,8 @@ export class ClusterState {
     if (!this.origin) return;
     throw new ClusterError(
       'CLUSTER_COPIED',
-      `${this.folder} is a copy of the cluster in ${this.origin.path}, and its own servers have not run yet`,
-      'Start them with `zkl cluster start`: they get ports of their own. Or go to the original with --folder.',
+      `${this.folder} is a copy of the cluster in ${this.origin.path}, and its own servers have never been started`,
+      'Run `zkl cluster start` to start them on new ports, or select the original cluster with --data-dir.',
     );
   }
 
@@ -137,6 +137,6 @@ async function findOrThrow(folder: string): Promise<FoundCluster> {
   throw new ClusterError(
     'NO_CLUSTER',
     `there is no local cluster in ${resolve(folder)}`,
-    'Start one with `zkl cluster start`, or name its folder with --folder.',
+    'Start one with `zkl cluster start`, or specify its directory with --data-dir.',
   );
 }

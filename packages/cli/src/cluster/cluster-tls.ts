@@ -19,7 +19,7 @@ const CLIENT_FILES: ClusterTls = { caFile: 'tls/ca.pem', certFile: 'tls/ops.pem'
 const SECRET_FILE = 'tls/peer.secret';
 const POLICY_FILE = 'policy.yaml';
 
-const FIRST_POLICY = `# Who may do what. The servers read this file again within 10 s of a change.
+const FIRST_POLICY = `# The access policy. Servers reload this file within 10 s of a change.
 callers:
   ops: { certificate: "zkl:ops" }
 grants:

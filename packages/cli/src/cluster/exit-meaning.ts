@@ -8,9 +8,9 @@ import type { ProcessEnd } from './process-end.js';
 /** What the exit codes of `zkl-server` mean. */
 const meanings: Readonly<Record<number, string>> = {
   0: 'it was asked to stop',
-  2: 'its configuration, its port or its data folder cannot be used',
+  2: 'its configuration, port or data directory cannot be used',
   3: 'its disk failed',
-  4: 'its data is damaged and no other server could repair it',
+  4: 'its data is corrupt and no other server could repair it',
 };
 
 /** Lines of the log that go into the message. */
@@ -23,7 +23,7 @@ export async function describeExit(
   logFile: string,
   logStart: number,
 ): Promise<ClusterError> {
-  const how = end.signal ? `was ended by ${end.signal}` : `ended with code ${end.code}`;
+  const how = end.signal ? `was terminated by ${end.signal}` : `exited with code ${end.code}`;
   const why = end.code === null ? undefined : meanings[end.code];
   const lines = await readLogTail(logFile, 200, logStart);
   const said = reasonsIn(lines).slice(-LINES_SHOWN);
@@ -32,7 +32,7 @@ export async function describeExit(
     inUse ? 'PORT_IN_USE' : 'SERVER_EXITED',
     [`server ${id} ${how}${why ? `: ${why}` : ''}`, ...said].join('\n  '),
     inUse
-      ? 'End the program that has the port, or choose others with --port-base.'
+      ? 'Stop the process that is using the port, or choose other ports with --port-base.'
       : `Read its log: zkl cluster logs ${id}`,
   );
 }
@@ -53,15 +53,15 @@ export async function describeWait(
     const state = status
       ? `is ${status.role} in epoch ${status.epoch}`
       : process === 'running'
-        ? `does not answer: ${error}`
+        ? `is not responding: ${error}`
         : process;
     const reason = warning && [warning.event, warning.message, warning.fields.damage].filter(Boolean).join(': ');
     return `server ${id} ${state}${reason ? `; its last warning: ${reason}` : ''}`;
   });
   return new ClusterError(
     'DEADLINE_EXCEEDED',
-    [`not all servers serve after ${timeoutMs} ms`, ...(await Promise.all(lines))].join('\n  '),
-    'Read their logs with `zkl cluster logs <id>`; on a machine that is busy, try again.',
+    [`not all servers are serving after ${timeoutMs} ms`, ...(await Promise.all(lines))].join('\n  '),
+    'Read their logs with `zkl cluster logs <id>`. If the machine is busy, try again.',
   );
 }
 

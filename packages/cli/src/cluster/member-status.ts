@@ -35,7 +35,8 @@ export async function readMemberStatus(
   }
   try {
     const status = await client.cluster.status({ endpoint: address, timeoutMs });
-    if (status.serverId !== member.id) throw new Error(`server ${status.serverId} answers at ${address}`);
+    if (status.serverId !== member.id)
+      throw new Error(`a different server (id ${status.serverId}) is listening on ${address}`);
     return { ...base, process: 'running', status, error: undefined };
   } catch (error) {
     return { ...base, process: 'running', status: undefined, error: (error as Error).message };

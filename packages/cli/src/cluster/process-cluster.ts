@@ -168,8 +168,8 @@ export class ProcessCluster implements AsyncDisposable {
           const pid = process?.pid ?? 0;
           throw new ClusterError(
             'SERVER_RUNNING',
-            `server ${id} runs already (pid ${pid})`,
-            `End it first: zkl cluster kill ${id}`,
+            `server ${id} is already running (pid ${pid})`,
+            `Stop it first: zkl cluster kill ${id}`,
           );
         }
       }
@@ -194,7 +194,12 @@ export class ProcessCluster implements AsyncDisposable {
     };
     const timeoutMs = options.timeoutMs ?? 30_000;
     try {
-      return await waitUntil(look, { what: 'servers to serve', timeoutMs, intervalMs: 50, signal: options.signal });
+      return await waitUntil(look, {
+        what: 'the servers to start serving',
+        timeoutMs,
+        intervalMs: 50,
+        signal: options.signal,
+      });
     } catch (error) {
       if (!(error instanceof ClusterError && error.code === 'DEADLINE_EXCEEDED')) throw error;
       throw await describeWait(await ask(), this.members, timeoutMs);
@@ -212,8 +217,8 @@ export class ProcessCluster implements AsyncDisposable {
     await this.#state.refresh();
     const { process } = this.#state.member(id);
     if (!process || !(await signalProcess(process, signal))) {
-      const hint = `Start it with \`zkl cluster restart ${id}\`; \`zkl cluster status\` shows which run.`;
-      throw new ClusterError('SERVER_NOT_RUNNING', `server ${id} does not run`, hint);
+      const hint = `Start it with \`zkl cluster restart ${id}\`; \`zkl cluster status\` shows which servers are running.`;
+      throw new ClusterError('SERVER_NOT_RUNNING', `server ${id} is not running`, hint);
     }
     if (['SIGKILL', 'SIGTERM', 'SIGINT', 'SIGQUIT'].includes(signal)) {
       await waitUntilGone(process, `server ${id}`, 30_000);
@@ -268,8 +273,8 @@ export class ProcessCluster implements AsyncDisposable {
     } catch (error) {
       if (!(error instanceof ClusterError && error.code === 'DEADLINE_EXCEEDED')) throw error;
       const hint =
-        'A leader needs a majority of the servers: see `zkl cluster status`, and `zkl cluster restart <id>` those that are down.';
-      throw new ClusterError('NO_LEADER', 'no server leads this cluster', hint, { cause: error });
+        'A leader needs a majority of the servers. Check `zkl cluster status`, and start those that are down with `zkl cluster restart <id>`.';
+      throw new ClusterError('NO_LEADER', 'the cluster has no leader', hint, { cause: error });
     }
   }
 

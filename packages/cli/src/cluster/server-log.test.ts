@@ -38,10 +38,10 @@ test('says why a server ended: the code in words, and what it logged last as an 
   const error = await describeExit(1, { code: 2, signal: null }, path, 0);
   expect(error).toMatchObject({ code: 'SERVER_EXITED', hint: expect.stringContaining('zkl cluster logs 1') as string });
   expect(error.message).toMatch(
-    /^server 1 ended with code 2: its configuration.*\n {2}the folder belongs to server 9$/,
+    /^server 1 exited with code 2: its configuration.*\n {2}the folder belongs to server 9$/,
   );
   expect((await describeExit(2, { code: null, signal: 'SIGKILL' }, join(folder, 'missing'), 0)).message).toBe(
-    'server 2 was ended by SIGKILL',
+    'server 2 was terminated by SIGKILL',
   );
 });
 

@@ -64,7 +64,7 @@ export async function spawnServer(options: SpawnOptions): Promise<SpawnedServer>
     child.unref();
     const identity = await identifyProcess(child.pid as number);
     if (!identity)
-      throw new ClusterError('SERVER_EXITED', 'the server ended at once', `Its output is in ${options.logFile}.`);
+      throw new ClusterError('SERVER_EXITED', 'the server exited immediately', `Its output is in ${options.logFile}.`);
     return { identity, ended };
   } finally {
     await log.close();
@@ -98,7 +98,7 @@ export async function endOf(spawned: SpawnedServer | undefined): Promise<Process
  */
 export async function waitUntilGone(identity: ProcessIdentity, what: string, timeoutMs: number): Promise<void> {
   const gone = async (): Promise<true | undefined> => ((await isRunning(identity)) ? undefined : true);
-  await waitUntil(gone, { what: `${what} (pid ${identity.pid}) to end`, timeoutMs, intervalMs: 5 });
+  await waitUntil(gone, { what: `${what} (pid ${identity.pid}) to exit`, timeoutMs, intervalMs: 5 });
 }
 
 /**

@@ -96,14 +96,27 @@ export async function openProcessCluster(folder: string): Promise<ProcessCluster
 }
 
 function checkOptions({ size = 1, portBase = 1, folder }: ProcessClusterOptions): void {
-  if (folder === '') throw new ClusterError('INVALID_OPTION', 'the folder has no name', 'Name one, such as .zkl.');
+  if (folder === '')
+    throw new ClusterError(
+      'INVALID_OPTION',
+      'the path of the cluster directory is empty',
+      'Specify a path, such as .zkl.',
+    );
   if (!Number.isInteger(size) || size < 1 || size > CLUSTER_SIZE_MAX) {
-    const hint = 'Take an odd number: 3 survives the loss of one server, 5 of two.';
-    throw new ClusterError('INVALID_OPTION', `a local cluster has 1 to ${CLUSTER_SIZE_MAX} servers, not ${size}`, hint);
+    const hint = 'Use an odd number: 3 servers tolerate one failure, and 5 tolerate two.';
+    throw new ClusterError(
+      'INVALID_OPTION',
+      `a local cluster must have 1 to ${CLUSTER_SIZE_MAX} servers, not ${size}`,
+      hint,
+    );
   }
   if (!Number.isInteger(portBase) || portBase < 1 || portBase + size - 1 > 65_535) {
-    const hint = 'Take a number from 1,024 up, such as 7001.';
-    throw new ClusterError('INVALID_OPTION', `${portBase} leaves no ${size} ports up to 65,535`, hint);
+    const hint = 'Use a port of 1024 or higher, such as 7001.';
+    throw new ClusterError(
+      'INVALID_OPTION',
+      `the ${size} ports starting at ${portBase} must all be between 1 and 65535`,
+      hint,
+    );
   }
 }
 
@@ -116,11 +129,11 @@ async function plan(
   if (!existing) return newCluster(options, configFile);
   const running = await runningMembers(existing);
   if (running.length > 0) {
-    const what = `a cluster runs already in ${resolve(options.folder)} (${running.length} of ${existing.members.length} servers)`;
+    const what = `a cluster is already running in ${resolve(options.folder)} (${running.length} of ${existing.members.length} servers)`;
     throw new ClusterError(
       'CLUSTER_RUNNING',
       what,
-      'Use it, stop it with `zkl cluster stop`, or choose another --folder.',
+      'Use it, stop it with `zkl cluster stop`, or choose another --data-dir.',
     );
   }
   // What a start that failed has left: a file, and no data that a change could lose.
@@ -128,7 +141,7 @@ async function plan(
     return newCluster(options, configFile);
   if (options.size !== undefined && options.size !== existing.members.length) {
     const what = `${resolve(options.folder)} holds the data of a cluster of ${existing.members.length} servers, not ${options.size}`;
-    const hint = `Start it with --size ${existing.members.length}, remove it with \`zkl cluster destroy\`, or choose another --folder.`;
+    const hint = `Start it with --size ${existing.members.length}, remove it with \`zkl cluster destroy\`, or choose another --data-dir.`;
     throw new ClusterError('SIZE_MISMATCH', what, hint);
   }
   const members = origin
@@ -198,6 +211,6 @@ async function settleCopiedPorts(
 
 async function requireFree(host: string, port: number): Promise<void> {
   if (await isPortFree(host, port)) return;
-  const hint = 'End the program that has it, or choose other ports with --port-base.';
-  throw new ClusterError('PORT_IN_USE', `port ${port} on ${host} is in use, or may not be used`, hint);
+  const hint = 'Stop the process that is using it, or choose other ports with --port-base.';
+  throw new ClusterError('PORT_IN_USE', `port ${port} on ${host} is in use, or this user may not listen on it`, hint);
 }

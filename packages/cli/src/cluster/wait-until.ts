@@ -34,7 +34,7 @@ export async function waitUntil<T>(
       throw new ClusterError(
         'DEADLINE_EXCEEDED',
         `timed out after ${options.timeoutMs} ms waiting for ${options.what}`,
-        options.hint ?? 'Look at the servers with `zkl cluster status` and `zkl cluster logs <id>`.',
+        options.hint ?? 'Check the servers with `zkl cluster status` and `zkl cluster logs <id>`.',
       );
     }
     await delay(Math.min(options.intervalMs ?? 20, leftMs), undefined, { signal: options.signal });

@@ -22,6 +22,6 @@ it('is ops of a local cluster only when nothing else is shown', () => {
 });
 
 it('refuses half a pair, and a token in a connection string', () => {
-  expect(() => clientAccess({ keyFile: 'b' }, LOCAL)).toThrow('go together');
-  expect(() => accessOfQuery('?token=hidden')).toThrow(/no option "token"$/);
+  expect(() => clientAccess({ keyFile: 'b' }, LOCAL)).toThrow('must be given together');
+  expect(() => accessOfQuery('?token=hidden')).toThrow(/^unknown option "token" in --endpoints$/);
 });

@@ -14,11 +14,26 @@ export const ACCESS_FILES = [
     key: 'caFile',
     flag: '--ca-file',
     variable: 'ZKL_CA_FILE',
-    summary: 'use TLS, and trust the authorities in this file',
+    summary: 'use TLS, and trust the CA certificates in this file',
   },
-  { key: 'certFile', flag: '--cert-file', variable: 'ZKL_CERT_FILE', summary: 'use TLS, and show this certificate' },
-  { key: 'keyFile', flag: '--key-file', variable: 'ZKL_KEY_FILE', summary: 'the key of that certificate' },
-  { key: 'tokenFile', flag: '--token-file', variable: 'ZKL_TOKEN_FILE', summary: 'show the token in this file' },
+  {
+    key: 'certFile',
+    flag: '--cert-file',
+    variable: 'ZKL_CERT_FILE',
+    summary: 'use TLS, and present this client certificate',
+  },
+  {
+    key: 'keyFile',
+    flag: '--key-file',
+    variable: 'ZKL_KEY_FILE',
+    summary: 'the private key of the client certificate',
+  },
+  {
+    key: 'tokenFile',
+    flag: '--token-file',
+    variable: 'ZKL_TOKEN_FILE',
+    summary: 'authenticate with the bearer token in this file',
+  },
 ] as const;
 
 const QUERY_NAMES = [...ACCESS_FILES.map(({ key }) => key), 'serverName', 'clearText'];
@@ -28,11 +43,11 @@ export function accessOfQuery(query: string): Access {
   const values = Object.fromEntries(new URLSearchParams(query));
   const unknown = Object.keys(values).find((name) => !QUERY_NAMES.includes(name));
   if (unknown !== undefined) {
-    throw new UsageError(`--endpoints takes no option "${unknown}"`, `It takes ${QUERY_NAMES.join(', ')}.`);
+    throw new UsageError(`unknown option "${unknown}" in --endpoints`, `The options are ${QUERY_NAMES.join(', ')}.`);
   }
   const { clearText = 'false' } = values;
   if (clearText !== 'true' && clearText !== 'false') {
-    throw new UsageError(`clearText is "${clearText}"`, 'Write true or false.');
+    throw new UsageError(`invalid value "${clearText}" for clearText`, 'Use true or false.');
   }
   return { ...values, clearText: clearText === 'true' };
 }
@@ -55,7 +70,10 @@ export function accessOf(flags: Access, query: Access, variables: NodeJS.Process
 export function clientAccess(access: Access = {}, local?: TlsOptions): Pick<NodeClientOptions, 'tls' | 'credentials'> {
   const { token, tokenFile, clearText, serverName, caFile = local?.caFile } = access;
   if ((access.certFile === undefined) !== (access.keyFile === undefined)) {
-    throw new UsageError('a certificate and its key go together', 'Give both --cert-file and --key-file.');
+    throw new UsageError(
+      'a client certificate and its key must be given together',
+      'Pass both --cert-file and --key-file.',
+    );
   }
   const shown = tokenFile !== undefined ? { tokenFile } : token !== undefined ? { token } : undefined;
   const { certFile, keyFile } = shown === undefined && access.certFile === undefined ? (local ?? access) : access;

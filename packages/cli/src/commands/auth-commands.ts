@@ -10,22 +10,23 @@ import { callOptions, type Context } from './context.js';
 export const authCommands: readonly CommandSpec[] = [
   {
     name: 'whoami',
-    summary: 'show whom a server takes you for, and what you may do',
+    summary: 'show which caller you are authenticated as, and your permissions',
     teaches:
-      'A server looks your token or certificate up in its policy; a token counts first. Without ' +
-      'either you are "anyone". It answers everybody, also without a majority. Each server reads ' +
-      'its own policy file: ask a certain one by naming only it in --endpoints.',
+      'The server looks up your bearer token or client certificate in its policy. A token takes ' +
+      'precedence over a certificate. With neither, you are the caller "anyone". This command ' +
+      'needs no permission and no quorum. Each server reads its own policy file: to query a ' +
+      'specific server, list only that server in --endpoints.',
     examples: ['whoami'],
     run: whoami,
   },
   {
     name: 'auth token',
     args: '<caller>',
-    summary: 'make a token, and print its line for the policy',
+    summary: 'generate a bearer token, and print its entry for the policy',
     teaches:
-      'No server is asked. The token has 256 random bits, and the policy holds only its SHA-256, ' +
-      'so the policy is no secret. The token counts from when the servers have read its line ' +
-      'until that line is taken out.',
+      'This command does not contact a server. The token has 256 random bits. The policy stores ' +
+      'only its SHA-256 hash, so the policy file is not a secret. The token is valid from when ' +
+      'the servers load its entry until you remove the entry.',
     options: [
       { flags: '--out <file>', summary: 'write the token to a new file that only you can read (default: print it)' },
     ],
@@ -38,7 +39,7 @@ async function whoami(context: Context): Promise<void> {
   const client = await context.connection.client();
   const identity = await client.cluster.whoami(callOptions(context));
   if (identity.caller === '') {
-    const hint = 'Compare with `callers` in the policy. A server reads a changed policy within 10 s.';
+    const hint = 'Check `callers` in the policy. Servers reload a changed policy within 10 s.';
     throw new CommandError('CREDENTIALS_REFUSED', identity.note, hint);
   }
   const grants = identity.grants.map((grant) => ({ ...grant }));
@@ -49,19 +50,19 @@ function describe(identity: Identity): string[] {
   const { caller, by, groups, certificateNames, tokenHoldsMs, note } = identity;
   const lines = [by === 'none' ? caller : `${caller}, by ${by === 'jwt' ? 'signed token' : by}`, ...rightsOf(identity)];
   if (groups.length > 0) lines.push(`groups: ${groups.join(', ')}`);
-  if (certificateNames.length > 0) lines.push(`the certificate names ${certificateNames.join(', ')}`);
-  if (tokenHoldsMs > 0) lines.push(`the token holds for ${Math.ceil(tokenHoldsMs / 1000)} s more`);
+  if (certificateNames.length > 0) lines.push(`names in the certificate: ${certificateNames.join(', ')}`);
+  if (tokenHoldsMs > 0) lines.push(`the token expires in ${Math.ceil(tokenHoldsMs / 1000)} s`);
   return note === '' ? lines : [...lines, note];
 }
 
 function rightsOf({ caller, grants, clusterRights, policyDigest, policyEnforced }: Identity): string[] {
-  if (policyDigest === '') return ['this server has no policy: everybody may do everything'];
+  if (policyDigest === '') return ['this server has no policy: every caller has full access'];
   const lines = grants.map(
     ({ allow, path, to }) => `${allow.join(' and ')} at ${path}${to === caller ? '' : ` (as ${to})`}`,
   );
   if (clusterRights.length > 0) lines.push(`${clusterRights.join(' and ')} the cluster`);
   if (lines.length === 0) lines.push('no grants');
-  return policyEnforced ? lines : [...lines, 'the policy is not enforced: everybody may do everything'];
+  return policyEnforced ? lines : [...lines, 'the policy is not enforced: every caller has full access'];
 }
 
 async function makeToken(
@@ -70,8 +71,9 @@ async function makeToken(
   options: Readonly<Record<string, unknown>>,
 ): Promise<void> {
   if (!/^[A-Za-z0-9][\w.-]{0,63}$/.test(caller) || caller === 'anyone') {
-    const hint = 'Take up to 64 of A-Z a-z 0-9 . _ - that begin with a letter or digit, and not "anyone".';
-    throw new UsageError(`"${caller}" cannot be the name of a caller`, hint);
+    const hint =
+      'Use up to 64 characters from A-Z a-z 0-9 . _ -, starting with a letter or digit. "anyone" is reserved.';
+    throw new UsageError(`"${caller}" is not a valid caller name`, hint);
   }
   const file = options['out'] as string | undefined;
   const { token, hash } = newToken();
@@ -93,8 +95,8 @@ async function writeSecret(file: string, token: string): Promise<void> {
     if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
     throw new CommandError(
       'FILE_EXISTS',
-      `${file} is there already, and may be in use`,
-      'Name another file, or remove it.',
+      `${file} already exists, and may hold a token that is in use`,
+      'Choose another file, or remove this one.',
     );
   }
 }

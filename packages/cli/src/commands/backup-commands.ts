@@ -18,23 +18,29 @@ export const backupCommands: readonly CommandSpec[] = [
   {
     name: 'backup save',
     args: '<target>',
-    summary: 'save all data to a file, into a folder/, or to - (standard output)',
+    summary: 'save a backup to a file, into a directory/, or to - (standard output)',
     teaches:
-      'A follower makes sure with a quorum that it has every acknowledged write, and sends its newest snapshot and the log since. The file ' +
-      'gets its name only when it is whole and on disk. `zkl-server restore` makes a cluster of it.',
+      'A follower confirms with a quorum that it has every acknowledged write, then sends its ' +
+      'latest snapshot and the log after it. The file gets its final name only once it is ' +
+      'complete and synced to disk. Use `zkl-server restore` to create a cluster from it.',
     examples: ['backup save orders.zklb', 'backup save backups/ --keep 7'],
     options: [
       { flags: '--fresh', summary: 'have the server take a snapshot first, so that the file needs no log' },
-      { flags: '--keep <n>', summary: 'in a folder: keep so many backups of this cluster', parse: parseKeep },
+      {
+        flags: '--keep <n>',
+        summary: 'when saving into a directory: number of backups of this cluster to keep',
+        parse: parseKeep,
+      },
     ],
     run: (context, [target = ''], options) => save(context, target, options).catch(explainDisk(target)),
   },
   {
     name: 'backup verify',
     args: '<source>',
-    summary: 'check that a backup file, or a folder of backups, can be restored',
+    summary: 'check that a backup file, or a directory of backups, can be restored',
     teaches:
-      'It restores the data into memory, and compares their digest with the one that the server had. It needs no cluster.',
+      'Restores the data into memory and compares its digest with the digest that the server ' +
+      'recorded. This command does not need a cluster.',
     examples: ['backup verify orders.zklb'],
     run: async ({ output }, [source = '']) => {
       const { verifyBackup } = await import('@zkl/server/backup');
@@ -44,21 +50,26 @@ export const backupCommands: readonly CommandSpec[] = [
   {
     name: 'backup follow',
     args: '<target>',
-    summary: 'keep a backup and every later write in a folder, until Ctrl-C',
+    summary: 'continuously copy a backup and all later writes into a directory, until Ctrl-C',
     teaches:
-      'It asks a server for the committed blocks five times a second, and syncs them. Started again, it goes on where it ended. ' +
-      '`zkl-server restore --until` goes back to any write in the folder.',
+      'Polls a server for committed log blocks five times per second and syncs them to disk. ' +
+      'After a restart it resumes where it stopped. `zkl-server restore --until` can restore ' +
+      'the state as of any write in the directory.',
     examples: ['backup follow followed --keep 7'],
     options: [
-      { flags: '--keep <n>', summary: 'keep so many backups, and the log since (default: all)', parse: parseKeep },
+      {
+        flags: '--keep <n>',
+        summary: 'number of backups to keep, with the log after them (default: all)',
+        parse: parseKeep,
+      },
       {
         flags: '--every <time>',
-        summary: 'save a new backup after so long (default: 1d)',
+        summary: 'interval between full backups (default: 1d)',
         parse: duration('--every', YEAR_MS),
       },
       {
         flags: '--every-bytes <n>',
-        summary: 'and after so much log (default: 268435456)',
+        summary: 'also save a full backup after this many bytes of log (default: 268435456)',
         parse: integerIn('--every-bytes', 65_536, 2 ** 40),
       },
     ],
@@ -69,10 +80,11 @@ export const backupCommands: readonly CommandSpec[] = [
 async function save(context: Context, target: string, given: { fresh?: boolean; keep?: number }): Promise<void> {
   const { output, connection, shell } = context;
   if (target === '-' && (output.isTerminal || output.json || shell !== undefined)) {
-    const hint = 'Name a file. Or send it to a pipe, without --json and outside the shell of zkl.';
-    throw new UsageError('a backup is binary, and needs the standard output for itself', hint);
+    const hint = 'Specify a file, or pipe the output to another command (without --json, and outside the zkl shell).';
+    throw new UsageError('a backup is binary, and cannot share standard output with a terminal or other output', hint);
   }
-  if (target === '-' && given.keep !== undefined) throw new UsageError('--keep needs a folder', 'Name one: backups/.');
+  if (target === '-' && given.keep !== undefined)
+    throw new UsageError('--keep requires a directory as the target', 'For example: backups/');
   const { saveBackup } = await import('@zkl/client-sdk/backup');
   const client = await connection.client();
   const options = { ...given, ...callOptions(context) };
@@ -82,14 +94,16 @@ async function save(context: Context, target: string, given: { fresh?: boolean; 
   if (target === '-') output.note(describeSaved(saved));
   else output.answer({ command: 'backup save', ...saved, zxid: hexZxid(saved.zxid) }, () => describeSaved(saved));
   if (given.fresh === true && saved.hasLog) {
-    output.note(`Server ${saved.serverId} could not take a snapshot, so the file holds log too: look at its disk.`);
+    output.note(
+      `Server ${saved.serverId} could not take a snapshot, so the file also contains log entries. Check the disk of that server.`,
+    );
   }
 }
 
 /** The program ends with 0 when the reader of its output goes away. Half a backup must not. */
 async function failingAtExit<T>(work: Promise<T>): Promise<T> {
   const onExit = (): void => {
-    process.stderr.write('The backup on the standard output is not whole.\n');
+    process.stderr.write('The backup written to standard output is incomplete.\n');
     process.exitCode ||= EXIT_FAILED;
   };
   process.once('exit', onExit);
@@ -101,7 +115,7 @@ async function failingAtExit<T>(work: Promise<T>): Promise<T> {
 
 function describeSaved({ path, zxid, znodes, bytes, serverId, removed }: SavedBackup): string {
   const size = `${znodes.toLocaleString('en')} znodes, ${bytes.toLocaleString('en')} bytes`;
-  const saved = `saved ${path ?? 'to the standard output'}\n  zxid ${formatZxid(zxid)}, ${size}, from server ${serverId}`;
+  const saved = `saved ${path ?? 'to standard output'}\n  zxid ${formatZxid(zxid)}, ${size}, from server ${serverId}`;
   return showLines([saved, ...removed.map((old) => `removed ${old}`)].join('\n'));
 }
 
@@ -113,8 +127,8 @@ function showRange(output: Output, range: VerifiedRange): void {
   const facts = { path, clusterId, history, release, level, savedAt, from, to, znodes, digest };
   output.answer({ command: 'backup verify', ...facts }, () =>
     [
-      `${showLines(path)} is whole${from.zxid === to.zxid ? '' : ', with the log after it'}`,
-      `  cluster  ${clusterId}, history ${history ?? 'none'}, level ${level}`,
+      `${showLines(path)} is intact${from.zxid === to.zxid ? '' : ', and so is the log after it'}`,
+      `  cluster  ${clusterId}, UUID ${history ?? 'none'}, feature level ${level}`,
       `  saved    ${savedAt}, by release ${release}`,
       ...(from.zxid === to.zxid ? [] : [`  from     zxid ${from.zxid}, written ${from.time}`]),
       `  up to    zxid ${to.zxid}, written ${to.time}`,
@@ -132,7 +146,8 @@ async function follow(
   folder: string,
   { keep, every, everyBytes }: { keep?: number; every?: number; everyBytes?: number },
 ): Promise<void> {
-  if (folder === '' || folder === '-') throw new UsageError('`backup follow` needs a folder', 'Name a new one.');
+  if (folder === '' || folder === '-')
+    throw new UsageError('`backup follow` requires a directory', 'Specify the path of a new directory.');
   const { backupSource } = await import('@zkl/client-sdk/backup');
   const { followCluster } = await import('@zkl/server/backup');
   await using client = await connection.another({ messageBytesMax: LOG_MESSAGE_BYTES_MAX });
@@ -149,23 +164,23 @@ function wordsOf(event: FollowEvent): string {
     case 'saved':
       return `saved ${event.path}`;
     case 'following':
-      return `has all writes up to ${formatZxid(event.zxid)}, and follows`;
+      return `caught up to ${formatZxid(event.zxid)}; following new writes`;
     case 'waiting':
-      return `waits for the cluster: ${event.reason}`;
+      return `waiting for the cluster: ${event.reason}`;
     case 'gap':
-      return `goes on with a new backup, after a gap: ${event.reason}`;
+      return `gap in the log, continuing with a new full backup: ${event.reason}`;
   }
 }
 
 const DISK_HINTS: Readonly<Record<string, string>> = {
-  ENOSPC: 'Free some room: older backups are removed only when the new one is whole.',
-  ENOENT: 'Make the folder first.',
+  ENOSPC: 'Free some disk space. Older backups are removed only after the new one is complete.',
+  ENOENT: 'Create the directory first.',
 };
 
 function explainDisk(target: string): (error: NodeJS.ErrnoException) => never {
   return (error) => {
     if (error.syscall === undefined || error.code === undefined) throw error;
-    const hint = DISK_HINTS[error.code] ?? 'Name a place that this user can write to.';
-    throw new CommandError(error.code, `writing to ${target} has failed: ${error.message}`, hint);
+    const hint = DISK_HINTS[error.code] ?? 'Choose a path that this user can write to.';
+    throw new CommandError(error.code, `writing to ${target} failed: ${error.message}`, hint);
   };
 }

@@ -22,10 +22,13 @@ interface BenchOptions {
 export const benchCommand: CommandSpec = {
   name: 'bench',
   args: '[kind]',
-  summary: 'put load on the cluster, and tell how fast it answers',
+  summary: 'measure throughput and latency',
   teaches:
-    'The kind is writes (the default), reads or mixed. It makes a znode /zkl-bench-... of its own with children, sets and reads those, and removes them when it ends, also after Ctrl-C. A call begins when one before it has ' +
-    'ended, so the rate is what this many calls at a time come to: a cluster is slower for one caller than for many, because writes that wait together share one sync of the disk. It takes all that it can get: think before you point it at a ' +
+    'The kind is writes (the default), reads or mixed. The benchmark creates a znode ' +
+    '/zkl-bench-... with children, writes and reads the children, and deletes them all when ' +
+    'it exits, even after Ctrl-C. Each request starts when an earlier one completes, so ' +
+    'throughput depends on --in-flight: concurrent writes share one disk sync, which makes ' +
+    'many callers faster in total than one. There is no rate limit, so be careful with a ' +
     'cluster that others use.',
   examples: [
     'bench',
@@ -37,18 +40,22 @@ export const benchCommand: CommandSpec = {
   options: [
     {
       flags: '--in-flight <n>',
-      summary: 'calls under way, of all clients together (default: 64)',
+      summary: 'concurrent requests, across all clients (default: 64)',
       parse: integerIn('--in-flight', 1, 16_384),
     },
     {
       flags: '--clients <n>',
-      summary: 'clients that share them, each with a connection of its own (default: 1)',
+      summary: 'number of clients, each with its own connection (default: 1)',
       parse: integerIn('--clients', 1, 1_000),
     },
-    { flags: '--seconds <n>', summary: 'how long is measured (default: 10)', parse: integerIn('--seconds', 1, 86_400) },
+    {
+      flags: '--seconds <n>',
+      summary: 'duration of the measurement (default: 10)',
+      parse: integerIn('--seconds', 1, 86_400),
+    },
     {
       flags: '--warmup-seconds <n>',
-      summary: 'load before that, not counted (default: 2)',
+      summary: 'duration of the warm-up, which is not measured (default: 2)',
       parse: integerIn('--warmup-seconds', 0, 3_600),
     },
     {
@@ -58,15 +65,19 @@ export const benchCommand: CommandSpec = {
     },
     {
       flags: '--znodes <n>',
-      summary: 'znodes that it goes round on (default: 1000)',
+      summary: 'number of znodes to cycle through (default: 1000)',
       parse: integerIn('--znodes', 1, 100_000),
     },
     {
       flags: '--reads-percent <n>',
-      summary: 'of mixed: reads of a hundred calls (default: 90)',
+      summary: 'percentage of reads in a mixed load (default: 90)',
       parse: integerIn('--reads-percent', 1, 99),
     },
-    { flags: '--consistency <level>', summary: 'of reads: linearizable (the default) or local', parse: consistency },
+    {
+      flags: '--consistency <level>',
+      summary: 'read consistency: linearizable (default) or local',
+      parse: consistency,
+    },
   ],
   run: async (context, [kindText = 'writes'], options) => {
     const kind = kindOf(kindText);
@@ -84,7 +95,7 @@ export const benchCommand: CommandSpec = {
 /** @throws UsageError */
 function kindOf(text: string): LoadKind {
   if (text === 'writes' || text === 'reads' || text === 'mixed') return text;
-  throw new UsageError(`"${text}" is no kind of load`, 'Take writes, reads, or mixed.');
+  throw new UsageError(`unknown kind of load "${text}"`, 'Use writes, reads, or mixed.');
 }
 
 async function bench(
@@ -102,7 +113,7 @@ async function bench(
   try {
     const paths = Array.from({ length: znodes }, (_, index) => `${folder}/${index}`);
     await Promise.all(paths.map((path) => first.create(path, value)));
-    output.note(`${kind} on ${folder} for ${seconds} s, after ${warmupSeconds} s that do not count`);
+    output.note(`${kind} on ${folder} for ${seconds} s, after ${warmupSeconds} s of warm-up`);
     const result = await runLoad({
       kind,
       clients,
@@ -141,7 +152,7 @@ function show({ output }: Context, about: JsonObject, result: LoadResult): void 
       ];
     });
     if (rows.length === 0) return 'nothing was measured';
-    return formatTable(['', 'a second', 'p50', 'p99', 'p99.9', 'longest', 'errors'], rows, output.style);
+    return formatTable(['', 'per second', 'p50', 'p99', 'p99.9', 'max', 'errors'], rows, output.style);
   });
 }
 

@@ -23,20 +23,20 @@ const CALLER_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 
 const daysFlag = (days: number): OptionSpec => ({
   flags: '--days <n>',
-  summary: `how long it is valid (default: ${days})`,
+  summary: `validity period in days (default: ${days})`,
   parse: integerIn('--days', 1, 36_500),
 });
 
 const writeFlags = (days: number): OptionSpec[] => [
-  { flags: '--out <folder>', summary: 'where the files go (default: here)' },
+  { flags: '--out <directory>', summary: 'output directory (default: the current directory)' },
   daysFlag(days),
-  { flags: '--force', summary: 'replace files that are there' },
+  { flags: '--force', summary: 'overwrite existing files' },
 ];
 
 const signedFlags: readonly OptionSpec[] = [
   {
-    flags: '--authority <folder>',
-    summary: "where ca.pem and ca.key are (default: in --out, here, or the local cluster's)",
+    flags: '--authority <directory>',
+    summary: "directory of ca.pem and ca.key (default: --out, the current directory, or the local cluster's)",
   },
   ...writeFlags(365),
 ];
@@ -45,19 +45,19 @@ const signedFlags: readonly OptionSpec[] = [
 export const certCommands: readonly CommandSpec[] = [
   {
     name: 'cert ca',
-    summary: 'make an authority: ca.pem for everybody, ca.key to sign with',
+    summary: 'create a CA: the certificate ca.pem and the signing key ca.key',
     examples: ['cert ca', 'cert ca --out certs'],
     options: writeFlags(3650),
     run: explained(async ({ output }, _, options) => {
       const files = await writeAuthority(writeOptionsOf(options));
       output.answer({ command: 'cert ca', ...files }, () => wrote(files));
-      output.note('whoever has ca.key can pose as anybody: no server needs it');
+      output.note('keep ca.key secret: it can sign a certificate for any identity, and servers do not need it');
     }),
   },
   {
     name: 'cert server',
     args: '<names...>',
-    summary: 'make the certificate of a server, for its host names and addresses',
+    summary: 'create a server certificate for the given host names and IP addresses',
     examples: ['cert server db1.example 10.0.0.1'],
     options: signedFlags,
     run: explained(async (context, names, options) => {
@@ -72,7 +72,7 @@ export const certCommands: readonly CommandSpec[] = [
   {
     name: 'cert client',
     args: '<caller>',
-    summary: 'make the certificate of a client, and print its line for the policy',
+    summary: 'create a client certificate, and print its entry for the policy',
     examples: ['cert client billing'],
     options: signedFlags,
     run: explained(client),
@@ -80,24 +80,25 @@ export const certCommands: readonly CommandSpec[] = [
   {
     name: 'cert cluster',
     args: '[names...]',
-    summary: 'make all that servers need: certificate, peer secret, policy and tokens',
+    summary: 'create everything that servers need: certificate, peer secret, policy and tokens',
     teaches:
-      'All servers share one certificate, so give every name by which one of them is reached. The ' +
-      'policy has two callers: ops may do everything, and backup may save backups. The key of the ' +
-      'authority goes into another folder, which no server needs. An authority that is there is used.',
+      'All servers share one certificate, so list every name that is used to reach any of them. ' +
+      "The policy has two callers: ops has full access, and backup may save backups. The CA's " +
+      'key is written to a separate directory, which servers do not need. If that directory ' +
+      'already has a CA, it is reused.',
     examples: ['cert cluster db1.example db2.example db3.example localhost', 'cert cluster --renew'],
     options: [
-      { flags: '--out <folder>', summary: 'where the files for the servers go (default: secrets)' },
-      { flags: '--authority <folder>', summary: 'where ca.key is kept (default: authority, beside --out)' },
+      { flags: '--out <directory>', summary: "output directory for the servers' files (default: secrets)" },
+      { flags: '--authority <directory>', summary: 'directory of ca.key (default: authority, next to --out)' },
       daysFlag(365),
-      { flags: '--renew', summary: 'replace only the certificate and its key; without names it keeps its own' },
+      { flags: '--renew', summary: 'replace only the certificate and its key; keeps the old names if none are given' },
     ],
     run: explained(cluster),
   },
   {
     name: 'cert show',
     args: '<file>',
-    summary: 'show the names, the uses and the last day of the certificates in a file',
+    summary: 'show the names, key usages and expiry of the certificates in a file',
     examples: ['cert show billing.pem'],
     run: explained(show),
   },
@@ -105,8 +106,8 @@ export const certCommands: readonly CommandSpec[] = [
 
 async function client(context: Context, [caller = '']: readonly string[], options: Options): Promise<void> {
   if (!CALLER_NAME.test(caller) || caller === 'anyone') {
-    const hint = 'Take up to 64 letters, digits, dots, dashes and underscores, and not "anyone".';
-    throw new UsageError(`${JSON.stringify(caller)} is no name for a caller`, hint);
+    const hint = 'Use up to 64 letters, digits, dots, dashes and underscores. "anyone" is reserved.';
+    throw new UsageError(`${JSON.stringify(caller)} is not a valid caller name`, hint);
   }
   const name = `zkl:${caller}`;
   const authority = await findAuthority(context, options);
@@ -115,7 +116,7 @@ async function client(context: Context, [caller = '']: readonly string[], option
   const line = `${caller}: { certificate: "${name}" }`;
   context.output.answer(
     { command: 'cert client', ...files, caFile: authority.certFile, line },
-    () => `${wrote(files, authority)}\nits line for the policy, below callers:\n  ${line}`,
+    () => `${wrote(files, authority)}\nadd this line under "callers:" in the policy:\n  ${line}`,
   );
 }
 
@@ -137,10 +138,12 @@ async function cluster({ output }: Context, names: readonly string[], options: O
   output.answer({ command: 'cert cluster', folder: resolve(folder), files, authorityKeyFile, ...facts }, () =>
     [
       `wrote into ${resolve(folder)}: ${files.join(', ')}`,
-      `the certificate names ${facts.names.join(', ')}, and is valid until ${facts.validUntil.slice(0, 10)}`,
+      `the certificate covers ${facts.names.join(', ')}, and is valid until ${facts.validUntil.slice(0, 10)}`,
     ].join('\n'),
   );
-  output.note(`keep ${authorityKeyFile} for --renew, and away from the servers: it can vouch for anybody`);
+  output.note(
+    `keep ${authorityKeyFile} for --renew, and away from the servers: it can sign a certificate for any identity`,
+  );
 }
 
 async function show({ output }: Context, [file = '']: readonly string[]): Promise<void> {
@@ -170,8 +173,8 @@ async function findAuthority({ connection }: Context, options: Options): Promise
   const found = folders.map(authorityFilesIn).find(({ keyFile }) => existsSync(keyFile));
   if (found) return found;
   throw new UsageError(
-    'there is no authority to sign with: no ca.key is here, and no local cluster has TLS',
-    'Make one with `zkl cert ca`, or name its folder with --authority.',
+    'no CA to sign with: ca.key was not found, and no local cluster uses TLS',
+    'Create a CA with `zkl cert ca`, or specify its directory with --authority.',
   );
 }
 

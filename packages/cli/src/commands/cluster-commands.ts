@@ -20,30 +20,31 @@ export function rowOf({ id, address, pid, status, process, error }: MemberStatus
 export const clusterCommands: readonly CommandSpec[] = [
   {
     name: 'cluster start',
-    summary: 'start the servers of a local cluster, each as a process of its own',
+    summary: 'start a local cluster, with one process per server',
     teaches:
-      'Each server keeps its log and snapshots in a folder of its own and listens on one port. They find each other, elect a leader and ' +
-      'serve; the command waits for that. They live on when you close the terminal. A stopped cluster is started again with its data.',
+      'Each server has its own data directory and listens on one port. The command waits until ' +
+      'the servers have elected a leader and are serving. They keep running after you close the ' +
+      'terminal. A stopped cluster restarts with its existing data.',
     examples: ['cluster start --size 5', 'cluster start --size 3 --port-base 7001', 'cluster start --tls'],
     options: [
       {
         flags: '--size <n>',
-        summary: `servers: 1 to ${CLUSTER_SIZE_MAX} (default: 3)`,
+        summary: `number of servers: 1 to ${CLUSTER_SIZE_MAX} (default: 3)`,
         parse: integerIn('--size', 1, CLUSTER_SIZE_MAX),
       },
       {
         flags: '--port-base <port>',
-        summary: 'port of server 1, the others follow (default: free ones)',
+        summary: 'port of server 1; the others use the next ports (default: any free ports)',
         parse: integerIn('--port-base', 1, 65_535),
       },
-      { flags: '--config <file>', summary: 'a configuration file of zkl-server, for all of them' },
-      { flags: '--tls', summary: 'require TLS: makes certificates and a policy; later commands call as ops' },
+      { flags: '--config <file>', summary: 'zkl-server configuration file for all servers' },
+      { flags: '--tls', summary: 'require TLS: creates certificates and a policy; later commands authenticate as ops' },
     ],
     run: start,
   },
   {
     name: 'cluster status',
-    summary: 'show every server and its process; works with some of them down',
+    summary: 'show every server and its process, including servers that are down',
     examples: ['cluster status'],
     run: async (context) => {
       await using cluster = await context.connection.cluster();
@@ -53,16 +54,16 @@ export const clusterCommands: readonly CommandSpec[] = [
   },
   {
     name: 'cluster stop',
-    summary: 'stop all servers in good order; their data stays',
+    summary: 'stop all servers gracefully, and keep their data',
     examples: ['cluster stop', 'cluster stop --force'],
-    options: [{ flags: '--force', summary: 'end them at once (kill -9)' }],
+    options: [{ flags: '--force', summary: 'kill them immediately (kill -9)' }],
     run: async (context, _, options) => {
       await using cluster = await context.connection.cluster();
       const stopped = await cluster.stop({ force: options.force === true });
       context.output.answer({ command: 'cluster stop', stopped, folder: cluster.folder }, () =>
         stopped.length === 0
           ? 'no server was running'
-          : `stopped server ${stopped.join(', ')}; the data stays in ${cluster.folder}`,
+          : `stopped server ${stopped.join(', ')}; the data is kept in ${cluster.folder}`,
       );
       noteOrigin(context, cluster);
     },
@@ -88,8 +89,8 @@ export const clusterCommands: readonly CommandSpec[] = [
     examples: ['cluster logs 2', 'cluster logs 2 --lines 200', 'cluster logs 2 --follow'],
     completes: 'server',
     options: [
-      { flags: '--lines <n>', summary: 'how many (default: 40)', parse: integerIn('--lines', 1, 100_000) },
-      { flags: '--follow', summary: 'go on with what comes, until Ctrl-C' },
+      { flags: '--lines <n>', summary: 'number of lines (default: 40)', parse: integerIn('--lines', 1, 100_000) },
+      { flags: '--follow', summary: 'keep printing new lines until Ctrl-C' },
     ],
     run: logs,
   },
@@ -99,8 +100,8 @@ export const clusterCommands: readonly CommandSpec[] = [
 function noteOrigin({ output }: Context, { origin }: ProcessCluster): void {
   if (!origin) return;
   const servers =
-    origin.pids.length === 0 ? '' : `; the servers with the pids ${origin.pids.join(', ')} belong to that one`;
-  output.note(`this folder is a copy of the cluster in ${origin.path}${servers}`);
+    origin.pids.length === 0 ? '' : `; the servers with pids ${origin.pids.join(', ')} belong to the original`;
+  output.note(`this directory is a copy of the cluster in ${origin.path}${servers}`);
 }
 
 async function start(
@@ -109,7 +110,7 @@ async function start(
   options: Readonly<Record<string, unknown>>,
 ): Promise<void> {
   const { connection, output, signal } = context;
-  output.note(output.style.quiet('starting the servers and waiting until all of them serve ...'));
+  output.note(output.style.quiet('starting the servers and waiting until all of them are serving ...'));
   const began = performance.now();
   const cluster = await startProcessCluster({
     folder: connection.settings.folder ?? (await connection.folder()),
@@ -132,7 +133,7 @@ async function start(
 async function showStarted({ output }: Context, cluster: ProcessCluster, elapsedMs: number): Promise<void> {
   showRows(output, 'cluster start', (await cluster.status()).map(rowOf));
   output.note(`up in ${(elapsedMs / 1000).toFixed(1)} s · data and logs in ${cluster.folder}`);
-  if (cluster.tls) output.note(`programs connect to ${cluster.connectionString}`);
+  if (cluster.tls) output.note(`applications connect to ${cluster.connectionString}`);
 }
 
 async function logs(

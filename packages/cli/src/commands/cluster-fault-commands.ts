@@ -15,9 +15,11 @@ export const clusterFaultCommands: readonly CommandSpec[] = [
     name: 'cluster kill-leader',
     summary: 'kill -9 the leader, and watch the others elect a new one',
     teaches:
-      'The process is gone without a warning, as when its machine loses power. Its connections break, the followers look for a leader, ' +
-      'and the one with the most complete log wins: so every write that a majority had acknowledged is in it. A new epoch begins, the new ' +
-      'leader brings its followers to the same state, and goes on. A client that was in the middle of a write just waits a little longer.',
+      'The process dies without warning, as in a power failure. Its connections break and the ' +
+      'followers start an election. The server with the most up-to-date log wins, so the new ' +
+      'leader has every write that a majority acknowledged. It starts a new epoch, synchronizes ' +
+      'its followers, and resumes serving. A client with a write in flight only sees a short ' +
+      'delay.',
     examples: ['cluster kill-leader'],
     run: async (context) => {
       await using cluster = await context.connection.cluster();
@@ -25,7 +27,7 @@ export const clusterFaultCommands: readonly CommandSpec[] = [
       const { killed, elected, epoch } = await killLeader(cluster, { onEvent, signal: context.signal });
       context.output.note(
         context.output.style.quiet(
-          `server ${elected} leads epoch ${epoch}; bring back the other with: cluster restart ${killed}`,
+          `server ${elected} is the leader of epoch ${epoch}; restart the old leader with: cluster restart ${killed}`,
         ),
       );
     },
@@ -33,9 +35,10 @@ export const clusterFaultCommands: readonly CommandSpec[] = [
   {
     name: 'cluster kill',
     args: '<server>',
-    summary: 'kill -9 one server, named by its id or as `leader` or `follower`',
+    summary: 'kill -9 one server, given as an id, `leader` or `follower`',
     teaches:
-      'A minority of the servers may be down and all goes on. Kill one more, and writes wait until a majority is back.',
+      'The cluster keeps working while a minority of its servers is down. If you kill one more, ' +
+      'writes wait until a majority is running again.',
     examples: ['cluster kill 3', 'cluster kill follower'],
     completes: 'server',
     run: async (context, [wanted = '']) => {
@@ -52,10 +55,12 @@ export const clusterFaultCommands: readonly CommandSpec[] = [
   {
     name: 'cluster restart',
     args: '[server]',
-    summary: 'start a server again, and watch it catch up; without an id: all that are down',
+    summary: 'restart a server and watch it catch up; without an id, restart all that are down',
     teaches:
-      'It reads its own log and snapshot, joins the leader that it finds (no election is needed), and gets what it missed: the ' +
-      'writes themselves, or a snapshot of the whole state when the others have purged them. What it logged and no majority ever had is cut off.',
+      'The server loads its own snapshot and log, and joins the current leader without an ' +
+      'election. The leader sends it the writes that it missed, or a full snapshot if those ' +
+      'writes have been purged from the log. Log entries that never reached a majority are ' +
+      'truncated.',
     examples: ['cluster restart 3', 'cluster restart'],
     completes: 'server',
     run: async (context, [wanted]) => {
@@ -72,14 +77,15 @@ async function findServer(cluster: ProcessCluster, wanted: string): Promise<numb
   if (wanted !== 'follower') return serverId(wanted);
   const follower = (await cluster.status()).find(({ status }) => status?.serving && status.role === 'following');
   if (follower) return follower.id;
-  throw new CommandError('NO_FOLLOWER', 'no server follows a leader', 'See `cluster status`.');
+  throw new CommandError('NO_FOLLOWER', 'no server is currently a follower', 'See `cluster status`.');
 }
 
 /** One after the other, for each to be seen; all of them serve when it is done. */
 async function restartAll(context: Context, cluster: ProcessCluster): Promise<void> {
   const { output, signal } = context;
   const down = (await cluster.status()).filter(({ process }) => process !== 'running').map(({ id }) => id);
-  if (down.length === 0) output.answer({ command: 'cluster restart', restarted: [] }, () => 'all servers run');
+  if (down.length === 0)
+    output.answer({ command: 'cluster restart', restarted: [] }, () => 'all servers are already running');
   for (const id of down) showCatchUp(context, await restartAndCatchUp(cluster, id, { signal }));
   await cluster.serving(down, { signal });
 }
@@ -109,9 +115,9 @@ export function describeEvent(event: FailoverEvent, style: Style): string {
     case 'killed':
       return `${style.bad('killed')} server ${event.server}, the leader of epoch ${event.epoch} (kill -9, pid ${event.pid})`;
     case 'connectionLost':
-      return 'its connections are lost: followers and clients know';
+      return 'its connections closed: followers and clients have noticed the failure';
     case 'elected':
-      return `${style.good('elected')} server ${event.server}: it leads epoch ${event.epoch} with a majority behind it`;
+      return `${style.good('elected')} server ${event.server}: a majority follows it in epoch ${event.epoch}`;
     case 'firstWrite':
       return `${style.good('first write acknowledged')} since the kill: zxid ${formatZxid(event.zxid)}`;
   }
@@ -138,7 +144,7 @@ function showCatchUp({ output }: Context, caughtUp: CatchUp): void {
     const lines = [`${at(answeredMs)}  server ${id} is up again (pid ${pid})`];
     const missed = describeCatchUp(caughtUp);
     if (missed !== undefined) lines.push(`${' '.repeat(9)}  ${missed}`);
-    if (target === undefined) lines.push(`${' '.repeat(9)}  no other server serves: it waits for a majority`);
+    if (target === undefined) lines.push(`${' '.repeat(9)}  no other server is serving: it waits for a majority`);
     else
       lines.push(
         `${at(caughtUpMs)}  ${style.good('caught up')}: it has applied ${formatZxid(status.appliedZxid)}, and is ${status.role} in epoch ${status.epoch}`,

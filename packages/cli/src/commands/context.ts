@@ -135,9 +135,9 @@ export class Connection implements AsyncDisposable {
     const folder = this.settings.folder ?? (await findClusterFolder(process.cwd()));
     if (folder === undefined) {
       const hint =
-        'Start a cluster here (`zkl cluster start`), or name servers: --endpoints host:port,... or ZKL_ENDPOINTS.';
+        'Start a local cluster with `zkl cluster start`, or specify servers with --endpoints host:port,... or ZKL_ENDPOINTS.';
       throw new UsageError(
-        'no servers to talk to: no endpoints are given, and no local cluster is in this folder or above',
+        'no servers to connect to: no endpoints were given, and there is no local cluster in this directory or its parents',
         hint,
       );
     }
@@ -145,8 +145,12 @@ export class Connection implements AsyncDisposable {
     cluster.requireOwn();
     // A client would look for them until its deadline.
     if (await cluster.isDown()) {
-      const what = `no server of the cluster in ${cluster.folder} runs`;
-      throw new CommandError('CONNECTION_LOSS', what, 'Start them: `zkl cluster start`. Their data is there.');
+      const what = `no server of the cluster in ${cluster.folder} is running`;
+      throw new CommandError(
+        'CONNECTION_LOSS',
+        what,
+        'Start the servers with `zkl cluster start`. Their data has been kept.',
+      );
     }
     return { endpoints: cluster.endpoints, ...clientAccess(access, cluster.tls) };
   }

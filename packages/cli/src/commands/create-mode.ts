@@ -14,9 +14,9 @@ export function createMode(flags: CreateFlags): Pick<CreateOptions, 'mode' | 'se
   const kinds = [flags.ephemeral && '--ephemeral', flags.container && '--container', flags.ttl && '--ttl'].filter(
     Boolean,
   );
-  if (kinds.length > 1) throw new UsageError(`${kinds.join(' and ')} do not go together`, 'Choose one of them.');
+  if (kinds.length > 1) throw new UsageError(`${kinds.join(' and ')} cannot be combined`, 'Choose one of them.');
   if (flags.container && flags.sequential)
-    throw new UsageError('a container cannot be sequential', 'Leave one of the two out.');
+    throw new UsageError('a container cannot be sequential', 'Remove --container or --sequential.');
   const sequential = flags.sequential === true;
   if (flags.ephemeral) return { mode: 'ephemeral', sequential };
   if (flags.container) return { mode: 'container' };

@@ -6,7 +6,7 @@ import type { Context } from './context.js';
 /** What commands take that store data. */
 export const fromFile: OptionSpec = {
   flags: '--from-file <file>',
-  summary: 'take the data from a file, byte for byte; - is standard input',
+  summary: 'read the data from a file, byte for byte; - is standard input',
 };
 
 /** More than any cluster takes as one value: what is longer is not read to its end. */
@@ -23,9 +23,13 @@ export async function readData(
   { fromFile: file }: Readonly<Record<string, unknown>>,
 ): Promise<Uint8Array | string | undefined> {
   if (typeof file !== 'string') return word;
-  if (word !== undefined) throw new UsageError('the data is given twice', 'Write it on the line, or name a file.');
+  if (word !== undefined)
+    throw new UsageError('the data is given twice', 'Pass it either as an argument or with --from-file.');
   if (file === '-' && context.shell)
-    throw new UsageError('the shell reads its lines from standard input', 'Name a file, or run the command by itself.');
+    throw new UsageError(
+      'cannot read data from standard input, because the shell reads its commands there',
+      'Specify a file, or run the command outside the shell.',
+    );
   const { signal } = context;
   const input = file === '-' ? process.stdin : createReadStream(file);
   const onAbort = (): void => void input.destroy(signal.reason as Error);
@@ -36,12 +40,15 @@ export async function readData(
     for await (const chunk of input as AsyncIterable<Uint8Array>) {
       length += chunk.length;
       if (length > DATA_BYTES_MAX)
-        throw new UsageError(`${file} is longer than any value`, 'Store a part, or its address.');
+        throw new UsageError(`${file} is too large for a znode`, 'Split the data, or store a reference to it.');
       chunks.push(chunk);
     }
   } catch (error) {
     if (signal.aborted || error instanceof UsageError) throw error;
-    throw new UsageError(`the data cannot be read: ${(error as Error).message}`, 'Name a file that you may read.');
+    throw new UsageError(
+      `the data cannot be read: ${(error as Error).message}`,
+      'Check the path and the permissions of the file.',
+    );
   } finally {
     signal.removeEventListener('abort', onAbort);
   }

@@ -14,11 +14,14 @@ type Options = Readonly<Record<string, unknown>>;
 export const electCommand: CommandSpec = {
   name: 'elect',
   args: '<path> <command...>',
-  summary: 'stand for leader, and run a command while leading',
+  summary: 'join a leader election, and run a command while elected',
   teaches:
-    'Start it on several machines: one leads and runs the command, the others wait. When the leader dies, the next one is elected as soon as the ' +
-    'session of the dead one has expired. A leader that was cut off has its command killed before another one leads, and stands again. When the ' +
-    `command ends by itself, the leader resigns and ends with its exit code. ${FENCING_TOKEN_VARIABLE} holds a token that grows from term to term.`,
+    'Run this on several machines: one is elected and runs the command, and the others wait. ' +
+    "If the leader dies, the next candidate is elected as soon as the old leader's session " +
+    'expires. If the leader is cut off from the cluster, its command is killed before another ' +
+    'candidate is elected, and it rejoins the election. If the command exits by itself, the ' +
+    `leader resigns and exits with the same code. ${FENCING_TOKEN_VARIABLE} contains a ` +
+    'fencing token that increases with every term.',
   examples: ['elect /leaders/mailer -- ./send-mail.sh'],
   completes: 'path',
   options: [sessionTimeoutOption],
@@ -29,7 +32,10 @@ export const electCommand: CommandSpec = {
       } catch (error) {
         if (context.signal.aborted || !isWorthAnotherTerm(error)) throw error;
         const what = error instanceof Error ? error.message : String(error);
-        context.output.answer({ command: 'elect', event: 'lost', path }, () => `not leading: ${what}; standing again`);
+        context.output.answer(
+          { command: 'elect', event: 'lost', path },
+          () => `not leading: ${what}; rejoining the election`,
+        );
       }
     }
   },

@@ -34,7 +34,11 @@ export async function runHeld(
       },
     });
     if (holding.signal.aborted && by === 'SIGKILL')
-      throw new CommandError('HOLD_LOST', 'what was held is lost, and the command was killed', 'It may be run again.');
+      throw new CommandError(
+        'HOLD_LOST',
+        'the lock or leadership was lost, so the command was killed',
+        'Check how far the command got, then run it again.',
+      );
     return code;
   } finally {
     holding.signal.removeEventListener('abort', onLost);

@@ -8,14 +8,15 @@ export function helpCommand(table: () => readonly CommandSpec[]): CommandSpec {
   return {
     name: 'help',
     args: '[command...]',
-    summary: 'explain a command; without one: list them',
+    summary: 'explain a command, or list all commands',
     examples: ['help write', 'help cluster kill-leader'],
     completes: 'command',
     run: async ({ output, shell }, words) => {
       const commands = table().filter(({ only }) => shell || only !== 'shell');
       const wanted = words.join(' ');
       const found = commands.filter(({ name }) => wanted === '' || name === wanted || name.startsWith(`${wanted} `));
-      if (found.length === 0) throw new UsageError(`there is no command "${wanted}"`, 'See `help` for all of them.');
+      if (found.length === 0)
+        throw new UsageError(`there is no command "${wanted}"`, 'Run `help` for a list of commands.');
       if (output.json) return found.forEach((spec) => output.answer({ command: 'help', ...describe(spec) }, () => ''));
       const [only] = found;
       if (found.length === 1 && only && wanted !== '')
@@ -52,7 +53,7 @@ export function explain(spec: CommandSpec, style: Style, columns = WIDTH_MAX): s
 }
 
 function list(commands: readonly CommandSpec[], style: Style, columns = Infinity): string {
-  const hint = 'help <command> explains what happens in the cluster; --json makes every answer one JSON object a line';
+  const hint = 'help <command> explains a command in detail; --json prints each result as one line of JSON';
   const lines = commands.map((spec) => [usageOf(spec), spec.summary] as const);
   return [inTwoColumns(lines, style, columns), style.quiet(wrap(hint, columns))].join('\n');
 }

@@ -15,17 +15,24 @@ type Options = Readonly<Record<string, unknown>>;
 export const historyCommand: CommandSpec = {
   name: 'history',
   args: '[path]',
-  summary: 'show what a znode held before; with a number in place of a path: the lines that were typed last',
+  summary: 'show earlier values of a znode; with a number instead of a path, show recent shell commands',
   teaches:
-    'The newest comes first, each with the zxid of the write that made it so. The servers remember the changes that watches go on from: ' +
-    'the newest 100,000 of the whole tree, unless they are told otherwise (limits.historyChangesMax), and only in memory. The last line says how far ' +
-    'back that is; whoever was restarted remembers less, and the others are asked then. `get --at` reads one of them whole, and ' +
-    '`set --from-zxid` puts it back, by an ordinary write. Outside the shell a pipe does so too, also for a znode that was deleted: ' +
-    '`zkl get /app --at 1:5 --raw | zkl create /app --from-file -`.',
+    'Versions are listed newest first, each with the zxid of the write that produced it. They ' +
+    'come from the change history that servers keep for resuming watches: by default the last ' +
+    '100,000 changes of the whole tree (limits.historyChangesMax), in memory only. The last ' +
+    'line shows how far back it reaches. A restarted server has a shorter change history, in ' +
+    'which case the other servers are queried. `get --at` reads one version in full, and `set ' +
+    '--from-zxid` restores it with an ordinary write. Outside the shell you can also use a ' +
+    'pipe, which works for a deleted znode too: `zkl get /app --at 1:5 --raw | zkl create ' +
+    '/app --from-file -`.',
   examples: ['history /app/config', 'history /app/config --limit 3', 'history 10'],
   completes: 'path',
   options: [
-    { flags: '--limit <n>', summary: 'versions at most (default: 100)', parse: integerIn('--limit', 1, 10_000) },
+    {
+      flags: '--limit <n>',
+      summary: 'maximum number of versions (default: 100)',
+      parse: integerIn('--limit', 1, 10_000),
+    },
     ...readOptions,
   ],
   run: async (context, [what = '20'], options) =>
@@ -42,10 +49,10 @@ async function showVersions(context: Context, path: string, options: Options): P
     output.answer({ command: 'history', path, ...jsonVersion(version) }, () => formatVersion(version, context));
   const end = { versions: versions.length, more, rememberedAfter: hexZxid(rememberedAfter), zxid: hexZxid(found.zxid) };
   output.answer({ command: 'history', path, ...end }, () => {
-    const none = versions.length === 0 ? `nothing is known of ${showName(path)}; ` : '';
-    const older = more ? 'there are older ones: see --limit; ' : '';
+    const none = versions.length === 0 ? `no versions found for ${showName(path)}; ` : '';
+    const older = more ? 'older versions exist: see --limit; ' : '';
     const since = rememberedAfter === 0n ? 'every change' : `every change after zxid ${formatZxid(rememberedAfter)}`;
-    return output.style.quiet(`${none}${older}the servers remember ${since}`);
+    return output.style.quiet(`${none}${older}the change history has ${since}`);
   });
 }
 
@@ -64,7 +71,7 @@ function jsonVersion({ zxid, stat, data }: ZnodeVersion) {
 async function showLines({ output, shell }: Context, count: string): Promise<void> {
   const wanted = Number(count);
   if (!Number.isInteger(wanted) || wanted < 1)
-    throw new UsageError(`"${count}" is neither a path nor a number of lines`, 'Such as: history /app, history 10');
+    throw new UsageError(`"${count}" is neither a path nor a number of lines`, 'For example: history /app, history 10');
   const lines = shell?.lines ?? (await loadHistory(historyPath(process.env)));
   const first = Math.max(0, lines.length - wanted);
   for (const [index, line] of lines.slice(first).entries()) {

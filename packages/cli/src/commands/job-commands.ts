@@ -9,12 +9,12 @@ const jobId = integerIn('a job', 1, Number.MAX_SAFE_INTEGER);
 export const jobCommands: readonly CommandSpec[] = [
   {
     name: 'jobs',
-    summary: 'list the watches and locks that go on behind the prompt',
+    summary: 'list the watches and locks that are running in the background',
     examples: ['jobs'],
     only: 'shell',
     run: async ({ output, shell }) => {
       const jobs = shell?.jobs.list() ?? [];
-      if (jobs.length === 0 && !output.json) output.answer({}, () => 'there are none');
+      if (jobs.length === 0 && !output.json) output.answer({}, () => 'no background jobs');
       for (const { id, title } of jobs)
         output.answer({ command: 'jobs', job: id, title }, () => `${String(id).padStart(3)}  ${showName(title)}`);
     },
@@ -22,7 +22,7 @@ export const jobCommands: readonly CommandSpec[] = [
   {
     name: 'stop',
     args: '[job]',
-    summary: 'end a watch, or give a lock back; without a number: all of them',
+    summary: 'stop a watch or release a lock; without a job number, stop all jobs',
     examples: ['stop 1', 'stop'],
     only: 'shell',
     run: async ({ output, shell }, [wanted]) => {
@@ -30,9 +30,7 @@ export const jobCommands: readonly CommandSpec[] = [
       const stopped = (await shell?.jobs.stop(id)) ?? [];
       if (id !== undefined && stopped.length === 0) throw new UsageError(`there is no job ${id}`, 'See `jobs`.');
       output.answer({ command: 'stop', stopped: stopped.map((job) => job.id) }, () =>
-        stopped.length === 0
-          ? 'nothing was going on'
-          : stopped.map((job) => `stopped ${showName(job.title)}`).join('\n'),
+        stopped.length === 0 ? 'no background jobs' : stopped.map((job) => `stopped ${showName(job.title)}`).join('\n'),
       );
     },
   },

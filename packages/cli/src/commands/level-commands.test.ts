@@ -24,23 +24,25 @@ const told = (changes: Partial<ClusterLevel> = {}): string =>
 
 describe('the level in words', () => {
   it('says when the cluster rises, and until when one can go back', () => {
-    expect(told()).toMatch(/^level 0; .* level 1\nrises in 50 min; until then every server can go back/);
-    expect(told({ risesInMs: 1_500 })).toContain('rises in 2 s');
-    expect(told({ plan: 'now' })).toContain('rises at once');
-    expect(told({ plan: 'hold' })).toContain('held: it stays there');
-    expect(told({ level: 1 })).toBe('level 1: the highest of this release');
+    expect(told()).toMatch(
+      /^feature level 0; .* to 1\nwill be raised in 50 min; until then every server can be downgraded/,
+    );
+    expect(told({ risesInMs: 1_500 })).toContain('will be raised in 2 s');
+    expect(told({ plan: 'now' })).toContain('will be raised immediately');
+    expect(told({ plan: 'hold' })).toContain('on hold: the feature level stays');
+    expect(told({ level: 1 })).toBe('feature level 1: the highest that this release supports');
   });
 
   it('names who keeps it back', () => {
     const members = [member(1), member(2, { version: undefined, levelMax: 0 }), member(3, { connected: false })];
     expect(told({ members, plan: 'now' }).split('\n').slice(1)).toEqual([
-      'waits for server 2: it runs release 0.1',
-      'waits for server 3: it is away',
+      'waiting for server 2: it runs release 0.1',
+      'waiting for server 3: it is not connected',
     ]);
   });
 
   it('says when there is no way back any more', () => {
     const members = [member(1), member(2, { levelPrepared: 1 }), member(3)];
-    expect(told({ members, plan: 'hold' })).toContain('server 2 cannot go back');
+    expect(told({ members, plan: 'hold' })).toContain('server 2 cannot be downgraded');
   });
 });

@@ -16,37 +16,40 @@ import { integerIn } from './option-parsers.js';
 export const levelCommands: readonly CommandSpec[] = [
   {
     name: 'level',
-    summary: 'show the level of the cluster, and when it rises',
+    summary: "show the cluster's feature level, and when it will be raised",
     teaches:
-      'A level says what the log may hold. A new release brings a new one, and the cluster rises to it once all of its servers run that ' +
-      'release. Until then you can go back to the old release; afterwards that cannot open the data any more. So the cluster waits for an ' +
-      'hour: `--now` ends that, and `--hold` keeps it at its level until `--release-hold`.',
+      'The feature level determines which kinds of entries the log may contain. A release can ' +
+      'introduce a new level, and the cluster moves to it once all servers run that release. ' +
+      'Until then you can downgrade. Afterwards the old release cannot open the data, so the ' +
+      'cluster waits one hour before it raises the level. `--now` skips the wait, and `--hold` ' +
+      'keeps the current level until `--release-hold`.',
     examples: ['level', 'level --hold', 'level --now'],
     isWrite: true,
     options: [
-      { flags: '--now', summary: 'rise as soon as all servers can' },
-      { flags: '--hold', summary: 'stay at this level for the time being' },
-      { flags: '--release-hold', summary: 'rise by itself again, as at first' },
+      { flags: '--now', summary: 'raise the feature level as soon as all servers support it' },
+      { flags: '--hold', summary: 'keep the current feature level' },
+      { flags: '--release-hold', summary: 'return to the default: raise the feature level automatically' },
     ],
     run: level,
   },
   {
     name: 'limits',
-    summary: 'show or change the limits that all servers share',
+    summary: 'show or change the cluster-wide limits',
     teaches:
-      'They decide what becomes of a write, so they are changed by a write: at one zxid, for all servers. The options of the same names ' +
-      'count for new clusters only.',
+      'These limits decide whether a write is accepted, so a change is itself a write and takes ' +
+      'effect at the same zxid on all servers. The server options with the same names apply ' +
+      'only when a new cluster is bootstrapped.',
     examples: ['limits', 'limits --value-bytes-max 2097152'],
     isWrite: true,
     options: [
       {
         flags: '--value-bytes-max <bytes>',
-        summary: 'the data of one znode: 1 to 16,777,216',
+        summary: "maximum size of a znode's data: 1 to 16,777,216",
         parse: integerIn('--value-bytes-max', 1, 16_777_216),
       },
       {
         flags: '--sessions-max <n>',
-        summary: 'sessions open at a time: 1 to 1,000,000',
+        summary: 'maximum number of open sessions: 1 to 1,000,000',
         parse: integerIn('--sessions-max', 1, 1_000_000),
       },
     ],
@@ -68,7 +71,7 @@ async function level(
   const plans = PLAN_OPTIONS.filter(([name]) => options[name] === true).map(([, plan]) => plan);
   const [plan] = plans;
   if (plans.length > 1)
-    throw new UsageError('more than one plan is given', 'Take one of --now, --hold, --release-hold.');
+    throw new UsageError('these options cannot be combined', 'Use only one of --now, --hold, --release-hold.');
   const { cluster } = await context.connection.client();
   const call = callOptions(context);
   const told = await orTooOld(cluster, call, () =>
@@ -111,7 +114,7 @@ async function orTooOld<T>(cluster: Client['cluster'], call: CallOptions, ask: (
     if (version?.startsWith('0.1.') !== true) throw error;
     throw new CommandError(
       'UNIMPLEMENTED',
-      `the server that answers runs release ${version}, which has no levels, and no limits that can be changed`,
+      `the server runs release ${version}, which supports neither feature levels nor changing limits`,
       'Upgrade all servers first; `status --json` shows the release of each.',
     );
   }
@@ -120,27 +123,28 @@ async function orTooOld<T>(cluster: Client['cluster'], call: CallOptions, ask: (
 /** The level in words: what it is, what comes next, and who keeps it back. */
 export function describeLevel({ level: now, levelMax, plan, members, risesInMs }: ClusterLevel): readonly string[] {
   const highest = members.some((member) => member.levelMax > now)
-    ? 'that the cluster has a use for'
-    : 'of this release';
+    ? 'that this cluster needs'
+    : 'that this release supports';
   if (now >= levelMax)
-    return [`level ${now}: the highest ${highest}${plan === 'hold' ? '; the next one is held' : ''}`];
+    return [`feature level ${now}: the highest ${highest}${plan === 'hold' ? '; further levels are on hold' : ''}`];
   const next = now + 1;
   const prepared = members.filter(({ levelPrepared }) => levelPrepared >= next);
   const missing = members.flatMap((member) => problemOf(member, next) ?? []);
-  const lines = [`level ${now}; the servers can rise to level ${levelMax}`];
+  const lines = [`feature level ${now}; can be raised to ${levelMax}`];
   if (prepared.length > 0) {
     const ids = prepared.map(({ serverId }) => serverId).join(', ');
-    lines.push(`on its way to level ${next}: server ${ids} cannot go back to an earlier release`);
-  } else if (plan === 'hold') lines.push('held: it stays there until `level --release-hold` or `level --now`');
+    lines.push(`being raised to ${next}: server ${ids} cannot be downgraded`);
+  } else if (plan === 'hold')
+    lines.push('on hold: the feature level stays the same until `level --release-hold` or `level --now`');
   else if (missing.length === 0) {
-    const when = plan === 'now' ? 'at once' : risesInMs === undefined ? 'later' : `in ${timeOf(risesInMs)}`;
-    lines.push(`rises ${when}; until then every server can go back to the release before`);
+    const when = plan === 'now' ? 'immediately' : risesInMs === undefined ? 'later' : `in ${timeOf(risesInMs)}`;
+    lines.push(`will be raised ${when}; until then every server can be downgraded to the previous release`);
   }
-  return [...lines, ...missing.map((what) => `waits for ${what}`)];
+  return [...lines, ...missing.map((what) => `waiting for ${what}`)];
 }
 
 function problemOf({ serverId, connected, levelMax, version }: LevelMember, next: number): string | undefined {
-  if (!connected) return `server ${serverId}: it is away`;
+  if (!connected) return `server ${serverId}: it is not connected`;
   if (levelMax < next) return `server ${serverId}: it runs release ${version ?? '0.1'}`;
   return undefined;
 }

@@ -11,15 +11,16 @@ import { attribution, readOptions, toReadOptions } from './register-commands.js'
 export const listCommand: CommandSpec = {
   name: 'ls',
   args: '[path]',
-  summary: 'list the children of a znode, or everything below it',
+  summary: 'list the children of a znode, or all its descendants',
   teaches:
-    'Children come in pages, in the order of their names; each page is one consistent state. Without a path: the root. With -R it goes ' +
-    'down from parent to child, so the whole is no single state: a transaction or a watch from a zxid gives you that.',
+    'Children are fetched in pages, sorted by name, and each page is a consistent view. The ' +
+    'default path is the root. With -R each znode is listed separately, so the result is not ' +
+    'an atomic snapshot. For that, use a transaction or a watch from a zxid.',
   examples: ['ls /', 'ls /app --stat', 'ls -R /app'],
   completes: 'path',
   options: [
-    { flags: '-R, --recursive', summary: 'everything below it, as paths, parents before their children' },
-    { flags: '--stat', summary: 'with version, length of the data and number of children of each' },
+    { flags: '-R, --recursive', summary: 'list the paths of all descendants, parents first' },
+    { flags: '--stat', summary: "also show each znode's version, data length and number of children" },
     ...readOptions,
   ],
   run: (context, args, options) => (options.recursive ? listSubtree : listChildren)(context, args[0] ?? '/', options),

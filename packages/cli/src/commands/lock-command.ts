@@ -17,13 +17,16 @@ type Options = Readonly<Record<string, unknown>>;
 export const lockCommand: CommandSpec = {
   name: 'lock',
   args: '<path> [command...]',
-  summary: 'hold a lock while a command runs; without a command: until it is stopped',
+  summary: 'hold a lock while a command runs, or until stopped if no command is given',
   teaches:
-    'Whoever wants the lock makes an ephemeral sequential znode below the path. The lowest number holds it; every other one watches only the ' +
-    'one before it, so a release wakes one waiter and not all. A dead holder loses it when its session expires. A holder that stood ' +
-    `still may not know that it lost it: so the command finds a token in ${FENCING_TOKEN_VARIABLE} that grows from holder to holder, and what ` +
-    'it writes to should refuse a lower one than it has seen. When the lock is lost the command is killed. Programs take the same lock with the ' +
-    'recipes `lock` and `read-write-lock` of the client.',
+    'Each contender creates an ephemeral sequential znode under the path. The lowest number ' +
+    'holds the lock. Every waiter watches only its predecessor, so a release wakes one waiter ' +
+    'instead of all. A holder that crashes loses the lock when its session expires. A paused ' +
+    'holder may not know that it has lost the lock, so the command receives a fencing token ' +
+    `in ${FENCING_TOKEN_VARIABLE}. The token increases with every holder, and the protected ` +
+    'resource should reject a token lower than the highest it has seen. If the lock is lost, ' +
+    "the command is killed. Applications can take the same lock with the client's `lock` and " +
+    '`read-write-lock` recipes.',
   examples: [
     'lock /locks/report -- ./make-report.sh',
     'lock /locks/report --shared -- cat report',
@@ -31,16 +34,16 @@ export const lockCommand: CommandSpec = {
   ],
   completes: 'path',
   options: [
-    { flags: '--shared', summary: 'together with other shared holders; excludes those that are not' },
+    { flags: '--shared', summary: 'take a shared (read) lock, which excludes only exclusive holders' },
     {
       flags: '--wait <duration>',
-      summary: 'give up when it is not had by then (default: wait for ever)',
+      summary: 'give up if the lock is not acquired within this time (default: wait forever)',
       parse: duration('--wait', 2 ** 31 - 1),
     },
     sessionTimeoutOption,
   ],
   run: async (context, [path = '', ...command], options) => {
-    if (context.shell?.jobs.isFull) throw new CommandError('TOO_MANY_JOBS', `${JOBS_MAX} jobs go on already`);
+    if (context.shell?.jobs.isFull) throw new CommandError('TOO_MANY_JOBS', `${JOBS_MAX} jobs are already running`);
     const { result: holding, elapsedMs } = await timed(() => acquire(context, path, options));
     showHolding(context.output, 'lock', path, holding, elapsedMs);
     if (command.length > 0) {
@@ -64,8 +67,8 @@ async function acquire(context: Context, path: string, options: Options): Promis
     if (!(error instanceof DOMException) || error.name !== 'TimeoutError') throw error;
     throw new CommandError(
       'LOCK_TAKEN',
-      `${path} was not free in time`,
-      `See who is in the queue: ls -R ${path} --stat`,
+      `timed out waiting for the lock ${path}`,
+      `List the holder and the waiters: ls -R ${path} --stat`,
     );
   }
 }
@@ -75,7 +78,7 @@ async function hold(context: Context, path: string, holding: Holding): Promise<n
   const { output, shell, signal } = context;
   if (shell) {
     const job = shell.jobs.start(`lock ${path}`, output, (_, stopped) => untilLost(path, holding, stopped));
-    output.note(output.style.quiet(`job ${job.id} holds it; \`stop ${job.id}\` gives it back`));
+    output.note(output.style.quiet(`job ${job.id} holds the lock; \`stop ${job.id}\` releases it`));
     return EXIT_OK;
   }
   output.note(output.style.quiet('held until Ctrl-C'));
@@ -88,7 +91,7 @@ async function untilLost(path: string, holding: Holding, stopped: AbortSignal): 
   await aborted(either.signal);
   const isLost = holding.signal.aborted;
   await holding.release();
-  if (isLost && !stopped.aborted) throw new CommandError('HOLD_LOST', `the lock ${path} is lost`, 'Take it again.');
+  if (isLost && !stopped.aborted) throw new CommandError('HOLD_LOST', `the lock ${path} was lost`, 'Acquire it again.');
 }
 
 /** Tells that something is held, and with which token. */

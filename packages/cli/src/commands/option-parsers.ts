@@ -5,7 +5,7 @@ export function integerIn(name: string, min: number, max: number): (text: string
   return (text) => {
     const value = Number(text);
     if (/^-?\d+$/.test(text) && value >= min && value <= max) return value;
-    throw new UsageError(`${name} must be a whole number from ${min} to ${max}, not "${text}"`, 'See `help`.');
+    throw new UsageError(`${name} must be an integer from ${min} to ${max}, not "${text}"`, 'See `help`.');
   };
 }
 
@@ -15,8 +15,8 @@ export const serverId = integerIn('a server id', 1, 65_535);
 export function consistency(text: string): 'linearizable' | 'local' {
   if (text === 'linearizable' || text === 'local') return text;
   throw new UsageError(
-    `"${text}" is no consistency`,
-    'Take linearizable (sees every acknowledged write; the default) or local (fast, may lag).',
+    `"${text}" is not a consistency level`,
+    'Use linearizable (sees every acknowledged write; the default) or local (fast, may be stale).',
   );
 }
 
@@ -28,7 +28,10 @@ export function zxid(text: string): bigint {
     if (epoch < 1n << 32n && counter < 1n << 32n) return (epoch << 32n) | counter;
   }
   if (/^0x[0-9a-f]{1,16}$/i.test(text)) return BigInt(text);
-  throw new UsageError(`"${text}" is no zxid`, 'Write it as it is printed: 0x100000002, or 1:2 for epoch:counter.');
+  throw new UsageError(
+    `"${text}" is not a zxid`,
+    'Use the format that zkl prints: 0x100000002, or 1:2 for epoch:counter.',
+  );
 }
 
 const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
@@ -39,8 +42,8 @@ export function duration(name: string, maxMs: number): (text: string) => number 
     const [, number, unit = ''] = /^(\d{1,15}(?:\.\d{1,3})?)(ms|s|m|h|d)$/.exec(text) ?? [];
     const ms = number === undefined ? Number.NaN : Number(number) * (unitMs[unit] ?? Number.NaN);
     if (Number.isSafeInteger(ms) && ms >= 1 && ms <= maxMs) return ms;
-    const hint = 'Write a number and its unit: 500ms, 10s, 5m, 2h, 7d.';
-    throw new UsageError(`${name} must be a length of time from 1ms to ${maxMs}ms, not "${text}"`, hint);
+    const hint = 'Use a number with a unit: 500ms, 10s, 5m, 2h, 7d.';
+    throw new UsageError(`${name} must be a duration from 1ms to ${maxMs}ms, not "${text}"`, hint);
   };
 }
 
@@ -60,5 +63,5 @@ export function endpoints(text: string): string[] {
     .map((entry) => entry.trim())
     .filter((entry) => entry !== '');
   if (list.length > 0) return list.map((entry) => scheme + entry);
-  throw new UsageError('no endpoint is given', 'Write them as host:port,host:port, or zkl+srv://name.');
+  throw new UsageError('the list of endpoints is empty', 'Use host:port,host:port, or zkl+srv://name.');
 }

@@ -9,19 +9,21 @@ import { sessionTimeoutOption, useSession } from './own-session.js';
 export const ownSessionCommand: CommandSpec = {
   name: 'session',
   args: '[action]',
-  summary: "show the shell's session; `session open` and `session close` begin and end it",
+  summary: "show the shell's session; `session open` and `session close` open and close it",
   teaches:
-    'A session is a life sign: it owns ephemeral znodes and locks, and they are gone when it is. The shell opens one when you create the ' +
-    'first ephemeral znode. Its client pings; the leader counts the time since the last sign of life, and a session that was silent for its ' +
-    'timeout is expired through the log, on all servers at the same place. The client counts too, from when it sent the last ping that was ' +
-    'confirmed, and gives up a little earlier: it never believes in a session that the cluster has ended.',
+    'A session owns ephemeral znodes and locks, which are removed when it closes or expires. ' +
+    'The shell opens a session when you create your first ephemeral znode. The client sends ' +
+    'heartbeats. If the leader receives none for the session timeout, it expires the session ' +
+    'with a log entry, so all servers expire it at the same zxid. The client measures the ' +
+    'timeout too, from when it sent the last acknowledged heartbeat, and gives up slightly ' +
+    'earlier. It therefore never treats an expired session as valid.',
   examples: ['session', 'session open --session-timeout 5s', 'session close'],
   only: 'shell',
   options: [sessionTimeoutOption],
   run: async (context, [action], options) => {
     if (action === 'open') return show(context, await useSession(context, options));
     if (action === 'close') return close(context);
-    if (action !== undefined) throw new UsageError(`"${action}" is nothing to do`, 'Write: session [open|close]');
+    if (action !== undefined) throw new UsageError(`unknown action "${action}"`, 'Usage: session [open|close]');
     show(context, context.connection.lastSession);
   },
 };
@@ -40,7 +42,7 @@ function show({ output }: Context, session: Session | undefined): void {
     const { style } = output;
     const shown =
       state === 'connected' ? style.good(state) : state === 'suspended' ? style.warn(state) : style.bad(state);
-    return `session ${hexZxid(id)} · ${shown} · ${style.quiet('timeout')} ${timeoutMs} ms · ${style.quiet('left without a sign of life')} ${remainingMs} ms`;
+    return `session ${hexZxid(id)} · ${shown} · ${style.quiet('timeout')} ${timeoutMs} ms · ${style.quiet('remaining without a heartbeat')} ${remainingMs} ms`;
   });
 }
 
@@ -48,6 +50,8 @@ async function close({ connection, output }: Context): Promise<void> {
   const id = connection.lastSession?.id;
   const closed = await connection.closeSession();
   output.answer({ command: 'session', state: closed ? 'closed' : 'none' }, () =>
-    closed && id !== undefined ? `closed session ${hexZxid(id)}: what it owned is gone` : 'no session was open',
+    closed && id !== undefined
+      ? `closed session ${hexZxid(id)}: its ephemeral znodes and locks are removed`
+      : 'no session was open',
   );
 }

@@ -8,7 +8,7 @@ import { sessionTimeout } from './option-parsers.js';
 /** What commands take that may open the session. */
 export const sessionTimeoutOption: OptionSpec = {
   flags: '--session-timeout <duration>',
-  summary: 'how long a new session outlives silence (default: 10s)',
+  summary: 'session timeout, if a new session is opened (default: 10s)',
   parse: sessionTimeout,
 };
 
@@ -21,8 +21,8 @@ export async function useSession(context: Context, options: Readonly<Record<stri
   const settled = new AbortController();
   const session = await Promise.race([opening, rejected(signal, settled.signal)]).finally(() => settled.abort());
   if (shell?.isInteractive && session !== before) {
-    const over = before && isOver(before) ? `session ${hexZxid(before.id)} is over; ` : '';
-    const what = `${over}opened session ${hexZxid(session.id)}: it ends with this shell, and with it what it owns`;
+    const over = before && isOver(before) ? `session ${hexZxid(before.id)} is no longer valid; ` : '';
+    const what = `${over}opened session ${hexZxid(session.id)}: its ephemeral znodes and locks are removed when this shell exits`;
     output.note(output.style.quiet(what));
   }
   return session;

@@ -60,6 +60,13 @@ describe('a command line', () => {
     );
   });
 
+  test.each(['--data-dir d read', 'read --data-dir=d', '--folder d read', 'read --folder=d'])(
+    'takes the directory of the local cluster under both names: %s',
+    (line) => {
+      expect(parse(line).globals.folder).toBe('d');
+    },
+  );
+
   test('takes endpoints as programs write them', () => {
     expect(parse('--endpoints zkl://h1:1,h2:2/ read').globals.endpoints).toEqual(['h1:1', 'h2:2']);
     expect(parse('--endpoints zkl+srv://crew read').globals.endpoints).toEqual(['zkl+srv://crew']);
@@ -75,18 +82,18 @@ describe('a command line', () => {
     ['write', "missing required argument 'value'"],
     ['write 1 2', 'too many arguments'],
     ['read --bar', "unknown option '--bar'"],
-    ['get /a --consistency eventual', '"eventual" is no consistency'],
-    ['read --at-least 3', '"3" is no zxid'],
-    ['read --at-least 4294967296:0', 'is no zxid'],
-    ['cluster start --size 0', '--size must be a whole number from 1 to 15, not "0"'],
+    ['get /a --consistency eventual', '"eventual" is not a consistency level'],
+    ['read --at-least 3', '"3" is not a zxid'],
+    ['read --at-least 4294967296:0', 'is not a zxid'],
+    ['cluster start --size 0', '--size must be an integer from 1 to 15, not "0"'],
     ['cluster start --size 2.5', 'not "2.5"'],
     ['cluster explode', "unknown command 'explode'"],
-    ['--endpoints , read', 'no endpoint is given'],
+    ['--endpoints , read', 'the list of endpoints is empty'],
     ['exit', "unknown command 'exit'"],
     ['jobs', "unknown command 'jobs'"],
-    ['create /a --ttl 5', '--ttl must be a length of time from 1ms'],
+    ['create /a --ttl 5', '--ttl must be a duration from 1ms'],
     ['create /a --ttl 0s', 'not "0s"'],
-    ['watch /a --scope tree', '"tree" is no scope'],
+    ['watch /a --scope tree', '"tree" is not a scope'],
     ['quota', "missing required argument 'path'"],
   ])('is refused: %s', (line, message) => {
     expect(() => parse(line)).toThrow(
@@ -96,7 +103,7 @@ describe('a command line', () => {
 
   test('shows help and version', () => {
     expect(printed('--version')).toBe('1.2.3\n');
-    expect(printed('write --help')).toContain('write <value>\n  replace the value');
+    expect(printed('write --help')).toContain('write <value>\n  set the register');
     expect(printed('--help')).toMatch(/Usage: zkl .*cluster .*Exit codes:/s);
     expect(printed('cluster --help')).toContain('kill-leader');
   });

@@ -80,10 +80,7 @@ export function parseInvocation(
 function incomplete(table: readonly CommandSpec[], words: readonly string[]): UsageError {
   const first = words.find((word) => table.some(({ name }) => name.startsWith(`${word} `))) ?? '';
   const next = table.flatMap(({ name }) => (name.startsWith(`${first} `) ? name.slice(first.length + 1) : []));
-  return new UsageError(
-    `\`${first}\` is no command by itself`,
-    `Add one of: ${next.join(', ')}. See \`help ${first}\`.`,
-  );
+  return new UsageError(`\`${first}\` requires a subcommand`, `Add one of: ${next.join(', ')}. See \`help ${first}\`.`);
 }
 
 type OnChosen = (args: readonly string[], options: Readonly<Record<string, unknown>>) => void;
@@ -116,10 +113,10 @@ function addCommand(
 }
 
 const GROUP_SUMMARIES: Readonly<Record<string, string>> = {
-  auth: 'make tokens for callers',
-  backup: 'save and check backups',
-  cert: 'make and show certificates',
-  cluster: 'run the servers of a local cluster',
+  auth: 'generate bearer tokens',
+  backup: 'save and verify backups',
+  cert: 'create and inspect certificates',
+  cluster: 'manage a local cluster',
 };
 
 function groupOf(program: Command, groups: Map<string, Command>, name: string): Command {
@@ -148,15 +145,15 @@ function endpointsOption(program: Command): Option {
 function createProgram({ where, version, colors, shellByDefault = true }: ParseOptions): Command {
   const program = new Command('zkl');
   program
-    .description('The command line of zkl. Without a command: a shell.')
+    .description('The zkl command line. Without a command, it opens an interactive shell.')
     .helpCommand(false)
     .exitOverride()
     .showSuggestionAfterError(true)
     .allowExcessArguments(false)
-    .option('--json', 'every answer as one JSON object a line')
-    .addOption(new Option('--server <id>', 'talk to this server only').argParser(parsers.serverId))
+    .option('--json', 'print each result as one line of JSON')
+    .addOption(new Option('--server <id>', 'send requests to this server only').argParser(parsers.serverId))
     .addOption(
-      new Option('--timeout <ms>', 'the deadline of each call (default: 10000)').argParser(
+      new Option('--timeout <ms>', 'timeout of each request (default: 10000)').argParser(
         parsers.integerIn('--timeout', 1, 3_600_000),
       ),
     )
@@ -165,7 +162,7 @@ function createProgram({ where, version, colors, shellByDefault = true }: ParseO
   program
     .version(version, '-V, --version', 'print the version')
     .addOption(endpointsOption(program))
-    .option('--folder <path>', 'the folder of the local cluster (default: the nearest .zkl)');
+    .option('--data-dir, --folder <path>', 'directory of the local cluster (default: the nearest .zkl)');
   for (const { flag, variable, summary } of ACCESS_FILES)
     program.option(`${flag} <path>`, `${summary} (env: ${variable})`);
   if (shellByDefault) program.allowExcessArguments(true).action(() => undefined);
@@ -176,10 +173,10 @@ function exitCodes(strong: (text: string) => string): string {
   return [
     '',
     strong('Exit codes:'),
-    '  0    done',
-    '  1    failed; a write was certainly not applied',
-    '  2    wrong usage, and nothing was applied',
-    '  3    failed or interrupted; whether a write was applied is unknown',
-    '  130  interrupted; a write was certainly not applied',
+    '  0    success',
+    '  1    failed; no write was applied',
+    '  2    usage error; nothing was applied',
+    '  3    failed or interrupted; a write may or may not have been applied',
+    '  130  interrupted; no write was applied',
   ].join('\n');
 }

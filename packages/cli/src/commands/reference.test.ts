@@ -28,56 +28,56 @@ function section(spec: CommandSpec): string {
 function page(): string {
   return `# The command line
 
-Made from the table of commands in \`packages/cli/src/commands\`: change that, and run \`npm run
-reference\`.
+This page is generated from the command table in \`packages/cli/src/commands\`. To change it, edit the
+table and run \`npm run reference\`.
 
-\`zkl\` alone opens a shell, and \`zkl <command>\` runs one command. Both know the same commands,
-except those marked as of the shell. These options stand before or behind every command:
+\`zkl\` without arguments opens a shell, and \`zkl <command>\` runs one command. Both accept the same
+commands, except those marked as shell only. These options can come before or after any command:
 
 | option | environment | meaning |
 | --- | --- | --- |
-| \`--endpoints <list>\` | \`ZKL_ENDPOINTS\` | the servers, as host:port,host:port, as a connection string such as \`zkls://host:port/?caFile=ca.pem\`, or a name by which DNS tells them: zkl+srv://name; default: those of the nearest local cluster |
-| \`--folder <path>\` | | the folder of the local cluster; default: the nearest \`.zkl\` |
+| \`--endpoints <list>\` | \`ZKL_ENDPOINTS\` | the servers, as host:port,host:port, as a connection string such as \`zkls://host:port/?caFile=ca.pem\`, or as a DNS SRV name: zkl+srv://name; default: those of the nearest local cluster |
+| \`--data-dir <path>\` | | directory of the local cluster, which holds the data and logs of all its servers; default: the nearest \`.zkl\`. \`--folder\` is an alias |
 ${ACCESS_FILES.map(({ flag, variable, summary }) => `| \`${flag} <path>\` | \`${variable}\` | ${summary} |`).join('\n')}
-| | \`ZKL_TOKEN\` | the token itself, where no token file is named |
-| \`--server <id>\` | | talk to this server only |
-| \`--timeout <ms>\` | | the deadline of each call; default 10000 |
-| \`--json\` | | every answer is one JSON object a line, errors included; numbers of 64 bits are \`0x...\` |
+| | \`ZKL_TOKEN\` | the bearer token itself, used if no token file is given |
+| \`--server <id>\` | | send requests to this server only |
+| \`--timeout <ms>\` | | timeout of each request; default 10000 |
+| \`--json\` | | print each result or error as one line of JSON; 64-bit numbers are \`0x...\` strings |
 
-Each line of a shell also takes \`--server\`, \`--timeout\` and \`--json\`, for itself. The cluster is
-chosen when the shell is opened.
+In a shell, \`--server\`, \`--timeout\` and \`--json\` can also be given for a single command. The cluster
+is selected when the shell starts.
 
-A flag counts before the connection string, and that before a variable. The string may name
-\`caFile\`, \`certFile\`, \`keyFile\`, \`tokenFile\`, \`serverName\` and \`clearText\`. On a local cluster with
-TLS, a command without a token or certificate is the caller \`ops\`.
+A flag overrides the connection string, which overrides an environment variable. The connection
+string accepts \`caFile\`, \`certFile\`, \`keyFile\`, \`tokenFile\`, \`serverName\` and \`clearText\`. On a
+local cluster with TLS, a command without a token or certificate authenticates as \`ops\`.
 
 ## Exit codes
 
 | code | meaning |
 | --- | --- |
-| 0 | done; also when Ctrl-C ends something that runs until then: a watch, a held lock or ephemeral znode, a followed log |
-| 1 | failed, and a write was certainly not applied |
-| 2 | wrong usage: the words, an option, a path, a server that does not exist. Nothing was applied |
+| 0 | success; also when Ctrl-C stops a command that runs until interrupted: a watch, a held lock or ephemeral znode, a followed log |
+| 1 | failed; no write was applied |
+| 2 | usage error: an invalid argument, option or path, or an unknown server; nothing was applied |
 | 3 | failed or interrupted, and a write may have been applied: read before you write again |
-| 130 | interrupted by Ctrl-C or SIGTERM, and a write was certainly not applied |
+| 130 | interrupted by Ctrl-C or SIGTERM; no write was applied |
 
-\`lock\` and \`elect\` with a command end with the exit code of that command. It finds its fencing
-token in \`${FENCING_TOKEN_VARIABLE}\` as a decimal number. Signals that ask \`zkl\` to end meanwhile
-(Ctrl-C, \`kill\`, a closed terminal) go to the command, and \`zkl\` holds the lock until the command
-has ended. If \`zkl\` itself is killed, the command is killed too.
+When \`lock\` or \`elect\` runs a command, it exits with that command's exit code. The command receives
+its fencing token in \`${FENCING_TOKEN_VARIABLE}\` as a decimal number. \`zkl\` forwards termination signals
+(Ctrl-C, \`kill\`, a closed terminal) to the command, and holds the lock until the command has exited.
+If \`zkl\` itself is killed, the command is killed too.
 
-\`watch\` with a command hands signals on in the same way, waits for the command, and ends with 0.
-With \`--count\` it ends with the exit code of the last run.
+When \`watch\` runs a command, it forwards signals in the same way, waits for the command, and exits
+with 0. With \`--count\` it exits with the exit code of the last run.
 
-A shell that reads a file or a pipe (\`zkl < commands.txt\`) runs all lines, also after one that
-failed. It ends with 3 if any line did, else with 130, else with 1 for any other failure. A shell at
-a terminal ends with 0.
+A shell that reads from a file or pipe (\`zkl < commands.txt\`) runs every line, even after a failure.
+It exits with 3 if any line did, otherwise with 130 if any line did, otherwise with 1 if any line
+failed. An interactive shell exits with 0.
 
 ## Files and pipes
 
-Lines are UTF-8 or UTF-16, with or without a byte-order mark, and end with LF, CRLF or CR. A line in
-an older code page is refused: save the file as UTF-8. When the output is no terminal, \`ls\` writes
-names and nothing else. With \`--json\` a last object has their number and the zxid.
+Input must be UTF-8 or UTF-16, with or without a byte-order mark, and lines may end with LF, CRLF or
+CR. A line in any other encoding is rejected: save the file as UTF-8. When the output is not a
+terminal, \`ls\` prints only the names. With \`--json\`, a final object reports the count and the zxid.
 
 ${commandTable.map(section).join('\n')}`;
 }

@@ -9,7 +9,8 @@ import * as parsers from './option-parsers.js';
 export const readOptions: readonly OptionSpec[] = [
   {
     flags: '--consistency <kind>',
-    summary: 'linearizable: sees every acknowledged write (default); local: what one server has, fast, may lag',
+    summary:
+      "linearizable (default): sees every acknowledged write; local: reads one server's state, faster but may be stale",
     parse: parsers.consistency,
   },
   { flags: '--at-least <zxid>', summary: 'wait until the server has applied this zxid', parse: parsers.zxid },
@@ -27,11 +28,13 @@ export const registerCommands: readonly CommandSpec[] = [
   {
     name: 'write',
     args: '<value>',
-    summary: 'replace the value that the whole cluster holds',
+    summary: 'set the register, a single value that the whole cluster replicates',
     teaches:
-      'The leader gives the write the next zxid and proposes it to the followers. Each of them puts it on disk and says so; with the ' +
-      'word of a majority the write is committed, and only then you get your answer. From there on it survives the death of any ' +
-      'minority of the servers, the leader included. Any server takes the write: a follower hands it to the leader.',
+      'The leader assigns the next zxid to the write and proposes it to the followers. Each ' +
+      'follower syncs it to disk and acknowledges it. Once a majority has done so, the write is ' +
+      'committed and you get the response. From then on it survives the failure of any minority ' +
+      'of the servers, including the leader. Every server accepts writes: a follower forwards ' +
+      'them to the leader.',
     examples: ['write 42', 'write "two words"', 'write ""'],
     isWrite: true,
     run: async (context, [value = '']) => {
@@ -46,10 +49,11 @@ export const registerCommands: readonly CommandSpec[] = [
   {
     name: 'guess',
     args: '<value>',
-    summary: 'ask whether the value is this one',
+    summary: 'check whether the register has this value',
     teaches:
-      'A guess is a question that travels like a write: through the leader and the log. So it has a zxid of its own and stands at one ' +
-      'exact place among the writes; the answer is what was true at that place, on every server. It changes nothing but two counters.',
+      'A guess goes through the leader and the log like a write. It therefore has its own zxid ' +
+      'and an exact position among the writes, and every server computes the same result at ' +
+      'that position. It changes only the counters of guesses and hits.',
     examples: ['guess 42'],
     isWrite: true,
     run: async (context, [value = '']) => {
@@ -68,12 +72,14 @@ export const registerCommands: readonly CommandSpec[] = [
   },
   {
     name: 'read',
-    summary: 'show the value that the whole cluster holds',
+    summary: 'show the value of the register',
     teaches:
-      'A linearizable read (the default) sees every write that was acknowledged before it was asked: the server makes sure with the ' +
-      'leader, and the leader with a majority, that nothing newer exists. With --consistency local the server answers at once from what ' +
-      'it has, which may be a moment old: compare the two while a follower is down. The zxid tells up to where the server had applied ' +
-      'all writes when it read.',
+      'A linearizable read (the default) sees every write that was acknowledged before the read ' +
+      'started: the server asks the leader for the latest commit, and the leader confirms with ' +
+      'a majority that it is still the leader. With --consistency local the server responds ' +
+      'immediately from its own state, which may be slightly stale. Try both while a follower ' +
+      'is down. The zxid in the output is the last write that the server had applied when it ' +
+      'served the read.',
     examples: ['read', 'read --consistency local', 'read --at-least 0x100000002'],
     options: [...readOptions, { flags: '--raw', summary: 'print the bytes of the value and nothing else' }],
     run: async (context, _, options) => {

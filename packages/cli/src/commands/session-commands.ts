@@ -12,10 +12,12 @@ export const sessionCommands: readonly CommandSpec[] = [
   {
     name: 'connect',
     args: '[server]',
-    summary: 'talk to one server only; without an id: to whichever serves best',
+    summary: 'send requests to one server only; without an id, let the client choose',
     teaches:
-      'Every server answers every request: a follower hands a write to the leader, and waits until it has applied it before it answers ' +
-      'you. Connect to a follower and write: the answer names the same leader, and the next read on that follower sees your write.',
+      'Every server handles every request. A follower forwards a write to the leader, and ' +
+      'responds only after it has applied the write itself. If you connect to a follower and ' +
+      'write, the response shows the same leader, and the next read on that follower sees your ' +
+      'write.',
     examples: ['connect 2', 'connect'],
     completes: 'server',
     run: connect,
@@ -24,16 +26,18 @@ export const sessionCommands: readonly CommandSpec[] = [
     name: 'status',
     summary: 'show every server: role, epoch, zxids, digest, lag',
     teaches:
-      'logged: the last write on its disk. committed: the last one that it knows a majority to have. applied: the last one that ' +
-      'its state contains. digest: a fingerprint of the whole state, at one zxid that all of them have; equal means equal state. It is ' +
-      'answered without a majority, so it also works when nothing else does. Servers that have data of different histories are no cluster: ' +
-      'they are shown apart, each history with a majority of its own.',
+      "logged: the last write on the server's disk. committed: the last write that it knows a " +
+      'majority has. applied: the last write included in its state. digest: a hash of the whole ' +
+      'state, taken at a zxid that all servers have reached; equal digests mean equal states. ' +
+      'This command needs no quorum, so it also works during an outage. Servers with different ' +
+      'cluster UUIDs belong to different clusters and are shown in separate tables, each with ' +
+      'its own majority.',
     examples: ['status'],
     run: status,
   },
   {
     name: 'exit',
-    summary: 'leave the shell (Ctrl-D does so too)',
+    summary: 'exit the shell (or press Ctrl-D)',
     only: 'shell',
     run: async ({ shell }) => shell?.exit(),
   },
@@ -44,21 +48,21 @@ async function connect(context: Context, [wanted]: readonly string[]): Promise<v
   const client = await connection.client();
   const id = wanted === undefined ? null : serverId(wanted);
   if (id !== null && !(await isUp(client, id, signal))) {
-    const hint = 'See `status`; one of a local cluster is started again with `cluster restart`.';
-    throw new CommandError('SERVER_DOWN', `server ${id} does not answer`, hint);
+    const hint = 'Check `status`. In a local cluster, start the server with `cluster restart`.';
+    throw new CommandError('SERVER_DOWN', `server ${id} is not responding`, hint);
   }
   const { result, elapsedMs } = await timed(() => client.connect({ serverId: id, ...callOptions(context) }));
   if (shell) shell.pinned = id ?? undefined;
   const facts = { server: result.serverId, leader: result.leaderId, elapsedMs };
   const object = { command: 'connect', pinned: id, address: result.address, epoch: result.epoch, ...jsonFacts(facts) };
   output.answer(object, () => {
-    const what = id === null ? 'whichever server serves best' : `server ${id} only`;
+    const what = id === null ? 'an automatically chosen server' : `server ${id} only`;
     const role =
       result.leaderId === result.serverId
-        ? 'it leads'
+        ? 'the leader'
         : result.leaderId
-          ? `it follows server ${result.leaderId}`
-          : 'it knows no leader';
+          ? `a follower of server ${result.leaderId}`
+          : 'no known leader';
     return `${output.style.good('connected')} to ${what}: ${result.address}, ${role}, epoch ${result.epoch}\n${formatFacts(facts, output.style)}`;
   });
 }

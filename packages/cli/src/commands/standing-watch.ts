@@ -29,7 +29,8 @@ export async function workWithWatch<T>(context: Context, title: string, work: Wa
   const { connection, output, shell, signal } = context;
   const client = await connection.client();
   if (!shell) return work(client, output, signal, () => undefined);
-  if (shell.jobs.isFull) throw new CommandError('TOO_MANY_JOBS', `${JOBS_MAX} jobs go on already`, 'End some: `stop`.');
+  if (shell.jobs.isFull)
+    throw new CommandError('TOO_MANY_JOBS', `${JOBS_MAX} jobs are already running`, 'Stop some of them with `stop`.');
   let [isStanding, failure] = [false, undefined as unknown];
   let settle!: () => void;
   const settled = new Promise<void>((resolve) => (settle = resolve));
@@ -54,7 +55,7 @@ export async function workWithWatch<T>(context: Context, title: string, work: Wa
   signal.removeEventListener('abort', onInterrupt);
   if (failure !== undefined) throw failure as Error;
   signal.throwIfAborted();
-  output.note(output.style.quiet(`job ${job.id} watches; \`stop ${job.id}\` ends it`));
+  output.note(output.style.quiet(`job ${job.id} is watching; \`stop ${job.id}\` stops it`));
   return undefined;
 }
 
@@ -70,7 +71,8 @@ export async function untilStanding(watch: Watch, path: string, output: Output):
     } catch (error) {
       // Anything else has ended the watch.
       if (!isZklError(error) || !error.retryable || ENDS_A_WATCH.has(error.code)) throw error;
-      if (!isTold) output.note(output.style.warn(`Nobody watches yet, and this waits for a server. ${error.message}`));
+      if (!isTold)
+        output.note(output.style.warn(`The watch is not established yet: waiting for a server. ${error.message}`));
     }
   }
 }

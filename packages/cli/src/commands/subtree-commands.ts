@@ -8,10 +8,14 @@ import { integerIn } from './option-parsers.js';
 import { attribution, readOptions, toReadOptions } from './register-commands.js';
 
 const bounds = [
-  ['countSoft', '--count-soft', 'znodes, top included: beyond it the servers warn'],
-  ['countHard', '--count-hard', 'znodes, top included: beyond it writes are refused'],
-  ['bytesSoft', '--bytes-soft', 'bytes of data: beyond it the servers warn'],
-  ['bytesHard', '--bytes-hard', 'bytes of data: beyond it writes are refused'],
+  ['countSoft', '--count-soft', "soft limit on znodes, including the subtree's root: only stored and reported"],
+  [
+    'countHard',
+    '--count-hard',
+    "hard limit on znodes, including the subtree's root: writes that exceed it are rejected",
+  ],
+  ['bytesSoft', '--bytes-soft', 'soft limit on bytes of data: only stored and reported'],
+  ['bytesHard', '--bytes-hard', 'hard limit on bytes of data: writes that exceed it are rejected'],
 ] as const;
 
 const quotaOptions: readonly OptionSpec[] = bounds.map(([, flag, summary]) => ({
@@ -25,8 +29,8 @@ export const subtreeCommands: readonly CommandSpec[] = [
   {
     name: 'count',
     args: '<path>',
-    summary: 'count the znodes below one',
-    teaches: 'The znode itself is not counted. It is one answer of one state, without a list of names.',
+    summary: 'count the descendants of a znode',
+    teaches: 'The znode itself is not counted. The server counts atomically, and does not send the ' + 'names.',
     examples: ['count /app', 'count / --consistency local'],
     completes: 'path',
     options: readOptions,
@@ -43,11 +47,13 @@ export const subtreeCommands: readonly CommandSpec[] = [
   {
     name: 'quota',
     args: '<path>',
-    summary: 'show the quota of a subtree, and what it uses',
+    summary: 'show the quota and usage of a subtree',
     teaches:
-      'A quota bounds the number of znodes of a subtree and the bytes of their data, the znode at its top included. A hard bound is kept by ' +
-      'the state machine itself: the write that would go beyond it is refused with QUOTA_EXCEEDED, at the same place on every server. ' +
-      'Usage is counted only where there is a quota.',
+      'A quota limits the number of znodes in a subtree and the total size of their data, ' +
+      'including the root of the subtree. The state machine enforces hard limits: a write that ' +
+      'would exceed one is rejected with QUOTA_EXCEEDED, at the same zxid on every server. Soft ' +
+      'limits are only stored and reported: exceeding one has no effect. Usage is tracked only ' +
+      'for subtrees that have a quota.',
     examples: ['quota /app'],
     completes: 'path',
     options: readOptions,
@@ -64,7 +70,7 @@ export const subtreeCommands: readonly CommandSpec[] = [
   {
     name: 'quota set',
     args: '<path>',
-    summary: 'bound what a subtree may hold; bounds that are not named are none',
+    summary: 'set the quota of a subtree; limits that you omit are removed',
     examples: ['quota set /app --count-hard 1000 --bytes-soft 1000000'],
     completes: 'path',
     isWrite: true,
@@ -75,7 +81,10 @@ export const subtreeCommands: readonly CommandSpec[] = [
         bounds.map(([name]) => [name, options[name]]).filter(([, bound]) => bound !== undefined),
       ) as Quota;
       if (Object.keys(quota).length === 0)
-        throw new UsageError('no bound is given', 'Such as --count-hard 1000; `quota remove` takes all of them away.');
+        throw new UsageError(
+          'no limit was given',
+          'For example: --count-hard 1000. To remove all limits, use `quota remove`.',
+        );
       const { result, elapsedMs } = await timed(() => client.setQuota(path, quota, { ...callOptions(context) }));
       const object = { command: 'quota set', path, quota: { ...quota } };
       await answer(context, { ...attribution(result), elapsedMs }, object, () => [
@@ -86,7 +95,7 @@ export const subtreeCommands: readonly CommandSpec[] = [
   {
     name: 'quota remove',
     args: '<path>',
-    summary: 'take the quota of a subtree away',
+    summary: 'remove the quota of a subtree',
     examples: ['quota remove /app'],
     completes: 'path',
     isWrite: true,
@@ -102,7 +111,7 @@ export const subtreeCommands: readonly CommandSpec[] = [
 
 function showQuota(quota: Quota, count: number, bytes: number): string[] {
   const against = (soft: number | undefined, hard: number | undefined): string =>
-    `${soft === undefined ? '' : ` · warns beyond ${soft}`}${hard === undefined ? '' : ` · refuses beyond ${hard}`}`;
+    `${soft === undefined ? '' : ` · soft limit ${soft}`}${hard === undefined ? '' : ` · hard limit ${hard}`}`;
   return [
     `${countOf(count, 'znode', 'znodes')}${against(quota.countSoft, quota.countHard)}`,
     `${countOf(bytes, 'byte', 'bytes')}${against(quota.bytesSoft, quota.bytesHard)}`,

@@ -12,7 +12,7 @@ import { showChanges } from './watch-commands.js';
 
 const ifVersion: OptionSpec = {
   flags: '--if-version <n>',
-  summary: 'only if the znode has this version, else BAD_VERSION',
+  summary: 'fail with BAD_VERSION unless the znode has this version',
   parse: parsers.integerIn('--if-version', -1, 2 ** 31 - 1),
 };
 
@@ -23,21 +23,25 @@ export const treeCommands: readonly CommandSpec[] = [
     args: '<path>',
     summary: "show a znode's data and stat",
     teaches:
-      'With -w it goes on, and prints every change from the very state that it showed: nothing in between is missed. In the shell that goes ' +
-      'on behind the prompt (see `jobs`), elsewhere until Ctrl-C. With --at it shows what the znode held at an earlier zxid, as far back as the ' +
-      'servers remember: see `history`.',
+      'With -w the command then prints every change after the state that it showed, without ' +
+      'missing any. In the shell the watch runs in the background (see `jobs`); otherwise it ' +
+      'runs until Ctrl-C. With --at it shows the znode as of an earlier zxid, as far back as ' +
+      'the change history reaches: see `history`.',
     examples: ['get /app', 'get /app -w', 'get /app --consistency local', 'get /app --raw', 'get /app --at 1:5'],
     completes: 'path',
     options: [
       ...readOptions,
       { flags: '--raw', summary: 'print the bytes of the data and nothing else' },
       { flags: '-w, --watch', summary: 'then print every change, with its data' },
-      { flags: '--at <zxid>', summary: 'what it held at this zxid', parse: parsers.zxid },
+      { flags: '--at <zxid>', summary: 'show the znode as of this zxid', parse: parsers.zxid },
     ],
     run: async (context, [path = ''], options) => {
       const at = options.at as bigint | undefined;
       if (at !== undefined && options.watch === true)
-        throw new UsageError('--at and --watch do not go together', 'To see what came after a zxid: watch --from.');
+        throw new UsageError(
+          '--at and --watch cannot be combined',
+          'To see the changes after a zxid, use `watch --from`.',
+        );
       const client = await context.connection.client();
       const read = toReadOptions(options);
       const { result, elapsedMs } = await timed(() => client.get(path, { ...read, at, ...callOptions(context) }));
@@ -54,10 +58,11 @@ export const treeCommands: readonly CommandSpec[] = [
   {
     name: 'stat',
     args: '<path>',
-    summary: 'show all eleven fields of what is known of a znode',
+    summary: 'show all metadata of a znode',
     teaches:
-      'czxid, mzxid and pzxid are the writes that created it, last changed its data, and last created or deleted a child. version, ' +
-      'cversion and aversion count the changes of data, children and access control list.',
+      'czxid is the write that created the znode, mzxid the write that last changed its data, ' +
+      'and pzxid the write that last created or deleted a child. version, cversion and aversion ' +
+      'count the changes to its data, children and access control list.',
     examples: ['stat /app'],
     completes: 'path',
     options: readOptions,
@@ -77,10 +82,12 @@ export const treeCommands: readonly CommandSpec[] = [
     args: '<path> [data]',
     summary: 'create a znode',
     teaches:
-      'The parent must exist. Without data the znode has none (null), which is not the same as empty (""). With -s the path is a prefix, and ' +
-      'the cluster adds the number of creations under that parent so far: no two callers ever get the same name. An ephemeral znode (-e) ' +
-      'goes with the session that made it; a container (-c) goes soon after its last child; one with --ttl goes when it has no children ' +
-      'and was not set for that long.',
+      'The parent must exist. If you omit the data, it is null, which is different from empty ' +
+      '(""). With -s the path is a prefix, and the cluster appends the number of children ' +
+      'created under that parent so far, so no two callers get the same name. An ephemeral ' +
+      'znode (-e) is deleted when its session closes or expires. A container (-c) is deleted ' +
+      'soon after its last child. A znode with --ttl is deleted when it has no children and has ' +
+      'not been modified for that long.',
     examples: [
       ...['create /app', 'create /app/config "a=1"', 'create /app/task- -s', 'create /app/me here -e'],
       ...['create /locks -c', 'create /app/cache x --ttl 10m', 'create /app --if-absent'],
@@ -88,15 +95,18 @@ export const treeCommands: readonly CommandSpec[] = [
     completes: 'path',
     isWrite: true,
     options: [
-      { flags: '-e, --ephemeral', summary: "it goes with the shell's session; outside a shell: with Ctrl-C" },
-      { flags: '-s, --sequential', summary: 'add a number of ten digits that nobody else gets' },
-      { flags: '-c, --container', summary: 'it goes soon after its last child' },
+      {
+        flags: '-e, --ephemeral',
+        summary: 'delete it when the session closes: on exit from the shell, or on Ctrl-C outside a shell',
+      },
+      { flags: '-s, --sequential', summary: 'append a unique ten-digit sequence number to the name' },
+      { flags: '-c, --container', summary: 'delete it soon after its last child is deleted' },
       {
         flags: '--ttl <duration>',
-        summary: 'it goes when it is not set for this long, and has no children',
+        summary: 'delete it when it has no children and has not been modified for this long',
         parse: parsers.duration('--ttl', 2 ** 40 - 1),
       },
-      { flags: '--if-absent', summary: 'take one that exists for the answer, in place of an error' },
+      { flags: '--if-absent', summary: 'succeed if the znode already exists, and leave it unchanged' },
       fromFile,
       sessionTimeoutOption,
     ],
@@ -111,9 +121,9 @@ export const treeCommands: readonly CommandSpec[] = [
       const facts = { ...attribution(result), version: stat.version, elapsedMs };
       const object = { command: 'create', path: result.path, created, stat: jsonStat(stat) };
       await answer(context, facts, object, () => [
-        `${context.output.style.good(created ? 'created' : 'was there')} ${showName(result.path)}`,
+        `${context.output.style.good(created ? 'created' : 'already exists')} ${showName(result.path)}`,
       ]);
-      if (session) await keepUntilInterrupted(context, session, 'it stays');
+      if (session) await keepUntilInterrupted(context, session, 'keeping the ephemeral znode');
     },
   },
   {
@@ -121,8 +131,9 @@ export const treeCommands: readonly CommandSpec[] = [
     args: '<path> [data]',
     summary: "replace a znode's data",
     teaches:
-      'With --if-version the write is refused unless the znode still has that version: read it, decide, and write without ever ' +
-      'overwriting what somebody else wrote in between. With --from-zxid an earlier value is put back: see `history`.',
+      'With --if-version the write is rejected unless the znode still has that version. This ' +
+      'lets you read, modify and write without overwriting a concurrent change. With ' +
+      '--from-zxid an earlier value is restored: see `history`.',
     examples: [
       'set /app/config "a=2"',
       'set /app/config "a=2" --if-version 0',
@@ -134,18 +145,15 @@ export const treeCommands: readonly CommandSpec[] = [
     options: [
       ifVersion,
       fromFile,
-      { flags: '--from-zxid <zxid>', summary: 'take the data that it had at this zxid', parse: parsers.zxid },
+      { flags: '--from-zxid <zxid>', summary: 'restore the data that the znode had at this zxid', parse: parsers.zxid },
     ],
     run: async (context, [path = '', word], options) => {
       const given = await readData(context, word, options);
       const at = options.fromZxid as bigint | undefined;
       if (given === undefined && at === undefined)
-        throw new UsageError(
-          "missing required argument 'data'",
-          'Write it behind the path, or name a file: --from-file.',
-        );
+        throw new UsageError("missing required argument 'data'", 'Pass the data after the path, or use --from-file.');
       if (given !== undefined && at !== undefined)
-        throw new UsageError('the data is given twice', 'Write it, or name the zxid at which the znode had it.');
+        throw new UsageError('the data is given twice', 'Pass either the data or --from-zxid.');
       const client = await context.connection.client();
       const data = given ?? (await client.get(path, { at, ...callOptions(context) })).data;
       const version = options.ifVersion as number | undefined;
@@ -158,14 +166,14 @@ export const treeCommands: readonly CommandSpec[] = [
   {
     name: 'delete',
     args: '<path>',
-    summary: 'delete a znode, or one with everything below it',
+    summary: 'delete a znode, or a whole subtree',
     teaches:
-      'A znode that has children is not deleted, unless with -R: then it goes with everything below it in one zxid, all or nothing, and ' +
-      'no reader ever sees half of it.',
+      'A znode that has children can be deleted only with -R. The whole subtree is then deleted ' +
+      'atomically at one zxid, so readers never see a partly deleted subtree.',
     examples: ['delete /app/config', 'delete /app/config --if-version 1', 'delete -R /app'],
     completes: 'path',
     isWrite: true,
-    options: [{ flags: '-R, --recursive', summary: 'with everything below it' }, ifVersion],
+    options: [{ flags: '-R, --recursive', summary: 'also delete all descendants' }, ifVersion],
     run: async (context, [path = ''], options) => {
       const client = await context.connection.client();
       const call = { version: options.ifVersion as number | undefined, ...callOptions(context) };

@@ -107,6 +107,6 @@ function notStarted(words: readonly string[], error: unknown): CommandError {
   return new CommandError(
     'COMMAND_NOT_STARTED',
     `${words.join(' ')}: ${reason}`,
-    'Is it written right, and installed?',
+    'Check that the command is spelled correctly and is installed.',
   );
 }

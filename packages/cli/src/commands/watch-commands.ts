@@ -15,16 +15,20 @@ import { runOnChanges } from './watch-runs.js';
 export const watchCommand: CommandSpec = {
   name: 'watch',
   args: '<path> [command...]',
-  summary: 'print every change of a znode, its children or its subtree, as it comes; or run a command for it',
+  summary: 'print changes to a znode, its children or its subtree, or run a command on each change',
   teaches:
-    'Unlike in ZooKeeper a watch is no alarm that rings once, but a stream: each change exactly once, in order, with its zxid. It goes on ' +
-    'through lost connections and elections where it was. With --from it begins behind a zxid that you saw earlier, as long as the servers ' +
-    'keep that history; when they do not, a reset with the present state comes first. In the shell it goes on behind the prompt: see `jobs`. ' +
-    'A command behind the path is run at first and after changes: never twice at a time, and once for all that changed meanwhile, also while ' +
-    'no server was there. With --from the first run waits for a change. Its standard input is the value of the znode, whole and byte for byte; ' +
-    'of a wider scope it is the paths to look at, one a line: first all, then those that changed. The command finds ZKL_PATH, ZKL_EVENT (start, ' +
-    'created, set, deleted, reset), ZKL_ZXID, and of a single znode ZKL_VERSION and ZKL_VALUE (where that is text of at most 100,000 bytes). ' +
-    'Its exit code is told, and the watch goes on.',
+    'Unlike in ZooKeeper, a watch is not one-shot. It is a stream that delivers each change ' +
+    'exactly once, in order, with its zxid, and it resumes after lost connections and ' +
+    'elections. With --from it starts after an earlier zxid. If the change history does not ' +
+    'reach back that far, the first event is a reset with the current state. In the shell a ' +
+    'watch runs in the background: see `jobs`. A command after the path runs once at the ' +
+    'start and again after changes. Runs never overlap: all changes during a run or an outage ' +
+    "lead to one further run. With --from the first run waits for a change. The command's " +
+    "standard input is the znode's complete data, byte for byte. For a wider scope it is a " +
+    'list of paths, one per line: all paths on the first run, then those that changed. Its ' +
+    'environment has ZKL_PATH, ZKL_EVENT (start, created, set, deleted, reset) and ZKL_ZXID, ' +
+    'and for a single znode also ZKL_VERSION and ZKL_VALUE (if the data is text of at most ' +
+    "100,000 bytes). The command's exit code is reported, and the watch continues.",
   examples: [
     'watch /app',
     'watch /app --scope subtree --data',
@@ -36,14 +40,14 @@ export const watchCommand: CommandSpec = {
   completes: 'path',
   options: [
     { flags: '--scope <scope>', summary: 'node (default), children, or subtree', parse: scope },
-    { flags: '--from <zxid>', summary: 'changes after this zxid (default: from now on)', parse: zxid },
-    { flags: '--data', summary: 'with the new data' },
+    { flags: '--from <zxid>', summary: 'start after this zxid (default: from now on)', parse: zxid },
+    { flags: '--data', summary: 'also print the new data' },
     {
       flags: '--count <n>',
-      summary: 'end after so many changes',
+      summary: 'exit after this many changes',
       parse: integerIn('--count', 1, Number.MAX_SAFE_INTEGER),
     },
-    { flags: '--restart', summary: 'end a command that still runs when something changes (SIGTERM), and run it again' },
+    { flags: '--restart', summary: 'on a change, stop the command if it is still running (SIGTERM), and run it again' },
   ],
   run: async (context, [path = '', ...words], options) => {
     const request: WatchRequest = {
@@ -56,11 +60,11 @@ export const watchCommand: CommandSpec = {
     const restart = options.restart === true;
     if (words.length === 0 && !restart) return showChanges(context, `watch ${path}`, request);
     if (words.length === 0)
-      throw new UsageError('--restart is for a command', 'Write it behind the path: watch /app -- ./run.sh');
+      throw new UsageError('--restart requires a command', 'Put the command after the path: watch /app -- ./run.sh');
     if (request.data)
       throw new UsageError(
-        '--data is for changes that are printed',
-        'The command gets the data anyway: see `help watch`.',
+        '--data cannot be combined with a command',
+        'The command receives the data without it: see `help watch`.',
       );
     return workWithWatch(context, `watch ${path} -- ${words.join(' ')}`, (...watching) =>
       runOnChanges(context, { ...request, words, restart }, ...watching),
@@ -131,14 +135,14 @@ function jsonEvent(event: WatchEvent, withData: boolean): JsonObject {
 }
 
 const reasons = {
-  requested: 'as asked for',
-  historyGone: 'no server keeps the changes since then',
-  tooSlow: 'the changes came faster than they were read',
-  otherHistory: 'the data of the cluster were replaced, or restored',
+  requested: 'initial state, as requested',
+  historyGone: 'the change history does not reach back that far',
+  tooSlow: 'changes arrived faster than they were read',
+  otherHistory: "the cluster's data was replaced or restored",
 } as const;
 
 /** @throws UsageError */
 function scope(text: string): WatchRequest['scope'] {
   if (text === 'node' || text === 'children' || text === 'subtree') return text;
-  throw new UsageError(`"${text}" is no scope`, 'Take node (the znode itself), children, or subtree.');
+  throw new UsageError(`"${text}" is not a scope`, 'Use node (the znode itself), children, or subtree.');
 }

@@ -107,7 +107,7 @@ function tellEnd(output: Output, { path }: RunRequest, { reason, zxid }: DueRun,
   if (output.json)
     return output.answer({ command: 'watch', event: 'ended', path, exitCode: code, signal: by }, () => '');
   const { style } = output;
-  const how = by === undefined ? `exit code ${code}` : `ended by ${by}`;
+  const how = by === undefined ? `exit code ${code}` : `terminated by ${by}`;
   const what = `${formatZxid(zxid)}  ${reason.padEnd(7)}  ${showName(path)}`;
   output.note(`${style.quiet(what)}  ${code === 0 ? style.quiet(how) : style.warn(how)}`);
 }

@@ -26,12 +26,12 @@ const LOAD_BEFORE = 300;
 const LOAD_AFTER = 300;
 
 export async function showElection({ cluster, narrator, style }: Scene): Promise<void> {
-  narrator.step('The election', 'Nobody was told who leads: the servers have voted, and a majority agrees.');
+  narrator.step('The election', 'No leader is configured: the servers elected one by majority vote.');
   const members = await cluster.status();
   narrator.show(formatCluster(members.map(rowOf), style));
   const leading = members.filter(({ status }) => status?.role === 'leading');
   narrator.check(
-    'exactly one server leads, and all five serve',
+    'exactly one server is the leader, and all five are serving',
     leading.length === 1 && members.every(({ status }) => status?.serving),
   );
   const epochs = new Set(members.map(({ status }) => status?.epoch));
@@ -42,7 +42,7 @@ export async function showElection({ cluster, narrator, style }: Scene): Promise
 export async function writeGuessRead({ client, cluster, narrator }: Scene): Promise<bigint> {
   narrator.step(
     'Write, guess, read',
-    'A write is answered once a majority has it on disk. A guess is ordered like a write. A read sees it.',
+    'A write is acknowledged once a majority has it on disk. A guess is ordered like a write. A read sees both.',
   );
   const written = await client.register.write('42');
   narrator.show(`write 42: version ${written.version}, zxid ${formatZxid(written.zxid)}, leader ${written.leaderId}`);
@@ -51,7 +51,7 @@ export async function writeGuessRead({ client, cluster, narrator }: Scene): Prom
   const hit = await client.register.guess('42');
   narrator.check('guess 42 is a hit', hit.matched && hit.version === written.version);
   narrator.check(
-    'write and guesses have zxids in the order in which they were made',
+    'the zxids of the write and the guesses follow the order of the requests',
     written.zxid < miss.zxid && miss.zxid < hit.zxid,
   );
   const read = await client.register.read();
@@ -66,25 +66,25 @@ export async function writeGuessRead({ client, cluster, narrator }: Scene): Prom
     if (local.text() !== '42' || local.serverId !== id)
       narrator.check(`server ${id} itself holds 42`, false, local.text());
   }
-  narrator.check('each of the five holds it: asked one by one, without the others', true);
+  narrator.check('a local read on each of the five servers returns 42', true);
   return written.zxid;
 }
 
 export async function useTree({ client, narrator }: Scene): Promise<void> {
-  narrator.step('The tree', 'Beside the one value there is a tree of znodes, for configuration, names, locks.');
+  narrator.step('The tree', 'Besides the register there is a tree of znodes, for configuration, naming and locks.');
   await client.create('/demo');
   const created = await client.create('/demo/config', 'a=1');
   narrator.check('create /demo/config: version 0', created.stat.version === 0);
   const set = await client.set('/demo/config', 'a=2', { version: 0 });
-  narrator.check('set it if its version is 0: now version 1', set.stat.version === 1);
+  narrator.check('a set that expects version 0 succeeds, and the version becomes 1', set.stat.version === 1);
   const late = await client.set('/demo/config', 'a=3', { version: 0 }).catch((error: unknown) => error);
   narrator.check(
-    'somebody who still believes in version 0 is refused (BAD_VERSION), and nothing is overwritten',
+    'a second set that expects version 0 is rejected (BAD_VERSION), and nothing is overwritten',
     isZklError(late, 'BAD_VERSION'),
   );
   const got = await client.get('/demo/config');
   narrator.check(
-    'get shows a=2, written at the zxid that set told',
+    'get shows a=2, written at the zxid that set returned',
     got.text() === 'a=2' && got.stat.mzxid === set.zxid,
   );
   const tasks = await Promise.all(
@@ -95,16 +95,13 @@ export async function useTree({ client, narrator }: Scene): Promise<void> {
     new Set(tasks.map(({ path }) => path)).size === 3,
   );
   await client.delete('/demo/config');
-  narrator.check('after delete it is gone', (await client.exists('/demo/config')) === undefined);
+  narrator.check('after delete the znode does not exist', (await client.exists('/demo/config')) === undefined);
 }
 
 /** @returns The server that was killed. */
 export async function killUnderLoad(scene: Scene): Promise<number> {
   const { cluster, client, narrator, style, signal } = scene;
-  narrator.step(
-    'kill -9 of the leader',
-    `Sixteen writers are at work. In the middle of that the leader's process is killed.`,
-  );
+  narrator.step('kill -9 of the leader', "The leader's process is killed while sixteen writers are running.");
   await client.create('/demo/load');
   const load = new WriteLoad(client, '/demo/load/n-');
   await load.more(LOAD_BEFORE, signal);
@@ -116,7 +113,7 @@ export async function killUnderLoad(scene: Scene): Promise<number> {
   await load.more(LOAD_AFTER, signal);
   const acknowledged = await load.finish();
   narrator.check(
-    `another server leads, in a later epoch (${failover.epoch})`,
+    `another server is the leader, in a later epoch (${failover.epoch})`,
     failover.elected !== failover.killed && failover.epoch > 1,
   );
   narrator.show(`longest pause that the writers saw: ${load.longestGapMs().toFixed(0)} ms; no write failed`);
@@ -127,7 +124,7 @@ export async function killUnderLoad(scene: Scene): Promise<number> {
     lost.map(({ payload }) => payload).join('; '),
   );
   narrator.check(
-    'none was applied twice, though clients have repeated what was under way',
+    'no write was applied twice, although clients retried the writes in flight',
     doubled.length === 0 && found === acknowledged.length,
     found,
   );
@@ -135,7 +132,7 @@ export async function killUnderLoad(scene: Scene): Promise<number> {
 }
 
 export async function checkValue({ client, narrator }: Scene, writtenAt: bigint): Promise<void> {
-  narrator.step('The value', 'It was written under the dead leader.');
+  narrator.step('The value', 'The value was written under the old leader.');
   const read = await client.register.read();
   narrator.check(
     'read still shows 42, written at the same zxid as before',
@@ -144,15 +141,15 @@ export async function checkValue({ client, narrator }: Scene, writtenAt: bigint)
   );
   const written = await client.register.write('43');
   narrator.check(
-    'a new write gets a zxid of the new epoch, behind all earlier ones',
+    'a new write gets a zxid of the new epoch, higher than all earlier zxids',
     epochOf(written.zxid) > epochOf(writtenAt),
   );
 }
 
 export async function bringBack({ cluster, narrator, signal }: Scene, killed: number): Promise<void> {
   narrator.step(
-    'The dead one returns',
-    'It starts on the data that it has, joins the leader that it finds, and gets what it missed.',
+    'The old leader returns',
+    'It restarts with its existing data, joins the new leader, and receives the writes that it missed.',
   );
   const back = await restartAndCatchUp(cluster, killed, { signal, timeoutMs: 30_000 });
   const missed = describeCatchUp(back);
@@ -161,7 +158,7 @@ export async function bringBack({ cluster, narrator, signal }: Scene, killed: nu
     `${back.caughtUpMs.toFixed(0)} ms after its start it has applied ${formatZxid(back.status.appliedZxid)}`,
   );
   narrator.check(
-    `server ${killed} follows, and has all that was committed`,
+    `server ${killed} is a follower, and has applied every committed write`,
     back.status.role === 'following' && back.target !== undefined && back.status.appliedZxid >= back.target,
   );
 }
@@ -169,7 +166,7 @@ export async function bringBack({ cluster, narrator, signal }: Scene, killed: nu
 export async function compareStates({ cluster, client, narrator, style, signal }: Scene): Promise<void> {
   narrator.step(
     'Five equal copies',
-    'Each server tells a digest of its whole state. At the same zxid they must be the same.',
+    'Each server reports a digest of its whole state. At the same zxid the digests must be equal.',
   );
   const { zxid: last } = await client.register.write('44');
   const look = async () => {

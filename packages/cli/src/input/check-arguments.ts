@@ -19,8 +19,8 @@ export async function checkArguments(words: readonly string[]): Promise<void> {
     decoderOf('utf-8').decode(bytes);
   } catch {
     throw new UsageError(
-      'an argument is no UTF-8: the terminal or the script uses an older code page',
-      'Change that to UTF-8; `set` and `create` take any bytes with --from-file.',
+      'an argument is not valid UTF-8: the terminal or script probably uses a legacy encoding',
+      'Switch to UTF-8. To store arbitrary bytes, use `set` or `create` with --from-file.',
     );
   }
 }

@@ -44,7 +44,7 @@ describe('lines of a file, as people and Windows save it', () => {
     }
     expect(found).toEqual(['read', 'read']);
     expect(refused).toEqual([
-      expect.objectContaining({ message: expect.stringMatching(/^line 2 .*code page/) as string }),
+      expect.objectContaining({ message: expect.stringMatching(/^line 2 .*legacy encoding/) as string }),
     ]);
   });
 

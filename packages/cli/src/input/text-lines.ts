@@ -44,8 +44,8 @@ export async function* textLines(input: AsyncIterable<Uint8Array | string>): Asy
 export function requireText({ number, text }: TextLine): string {
   if (text !== undefined) return text;
   throw new UsageError(
-    `line ${number} is neither UTF-8 nor UTF-16: it was saved in an older code page`,
-    'Save the file again, with the encoding UTF-8.',
+    `line ${number} is neither UTF-8 nor UTF-16: the file probably uses a legacy encoding`,
+    'Save the file as UTF-8.',
   );
 }
 

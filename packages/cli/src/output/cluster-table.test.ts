@@ -46,12 +46,12 @@ describe('servers with data of different histories', () => {
   test('are never added up: each history has a table and a majority of its own', () => {
     const mixed = [of(1, 'leading', '9f0c'), of(2, 'following', '41aa'), of(3, 'leading', '41aa')];
     const text = formatCluster(mixed, style);
-    expect(text).toContain('THESE SERVERS HAVE DATA OF 2 HISTORIES');
-    expect(text).toContain('history 41aa, cluster zkl');
-    expect(text).toContain('server 3 leads in epoch 12; 2 of 3 serve, 2 make a majority');
-    expect(text).toContain('server 1 leads in epoch 12; 1 of 3 serve, 2 make a majority');
+    expect(text).toContain('THESE SERVERS FORM 2 SEPARATE CLUSTERS');
+    expect(text).toContain('cluster UUID 41aa, cluster zkl');
+    expect(text).toContain('server 3 leads in epoch 12; 2 of 3 servers are serving, quorum is 2');
+    expect(text).toContain('server 1 leads in epoch 12; 1 of 3 servers are serving, quorum is 2');
     // Neither are their digests, which would differ.
-    expect(text).toContain('the digests of all 2 are equal');
+    expect(text).toContain('the digests of all 2 servers are equal');
     expect(text).not.toContain('all 3');
     expect(jsonServer(mixed[0]!, mixed)).toMatchObject({ history: '9f0c' });
     expect(
@@ -64,12 +64,14 @@ describe('servers with data of different histories', () => {
   });
 
   test('one that names no history belongs to its cluster, unless there are two of that', () => {
-    expect(formatCluster([of(1, 'leading', '41aa'), of(2, 'following', undefined)], style)).not.toContain('HISTORIES');
+    expect(formatCluster([of(1, 'leading', '41aa'), of(2, 'following', undefined)], style)).not.toContain(
+      'SEPARATE CLUSTERS',
+    );
     expect(formatCluster([of(1, 'leading', undefined), of(2, 'leading', undefined, 'other')], style)).toContain(
-      'cluster other, no history named',
+      'cluster other, no cluster UUID reported',
     );
     const unclear = [of(1, 'leading', '41aa'), of(2, 'leading', '9f0c'), of(3, 'following', undefined)];
-    expect(formatCluster(unclear, style)).toContain('DATA OF 3 HISTORIES');
+    expect(formatCluster(unclear, style)).toContain('FORM 3 SEPARATE CLUSTERS');
   });
 });
 
@@ -81,5 +83,5 @@ test('a terminal of 80 columns shows epoch, digest and lag', () => {
 test('a server that does not serve says why', () => {
   const { status, ...rest } = row(1, 'looking');
   const silent = { ...rest, status: { ...status!, serving: false, notServing: 'Server 1 has the members 1.' } };
-  expect(formatCluster([silent], createStyle(false))).toContain('server 1 does not serve: Server 1 has the members 1.');
+  expect(formatCluster([silent], createStyle(false))).toContain('server 1 is not serving: Server 1 has the members 1.');
 });

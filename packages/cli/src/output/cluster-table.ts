@@ -25,7 +25,7 @@ export function formatCluster(rows: readonly ServerRow[], style: Style, columns?
   const groups = groupByHistory(rows);
   if (groups.length < 2) return formatGroup(rows, rows.length, style, columns);
   const silent = rows.filter(({ status }) => status === undefined);
-  const first = `THESE SERVERS HAVE DATA OF ${groups.length} HISTORIES, and so are ${groups.length} clusters: see which one is meant, and where the others should be`;
+  const first = `THESE SERVERS FORM ${groups.length} SEPARATE CLUSTERS, with different cluster UUIDs: decide which cluster is the right one, and check the addresses and data directories of the other servers`;
   return [
     style.bad(wrap(first, columns ?? Infinity)),
     ...restoreNote(groups).map((note) => wrap(note, columns ?? Infinity)),
@@ -46,12 +46,14 @@ function restoreNote(groups: readonly HistoryGroup[]): string[] {
   const [last, before] = groups.toSorted((a, b) => restoresOf(b) - restoresOf(a));
   if (last?.history === undefined || before === undefined || restoresOf(last) === restoresOf(before)) return [];
   return [
-    `History ${last.history.slice(0, 8)} is the restored one. To go on with it, stop the other servers and move their data folders away. If they have a leader, stop all servers and run the restore again.`,
+    `Cluster UUID ${last.history.slice(0, 8)} is the restored one. To continue with it, stop the other servers and move their data directories away. If they have a leader, stop all servers and run the restore again.`,
   ];
 }
 
 function nameOf({ history, clusterId }: HistoryGroup): string {
-  return history === undefined ? `cluster ${clusterId}, no history named` : `history ${history}, cluster ${clusterId}`;
+  return history === undefined
+    ? `cluster ${clusterId}, no cluster UUID reported`
+    : `cluster UUID ${history}, cluster ${clusterId}`;
 }
 
 /** @param members - How many servers the cluster has. */
@@ -159,16 +161,16 @@ function summary(members: number, statuses: readonly ServerStatus[]): [text: str
   const lines: [string, keyof Style][] = [
     leader
       ? [
-          `server ${leader.serverId} leads in epoch ${leader.epoch}; ${serving} of ${members} serve, ${needed} make a majority`,
+          `server ${leader.serverId} leads in epoch ${leader.epoch}; ${serving} of ${members} servers are serving, quorum is ${needed}`,
           'plain',
         ]
       : follower
         ? [
-            `server ${follower.serverId} follows server ${follower.leaderId}, which gives no status here; ${statuses.length} of ${members} answer`,
+            `server ${follower.serverId} follows server ${follower.leaderId}, whose status is not available from here; ${statuses.length} of ${members} servers respond`,
             'warn',
           ]
         : [
-            `no leader: writes and linearizable reads wait; ${statuses.length} of ${members} answer, ${needed} make a majority`,
+            `no leader: writes and linearizable reads wait; ${statuses.length} of ${members} servers respond, quorum is ${needed}`,
             'bad',
           ],
   ];
@@ -176,15 +178,15 @@ function summary(members: number, statuses: readonly ServerStatus[]): [text: str
   if (comparison && statuses.length > 1) {
     const at = `at zxid ${formatZxid(comparison.zxid)}`;
     if (comparison.equal)
-      lines.push([`the digests of all ${statuses.length} are equal ${at}: they hold the same state`, 'good']);
+      lines.push([`the digests of all ${statuses.length} servers are equal ${at}: they hold the same state`, 'good']);
     else
       lines.push([
-        `THE DIGESTS DIFFER ${at}: the servers hold different states; keep the data folders and report it`,
+        `THE DIGESTS DIFFER ${at}: the states of the servers have diverged; keep the data directories and report a bug`,
         'bad',
       ]);
   }
   for (const { serverId, notServing } of statuses) {
-    if (notServing !== '') lines.push([`server ${serverId} does not serve: ${notServing}`, 'bad']);
+    if (notServing !== '') lines.push([`server ${serverId} is not serving: ${notServing}`, 'bad']);
   }
   for (const { serverId, writesRefused } of statuses) {
     if (writesRefused !== '') lines.push([`server ${serverId} refuses writes: ${writesRefused}`, 'bad']);

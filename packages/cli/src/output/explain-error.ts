@@ -127,31 +127,32 @@ function happenedOf({ code, message }: ZklError): string {
 function effectOf({ outcome, zxid }: ZklError): string {
   if (outcome === 'unknown') return 'UNKNOWN: the write may have been applied, or may yet be';
   if (zxid === undefined || zxid === 0n) return 'none: the write was not applied, and never will be';
-  return `none: it was ordered at zxid ${formatZxid(zxid)} and refused there, the same on every server`;
+  return `none: it was ordered at zxid ${formatZxid(zxid)} and rejected by every server`;
 }
 
 const hints: Readonly<Record<string, string>> = {
-  BAD_ARGUMENTS: 'See `help` for how the command is written.',
-  NO_NODE: 'Look what is there with `ls`; parents are created first.',
-  NODE_EXISTS: 'Change it with `set`, or create another.',
-  BAD_VERSION: 'Somebody changed it in between: look with `stat`, then try again with the version that it has now.',
-  NOT_EMPTY: 'Delete its children first (`ls` shows them), or everything at once with `delete -R`.',
+  BAD_ARGUMENTS: 'See `help` for the usage of the command.',
+  NO_NODE: 'Check the path with `ls`. A parent must be created before its children.',
+  NODE_EXISTS: 'Update the znode with `set`, or choose another path.',
+  BAD_VERSION:
+    'The znode has a different version than expected. Check it with `stat`, then retry with the current version.',
+  NOT_EMPTY: 'Delete its children first (`ls` lists them), or delete the whole subtree with `delete -R`.',
   SESSION_EXPIRED: 'Its ephemeral znodes and locks are gone. The next command that needs a session opens a new one.',
   NO_AUTH:
-    'See who you are and what you may do: `whoami`. Be another caller with --token-file, or --cert-file and --key-file.',
-  CREDENTIALS_REFUSED: 'Check --token-file, ZKL_TOKEN and --cert-file. A server reads a changed policy within 10 s.',
-  TLS_FAILED:
-    'The flags for TLS are --ca-file, --cert-file and --key-file; `cert show <file>` tells what a file holds.',
-  QUOTA_EXCEEDED: 'See `quota` of the path that is named; `quota set` changes it.',
-  TOO_MANY_NODES: 'Delete smaller parts one by one.',
-  NO_QUORUM: 'A majority of the servers must be up: `status` shows which are; `cluster restart <id>` starts one again.',
-  CONNECTION_LOSS: 'See whether the servers run (`zkl cluster status`), and whether --endpoints is right.',
-  TIMEOUT: 'See how the servers are (`status`), and try again, or wait longer with --timeout.',
+    'Run `whoami` to see your identity and permissions. Authenticate as another caller with --token-file, or with --cert-file and --key-file.',
+  CREDENTIALS_REFUSED: 'Check --token-file, ZKL_TOKEN and --cert-file. Servers reload a changed policy within 10 s.',
+  TLS_FAILED: 'Check --ca-file, --cert-file and --key-file. `cert show <file>` prints the certificates in a file.',
+  QUOTA_EXCEEDED: 'Inspect the quota with `quota <path>`, and change it with `quota set`.',
+  TOO_MANY_NODES: 'Delete smaller subtrees one at a time.',
+  NO_QUORUM:
+    'A majority of the servers must be up. Check them with `status`, and start one with `cluster restart <id>`.',
+  CONNECTION_LOSS: 'Check that the servers are running (`zkl cluster status`) and that --endpoints is correct.',
+  TIMEOUT: 'Check the servers with `status` and try again, or increase --timeout.',
 };
 
 function hintOf(error: ZklError, isWrite: boolean): string | undefined {
   if (isWrite && error.outcome === 'unknown')
-    return 'Read before writing again: repeating it blindly could apply it twice.';
+    return 'Read before writing again: a blind retry could apply the write twice.';
   return hints[error.code] ?? (error.retryable ? 'Try again.' : undefined);
 }
 

@@ -27,17 +27,17 @@ it('says nothing of a cluster on loopback without TLS and policy', () => {
 
 it('names the servers that are more open than they seem', () => {
   expect(notes({ openToEverybody: true }, {}, { openToEverybody: true })).toMatch(/^servers 1, 3: open to everybody/);
-  expect(notes(ENFORCED, {}, undefined)).toBe('servers 2, 3: no policy, so no rights are checked there');
+  expect(notes(ENFORCED, {}, undefined)).toBe('servers 2, 3: no policy, so permissions are not checked');
   expect(notes(ENFORCED, { policyDigest: 'bbbbbbbb' })).toMatch(/^server 2: .*not enforced\n.*differ.*2 has bbbbbbbb/);
-  expect(notes(ENFORCED, ENFORCED)).toBe('all that answer enforce the policy aaaaaaaa');
+  expect(notes(ENFORCED, ENFORCED)).toBe('all responding servers enforce the policy aaaaaaaa');
 });
 
 it('shows who still speaks clear text during a change-over', () => {
   const some = { tlsMode: 'optional', clearTextClients: 2, clearTextFrom: ['192.0.2.1'] };
   expect(notes({}, some, { tlsMode: 'optional' }, { tlsMode: 'required' }).split('\n')).toEqual([
     'server 1: no TLS',
-    'server 2: TLS is optional, and 2 clients speak clear text, from 192.0.2.1',
-    'server 3: TLS is optional, and no client speaks clear text',
+    'server 2: TLS is optional, and 2 clients use clear text, from 192.0.2.1',
+    'server 3: TLS is optional, and no client uses clear text',
   ]);
 });
 
@@ -48,5 +48,5 @@ it('does not say that all is well while a changed file is not in force', () => {
 
 it('warns of a certificate in its last 14 days', () => {
   const servers = [15, 13, -1].map((days) => ({ certificateExpiresAtMs: Date.now() + days * 86_400_000 }));
-  expect(notes(...servers)).toMatch(/^server 2: its certificate expires .*\nserver 3: its certificate has expired .*$/);
+  expect(notes(...servers)).toMatch(/^server 2: its certificate expires .*\nserver 3: its certificate expired .*$/);
 });

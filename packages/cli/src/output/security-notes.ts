@@ -17,17 +17,16 @@ function reloadNotes(servers: readonly Server[]): Note[] {
   return [...new Set(servers.flatMap(({ security }) => security?.reloadsFailed ?? []))].flatMap((what) => {
     const text =
       what === 'policy'
-        ? 'the changed policy is NOT in force, so nothing is revoked or granted by it: see "zkl-server policy check"'
+        ? 'the changed policy is NOT in force, because it failed to load: run "zkl-server policy check"'
         : `changed files (${what}) are NOT in force: see reload_failed in the log`;
     return about(servers, 'bad', text, (own) => own?.reloadsFailed.includes(what));
   });
 }
-
 function expiryNotes({ serverId, security }: Server): Note[] {
   const end = new Date(security?.certificateExpiresAtMs || NaN);
   const leftMs = end.getTime() - Date.now();
   if (Number.isNaN(leftMs) || leftMs >= EXPIRY_WARNING_MS) return [];
-  const text = `server ${serverId}: its certificate ${leftMs > 0 ? 'expires' : 'has expired'} at ${end.toISOString()}: renew it`;
+  const text = `server ${serverId}: its certificate ${leftMs > 0 ? 'expires' : 'expired'} at ${end.toISOString()}: renew it`;
   return [[text, leftMs > 0 ? 'warn' : 'bad']];
 }
 
@@ -35,13 +34,13 @@ function policyNotes(servers: readonly Server[]): Note[] {
   const notes = about(
     servers,
     'bad',
-    'open to everybody: who reaches the port may do everything',
+    'open to everybody: anyone who can reach the port has full access',
     (own) => own?.openToEverybody,
   );
   const digests = new Set(servers.flatMap(({ security }) => security?.policyDigest || []));
   if (digests.size === 0) return notes;
   notes.push(
-    ...about(servers, 'bad', 'no policy, so no rights are checked there', (own) => !own?.policyDigest),
+    ...about(servers, 'bad', 'no policy, so permissions are not checked', (own) => !own?.policyDigest),
     ...about(
       servers,
       'warn',
@@ -51,9 +50,12 @@ function policyNotes(servers: readonly Server[]): Note[] {
   );
   if (digests.size > 1) {
     const each = servers.map(({ serverId, security }) => `server ${serverId} has ${security?.policyDigest || 'none'}`);
-    notes.push([`the policies differ: ${each.join(', ')}; if that lasts, look for reload_failed in the logs`, 'bad']);
+    notes.push([
+      `the policies differ: ${each.join(', ')}; if this persists, look for reload_failed in the logs`,
+      'bad',
+    ]);
   }
-  return notes.length > 0 ? notes : [[`all that answer enforce the policy ${[...digests].join()}`, 'good']];
+  return notes.length > 0 ? notes : [[`all responding servers enforce the policy ${[...digests].join()}`, 'good']];
 }
 
 function tlsNotes(servers: readonly Server[]): Note[] {
@@ -63,7 +65,7 @@ function tlsNotes(servers: readonly Server[]): Note[] {
   for (const { serverId, security } of servers) {
     if (security?.tlsMode !== 'optional') continue;
     const { clearTextClients: count, clearTextFrom } = security;
-    const who = count > 1 ? `${count} clients speak` : `${count || 'no'} client speaks`;
+    const who = count > 1 ? `${count} clients use` : `${count || 'no'} client uses`;
     const from = count === 0 ? '' : `, from ${clearTextFrom.join(', ')}`;
     notes.push([`server ${serverId}: TLS is optional, and ${who} clear text${from}`, count === 0 ? 'plain' : 'warn']);
   }

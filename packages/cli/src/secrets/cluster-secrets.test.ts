@@ -37,14 +37,16 @@ it('shares only the authority with a second cluster', async () => {
 });
 
 it.each([[[]], [['db1:7001']], [['db1,db2']], [['*.zkl..svc']]])('writes nothing for the names %j', async (names) => {
-  await expect(writeClusterSecrets({ ...options, names })).rejects.toThrow(/missing|neither a host name/);
+  await expect(writeClusterSecrets({ ...options, names })).rejects.toThrow(/no server names|neither a host name/);
   expect(readdirSync(home)).toEqual([]);
 });
 
 it.each(['secrets', 'secrets/ca', 'link/ca'])('refuses to keep the authority in %s', async (path) => {
   mkdirSync(options.folder);
   symlinkSync(options.folder, join(home, 'link'));
-  await expect(writeClusterSecrets({ ...options, authorityFolder: join(home, path) })).rejects.toThrow('would go to');
+  await expect(writeClusterSecrets({ ...options, authorityFolder: join(home, path) })).rejects.toThrow(
+    'which is copied to the servers',
+  );
   expect(readdirSync(options.folder)).toEqual([]);
 });
 
@@ -66,6 +68,6 @@ it('renews only with the authority that the servers trust', async () => {
   const other = { ...options, authorityFolder: join(home, 'other') };
   await expect(renewClusterCertificate(other)).rejects.toThrow('to sign with');
   await writeAuthority({ folder: other.authorityFolder });
-  await expect(renewClusterCertificate(other)).rejects.toThrow('does not hold the authority');
+  await expect(renewClusterCertificate(other)).rejects.toThrow('does not contain the CA certificate');
   expect(contentOf(options.folder)).toEqual(before);
 });

@@ -35,7 +35,10 @@ const SERVER_FILES = ['server.pem', 'server.key'];
 export async function writeClusterSecrets(options: ClusterSecretsOptions): Promise<readonly string[]> {
   const { folder, authorityFolder, names, days } = options;
   if (names.length === 0)
-    throw new UsageError('the names of the servers are missing', 'Give them all: db1.example db2.example db3.example');
+    throw new UsageError(
+      'no server names were given',
+      'List all of them, for example: db1.example db2.example db3.example',
+    );
   for (const name of names) altNameOf(name, 'server');
   checkKeyIsElsewhere(options);
   const texts = newSecrets();
@@ -43,12 +46,12 @@ export async function writeClusterSecrets(options: ClusterSecretsOptions): Promi
   const paths = files.map((file) => resolve(folder, file));
   const present = paths.find((path) => existsSync(path));
   if (present !== undefined) {
-    const hint = 'For a new certificate add --renew. For another cluster name another folder with --out.';
+    const hint = 'To replace the certificate, add --renew. For another cluster, choose another directory with --out.';
     throw new UsageError(`${present} exists; nothing was written`, hint);
   }
 
   const unwritable = (error: unknown): UsageError =>
-    new UsageError(`${folder} cannot be written: ${(error as Error).message}`, 'Name another folder with --out.');
+    new UsageError(`${folder} cannot be written: ${(error as Error).message}`, 'Choose another directory with --out.');
   await mkdir(folder, { recursive: true, mode: 0o700 }).catch((error: unknown) => Promise.reject(unwritable(error)));
   const authority = authorityFilesIn(authorityFolder);
   if (![authority.certFile, authority.keyFile].some(existsSync)) await writeAuthority({ folder: authorityFolder });
@@ -74,15 +77,18 @@ export async function renewClusterCertificate(options: ClusterSecretsOptions): P
   const { folder, authorityFolder, days } = options;
   const [certFile, caFile] = [resolve(folder, 'server.pem'), resolve(folder, 'ca.pem')];
   if (!existsSync(certFile))
-    throw new UsageError(`there is no ${certFile} to renew`, 'Name the folder of the secrets with --out.');
+    throw new UsageError(`there is no ${certFile} to renew`, 'Specify the secrets directory with --out.');
   checkKeyIsElsewhere(options);
   const authority = authorityFilesIn(authorityFolder);
-  const hint = "Name the folder of this cluster's ca.key with --authority.";
+  const hint = "Specify the directory of this cluster's ca.key with --authority.";
   if (!existsSync(authority.keyFile)) throw new UsageError(`there is no ${authority.keyFile} to sign with`, hint);
   // Servers would take a certificate of another authority, and then refuse each other.
   const trusted = new Set((await describeCertificates(caFile)).map(({ fingerprint }) => fingerprint));
   if (!(await describeCertificates(authority.certFile)).every(({ fingerprint }) => trusted.has(fingerprint)))
-    throw new UsageError(`${caFile} does not hold the authority ${authority.certFile}; nothing was written`, hint);
+    throw new UsageError(
+      `${caFile} does not contain the CA certificate ${authority.certFile}; nothing was written`,
+      hint,
+    );
   const names = options.names.length > 0 ? options.names : ((await describeCertificates(certFile))[0]?.names ?? []);
   await writeCertificate({ ...SERVER, folder, authority, names, days, force: true });
   return SERVER_FILES;
@@ -92,8 +98,8 @@ function checkKeyIsElsewhere({ folder, authorityFolder }: ClusterSecretsOptions)
   const isWithin = join(realPath(authorityFolder), sep).startsWith(join(realPath(folder), sep));
   if (!isWithin && !existsSync(authorityFilesIn(folder).keyFile)) return;
   throw new UsageError(
-    `the key of the authority would go to the servers with ${resolve(folder)}; nothing was written`,
-    'Keep ca.key in a folder outside of --out, and name that with --authority.',
+    `the CA's key would be inside ${resolve(folder)}, which is copied to the servers; nothing was written`,
+    'Keep ca.key in a directory outside --out, and specify that directory with --authority.',
   );
 }
 
@@ -105,7 +111,7 @@ function realPath(path: string): string {
 
 function newSecrets(): Record<string, string> {
   const [ops, backup] = [newToken(), newToken()];
-  const policy = `# \`zkl auth token NAME\` makes another caller. \`zkl-server policy check\` checks this file.
+  const policy = `# \`zkl auth token NAME\` adds a caller. \`zkl-server policy check\` validates this file.
 callers:
   ops: { token: "${ops.hash}" }
   backup: { token: "${backup.hash}" }

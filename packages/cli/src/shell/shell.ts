@@ -80,7 +80,7 @@ class Shell {
     const end = (): void => this.#end();
     signal?.addEventListener('abort', end, { once: true });
     if (signal?.aborted) end();
-    if (interactive) output.note(output.style.quiet('help lists the commands, Tab completes, exit leaves'));
+    if (interactive) output.note(output.style.quiet('help lists the commands, Tab completes, exit quits'));
     await (this.#typed ? this.#runTyped(this.#typed) : this.#runPiped());
     signal?.removeEventListener('abort', end);
     this.#close();
@@ -125,7 +125,10 @@ class Shell {
     let { output } = this.#options;
     try {
       if (open !== undefined)
-        throw new UsageError(`the line ends with an open ${open}`, 'Close it, or put a backslash before it.');
+        throw new UsageError(
+          `the line ends with an unmatched ${open}`,
+          'Close the quote, or escape the character with a backslash.',
+        );
       const parsed = parseInvocation(table, words, { where: 'shell', version, colors });
       if ('printed' in parsed) {
         output.raw(parsed.printed);
@@ -163,7 +166,7 @@ class Shell {
     // Whether another one answers is told by the next command.
     await client.connect({ serverId: null, signal, timeoutMs: 1_000 }).catch(() => undefined);
     if (output.json) output.answer({ command: 'connect', pinned: null, down: id }, () => '');
-    else output.note(`server ${id} is down: this shell uses another from here on; \`connect ${id}\` goes back to it`);
+    else output.note(`server ${id} is down: switching to another server; \`connect ${id}\` switches back`);
   }
 
   /** @param server - The one that the line names, if it does. */

@@ -48,10 +48,10 @@ export function readStatement(
       if (value === undefined) throw new UsageError(`${name} needs a value: ${text}`, usage);
       options[name.slice(2)] = value;
     } else if (word.startsWith('--')) {
-      throw new UsageError(`\`${keyword}\` of a transaction has no option ${word}: ${text}`, usage);
+      throw new UsageError(`unknown option ${word} for \`${keyword}\` in a transaction: ${text}`, usage);
     } else args.push(word);
   }
   if (args.length < min || args.length > max)
-    throw new UsageError(`too ${args.length < min ? 'few' : 'many'} words: ${text}`, usage);
+    throw new UsageError(`too ${args.length < min ? 'few' : 'many'} arguments: ${text}`, usage);
   return { text, keyword, args, options };
 }

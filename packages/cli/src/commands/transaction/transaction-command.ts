@@ -20,11 +20,14 @@ const LINES_MAX = 10_000;
 export const transactionCommand: CommandSpec = {
   name: 'txn',
   args: '[statement...]',
-  summary: 'do several writes as one: all of them or none, at one zxid',
+  summary: 'apply several writes atomically, at one zxid',
   teaches:
-    'First come comparisons, if any: when all hold, the steps that follow are done, else those behind `else`. A step that fails (a check, a ' +
-    'name that exists) takes all of them back. A `;` ends a statement; or put each statement in quotes; or, outside the shell, ' +
-    `write them as lines on standard input. The statements: ${transactionUsage.join(' | ')}. To compare decides, to check fails.`,
+    'A transaction starts with optional comparisons. If all of them are true, the steps that ' +
+    'follow run; otherwise the steps after `else` run. If a step fails (for example a check, or ' +
+    'creating a znode that exists), no step takes effect. So `compare` selects a branch, while ' +
+    '`check` can fail the transaction. Separate statements with `;`, or quote each statement, or ' +
+    '(outside the shell) pass them on standard input, one per line. The statements are: ' +
+    `${transactionUsage.join(' | ')}.`,
   examples: [
     'txn create /a x ; create /a/b y',
     'txn compare version /a = 0 ; set /a z ; else ; get /a',
@@ -39,7 +42,7 @@ export const transactionCommand: CommandSpec = {
     const session = ephemeral ? await useSession(context, options) : undefined;
     const { result, elapsedMs } = await timed(() => send(session ?? context.connection, lines, callOptions(context)));
     const code = await show(context, stepsOf(lines, result.branch), result, elapsedMs);
-    if (code === undefined && session) await keepUntilInterrupted(context, session, 'its ephemeral znodes stay');
+    if (code === undefined && session) await keepUntilInterrupted(context, session, 'keeping its ephemeral znodes');
     return code;
   },
 };
@@ -55,16 +58,18 @@ async function send(
 }
 
 async function readInput({ output, shell, signal }: Context): Promise<TransactionLine[]> {
-  if (shell) throw new UsageError('there is no transaction on this line', 'Such as: txn create /a x ; set /b y');
+  if (shell) throw new UsageError('the transaction has no statements', 'For example: txn create /a x ; set /b y');
   const { stdin } = process;
-  if (stdin.isTTY) output.note(output.style.quiet('one statement a line; Ctrl-D ends the transaction and sends it'));
+  if (stdin.isTTY)
+    output.note(output.style.quiet('enter one statement per line, then press Ctrl-D to send the transaction'));
   const onAbort = (): void => void stdin.destroy(signal.reason as Error);
   signal.addEventListener('abort', onAbort, { once: true });
   const lines: string[] = [];
   try {
     for await (const line of textLines(stdin)) {
       lines.push(requireText(line));
-      if (lines.length > LINES_MAX) throw new UsageError(`more than ${LINES_MAX} lines`, 'A transaction is shorter.');
+      if (lines.length > LINES_MAX)
+        throw new UsageError(`the transaction has more than ${LINES_MAX} lines`, 'Split it into smaller transactions.');
     }
   } finally {
     signal.removeEventListener('abort', onAbort);
@@ -123,7 +128,7 @@ function pathOf(step: StepResult): string | undefined {
 function showStep(step: StepResult, style: Style): string {
   switch (step.kind) {
     case 'created':
-      return `${style.good(step.created ? 'created' : 'was there')} ${showName(step.path)}`;
+      return `${style.good(step.created ? 'created' : 'already exists')} ${showName(step.path)}`;
     case 'set':
       return `${style.good('set')} to version ${step.stat.version}`;
     case 'deleted':
@@ -135,7 +140,7 @@ function showStep(step: StepResult, style: Style): string {
     case 'ok':
       return 'ok';
     case 'failed':
-      return step.code === 'RUNTIME_INCONSISTENCY' ? style.quiet('not done') : style.bad(step.code);
+      return step.code === 'RUNTIME_INCONSISTENCY' ? style.quiet('not applied') : style.bad(step.code);
   }
 }
 

@@ -82,22 +82,22 @@ describe('the text of a transaction', () => {
   });
 
   test.each([
-    ['creat /a', '"creat" is no statement'],
-    ['create', 'too few words: create'],
-    ['create /a b c', 'too many words'],
-    ['create /a --tll 5s', 'has no option --tll'],
+    ['creat /a', '"creat" is not a transaction statement'],
+    ['create', 'too few arguments: create'],
+    ['create /a b c', 'too many arguments'],
+    ['create /a --tll 5s', 'unknown option --tll'],
     ['create /a --ttl', '--ttl needs a value'],
-    ['create /a --ttl 5', '--ttl must be a length of time'],
-    ['create /a -e -c', '--ephemeral and --container do not go together'],
-    ['set /a x --if-version two', 'a version must be a whole number'],
-    ['set /a -e x', 'too many words'],
+    ['create /a --ttl 5', '--ttl must be a duration'],
+    ['create /a -e -c', '--ephemeral and --container cannot be combined'],
+    ['set /a x --if-version two', 'a version must be an integer'],
+    ['set /a -e x', 'too many arguments'],
     ['compare version /a', 'needs an operator'],
     ['compare version /a == 3', 'needs an operator'],
-    ['compare version /a = x', 'a version must be a whole number'],
+    ['compare version /a = x', 'a version must be an integer'],
     ['compare size /a = 3', '"size" cannot be compared'],
-    ['compare exists /a = 1', 'takes a path only'],
-    ['get "/a', 'ends with an open "'],
-    ['toString', 'is no statement'],
+    ['compare exists /a = 1', 'takes only a path'],
+    ['get "/a', 'ends with an unmatched "'],
+    ['toString', 'is not a transaction statement'],
   ])('is refused: %s', (line, message) => {
     expect(() => readLines([line])).toThrow(
       expect.objectContaining({ name: 'UsageError', message: expect.stringContaining(message) as string }),
@@ -105,8 +105,8 @@ describe('the text of a transaction', () => {
   });
 
   test('comparisons come first, and there are two branches at most', () => {
-    expect(() => readLines(['set /a x', 'compare exists /a'])).toThrow('a comparison stands behind a step');
-    expect(() => readLines(['else', 'compare exists /a'])).toThrow('a comparison stands behind a step');
-    expect(() => readLines(['get /a', 'else', 'get /b', 'else'])).toThrow('a second `else`');
+    expect(() => readLines(['set /a x', 'compare exists /a'])).toThrow('a comparison comes after a step');
+    expect(() => readLines(['else', 'compare exists /a'])).toThrow('a comparison comes after a step');
+    expect(() => readLines(['get /a', 'else', 'get /b', 'else'])).toThrow('more than one `else`');
   });
 });

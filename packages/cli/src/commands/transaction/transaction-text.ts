@@ -122,7 +122,10 @@ export function readLines(lines: Iterable<string>): TransactionLine[] {
   for (const line of lines) {
     const { words, open } = splitWords(line);
     if (open !== undefined)
-      throw new UsageError(`the line ends with an open ${open}: ${line}`, 'Close it, or put a backslash before it.');
+      throw new UsageError(
+        `the line ends with an unmatched ${open}: ${line}`,
+        'Close the quote, or escape the character with a backslash.',
+      );
     if (words.length > 0) statements.push(readWords(words.map(({ text }) => text)));
   }
   return inOrder(statements);
@@ -132,10 +135,10 @@ function readWords(words: readonly string[]): TransactionLine {
   const [keyword = ''] = words;
   const grammar = Object.hasOwn(grammars, keyword) ? grammars[keyword] : undefined;
   if (!grammar) {
-    const hint = `There are ${Object.keys(grammars).join(', ')}: see \`help txn\`.`;
-    throw new UsageError(`"${keyword}" is no statement of a transaction: ${words.join(' ')}`, hint);
+    const hint = `The statements are ${Object.keys(grammars).join(', ')}: see \`help txn\`.`;
+    throw new UsageError(`"${keyword}" is not a transaction statement: ${words.join(' ')}`, hint);
   }
-  const usage = `Write it as: ${grammar.usage}`;
+  const usage = `Usage: ${grammar.usage}`;
   const statement = readStatement(words, grammar.options ?? {}, { ...grammar, usage });
   return {
     text: statement.text,
@@ -149,9 +152,9 @@ function readWords(words: readonly string[]): TransactionLine {
 function inOrder(lines: TransactionLine[]): TransactionLine[] {
   const firstOther = lines.findIndex(({ kind }) => kind !== 'compare');
   const late = lines.find(({ kind }, index) => kind === 'compare' && firstOther >= 0 && index > firstOther);
-  if (late) throw new UsageError(`a comparison stands behind a step: ${late.text}`, 'Put all comparisons first.');
+  if (late) throw new UsageError(`a comparison comes after a step: ${late.text}`, 'Put all comparisons first.');
   if (lines.filter(({ kind }) => kind === 'else').length > 1)
-    throw new UsageError('there is a second `else`', 'A transaction has two branches at most.');
+    throw new UsageError('the transaction has more than one `else`', 'A transaction has at most two branches.');
   return lines;
 }
 
@@ -165,13 +168,13 @@ function versionOf({ options }: Statement): { readonly version?: number } {
 }
 
 function conditionOf({ args: [field = '', , operator, operand], text }: Statement): Condition {
-  const usage = `Write it as: ${grammars.compare?.usage}`;
+  const usage = `Usage: ${grammars.compare?.usage}`;
   if (field === 'exists' || field === 'absent') {
-    if (operator !== undefined) throw new UsageError(`\`compare ${field}\` takes a path only: ${text}`, usage);
+    if (operator !== undefined) throw new UsageError(`\`compare ${field}\` takes only a path: ${text}`, usage);
     return { exists: field === 'exists' };
   }
   if (!isOperator(operator) || operand === undefined)
-    throw new UsageError(`a comparison needs an operator and what to compare with: ${text}`, usage);
+    throw new UsageError(`a comparison needs an operator and a value: ${text}`, usage);
   switch (field) {
     case 'version':
       return { version: [operator, version(operand)] };
