@@ -10,21 +10,21 @@ import type { FromWorker } from './messages.js';
 
 await using cluster = await openCluster();
 await using client = createClient({ endpoints: cluster.endpoints });
-const { path: corner } = await client.create('/distributed-lock-', null, { sequential: true });
+const { path: root } = await client.create('/distributed-lock-', null, { sequential: true });
 
 await takeTurns();
-await standStill();
-await client.deleteRecursive(corner);
+await freezeHolder();
+await client.deleteRecursive(root);
 
 /**
- * Three workers read a number, think, and write it back: only because they take turns is nothing
- * lost.
+ * Three workers each read a number, yield, and write it back. Without the lock they would lose
+ * updates.
  */
 async function takeTurns(): Promise<void> {
   let number = 0;
   const work = async (): Promise<void> => {
     await using session = await client.session();
-    const lock = new Lock(session, `${corner}/number`);
+    const lock = new Lock(session, `${root}/number`);
     for (let time = 0; time < 10; time += 1) {
       await using _held = await lock.acquire();
       const read = number;
@@ -33,14 +33,14 @@ async function takeTurns(): Promise<void> {
     }
   };
   await Promise.all([work(), work(), work()]);
-  console.log(`three workers added one ten times each: ${number}`);
+  console.log(`three workers incremented the counter ten times each: ${number}`);
 }
 
 /**
- * A holder that stands still loses the lock, and cannot know it. What it writes is refused by what
- * it writes to.
+ * A frozen holder loses the lock without noticing. The ledger protects itself by rejecting the
+ * holder's stale fencing token.
  */
-async function standStill(): Promise<void> {
+async function freezeHolder(): Promise<void> {
   const ledger: string[] = [];
   const guard = new TokenGuard();
   const write = (name: string, token: string): string => {
@@ -49,44 +49,44 @@ async function standStill(): Promise<void> {
       ledger.push(name);
       return 'accepted';
     } catch (error) {
-      if (isZklError(error, 'BAD_VERSION')) return 'refused, its token is out of date';
+      if (isZklError(error, 'BAD_VERSION')) return 'rejected, the fencing token is stale';
       throw error;
     }
   };
 
   const anna = start();
-  await told(anna, 'holding');
-  console.log('anna holds the lock, and stands still (SIGSTOP)');
+  await receive(anna, 'holding');
+  console.log('anna holds the lock, and is frozen (SIGSTOP)');
   anna.kill('SIGSTOP');
 
   const ben = start();
-  await told(ben, 'holding');
-  console.log("ben holds the lock: anna's session of one second has expired");
+  await receive(ben, 'holding');
+  console.log("ben holds the lock: anna's session expired after one second");
   ben.send('write');
-  console.log(`ben writes: ${write('ben', (await told(ben, 'write')).token)}`);
+  console.log(`ben writes: ${write('ben', (await receive(ben, 'write')).token)}`);
 
   anna.kill('SIGCONT');
   anna.send('write');
-  const late = await told(anna, 'write');
-  console.log(`anna goes on (SIGCONT): her signal ${late.isLost ? 'has fired' : 'has not fired'}`);
-  console.log(`anna writes all the same: ${write('anna', late.token)}`);
+  const late = await receive(anna, 'write');
+  console.log(`anna resumes (SIGCONT): her signal ${late.isLost ? 'has fired' : 'has not fired'}`);
+  console.log(`anna writes anyway: ${write('anna', late.token)}`);
   console.log(`in the ledger: ${ledger.join(', ')}`);
   await Promise.all([anna, ben].map(end));
 }
 
 function start(): ChildProcess {
   const program = fileURLToPath(new URL('worker.ts', import.meta.url));
-  const worker = fork(program, [`${corner}/ledger`], {
+  const worker = fork(program, [`${root}/ledger`], {
     env: { ...process.env, ZKL_ENDPOINTS: cluster.endpoints.join() },
   });
   process.once('exit', () => worker.kill('SIGKILL'));
   return worker;
 }
 
-/** The next message of a worker, which is of this kind. */
-async function told<K extends FromWorker['kind']>(worker: ChildProcess, kind: K) {
+/** Waits for the worker's next message, and checks that it has the expected kind. */
+async function receive<K extends FromWorker['kind']>(worker: ChildProcess, kind: K) {
   const [message] = (await once(worker, 'message')) as [FromWorker];
-  if (message.kind !== kind) throw new Error(`${message.kind} came, and not ${kind}`);
+  if (message.kind !== kind) throw new Error(`expected a ${kind} message, but received ${message.kind}`);
   return message as Extract<FromWorker, { kind: K }>;
 }
 

@@ -5,21 +5,22 @@ import { Lock } from '@zkl/client-sdk/recipes/lock';
 import type { FromWorker } from './messages.js';
 
 /**
- * A worker, a process: it takes the lock, tells so, and writes to the ledger when it is told to.
+ * A worker process. It acquires the lock, notifies its parent, and writes to the ledger on request.
  */
 const [path = ''] = process.argv.slice(2);
-const tell = (message: FromWorker): boolean | undefined => process.send?.(message);
+const report = (message: FromWorker): boolean | undefined => process.send?.(message);
 
 await using client = createClient({ endpoints: (process.env.ZKL_ENDPOINTS ?? '').split(',') });
 await using session = await client.session({ timeoutMs: 1_000 });
 await using held = await new Lock(session, path).acquire();
 
-tell({ kind: 'holding', token: String(held.token) });
+report({ kind: 'holding', token: String(held.token) });
 await once(process, 'message');
-// Whoever was stopped may hear messages before timers: those that are due run first now.
+// After SIGCONT, messages may be delivered before overdue timers. Let the timers run first, so that
+// the client notices that its session has expired.
 await later(1);
-// A good worker looks at `held.signal` and stops. This one writes whatever it says: the ledger is
-// safe all the same.
-tell({ kind: 'write', token: String(held.token), isLost: held.signal.aborted });
+// A well-behaved worker would check `held.signal` and stop. This one writes anyway, to show that
+// the fencing token protects the ledger.
+report({ kind: 'write', token: String(held.token), isLost: held.signal.aborted });
 await once(process, 'message');
 process.disconnect();

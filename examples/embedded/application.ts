@@ -6,16 +6,16 @@ import { type Client, createClient, isZklError, textCodec } from '@zkl/client-sd
 import { createServer } from '@zkl/server';
 
 /**
- * A running application. Disposing of it stops the HTTP server, the client and the node, in this
- * order.
+ * A running application. Disposing of it stops the HTTP server, the client and the zkl server, in
+ * that order.
  */
 export interface Application extends AsyncDisposable {
   readonly url: string;
 }
 
 /**
- * An HTTP application that keeps notes: `PUT /name` and `GET /name`. It keeps them in a node of zkl
- * that runs in the same process. Given `members`, several such applications would be one cluster.
+ * Starts an HTTP application that stores notes (`PUT /name`, `GET /name`) in a zkl server running
+ * in the same process. With the `members` option, several such applications would form one cluster.
  */
 export async function startApplication(dataFolder: string): Promise<Application> {
   const node = await createServer({ dataFolder, port: 0, logger: false });
@@ -49,6 +49,6 @@ async function answer(client: Client, request: IncomingMessage): Promise<[status
   } catch (error) {
     if (isZklError(error, 'NO_NODE')) return [404, 'there is no such note'];
     if (isZklError(error, 'BAD_ARGUMENTS')) return [400, error.message];
-    return [503, isZklError(error) ? error.message : 'something broke'];
+    return [503, isZklError(error) ? error.message : 'internal error'];
   }
 }

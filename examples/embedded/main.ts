@@ -11,7 +11,7 @@ try {
     await show(application.url, 'PUT', 'buy bread');
     await show(application.url, 'GET');
   }
-  console.log('the application stops, and starts again on the same folder');
+  console.log('the application restarts with the same data directory');
   {
     await using application = await startApplication(dataFolder);
     await show(application.url, 'GET');

@@ -6,7 +6,7 @@ await using cluster = await openCluster();
 await using client = createClient({ endpoints: cluster.endpoints });
 const { path } = await client.create('/exactly-once-cron-', null, { sequential: true });
 
-/** Three machines have the same line in their cron, so each report is asked for three times. */
+/** Three machines have the same cron entry, so each report is triggered three times. */
 const machines = ['machine-1', 'machine-2', 'machine-3'];
 const sessions = await Promise.all(machines.map(() => client.session()));
 const slots = ['monday', 'tuesday', 'wednesday'];
@@ -17,14 +17,14 @@ let isPrinterBroken = true;
 for (const slot of slots) {
   const asked = machines.map((machine, index) => report(machine, sessions[index]!, slot));
   const outcomes = await Promise.all(asked);
-  console.log(`${slot}: ${outcomes.filter((ran) => ran).length} of ${machines.length} made it`);
+  console.log(`${slot}: ${outcomes.filter((ran) => ran).length} of ${machines.length} ran the job`);
 }
 console.log(`reports: ${made}`);
 
 await Promise.all(sessions.map((session) => session.close()));
 await client.deleteRecursive(path);
 
-/** What cron starts. Says whether this machine made the report. */
+/** The function that cron would call. Returns whether this machine generated the report. */
 async function report(machine: string, session: Session, slot: string): Promise<boolean> {
   try {
     const { ran } = await runOnce(session, 'report', slot, () => make(machine, slot), { path });
@@ -35,7 +35,7 @@ async function report(machine: string, session: Session, slot: string): Promise<
   }
 }
 
-/** The job itself. The first one on Tuesday does not succeed. */
+/** The job itself. The first attempt on Tuesday fails. */
 async function make(machine: string, slot: string): Promise<void> {
   if (slot === 'tuesday' && isPrinterBroken) {
     isPrinterBroken = false;
@@ -43,5 +43,5 @@ async function make(machine: string, slot: string): Promise<void> {
     throw broken;
   }
   made += 1;
-  console.log(`${slot}: ${machine} makes the report`);
+  console.log(`${slot}: ${machine} generates the report`);
 }

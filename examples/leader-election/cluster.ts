@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { createServer } from '@zkl/server';
 
 /**
- * The servers of this example: those that ZKL_ENDPOINTS names, else one of its own, which goes when
- * the example ends.
+ * Returns the servers in ZKL_ENDPOINTS. If that is not set, starts a temporary server, which is
+ * removed when the example exits.
  */
 export async function openCluster(): Promise<{ readonly endpoints: readonly string[] } & AsyncDisposable> {
   const given = process.env.ZKL_ENDPOINTS;

@@ -6,12 +6,12 @@ import { openCluster } from './cluster.js';
 
 await using cluster = await openCluster();
 await using client = createClient({ endpoints: cluster.endpoints });
-const { path: corner } = await client.create('/leader-election-', null, { sequential: true });
-await client.create(`${corner}/done`, '0');
+const { path: root } = await client.create('/leader-election-', null, { sequential: true });
+await client.create(`${root}/done`, '0');
 
-/** Where whoever leads is heard; what is said while nobody listens is kept. */
-const stage = new EventEmitter();
-const told = on(stage, 'told');
+/** Collects the messages of all workers. `on` buffers them until they are read. */
+const inbox = new EventEmitter();
+const messages = on(inbox, 'message');
 
 /** A pool of three processes. */
 const pool = ['worker-1', 'worker-2', 'worker-3'].map((name) => start(name));
@@ -23,22 +23,22 @@ for (const lastTask of [2, 4, 6]) {
   leader.kill('SIGKILL');
   await once(leader, 'exit');
 }
-console.log(`the pool is dead; tasks done: ${(await client.get(`${corner}/done`)).text()}`);
-await client.deleteRecursive(corner);
+console.log(`no worker is left; tasks done: ${(await client.get(`${root}/done`)).text()}`);
+await client.deleteRecursive(root);
 
-/** Prints what the leader says, until it has done this task. */
+/** Prints the leader's messages until it has completed `lastTask`, then returns the leader. */
 async function follow(lastTask: number): Promise<ChildProcess> {
   for (;;) {
-    const [message, worker] = (await told.next()).value as [string, ChildProcess];
+    const [message, worker] = (await messages.next()).value as [string, ChildProcess];
     console.log(message);
     if (message.endsWith(` task ${lastTask}`)) return worker;
-    worker.send('go on');
+    worker.send('continue');
   }
 }
 
 function start(name: string): ChildProcess {
   const program = fileURLToPath(new URL('worker.ts', import.meta.url));
   const environment = { ...process.env, ZKL_ENDPOINTS: cluster.endpoints.join() };
-  const worker = fork(program, [corner, name], { env: environment });
-  return worker.on('message', (message) => stage.emit('told', message, worker));
+  const worker = fork(program, [root, name], { env: environment });
+  return worker.on('message', (message) => inbox.emit('message', message, worker));
 }

@@ -2,10 +2,7 @@ import { createClient, isZklError } from '@zkl/client-sdk';
 import { z } from 'zod';
 import { openCluster } from './cluster.js';
 
-/**
- * Any validator that follows the Standard Schema will do: nobody writes or reads limits that are
- * none.
- */
+/** The schema is checked on every read and write. Any Standard Schema validator works. */
 const Limits = z.object({ requestsPerSecond: z.int().positive() });
 
 await using cluster = await openCluster();
@@ -13,32 +10,31 @@ await using service = createClient({ endpoints: cluster.endpoints });
 await using anna = createClient({ endpoints: cluster.endpoints });
 await using ben = createClient({ endpoints: cluster.endpoints });
 
-// Each run has a corner of its own.
-const { path: corner } = await anna.create('/live-configuration-', null, { sequential: true });
-const path = `${corner}/limits`;
+// A sequential znode gives each run its own subtree.
+const { path: root } = await anna.create('/live-configuration-', null, { sequential: true });
+const path = `${root}/limits`;
 await anna.node(path, Limits).create({ requestsPerSecond: 10 });
 
 /**
- * The service: it begins with the present limits, and takes on every change, in order, without
- * polling.
+ * The service starts with the current limits, then receives every change in order, without polling.
  */
 const values = service.node(path, Limits).watch();
 const first = await values.next();
-console.log(`service: it begins with ${first.value?.value?.requestsPerSecond} requests a second`);
+console.log(`service: starting with ${first.value?.value?.requestsPerSecond} requests per second`);
 
-/** Takes on what comes, up to this value; `undefined` stands for limits that are gone. */
+/** Applies changes until the limit equals `last`. `undefined` means that the znode was deleted. */
 async function serveUntil(last: number | undefined): Promise<void> {
   for (;;) {
     const requestsPerSecond = (await values.next()).value?.value?.requestsPerSecond;
-    if (requestsPerSecond === undefined) console.log('service: the limits are gone, I end');
-    else console.log(`service: ${requestsPerSecond} requests a second from now on`);
+    if (requestsPerSecond === undefined) console.log('service: the limits were deleted, exiting');
+    else console.log(`service: ${requestsPerSecond} requests per second from now on`);
     if (requestsPerSecond === last) return;
   }
 }
 
 /**
- * An operator: what stands there is read, changed, and written only if nobody else wrote meanwhile;
- * else once more.
+ * An operator raises the limit. `update` writes only if the znode has not changed since it was
+ * read, and retries otherwise.
  */
 async function raise(operator: typeof anna, times: number): Promise<void> {
   const limits = operator.node(path, Limits);
@@ -56,8 +52,8 @@ try {
   await ben.node(path, Limits).set({ requestsPerSecond: -1 });
 } catch (error) {
   if (!isZklError(error, 'INVALID_VALUE')) throw error;
-  console.log(`refused before it was sent: ${error.code}`);
+  console.log(`rejected before it was sent: ${error.code}`);
 }
 
-await Promise.all([anna.deleteRecursive(corner), serveUntil(undefined)]);
+await Promise.all([anna.deleteRecursive(root), serveUntil(undefined)]);
 await values.return?.();

@@ -4,25 +4,27 @@ import { Counter } from '@zkl/client-sdk/recipes/counter';
 import { leaderTerms } from '@zkl/client-sdk/recipes/leader-election';
 import { createServer } from '@zkl/server';
 
-/** What one replica has to know: who it is, and where all of them are. */
+/** The identity of one replica, and the addresses of all replicas. */
 export interface ReplicaOptions {
   readonly id: number;
-  /** The address of each replica, by its id: the same on all of them. */
+  /** The address of each replica, by id. Must be the same on every replica. */
   readonly members: Readonly<Record<number, string>>;
-  /** On a disk that stays when the replica is restarted. */
+  /** Must be on a disk that survives a restart of the replica. */
   readonly dataFolder: string;
 }
 
-/** A replica that runs. */
+/** A running replica. */
 export interface Replica {
-  /** Whether it may be counted on: the next one may be restarted then. */
+  /**
+   * Whether its server counts toward the quorum, so that the next replica can safely be restarted.
+   */
   isReady(): boolean;
   stop(): Promise<void>;
 }
 
 /**
- * One replica of an application that numbers invoices. All of them carry the cluster, and one of
- * them at a time makes the invoices.
+ * Starts one replica of an application that issues numbered invoices. Every replica runs a server
+ * of the cluster, and only the elected replica issues invoices.
  */
 export async function startReplica(
   { id, members, dataFolder }: ReplicaOptions,

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { FromReplica } from './replica.js';
 
-/** The replicas, by their ids, and all invoices that they have made. */
+/** The running replicas by id, and every invoice that they have issued. */
 const replicas = new Map<number, ChildProcess>();
 const invoices: { readonly number: bigint; readonly by: number }[] = [];
 
@@ -16,19 +16,19 @@ const members = Object.fromEntries((await freePorts(3)).map((port, index) => [in
 try {
   await Promise.all([1, 2, 3].map(start));
   await moreInvoices();
-  console.log('three replicas run, and one of them makes the invoices');
+  console.log('three replicas are running, and one of them issues invoices');
 
   for (const id of [1, 2, 3]) {
     await end(id, 'SIGTERM');
     await moreInvoices();
     await start(id);
-    console.log(`replica ${id} was restarted, and the others went on meanwhile`);
+    console.log(`replica ${id} was restarted, and invoicing continued meanwhile`);
   }
 
   const { by } = invoices.at(-1)!;
   await end(by, 'SIGKILL');
   await moreInvoices();
-  console.log('the replica that made the invoices was killed, and another one makes them');
+  console.log('the replica that issued invoices was killed, and another took over');
 
   const numbers = invoices.map(({ number }) => number);
   console.log(`invoices with the same number: ${numbers.length - new Set(numbers).size}`);
@@ -37,14 +37,14 @@ try {
   await rm(folder, { recursive: true });
 }
 
-/** Starts a replica as a process of its own. Resolves when it is ready. */
+/** Starts a replica in a child process. Resolves when the replica is ready. */
 async function start(id: number): Promise<void> {
   const program = fileURLToPath(new URL('replica.ts', import.meta.url));
   const replica = fork(program, [JSON.stringify({ id, members, dataFolder: join(folder, String(id)) })]);
   replicas.set(id, replica);
   process.once('exit', () => replica.kill('SIGKILL'));
   await new Promise<void>((resolve, reject) => {
-    replica.once('exit', () => reject(new Error(`replica ${id} has ended`)));
+    replica.once('exit', () => reject(new Error(`replica ${id} exited`)));
     replica.on('message', (message: FromReplica) => {
       if ('invoice' in message) invoices.push({ number: BigInt(message.invoice), by: id });
       else resolve();
@@ -60,7 +60,7 @@ async function end(id: number, signal: NodeJS.Signals): Promise<void> {
   await ended;
 }
 
-/** Resolves when an invoice was made that is newer than this call. */
+/** Resolves when the next invoice is issued. */
 async function moreInvoices(): Promise<void> {
   const before = invoices.length;
   while (invoices.length === before) {
@@ -68,7 +68,7 @@ async function moreInvoices(): Promise<void> {
   }
 }
 
-/** Free ports, found by taking them all at once and letting them go. */
+/** Finds distinct free ports by listening on all of them at once, then closing them. */
 async function freePorts(count: number): Promise<number[]> {
   const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
   await Promise.all(servers.map((server) => once(server, 'listening')));
