@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { buildProgram } from '../../tests/build/build-program.js';
-import type { ServerProcess } from '../../tests/edge/server-process.js';
-import { Cleanup } from '../../tests/edge/support.js';
 import { OwnNetwork, stop, whyNoNetwork } from '../../tests/start/own-network.js';
+import { Cleanup } from '../../tests/support/cleanup.js';
+import type { ServerProcess } from '../../tests/support/server-process.js';
 
 const IDS = [1, 2, 3];
 

@@ -5,7 +5,7 @@ import { createClient as createSdk } from '@zkl/client-sdk';
 import { AuthService, ZnodeService } from '@zkl/protocol';
 import { writeAuthority, writeCertificate } from '@zkl/server/certificates';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { Cleanup, temporaryFolder } from '../edge/support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { codeOf, POLICY, startGuarded, tokenOf, watchOf, type Guarded } from './support.js';
 
 const cleanup = new Cleanup();
@@ -16,7 +16,7 @@ let issue: (
 ) => Promise<{ caFile: string; certFile: string; keyFile: string }>;
 
 beforeAll(async () => {
-  const folder = await temporaryFolder(cleanup);
+  const folder = await temporaryDirectory(cleanup);
   const authority = await writeAuthority({ folder });
   let count = 0;
   issue = async (use, names) => {

@@ -6,11 +6,13 @@ import { ClusterService, HistoryService, ZnodeService } from '@zkl/protocol';
 import { appendEncodedWrite, asCaller, ByteWriter, encodeCommand } from '@zkl/wire';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { StreamClient } from '../edge/stream-client.js';
-import { Cleanup, startCluster, until, type EmbeddedCluster } from '../edge/support.js';
+import { Cleanup } from '../support/cleanup.js';
+import { type Cluster, startCluster } from '../support/cluster.js';
+import { until } from '../support/until.js';
 import { codeOf, exchange, fileWith, POLICY, tokenOf, transportOf, untilRisen, WAYS, type Way } from './support.js';
 
 const cleanup = new Cleanup();
-let cluster: EmbeddedCluster;
+let cluster: Cluster;
 let policyFile: string;
 const IDS = [1, 2, 3];
 const as = (name: string, id = 1, way: Way = 'gRPC') =>
@@ -35,7 +37,7 @@ afterAll(() => cleanup[Symbol.asyncDispose]());
 
 it('rises to level 2 once the policy is enforced, and applies each write under way once', async () => {
   const calls = createClient(ClusterService, as('ops'));
-  await until('level 1', async () => (await calls.getLevel({})).level?.level === 1, 60_000);
+  await until('level 1', async () => (await calls.getLevel({})).level?.level === 1);
   await using client = sdkOf('ops');
   await client.create('/count');
   expect((await calls.getLevel({})).level).toMatchObject({ level: 1, levelMax: 1 });

@@ -3,7 +3,8 @@ import { Code, ConnectError, type Transport } from '@connectrpc/connect';
 import { AuthService, ErrorDetailSchema } from '@zkl/protocol';
 import { CALL_MAGIC, encodeCallStart, encodeClose, encodeSelect } from '@zkl/wire';
 import { messageFrame, pathOf, RawClient } from '../edge/raw-client.js';
-import { until, type Cleanup } from '../edge/support.js';
+import type { Cleanup } from '../support/cleanup.js';
+import { until } from '../support/until.js';
 
 /**
  * A direct connection as a transport of Connect, so that one test serves for all ways in. It shows
@@ -49,11 +50,7 @@ async function* answers<O extends DescMessage>(
 ): AsyncGenerator<MessageShape<O>, undefined> {
   const isOwn = (one: { readonly id: number }): boolean => one.id === id;
   for (let at = 0; ; at++) {
-    const next = await until(
-      'an answer',
-      () => raw.messages.filter(isOwn)[at] ?? raw.ends.find(isOwn) ?? raw.closed,
-      60_000,
-    );
+    const next = await until('an answer', () => raw.messages.filter(isOwn)[at] ?? raw.ends.find(isOwn) ?? raw.closed);
     if (next === true) throw new ConnectError('the connection has ended', Code.Aborted);
     if ('bytes' in next) yield fromBinary(schema, next.bytes);
     else if (next.refusal === undefined) return;

@@ -6,12 +6,14 @@ import { openDataFolder } from '@zkl/log-store';
 import { ClusterService, LevelPlan } from '@zkl/protocol';
 import { createServerIn, type ZklServer } from '@zkl/server/testing';
 import { expect, it } from 'vitest';
-import { Cleanup, membersOf, temporaryFolder, until } from '../edge/support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { membersOf } from '../support/ports.js';
+import { until } from '../support/until.js';
 import { fileWith, POLICY, startGuarded, tokenOf, transportOf, untilRisen } from './support.js';
 
 /** Three servers at level 1. The last one has no policy, and knows levels up to `levelMax`. */
 async function startThree(cleanup: Cleanup, auth: { policyFile?: string }, levelMax: number) {
-  const [members, folder] = [await membersOf(3), await temporaryFolder(cleanup)];
+  const [members, folder] = [await membersOf(3), await temporaryDirectory(cleanup)];
   const start = async (serverId: number, knows = 2): Promise<ZklServer> => {
     const options = { members, serverId, dataFolder: join(folder, String(serverId)), auth: serverId === 3 ? {} : auth };
     const server = await createServerIn({ levelMax: knows }, { ...options, timing: { leaderGraceMs: 30_000 } });
@@ -21,7 +23,7 @@ async function startThree(cleanup: Cleanup, auth: { policyFile?: string }, level
   const opsAt = ({ address }: ZklServer) => transportOf(cleanup, address.port, 'gRPC', tokenOf('ops'));
   const [first, , last] = await Promise.all([start(1), start(2), start(3, levelMax)]);
   const calls = createClient(ClusterService, opsAt(first));
-  await until('level 1', async () => (await calls.getLevel({})).level?.level === 1, 60_000);
+  await until('level 1', async () => (await calls.getLevel({})).level?.level === 1);
   return { start, opsAt, last, calls, lastFolder: join(folder, '3') };
 }
 

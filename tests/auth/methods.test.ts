@@ -8,7 +8,7 @@ import { METHOD_NEEDS } from '../../packages/server/src/security/auth/needs.js';
 import { detailOf } from '../edge/clients.js';
 import { pathOf } from '../edge/raw-client.js';
 import { openSession } from '../edge/stream-client.js';
-import { Cleanup } from '../edge/support.js';
+import { Cleanup } from '../support/cleanup.js';
 import { codeOf, startGuarded, STREAM_WAYS, tokenOf, untilRisen, WAYS, type Guarded, type Way } from './support.js';
 
 const { grpcHealthV1, grpcReflectionV1, grpcReflectionV1alpha, AuthService, SessionService, ZnodeService } = protocol;

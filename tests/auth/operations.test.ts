@@ -4,7 +4,7 @@ import { Relation, ZnodeService } from '@zkl/protocol';
 import type { Command, Compare, Query, Reply, TransactionCommand, TransactionOperation } from '@zkl/wire';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { StreamClient } from '../edge/stream-client.js';
-import { Cleanup } from '../edge/support.js';
+import { Cleanup } from '../support/cleanup.js';
 import { codeOf, exchange, startGuarded, STREAM_WAYS, WAYS, type Guarded, type Operation } from './support.js';
 
 type Case = readonly [Operation, allowed: string];

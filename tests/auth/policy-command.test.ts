@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { Cleanup } from '../edge/support.js';
+import { Cleanup } from '../support/cleanup.js';
 import { fileWith } from './support.js';
 
 const PAGE = readFileSync(new URL('../../docs/reference/policy.md', import.meta.url), 'utf8');

@@ -1,7 +1,8 @@
 import { createClient } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { expect, it } from 'vitest';
-import { Cleanup, until } from '../edge/support.js';
+import { Cleanup } from '../support/cleanup.js';
+import { until } from '../support/until.js';
 import { APP_GRANT, POLICY, startGuarded, tokenOf } from './support.js';
 
 const PATH = '/top/app/lock';

@@ -5,7 +5,8 @@ import { AuthService, ZnodeService } from '@zkl/protocol';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { detailOf } from '../edge/clients.js';
 import { StreamClient } from '../edge/stream-client.js';
-import { Cleanup, until } from '../edge/support.js';
+import { Cleanup } from '../support/cleanup.js';
+import { until } from '../support/until.js';
 import { frameTransport } from './frame-transport.js';
 import { codeOf, fileWith, startGuarded, STREAM_WAYS, tokenOf, watchOf, WAYS, type Guarded } from './support.js';
 

@@ -16,7 +16,7 @@ import {
   WatchService,
   ZnodeService,
 } from '@zkl/protocol';
-import type { CreateServerOptions, LogFields, Logger } from '@zkl/server';
+import type { CreateServerOptions } from '@zkl/server';
 import {
   appendOperation,
   appendWrite,
@@ -27,7 +27,10 @@ import {
   type Reply,
   type StreamOperation,
 } from '@zkl/wire';
-import { startServer, temporaryFolder, until, type Cleanup } from '../edge/support.js';
+import { type Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { startServer } from '../support/cluster.js';
+import { ServerLog } from '../support/server-log.js';
+import { until } from '../support/until.js';
 import { frameTransport } from './frame-transport.js';
 
 export const tokenOf = (name: string): string => `secret-of-${name}`;
@@ -73,7 +76,7 @@ export function transportOf(cleanup: Cleanup, port: number, way: Way, token?: st
 
 /** Writes a file that goes with the test. */
 export async function fileWith(cleanup: Cleanup, content: string | Uint8Array): Promise<string> {
-  const file = join(await temporaryFolder(cleanup), 'file');
+  const file = join(await temporaryDirectory(cleanup), 'file');
   await writeFile(file, content);
   return file;
 }
@@ -81,9 +84,7 @@ export async function fileWith(cleanup: Cleanup, content: string | Uint8Array): 
 /** A server with a policy and a few nodes. */
 export async function startGuarded(cleanup: Cleanup, options: CreateServerOptions = {}, policy = POLICY) {
   const policyFile = await fileWith(cleanup, policy);
-  const log: LogFields[] = [];
-  const keep = (fields: LogFields, message?: string): void => void log.push({ ...fields, message });
-  const logger: Logger = { debug: keep, info: keep, warn: keep, error: keep, fatal: keep, child: () => logger };
+  const logger = new ServerLog();
   const { server, baseUrl } = await startServer(cleanup, { logger, ...options, auth: { policyFile, ...options.auth } });
   cleanup.add(() => server.stop({ graceful: false }));
   const withToken = (token: string | undefined, way: Way = 'gRPC') =>
@@ -92,8 +93,8 @@ export async function startGuarded(cleanup: Cleanup, options: CreateServerOption
   const ops = createClient(ZnodeService, as('ops'));
   for (const path of ['/top', '/top/app', '/top/app/a', '/top/apple']) await ops.create({ path });
   return {
-    ...{ server, baseUrl, log, as, withToken, ops },
-    events: (event: string) => log.filter((line) => line['event'] === event),
+    ...{ server, baseUrl, log: logger.lines, as, withToken, ops },
+    events: (event: string) => logger.events(event),
     metrics: async () =>
       (await fetch(`${baseUrl}/metrics`, { headers: { authorization: `Bearer ${tokenOf('monitor')}` } })).text(),
     setPolicy: async (text: string | Uint8Array) => {
@@ -105,7 +106,7 @@ export async function startGuarded(cleanup: Cleanup, options: CreateServerOption
 
 /** Waits until the cluster has risen as far as it will with an enforced policy. */
 export async function untilRisen(ops: Transport): Promise<void> {
-  await until('level 2', async () => (await createClient(ClusterService, ops).getLevel({})).level?.level === 2, 60_000);
+  await until('level 2', async () => (await createClient(ClusterService, ops).getLevel({})).level?.level === 2);
 }
 
 export type Guarded = Awaited<ReturnType<typeof startGuarded>>;

@@ -9,9 +9,10 @@ import { saveBackup } from '@zkl/client-sdk/backup';
 import { verifyBackup } from '@zkl/server/backup';
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import { startZkl, zkl } from '../cli/run-zkl.js';
-import { ProcessCluster } from '../edge/process-cluster.js';
-import { Cleanup, temporaryFolder } from '../edge/support.js';
-import { addBulk, soon, textIn, zxidOf } from './support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { ProcessCluster } from '../support/process-cluster.js';
+import { until } from '../support/until.js';
+import { addBulk, textIn, zxidOf } from './support.js';
 
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 120_000 });
 const SLOW = ['--limits-snapshot-bytes-per-second', `${4 << 20}`, '--timing-election-timeout-ms', '3000'];
@@ -29,7 +30,7 @@ beforeAll(async () => {
   await client.create('/a', 'first');
   await addBulk(client, 20);
 });
-beforeEach(async () => void (folder = await temporaryFolder(cleanup)));
+beforeEach(async () => void (folder = await temporaryDirectory(cleanup)));
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
 /** Runs a line of bash in the folder, in which `"$@"` is `zkl backup`. */
@@ -68,7 +69,7 @@ it('begins again elsewhere when the server that is read from is killed', async (
   // Of two followers it would take either.
   await using ofTwo = createClient({ endpoints: [asked, leaderId].map((id) => cluster.members[id]!), discover: false });
   const saving = saveBackup(ofTwo, file);
-  await soon('the first page', async () => {
+  await until('the first page', async () => {
     const [part] = await readdir(folder);
     return part !== undefined && (await stat(join(folder, part))).size > 0;
   });
@@ -95,7 +96,7 @@ it('follows without a gap across its own kill, dead followers and a new leader',
   for (const id of [...[1, 2, 3].filter((other) => other !== leaderId), leaderId]) {
     await cluster.stop([id], 'SIGKILL');
     await write(`without ${id}`);
-    await soon('the write to be followed', async () => (await textIn(folder, '/a')) === `without ${id}`);
+    await until('the write to be followed', async () => (await textIn(folder, '/a')) === `without ${id}`);
     if (id !== leaderId) await cluster.serve([id], ...SLOW);
   }
   expect(await second.stop()).toBe(0);

@@ -5,23 +5,25 @@ import { backupSource } from '@zkl/client-sdk/backup';
 import { restoreServer } from '@zkl/server';
 import { followCluster, loadBackup, verifyBackup, type FollowEvent, type FollowOptions } from '@zkl/server/backup';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { Cleanup, freePort, startServer, temporaryFolder } from '../edge/support.js';
-import { clientOf, SHORT_LOG, soon, textIn, untilSettled, zxidOf } from './support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { startServer } from '../support/cluster.js';
+import { freePort } from '../support/ports.js';
+import { until } from '../support/until.js';
+import { clientOf, SHORT_LOG, textIn, zxidOf } from './support.js';
 
 vi.setConfig({ testTimeout: 120_000 });
 let cleanup: Cleanup;
 let folder: string;
 beforeEach(async () => {
   cleanup = new Cleanup();
-  folder = await temporaryFolder(cleanup);
+  folder = await temporaryDirectory(cleanup);
 });
 afterEach(() => cleanup[Symbol.asyncDispose]());
 
 async function start(limits = {}) {
-  const dataFolder = await temporaryFolder(cleanup);
+  const dataFolder = await temporaryDirectory(cleanup);
   const { server } = await startServer(cleanup, { dataFolder, limits, port: await freePort() });
   const client = clientOf(cleanup, server.address.port, { messageBytesMax: 32 << 20, timeoutMs: 60_000 });
-  await untilSettled(client);
   await client.create('/a', 'first');
   return { server, client, dataFolder };
 }
@@ -57,7 +59,7 @@ it('goes back to each write by its zxid, also within a block, and by time', asyn
   await catchUp(client);
   const writes = await Promise.all(['0', '1', '2', '3'].map((text) => client.set('/a', text)));
   const timeMs = Date.now();
-  await soon('the clock to move', () => Date.now() > timeMs);
+  await until('the clock to move', () => Date.now() > timeMs);
   const { zxid: last } = await client.delete('/a');
   expect(await catchUp(client)).toEqual(['following']);
   for (const [at, { zxid }] of writes.entries())
@@ -104,7 +106,7 @@ it('goes on after the log was purged, and does not hide the gap', async () => {
   const { client, dataFolder } = await start(SHORT_LOG);
   await catchUp(client);
   const { zxid } = await client.set('/a', 'missed');
-  await soon('the log to be purged', async () => {
+  await until('the log to be purged', async () => {
     await client.set('/a', new Uint8Array(1 << 18));
     return (await readdir(dataFolder)).every((name) => !/^log-0+[12]\./.test(name));
   });
@@ -118,7 +120,7 @@ it('goes on after the log was purged, and does not hide the gap', async () => {
 it('keeps so many backups with an unbroken log, and notices a file that is missing', async () => {
   const { client, server } = await start();
   const follower = await follow(client, { keep: 3, everyBytes: 4_096 });
-  await soon('six backups', async () => {
+  await until('six backups', async () => {
     await client.set('/a', new Uint8Array(2_048));
     return follower.saves() >= 6;
   });
@@ -140,7 +142,7 @@ it('goes on with a cluster that is restored, also a second time from the same mo
   const [from = ''] = await filesOf('.zklb');
   const write = async (text: string): Promise<bigint> => {
     const { zxid } = await clientOf(cleanup, options.port).set('/a', text);
-    await soon(`"${text}" to be followed`, async () => (await textIn(folder, '/a')) === text);
+    await until(`"${text}" to be followed`, async () => (await textIn(folder, '/a')) === text);
     return zxid;
   };
   const undone = await write('undone');

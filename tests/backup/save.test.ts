@@ -5,8 +5,10 @@ import { loadBackup, verifyBackup } from '@zkl/server/backup';
 import { startTestCluster } from '@zkl/testing';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { POLICY, startGuarded, tokenOf, untilRisen } from '../auth/support.js';
-import { Cleanup, startServer, temporaryFolder } from '../edge/support.js';
-import { addBulk, clientOf, SHORT_LOG, soon, stallingStream, textIn, untilSettled, zxidOf } from './support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { startServer } from '../support/cluster.js';
+import { until } from '../support/until.js';
+import { addBulk, clientOf, SHORT_LOG, stallingStream, textIn, zxidOf } from './support.js';
 
 vi.setConfig({ testTimeout: 120_000 });
 let cleanup: Cleanup;
@@ -14,7 +16,7 @@ let folder: string;
 let file: string;
 beforeEach(async () => {
   cleanup = new Cleanup();
-  folder = await temporaryFolder(cleanup);
+  folder = await temporaryDirectory(cleanup);
   file = join(folder, 'orders.zklb');
 });
 afterEach(() => cleanup[Symbol.asyncDispose]());
@@ -28,7 +30,7 @@ describe('a backup', () => {
       surroundings: () => ({ levelMax }),
     });
     const client = cluster.client();
-    await soon('the level', async () => (await client.cluster.level()).level === levelMax);
+    await until('the level', async () => (await client.cluster.level()).level === levelMax);
     await client.create('/a', '');
     for (const [round, fresh] of [false, true, false].entries()) {
       await client.set('/a', `${round}`);
@@ -72,12 +74,11 @@ describe('a backup', () => {
     const dataFolder = join(folder, 'data');
     const { server } = await startServer(cleanup, { dataFolder, limits: SHORT_LOG });
     const client = clientOf(cleanup, server.address.port);
-    await untilSettled(client);
     await addBulk(client, 6);
     const dataFiles = async () => (await readdir(dataFolder)).filter((name) => name.endsWith('.zkl'));
     const replaceAll = async (): Promise<void> => {
       const old = await dataFiles();
-      await soon('all files to be replaced', async () => {
+      await until('all files to be replaced', async () => {
         await client.set('/bulk-0', new Uint8Array(1 << 18));
         return (await dataFiles()).every((name) => !old.includes(name));
       });

@@ -2,16 +2,12 @@ import { writeFile } from 'node:fs/promises';
 import { Writable } from 'node:stream';
 import { createClient, type Client, type NodeClientOptions } from '@zkl/client-sdk';
 import { loadBackup, type Until } from '@zkl/server/backup';
-import { until, type Cleanup } from '../edge/support.js';
+import type { Cleanup } from '../support/cleanup.js';
 
 /** With these a few MiB of writes bring snapshots, and purge the log. */
 export const SHORT_LOG = { snapshotEveryBytes: 65_536, logSegmentBytes: 1 << 20, logRetainedBytes: 0 };
 
 export const zxidOf = (zxid: bigint) => ({ epoch: Number(zxid >> 32n), counter: Number(zxid & 0xffff_ffffn) });
-export const soon = (what: string, holds: () => boolean | Promise<boolean>) => until(what, holds, 60_000);
-
-/** A new cluster writes its level by itself. After that, a test's last write is the last one. */
-export const untilSettled = (client: Client) => soon('the level', async () => (await client.cluster.level()).level > 0);
 
 export function clientOf(cleanup: Cleanup, port: number, options: Partial<NodeClientOptions> = {}): Client {
   const client = createClient({ ...options, endpoints: [`127.0.0.1:${port}`] });

@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { chromium, type Browser, type BrowserContext, type Page } from 'playwright-core';
-import type { Cleanup } from '../edge/support.js';
+import type { Cleanup } from '../support/cleanup.js';
 import type * as entry from './page-entry.js';
 
 /** What a page of these tests has: the entry for browsers, as a bundler makes it, and a client. */

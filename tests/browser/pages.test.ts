@@ -1,15 +1,17 @@
 import type { Session } from '@zkl/client-sdk/web';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Cleanup, startCluster, until, type EmbeddedCluster } from '../edge/support.js';
 import { startGuardedCluster, TOKENS } from '../sdk/guarded-cluster.js';
+import { Cleanup } from '../support/cleanup.js';
+import { type Cluster, startCluster } from '../support/cluster.js';
+import { until } from '../support/until.js';
 import { chromiumPath, TestBrowser } from './browser.js';
 
 const missing = chromiumPath === undefined ? ' (skipped: this machine has no Chromium)' : '';
 
 describe.skipIf(chromiumPath === undefined)(`the client in a page of Chromium${missing}`, () => {
   const cleanup = new Cleanup();
-  let cluster: EmbeddedCluster;
+  let cluster: Cluster;
   let browser: TestBrowser;
   let page: Page;
   const endpoints = (): string[] => Object.values(cluster.members);

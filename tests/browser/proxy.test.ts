@@ -3,7 +3,10 @@ import { once } from 'node:events';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { Cleanup, membersOf, startServer, temporaryFolder, until } from '../edge/support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { startServer } from '../support/cluster.js';
+import { membersOf } from '../support/ports.js';
+import { until } from '../support/until.js';
 import { chromiumPath, findProgram, TestBrowser } from './browser.js';
 
 const nginxPath = findProgram('nginx');
@@ -12,7 +15,7 @@ const missing = isMissing ? ' (skipped: this machine has no Chromium, or no ngin
 
 /** nginx with the settings that it has when it is installed, before a page and a server. */
 async function startNginx(cleanup: Cleanup, pageUrl: string, serverUrl: string): Promise<string> {
-  const folder = await temporaryFolder(cleanup);
+  const folder = await temporaryDirectory(cleanup);
   await mkdir(join(folder, 'logs'));
   const address = Object.values(await membersOf(1))[0]!;
   const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `${name}_temp_path ${name};`);

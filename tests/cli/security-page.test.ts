@@ -5,7 +5,8 @@ import { fileURLToPath } from 'node:url';
 import { openProcessCluster } from '@zkl/cli/cluster';
 import { createClient } from '@zkl/client-sdk';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Cleanup, temporaryFolder, until } from '../edge/support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { until } from '../support/until.js';
 import { startZkl } from './run-zkl.js';
 
 const root = new URL('../../', import.meta.url);
@@ -20,7 +21,7 @@ const cleanup = new Cleanup();
 let folder: string;
 const openCluster = () => openProcessCluster(join(folder, '.zkl'));
 beforeAll(async () => {
-  folder = await temporaryFolder(cleanup);
+  folder = await temporaryDirectory(cleanup);
   await symlink(fileURLToPath(new URL('node_modules', root)), join(folder, 'node_modules'));
   cleanup.add(() =>
     openCluster().then(

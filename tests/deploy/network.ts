@@ -1,4 +1,5 @@
-import { until, type Cleanup } from '../edge/support.js';
+import type { Cleanup } from '../support/cleanup.js';
+import { until } from '../support/until.js';
 import { run, start } from './support.js';
 
 export interface Host {

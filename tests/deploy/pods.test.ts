@@ -2,7 +2,7 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { Cleanup, temporaryFolder } from '../edge/support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { find, kustomize, type Manifest } from './manifests.js';
 import { createNetwork } from './network.js';
 import { canRunPods, Pods, type Namespace, type Pod } from './pods.js';
@@ -72,7 +72,7 @@ const zkl = (ordinal: number, ...words: string[]) => servers[ordinal]!.exec('zkl
 
 describe.skipIf(!succeeds('command -v kubectl') || !canRunPods())('pods (need kubectl, bubblewrap, ip)', () => {
   beforeAll(async () => {
-    folder = await temporaryFolder(cleanup);
+    folder = await temporaryDirectory(cleanup);
     const programs = join(folder, 'programs');
     mkdirSync(join(programs, 'bin'), { recursive: true });
     symlinkSync(process.env['CLI_PROGRAM_UNDER_TEST']!, join(programs, 'bin/zkl'));

@@ -6,7 +6,7 @@
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { IContainer, IPodSpec, IVolume } from 'kubernetes-models/v1';
-import type { Cleanup } from '../edge/support.js';
+import type { Cleanup } from '../support/cleanup.js';
 import { UNSHARE, type Network } from './network.js';
 import { childOf, imageSettings, kill, outputOf, ROOT, start, succeeds, type Started } from './support.js';
 

@@ -3,8 +3,11 @@ import { connect } from 'node:net';
 import { openDataFolder } from '@zkl/log-store';
 import { createServerIn } from '@zkl/server/testing';
 import { expect, it } from 'vitest';
-import { keptLog } from './kept-log.js';
-import { Cleanup, membersOf, startCluster, startServer, temporaryFolder, until } from './support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { startCluster, startServer } from '../support/cluster.js';
+import { membersOf } from '../support/ports.js';
+import { ServerLog } from '../support/server-log.js';
+import { until } from '../support/until.js';
 
 async function ask(port: number | undefined, path: string, method = 'GET'): Promise<string> {
   const response = await fetch(`http://127.0.0.1:${port}${path}`, { method });
@@ -13,22 +16,22 @@ async function ask(port: number | undefined, path: string, method = 'GET'): Prom
 
 it('answers while the log is read, and logs once why the server is not ready', async () => {
   await using cleanup = new Cleanup();
-  const dataFolder = await temporaryFolder(cleanup);
+  const dataFolder = await temporaryDirectory(cleanup);
   const store = await openDataFolder(dataFolder, { clusterId: 'zkl', serverId: 1 });
   const open = store.open.bind(store);
   let goOn: (() => void) | undefined;
   store.open = () => new Promise<void>((resolve) => (goOn = resolve)).then(open);
-  const { logger, events } = keptLog();
+  const logger = new ServerLog();
   const options = { dataFolder, port: 0, adminAddress: '127.0.0.1:0', logger };
   const started = createServerIn({ openStore: () => Promise.resolve(store) }, options);
   const read = await until('the log', () => goOn);
   cleanup.add(async () => (await started).stop());
   cleanup.add(read);
-  const port = Number(String(events('admin_listening')[0]?.['address']).split(':')[1]);
+  const port = Number(String(logger.events('admin_listening')[0]?.['address']).split(':')[1]);
   expect(await ask(port, '/livez')).toBe('200 ok');
   expect(await ask(port, '/metrics')).toMatch(/^zkl_serving\S* 0$/m);
   for (const path of ['/readyz', '/readyz?verbose']) expect(await ask(port, path)).toMatch(/^503 .*starting/);
-  expect(events('not_ready')).toHaveLength(1);
+  expect(logger.events('not_ready')).toHaveLength(1);
   read();
   await until('readiness', async () => (await ask(port, '/readyz')) === '200 ok');
   await (await started).stop();

@@ -5,8 +5,9 @@ import { createClient, type Client } from '@zkl/client-sdk';
 import { createServerIn } from '@zkl/server/testing';
 import { drawWorldBounds, Random } from '@zkl/simulator';
 import { afterEach, describe, expect, it } from 'vitest';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { until } from '../support/until.js';
 import { StreamClient } from './stream-client.js';
-import { Cleanup, temporaryFolder, until } from './support.js';
 
 const WRITES = 150;
 const SEEDS = Array.from({ length: 8 }, (_, index) => Number(process.env['ZKL_BOUNDS_SEED'] ?? 1) + index);
@@ -45,7 +46,7 @@ describe('with every queue as small as the seed has it, real streams lose nothin
     const { server: bounds, writesInFlightMax, readsInFlightMax } = drawWorldBounds(seed);
     // That of all sockets and streams made from now on, on both sides.
     setDefaultHighWaterMark(false, random.pick([1, 1_000, 16_384, 4_194_304]));
-    const dataFolder = await temporaryFolder(cleanup);
+    const dataFolder = await temporaryDirectory(cleanup);
     const server = await createServerIn({ bounds }, { port: 0, dataFolder });
     cleanup.add(() => server.stop());
     await server.ready;
@@ -74,10 +75,10 @@ describe('with every queue as small as the seed has it, real streams lose nothin
     const written = await writeAndRead(client, random);
     still.resume();
 
-    await until('the listener to be told', () => listened.length >= WRITES, 30_000);
+    await until('the listener to be told', () => listened.length >= WRITES);
     expect(listened).toEqual(written);
     for (const stream of streams) {
-      await until('a stream to be told', () => toldTo(stream).length >= WRITES, 30_000);
+      await until('a stream to be told', () => toldTo(stream).length >= WRITES);
       expect(toldTo(stream)).toEqual(written);
     }
     // Somebody who was away all the time, and a consumer that is slow.

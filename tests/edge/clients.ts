@@ -1,7 +1,7 @@
 import { ConnectError, type Transport } from '@connectrpc/connect';
 import { createGrpcTransport, Http2SessionManager } from '@connectrpc/connect-node';
 import { ErrorDetailSchema, type ErrorDetail } from '@zkl/protocol';
-import type { Cleanup } from './support.js';
+import type { Cleanup } from '../support/cleanup.js';
 
 /** A gRPC transport on a connection of its own, closed with the test. */
 export function connectTo(cleanup: Cleanup, url: string): Transport {

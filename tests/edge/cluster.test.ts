@@ -10,7 +10,9 @@ import {
   type ErrorDetail,
 } from '@zkl/protocol';
 import { describe, expect, it } from 'vitest';
-import { Cleanup, startCluster, until, type EmbeddedCluster } from './support.js';
+import { Cleanup } from '../support/cleanup.js';
+import { type Cluster, startCluster } from '../support/cluster.js';
+import { until } from '../support/until.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
@@ -26,7 +28,7 @@ interface Clients {
   readonly cluster: Client<typeof ClusterService>;
 }
 
-function clientsOf(cleanup: Cleanup, cluster: EmbeddedCluster, id: number): Clients {
+function clientsOf(cleanup: Cleanup, cluster: Cluster, id: number): Clients {
   const transport = connect(cleanup, cluster.url(id));
   return {
     znodes: createClient(ZnodeService, transport),
@@ -45,7 +47,7 @@ async function detailOf(call: Promise<unknown>): Promise<ErrorDetail> {
   return detail;
 }
 
-async function digestsAreEqual(cluster: EmbeddedCluster): Promise<boolean> {
+async function digestsAreEqual(cluster: Cluster): Promise<boolean> {
   const statuses = [...cluster.servers.values()].map((server) => server.status());
   const [first] = statuses;
   return statuses.every(

@@ -4,9 +4,12 @@ import { systemClock } from '@zkl/consensus';
 import { CreateMode, Relation, SessionService, ZnodeService } from '@zkl/protocol';
 import { createServerIn, type ServerDependencies, type ZklServer } from '@zkl/server/testing';
 import { describe, expect, it } from 'vitest';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { startCluster, startServer } from '../support/cluster.js';
+import { membersOf } from '../support/ports.js';
+import { until } from '../support/until.js';
 import { connectTo, detailOf } from './clients.js';
 import { openSession } from './stream-client.js';
-import { Cleanup, membersOf, startCluster, startServer, temporaryFolder, until } from './support.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
@@ -36,7 +39,7 @@ describe('nodes that go by themselves', () => {
     await znodes.create({ path: '/box/inner/child' });
     await znodes.delete({ path: '/box/inner/child' });
     // The outer one becomes empty when the inner one goes.
-    await until('both to go', async () => !(await isThere(znodes, '/box')), 2_000);
+    await until('both to go', async () => !(await isThere(znodes, '/box')));
     await znodes.create({ path: '/never', mode: CreateMode.CONTAINER });
     await znodes.create({ path: '/used', mode: CreateMode.CONTAINER });
     await znodes.create({ path: '/used/a' });
@@ -107,7 +110,7 @@ describe('the wall clocks of servers', () => {
     await using cleanup = new Cleanup();
     const clock = new WallClock(beforeMs);
     const { surroundings } = clock;
-    const dataFolder = await temporaryFolder(cleanup);
+    const dataFolder = await temporaryDirectory(cleanup);
     const server = await createServerIn(surroundings, { dataFolder, port: 0 });
     cleanup.add(() => server.stop());
     await server.ready;
@@ -126,7 +129,7 @@ describe('the wall clocks of servers', () => {
   it('may differ: nothing ends before its time when the lead moves to one that is a month ahead', async () => {
     await using cleanup = new Cleanup();
     const members = await membersOf(3);
-    const folder = await temporaryFolder(cleanup);
+    const folder = await temporaryDirectory(cleanup);
     const servers = new Map<number, ZklServer>();
     cleanup.add(() => Promise.all([...servers.values()].map((server) => server.stop({ graceful: false }))));
     for (const serverId of [1, 2, 3]) {

@@ -15,8 +15,10 @@ import {
   FRAME_SELECT,
 } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
+import { Cleanup } from '../support/cleanup.js';
+import { startServer } from '../support/cluster.js';
+import { until } from '../support/until.js';
 import { messageFrame, pathOf, RawClient } from './raw-client.js';
-import { Cleanup, startServer, until } from './support.js';
 
 const exists = ZnodeService.method.exists;
 
@@ -194,7 +196,7 @@ describe('a direct connection', () => {
     for (let time = 0; time < 20; time += 1) await writer.set('/big', new Uint8Array(500_000));
     expect(slow.ends.length).toBe(0);
     slow.socket.resume();
-    await until('all the answers', () => slow.ends.length === ids.length, 30_000);
+    await until('all the answers', () => slow.ends.length === ids.length);
     expect(slow.messages.filter(({ bytes }) => bytes.byteLength > 500_000)).toHaveLength(ids.length);
   });
 });

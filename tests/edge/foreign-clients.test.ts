@@ -10,7 +10,8 @@ import {
 import { connect as connectTcp } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { message } from '../hostile/http2-frames.js';
-import { Cleanup, startServer } from './support.js';
+import { Cleanup } from '../support/cleanup.js';
+import { startServer } from '../support/cluster.js';
 
 const cleanup = new Cleanup();
 let port = 0;

@@ -19,7 +19,9 @@ import {
 import { loadFileDescriptorSetFromBuffer } from '@grpc/proto-loader';
 import { ErrorDetailSchema, grpcHealthV1, grpcReflectionV1, grpcReflectionV1alpha, Outcome } from '@zkl/protocol';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Cleanup, startCluster, startServer, until } from './support.js';
+import { Cleanup } from '../support/cleanup.js';
+import { startCluster, startServer } from '../support/cluster.js';
+import { until } from '../support/until.js';
 
 const cleanup = new Cleanup();
 let target = '';

@@ -7,7 +7,9 @@ import { openDataFolder } from '@zkl/log-store';
 import type { CreateServerOptions, LogFields, Logger, ZklServer } from '@zkl/server';
 import { createServerIn, type ServerDependencies } from '@zkl/server/testing';
 import { describe, expect, it } from 'vitest';
-import { Cleanup, membersOf, temporaryFolder, until } from './support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { membersOf } from '../support/ports.js';
+import { until } from '../support/until.js';
 
 /** Servers of one cluster, whose data folders can be copied and put back while they are stopped. */
 class Cluster {
@@ -22,7 +24,7 @@ class Cluster {
   }
 
   static async of(cleanup: Cleanup, size: number): Promise<Cluster> {
-    const cluster = new Cluster(await temporaryFolder(cleanup), await membersOf(size));
+    const cluster = new Cluster(await temporaryDirectory(cleanup), await membersOf(size));
     cleanup.add(() => cluster.stop(...cluster.#running.keys()));
     return cluster;
   }

@@ -6,7 +6,8 @@ import { deflateSync, gzipSync } from 'node:zlib';
 import { fromBinary } from '@bufbuild/protobuf';
 import { ErrorDetailSchema, type ErrorDetail } from '@zkl/protocol';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Cleanup, startServer } from './support.js';
+import { Cleanup } from '../support/cleanup.js';
+import { startServer } from '../support/cluster.js';
 
 const run = promisify(execFile);
 

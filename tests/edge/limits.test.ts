@@ -5,7 +5,10 @@ import { createClient as createZklClient } from '@zkl/client-sdk';
 import { createServer, type LogFields, type Logger } from '@zkl/server';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { Cleanup, membersOf, startServer, temporaryFolder, until } from './support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { startServer } from '../support/cluster.js';
+import { membersOf } from '../support/ports.js';
+import { until } from '../support/until.js';
 
 const FUTURE = 99n << 32n;
 
@@ -51,7 +54,7 @@ it('throttles what is beyond its limits, and makes room again when a caller goes
 it('refuses more data than fits into the memory of any server, and goes on with all else', async () => {
   await using cleanup = new Cleanup();
   const members = await membersOf(3);
-  const folder = await temporaryFolder(cleanup);
+  const folder = await temporaryDirectory(cleanup);
   // One has less than the others: whoever leads keeps to it.
   const maxOf = [12, 4, 8].map((mib) => mib * 1_048_576);
   const servers = await Promise.all(
@@ -93,7 +96,7 @@ it('throttles by bytes too, and takes a small request beside', async () => {
   const server = await createServer({
     members: await membersOf(2),
     logger: false,
-    dataFolder: join(await temporaryFolder(cleanup), 'data'),
+    dataFolder: join(await temporaryDirectory(cleanup), 'data'),
     limits: { requestBytesInFlightMax: 2_097_152, valueBytesMax: 1_048_576 },
     timing: { leaderGraceMs: 30_000 },
   });
@@ -139,7 +142,7 @@ it.each([
   ['another secret', { peerSecret: 'another secret, as long' }, 'BAD_PROOF'],
 ])('makes no cluster of servers with %s, and says why', async (_name, other, code) => {
   await using cleanup = new Cleanup();
-  const folder = await temporaryFolder(cleanup);
+  const folder = await temporaryDirectory(cleanup);
   const members = await membersOf(2);
   const lines: LogFields[] = [];
   const note = (fields: LogFields): void => void lines.push(fields);

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { ProcessCluster } from './process-cluster.js';
-import { Cleanup } from './support.js';
+import { Cleanup } from '../support/cleanup.js';
+import { ProcessCluster } from '../support/process-cluster.js';
 
 it('a server that has lost its disk and its list of members does not end the others when they restart', async () => {
   await using cleanup = new Cleanup();
@@ -8,7 +8,7 @@ it('a server that has lost its disk and its list of members does not end the oth
   await cluster.serve([1, 2, 3]);
   await cluster.client(1).create('/a', 'x');
   await cluster.stop([3]);
-  await cluster.empty(3);
+  await cluster.wipe([3]);
   // It is a cluster of its own now, and serves.
   await cluster.serve([3], '--members', `3=${cluster.members[3]!}`);
   await cluster.stop([1, 2]);

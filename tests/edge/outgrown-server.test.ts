@@ -1,14 +1,13 @@
 import { expect, it } from 'vitest';
-import { ProcessCluster } from './process-cluster.js';
-import { endOf } from './server-process.js';
-import { Cleanup, until } from './support.js';
+import { Cleanup } from '../support/cleanup.js';
+import { ProcessCluster } from '../support/process-cluster.js';
+import { endOf } from '../support/server-process.js';
 
 it('a server that was away while the limit rose above what it has room for ends, and says what it needs', async () => {
   await using cleanup = new Cleanup();
   const cluster = await ProcessCluster.of(cleanup, 3);
   await cluster.serve([1, 2, 3]);
   const client = cluster.client(1, 2);
-  await until('level 1', async () => (await client.cluster.level()).level === 1, 30_000);
   await cluster.stop([1, 2, 3]);
   // They have never heard of what server 3 has room for.
   await cluster.serve([1, 2], '--limits-value-bytes-max', '8000000');

@@ -11,7 +11,9 @@ import {
 import { ClusterService, ErrorDetailSchema, grpcHealthV1, RegisterService, ZnodeService } from '@zkl/protocol';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Cleanup, startServer, until } from './support.js';
+import { Cleanup } from '../support/cleanup.js';
+import { startServer } from '../support/cluster.js';
+import { until } from '../support/until.js';
 
 /**
  * Plain unary gRPC takes a lane of its own through the server. Whatever goes through it must come out as it does through Connect: the same requests
@@ -30,9 +32,7 @@ beforeAll(async () => {
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
 async function open(tellUrl?: (url: string) => void): Promise<ClientHttp2Session> {
-  const { server, baseUrl } = await startServer(cleanup, { limits: { valueBytesMax: 4_096 } });
-  // Two writes of its own: the id of the history, and the level. After them both servers count alike.
-  await until('the first level', () => server.status().applied.counter === 2);
+  const { baseUrl } = await startServer(cleanup, { limits: { valueBytesMax: 4_096 } });
   tellUrl?.(baseUrl);
   const session = connect(baseUrl);
   cleanup.add(() => session.destroy());

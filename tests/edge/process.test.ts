@@ -5,8 +5,10 @@ import { join } from 'node:path';
 import { ConnectError } from '@connectrpc/connect';
 import { Consistency, ErrorDetailSchema, Outcome } from '@zkl/protocol';
 import { describe, expect, it, vi } from 'vitest';
-import { endOf, NODE_ARGS, ServerProcess, zklServer } from './server-process.js';
-import { Cleanup, startServer, temporaryFolder, until } from './support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { startServer } from '../support/cluster.js';
+import { endOf, NODE_ARGS, ServerProcess, zklServer } from '../support/server-process.js';
+import { until } from '../support/until.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
@@ -16,7 +18,7 @@ vi.setConfig({ testTimeout: 180_000 });
 describe('zkl-server run', () => {
   it('says when it serves, stops in good order at SIGTERM, and keeps its data through that and through SIGKILL', async () => {
     await using cleanup = new Cleanup();
-    const args = ['--port', '0', '--data-folder', join(await temporaryFolder(cleanup), 'data')];
+    const args = ['--port', '0', '--data-folder', join(await temporaryDirectory(cleanup), 'data')];
     const first = zklServer(cleanup, ...args);
     await (await first.client()).write({ value: bytes('1') });
     first.child.kill('SIGTERM');
@@ -36,7 +38,7 @@ describe('zkl-server run', () => {
 
   it('ends at once at a second signal', async () => {
     await using cleanup = new Cleanup();
-    const folder = await temporaryFolder(cleanup);
+    const folder = await temporaryDirectory(cleanup);
     const server = zklServer(cleanup, '--port', '0', '--data-folder', folder, '--timing-shutdown-grace-ms', '600000');
     const { address } = await server.event('serving');
     // A request that never comes to its end holds up the stop.
@@ -58,7 +60,7 @@ describe('zkl-server run', () => {
   it('exits with 2 when it cannot run as it is configured, and says why on standard error', async () => {
     await using cleanup = new Cleanup();
     const { server, baseUrl } = await startServer(cleanup);
-    const folder = await temporaryFolder(cleanup);
+    const folder = await temporaryDirectory(cleanup);
     const held = join(folder, 'held');
     await startServer(cleanup, { dataFolder: held });
     // What else may be wrong is tried without processes, beside the source: options/*.test.ts, create-server.test.ts.
@@ -83,7 +85,7 @@ describe('zkl-server run', () => {
 
   it('waits for an address that this machine does not have yet, says so, and stops when it is asked to', async () => {
     await using cleanup = new Cleanup();
-    const folder = await temporaryFolder(cleanup);
+    const folder = await temporaryDirectory(cleanup);
     // Of the block for documentation: no machine has it, and listening there sends nothing.
     const server = zklServer(cleanup, '--host', '203.0.113.7', '--port', '7001', '--data-folder', folder);
     expect(await server.event('waits_for_address')).toMatchObject({ level: 40, host: '203.0.113.7' });
@@ -99,7 +101,7 @@ describe('zkl-server run', () => {
       '--port',
       '0',
       '--data-folder',
-      join(await temporaryFolder(cleanup), 'data'),
+      join(await temporaryDirectory(cleanup), 'data'),
       '--limits-log-segment-bytes',
       String(MIB),
     ];
@@ -142,7 +144,7 @@ describe('zkl-server run', () => {
 
   it('exits with 4 when what it may have acknowledged is unreadable, and inspect shows where', async () => {
     await using cleanup = new Cleanup();
-    const folder = join(await temporaryFolder(cleanup), 'data');
+    const folder = join(await temporaryDirectory(cleanup), 'data');
     const args = ['--port', '0', '--data-folder', folder];
     const server = zklServer(cleanup, ...args);
     const client = await server.client();
@@ -190,7 +192,7 @@ describe('zkl-server run', () => {
 
   it('refuses writes while the disk is full, goes on serving reads, and recovers by itself', async ({ skip }) => {
     await using cleanup = new Cleanup();
-    const folder = await temporaryFolder(cleanup);
+    const folder = await temporaryDirectory(cleanup);
     const mount = [
       'unshare',
       '--map-root-user',

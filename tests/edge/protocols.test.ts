@@ -14,7 +14,8 @@ import {
   type ErrorDetail,
 } from '@zkl/protocol';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Cleanup, startServer } from './support.js';
+import { Cleanup } from '../support/cleanup.js';
+import { startServer } from '../support/cluster.js';
 
 const cleanup = new Cleanup();
 let baseUrl = '';

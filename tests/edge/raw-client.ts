@@ -18,7 +18,8 @@ import {
   type CallEnd,
 } from '@zkl/wire';
 import { expect } from 'vitest';
-import { type Cleanup, until } from './support.js';
+import type { Cleanup } from '../support/cleanup.js';
+import { until } from '../support/until.js';
 
 export const pathOf = (method: DescMethod): string => `/${method.parent.typeName}/${method.name}`;
 

@@ -12,9 +12,11 @@ import {
   type WatchBatch,
 } from '@zkl/protocol';
 import { describe, expect, it } from 'vitest';
+import { Cleanup } from '../support/cleanup.js';
+import { type Cluster, startCluster, startServer } from '../support/cluster.js';
+import { until } from '../support/until.js';
 import { connectTo, detailOf } from './clients.js';
 import { keepPinging, openSession, StreamClient, type TestSession } from './stream-client.js';
-import { Cleanup, startCluster, startServer, until, type EmbeddedCluster } from './support.js';
 
 interface Clients {
   readonly sessions: Client<typeof SessionService>;
@@ -74,7 +76,7 @@ function watchTree(
   return { batches, stands };
 }
 
-async function followers(cluster: EmbeddedCluster): Promise<number[]> {
+async function followers(cluster: Cluster): Promise<number[]> {
   const leader = (await cluster.leader()).status().serverId;
   return [...cluster.servers.keys()].filter((id) => id !== leader);
 }
@@ -229,7 +231,7 @@ describe('sessions of a cluster', () => {
     await until('the first steps', () => deleted().length > 0);
     cluster.servers.delete(leader.status().serverId);
     await leader.stop({ graceful: false });
-    await until('all to go', () => deleted().length >= names.length, 20_000);
+    await until('all to go', () => deleted().length >= names.length);
     // Each once, those above the last five from the last made on, the rest with the session.
     expect(deleted()).toEqual([...names.slice(5).reverse(), ...names.slice(0, 5)]);
     expect(watched.batches.filter(({ events }) => events[0]!.type === 3).at(-1)!.events).toHaveLength(5);
@@ -295,7 +297,7 @@ describe('sessions of a cluster', () => {
     await createEphemeral(here.znodes, '/moves', session);
     const older = await here.attach(session, 1n);
     const newer = await there.attach(session, 2n);
-    await until('the older stream to end', () => older.closed, 2_000);
+    await until('the older stream to end', () => older.closed);
     expect(older.goodbye?.code).toBe('SESSION_MOVED');
     // The one that comes too late is refused, and does not disturb.
     await expect(here.attach(session, 1n)).rejects.toThrow('SESSION_MOVED');
@@ -303,7 +305,7 @@ describe('sessions of a cluster', () => {
     await until('a pong', () => newer.pong === 1n);
     // On one and the same server too.
     const newest = await there.attach(session, 3n);
-    await until('the stream before to end', () => newer.closed, 2_000);
+    await until('the stream before to end', () => newer.closed);
     expect(newer.goodbye?.code).toBe('SESSION_MOVED');
     expect(newest.closed).toBe(false);
     expect(await isThere(there.znodes, '/moves')).toBe(true);

@@ -17,7 +17,9 @@ import {
 } from '@zkl/protocol';
 import { createServerIn } from '@zkl/server/testing';
 import { expect, it } from 'vitest';
-import { Cleanup, membersOf, temporaryFolder, until } from './support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { membersOf } from '../support/ports.js';
+import { until } from '../support/until.js';
 
 const TRANSPORTS: Readonly<Record<string, (baseUrl: string) => Transport>> = {
   gRPC: (baseUrl) => createGrpcTransport({ baseUrl }),
@@ -31,7 +33,7 @@ const TRANSPORTS: Readonly<Record<string, (baseUrl: string) => Transport>> = {
 /** A server that reads its data until `goOn` is called. */
 async function startingServer(cleanup: Cleanup): Promise<{ url: string; goOn: () => Promise<unknown> }> {
   const members = await membersOf(1);
-  const folder = join(await temporaryFolder(cleanup), 'data');
+  const folder = join(await temporaryDirectory(cleanup), 'data');
   let goOn = (): void => undefined;
   const mayOpen = new Promise<void>((resolve) => (goOn = resolve));
   const openStore = async (): ReturnType<typeof openDataFolder> => {

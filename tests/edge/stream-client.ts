@@ -22,7 +22,7 @@ import {
   type Reply,
   type StreamOperation,
 } from '@zkl/wire';
-import { until } from './support.js';
+import { until } from '../support/until.js';
 
 /** What came on a stream, in the order of its steps: of one step the events before the replies. */
 export type Arrival =

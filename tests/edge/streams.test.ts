@@ -4,9 +4,11 @@ import { createConnectTransport } from '@connectrpc/connect-node';
 import { SessionService, ZnodeService } from '@zkl/protocol';
 import { appendEncodedWrite, ByteWriter, type Command, type Reply, type WriteId } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
+import { Cleanup } from '../support/cleanup.js';
+import { startCluster, startServer } from '../support/cluster.js';
+import { until } from '../support/until.js';
 import { connectTo } from './clients.js';
 import { keepPinging, openSession, StreamClient } from './stream-client.js';
-import { Cleanup, startCluster, startServer, until } from './support.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
@@ -100,7 +102,7 @@ describe('a session stream', () => {
         );
         stream.operate({ kind: 'read', query: { kind: 'exists', path: '/log' }, linearizable: message % 2 === 0 });
       }
-      const replies = await stream.nextReplies(2_020, 30_000);
+      const replies = await stream.nextReplies(2_020);
       const paths = replies.flatMap((reply) => (reply.kind === 'created' ? [reply.path] : []));
       expect(paths).toHaveLength(2_000);
       expect(paths).toEqual([...paths].sort());
@@ -128,7 +130,7 @@ describe('a session stream', () => {
         stream.write({ command: set(path, String(round)) });
         stream.operate({ kind: 'read', query: { kind: 'get', path }, linearizable: round % 2 === 0 });
       }
-      await stream.nextReplies(401, 20_000);
+      await stream.nextReplies(401);
       let told = 0n;
       for (const arrival of stream.arrivals) {
         if (arrival.kind === 'events') {
@@ -174,13 +176,13 @@ describe('a session stream', () => {
       await leader.stop({ graceful: false });
       await cluster.leader();
       const answered = stream.replies.length;
-      await until('writes under the next leader', () => stream.replies.length > answered + 200, 20_000);
+      await until('writes under the next leader', () => stream.replies.length > answered + 200);
       await cluster.start(leaderId);
       await until('all to serve', () => [...cluster.servers.values()].every((server) => server.status().serving));
     }
     stop.abort();
     await sending;
-    const replies = await stream.nextReplies(sent - 1, 20_000);
+    const replies = await stream.nextReplies(sent - 1);
     expect(stream.closed).toBe(false);
     const { leaderId } = stream.leaders.at(-1)!;
     expect(leaderId).toBe((await cluster.leader()).status().serverId);

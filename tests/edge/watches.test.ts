@@ -10,8 +10,10 @@ import {
   type WatchRequest,
 } from '@zkl/protocol';
 import { describe, expect, it } from 'vitest';
+import { Cleanup } from '../support/cleanup.js';
+import { startCluster, startServer } from '../support/cluster.js';
+import { until } from '../support/until.js';
 import { connectTo, detailOf } from './clients.js';
-import { Cleanup, startCluster, startServer, until } from './support.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
@@ -198,15 +200,12 @@ describe('watches of a server', () => {
     expect(/^zkl_watches_behind\{[^}]*\} 20$/m.test(metrics)).toBe(true);
     for (const watch of slow) watch.resume();
     const done = await znodes.create({ path: '/done' });
-    await until(
-      'the slow ones to know how it stands',
-      () =>
-        slow.every(
-          ({ events, batches }) =>
-            events.some(({ path }) => path === '/done') ||
-            batches.some(({ snapshot }) => snapshot?.nodes.some(({ path }) => path === '/done')),
-        ),
-      20_000,
+    await until('the slow ones to know how it stands', () =>
+      slow.every(
+        ({ events, batches }) =>
+          events.some(({ path }) => path === '/done') ||
+          batches.some(({ snapshot }) => snapshot?.nodes.some(({ path }) => path === '/done')),
+      ),
     );
     for (const { batches } of slow) {
       // In order, whatever came: events, a reset with its reason, and events after it.
@@ -282,16 +281,12 @@ describe('watches of a cluster', () => {
       await leader.stop({ graceful: false });
       await cluster.leader();
       const before = acknowledged.length;
-      await until('writes under the next leader', () => acknowledged.length > before + 20, 20_000);
+      await until('writes under the next leader', () => acknowledged.length > before + 20);
       await cluster.start(leaderId);
-      await until(
-        'all to serve',
-        () => [...cluster.servers.values()].every((server) => server.status().serving),
-        20_000,
-      );
+      await until('all to serve', () => [...cluster.servers.values()].every((server) => server.status().serving));
       down.delete(leaderId);
     }
-    await until('the watcher to have gone on elsewhere often', () => resumes > 10, 20_000);
+    await until('the watcher to have gone on elsewhere often', () => resumes > 10);
     stop = true;
     await Promise.all(writers);
     written = true;
@@ -320,7 +315,7 @@ describe('watches of a cluster', () => {
     const watch = await TestWatch.start(cleanup, transport, { ...SUBTREE, fromZxid: header!.zxid });
     const nodes = (): string[] =>
       watch.batches.flatMap(({ snapshot }) => snapshot?.nodes.map(({ path }) => path) ?? []);
-    await until('the whole state', () => watch.batches.some(({ zxid }) => zxid >= last), 20_000);
+    await until('the whole state', () => watch.batches.some(({ zxid }) => zxid >= last));
     const seen = new Set([...nodes(), ...watch.events.map(({ path }) => path)]);
     for (let i = 0; i < 300; i += 1) expect(seen.has(`/n${i}`)).toBe(true);
   });

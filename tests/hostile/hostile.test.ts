@@ -7,7 +7,8 @@ import { createClient } from '@connectrpc/connect';
 import { createGrpcTransport, Http2SessionManager } from '@connectrpc/connect-node';
 import { RegisterService } from '@zkl/protocol';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Cleanup, temporaryFolder, until } from '../edge/support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { until } from '../support/until.js';
 import { attacks } from './attacks.js';
 
 /** `ZKL_HOSTILE_SECONDS=20 ZKL_HOSTILE_SCALE=10 npx vitest run tests/hostile`: longer, with 10,000 idle connections and 2,000 slow readers; the figures are in reports/hostile.json. */
@@ -23,7 +24,7 @@ let port = 0;
 let output = '';
 
 beforeAll(async () => {
-  const folder = await temporaryFolder(cleanup);
+  const folder = await temporaryDirectory(cleanup);
   server = spawn(
     process.execPath,
     [process.env['ZKL_SERVER_PROGRAM']!, '--port', '0', '--data-folder', `${folder}/data`, '--log-format', 'json'],
@@ -32,11 +33,7 @@ beforeAll(async () => {
   server.stdout?.on('data', (chunk: Buffer) => (output = `${output.slice(-1_000_000)}${chunk.toString()}`));
   server.stderr?.on('data', (chunk: Buffer) => (output += chunk.toString()));
   cleanup.add(() => server.kill('SIGKILL'));
-  const address = await until(
-    'the server',
-    () => /"event":"serving".*?"address":"[^"]*:(\d+)"/.exec(output)?.[1],
-    30_000,
-  );
+  const address = await until('the server', () => /"event":"serving".*?"address":"[^"]*:(\d+)"/.exec(output)?.[1]);
   port = Number(address);
   attacker = fork(fileURLToPath(new URL('attacker.ts', import.meta.url)), {
     execArgv: ['--import', 'tsx', '--conditions', '@zkl/source'],
@@ -127,7 +124,7 @@ describe('while a hostile client does its worst, another is served and memory st
   it('lets go of what the hostile held', async () => {
     const connections = async (): Promise<number> =>
       Number(/^zkl_connections\{.*\} (\d+)/m.exec(await (await fetch(`http://127.0.0.1:${port}/metrics`)).text())?.[1]);
-    await until('the connections to be gone', async () => (await connections()) < 10, 30_000);
+    await until('the connections to be gone', async () => (await connections()) < 10);
     figures['afterwards'] = await watched(ATTACK_MS);
     expect(rssMiB()).toBeLessThan(RSS_MIB_MAX);
   }, 60_000);

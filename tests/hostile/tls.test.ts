@@ -5,9 +5,10 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { connect as connectTls } from 'node:tls';
 import { createClient } from '@zkl/client-sdk';
 import { afterAll, afterEach, expect, it } from 'vitest';
-import { Cleanup, until } from '../edge/support.js';
-import { ChangingCluster } from '../tls/changing-cluster.js';
-import { answerTo, GET_METRICS, handshake, newAuthority, outcomeOf, WAIT_MS } from '../tls/support.js';
+import { Cleanup } from '../support/cleanup.js';
+import { planCluster } from '../support/cluster.js';
+import { PATIENCE_MS, until } from '../support/until.js';
+import { answerTo, GET_METRICS, handshake, newAuthority, outcomeOf } from '../tls/support.js';
 
 /** `ZKL_HOSTILE_SCALE=10` sends 10,000 half hellos. */
 const SCALE = Number(process.env['ZKL_HOSTILE_SCALE'] ?? 1);
@@ -16,10 +17,10 @@ const SCALE = Number(process.env['ZKL_HOSTILE_SCALE'] ?? 1);
 const cleanup = new Cleanup();
 const files = await (await newAuthority(cleanup)).server();
 const options = { tls: { ...files, mode: 'required', peers: 'required' } } as const;
-const cluster = await ChangingCluster.plan(cleanup, 2);
+const cluster = await planCluster(cleanup, 2);
 const [server] = await Promise.all([cluster.start(1, options), cluster.start(2, options)]);
 const { port } = server.address;
-await cluster.whenWhole();
+await cluster.untilUp();
 
 const hello = await new Promise<Buffer>((write) =>
   connectTls({ socket: new Duplex({ read: () => undefined, write }) }),
@@ -30,7 +31,7 @@ afterAll(() => cleanup[Symbol.asyncDispose]());
 afterEach(async () => {
   await expectServed();
   for (const socket of sockets.splice(0)) socket.destroy();
-  await until('only the other server to be left', () => server.connections === 1, WAIT_MS);
+  await until('only the other server to be left', () => server.connections === 1);
 });
 
 async function expectServed(): Promise<void> {
@@ -38,7 +39,7 @@ async function expectServed(): Promise<void> {
     endpoints: [`127.0.0.1:${port}`],
     discover: false,
     tls: files,
-    timeoutMs: WAIT_MS,
+    timeoutMs: PATIENCE_MS,
   });
   expect(await outcomeOf(client.get('/'))).toBe('served');
 }
@@ -67,16 +68,16 @@ function through(raw: Socket, send: (bytes: Buffer) => unknown): Duplex {
 it('half hellos hold up neither a client nor a server that restarts, and are closed', async () => {
   await sendOnEach(1_000 * SCALE, hello.subarray(0, 100));
   await cluster.start(2, options);
-  await cluster.whenWhole();
+  await cluster.untilUp();
   await expectServed();
-  await until('all to be closed', () => sockets.every(({ destroyed }) => destroyed), 30_000);
-  expect(cluster.log.of('tls_failed').length).toBeLessThan(10);
+  await until('all to be closed', () => sockets.every(({ destroyed }) => destroyed));
+  expect(cluster.log.messages('tls_failed').length).toBeLessThan(10);
 });
 
 it('whole hellos with nothing behind them give way', async () => {
   await sendOnEach(200, hello);
   await cluster.start(2, options);
-  await cluster.whenWhole();
+  await cluster.untilUp();
   await expectServed();
   expect(sockets.some(({ destroyed }) => destroyed)).toBe(true);
 });
@@ -96,7 +97,7 @@ it.each([
   ['garbage behind a hello', Buffer.concat([hello, Buffer.alloc(500, 7)])],
 ])('%s ends the connection', async (_, bytes) => {
   await sendOnEach(100, bytes);
-  await until('all to be closed', () => sockets.every(({ destroyed }) => destroyed), WAIT_MS);
+  await until('all to be closed', () => sockets.every(({ destroyed }) => destroyed));
 });
 
 const OPENINGS = [
@@ -116,7 +117,7 @@ it.each([...OPENINGS, ['zkl', ''] as const])(
     secure.resume().write(opening, 'latin1');
     await once(secure, opening === '' ? 'session' : 'data');
     raw.write(Buffer.concat([Buffer.of(0x17, 3, 3, 0, 32), Buffer.alloc(32)]));
-    await until('its end', () => raw.destroyed, 30_000);
+    await until('its end', () => raw.destroyed);
   },
 );
 
@@ -128,12 +129,12 @@ it.each(OPENINGS)('a renegotiation within %s ends the connection', async (protoc
   let isRenegotiated = false;
   secure.renegotiate({}, (error) => (isRenegotiated = error === null));
   secure.write('\0');
-  await until('its end', () => secure.destroyed || secure.readableEnded, 30_000);
+  await until('its end', () => secure.destroyed || secure.readableEnded);
   expect(isRenegotiated).toBe(false);
 });
 
 it('a client that asks for 2 GB and never reads takes little memory', async () => {
-  await using client = createClient({ endpoints: [`127.0.0.1:${port}`], tls: files, timeoutMs: WAIT_MS });
+  await using client = createClient({ endpoints: [`127.0.0.1:${port}`], tls: files, timeoutMs: PATIENCE_MS });
   await client.create('/large', Buffer.alloc(1_000_000));
   const raw = await open();
   const only = through(raw, (bytes) => raw.write(bytes));
@@ -142,15 +143,15 @@ it('a client that asks for 2 GB and never reads takes little memory', async () =
     tls: files,
     discover: false,
     readsInFlightMax: 2_000,
-    attemptTimeoutMs: WAIT_MS,
-    timeoutMs: WAIT_MS,
+    attemptTimeoutMs: PATIENCE_MS,
+    timeoutMs: PATIENCE_MS,
     connect: () => only,
   });
   await deaf.get('/');
   raw.pause();
   const before = process.memoryUsage.rss();
   for (let reads = 0; reads < 2_000; reads++) void outcomeOf(deaf.get('/large'));
-  await until('answers to pile up', () => raw.readableLength > 10_000, WAIT_MS);
+  await until('answers to pile up', () => raw.readableLength > 10_000);
   for (let writes = 0; writes < 50; writes++) await client.set('/', 'x');
   expect(process.memoryUsage.rss() - before).toBeLessThan(300_000_000);
 });

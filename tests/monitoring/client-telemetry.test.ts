@@ -5,7 +5,9 @@ import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { withLock } from '@zkl/client-sdk/recipes/with-lock';
 import { createClient as createWebClient } from '@zkl/client-sdk/web/telemetry';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Cleanup, startCluster, startServer, until } from '../edge/support.js';
+import { Cleanup } from '../support/cleanup.js';
+import { startCluster, startServer } from '../support/cluster.js';
+import { until } from '../support/until.js';
 import { METHODS, recordedTelemetry, throwingAt } from './support.js';
 
 // For its context manager, by which a tracer finds the active span.
@@ -121,7 +123,7 @@ describe('the telemetry of a client', () => {
     await expect(new Lock(other, '/ends').acquire({ timeoutMs: 10 })).rejects.toThrow();
     expect(codes('lock hold')).toEqual([]);
     await started.server.expireSession(one.id);
-    await until('the loss', () => codes('lock hold').length === 1, 30_000);
+    await until('the loss', () => codes('lock hold').length === 1);
     await new Lock(other, '/ends').acquire();
     await other.close();
     expect(codes('lock wait')).toEqual(['OK', 'TIMEOUT', 'OK']);

@@ -5,7 +5,8 @@ import { createClient } from '@zkl/client-sdk';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { fileWith } from '../auth/support.js';
-import { Cleanup, startServer } from '../edge/support.js';
+import { Cleanup } from '../support/cleanup.js';
+import { startServer } from '../support/cluster.js';
 import { scrape, typesOf } from './support.js';
 
 const folder = new URL('../../deploy/monitoring/', import.meta.url);

@@ -6,11 +6,13 @@ import { createClient as createWebClient } from '@zkl/client-sdk/web';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startGuarded, STREAM_WAYS, transportOf } from '../auth/support.js';
 import { StreamClient } from '../edge/stream-client.js';
-import { Cleanup, startCluster, until, type EmbeddedCluster } from '../edge/support.js';
+import { Cleanup } from '../support/cleanup.js';
+import { type Cluster, startCluster } from '../support/cluster.js';
+import { until } from '../support/until.js';
 import { scrape, sumOf } from './support.js';
 
 const cleanup = new Cleanup();
-let cluster: EmbeddedCluster;
+let cluster: Cluster;
 let ids: { leader: number; follower: number };
 beforeAll(async () => {
   // An election would have operations sent, and counted, twice.
@@ -118,7 +120,7 @@ describe('the metrics of a server', () => {
     const free = await valueOf(1, 'zkl_disk_free_bytes');
     expect(free).toBeGreaterThan(0);
     expect(await valueOf(1, 'zkl_disk_size_bytes')).toBeGreaterThan(free);
-    await until('level 1', async () => (await valueOf(1, 'zkl_level')) === 1, 60_000);
+    await until('level 1', async () => (await valueOf(1, 'zkl_level')) === 1);
     const socket = connect(portOf(1), '127.0.0.1').end('no protocol of this port\n');
     cleanup.add(() => socket.destroy());
     await until(
@@ -134,7 +136,7 @@ describe('the metrics of a server', () => {
 
   it('tell on the leader how many servers count', async () => {
     const untilCounting = (count: number) =>
-      until(`${count} servers`, async () => (await valueOf(ids.leader, 'zkl_members_counting')) === count, 60_000);
+      until(`${count} servers`, async () => (await valueOf(ids.leader, 'zkl_members_counting')) === count);
     await untilCounting(3);
     expect(await valueOf(ids.follower, 'zkl_members_counting')).toBe(0);
     await cluster.servers.get(ids.follower)!.stop({ graceful: false });

@@ -1,3 +1,4 @@
+import { createServer } from '@zkl/server';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { createClient } from '@connectrpc/connect';
@@ -8,8 +9,9 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { startGuarded, WAYS } from '../auth/support.js';
 import { run } from '../cli/run-zkl.js';
 import { connectTo } from '../edge/clients.js';
-import { endOf, NODE_ARGS, zklServer } from '../edge/server-process.js';
-import { Cleanup, startServer, temporaryFolder } from '../edge/support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { startServer } from '../support/cluster.js';
+import { endOf, NODE_ARGS, zklServer } from '../support/server-process.js';
 import { METHODS, recordedTelemetry, scrape, throwingAt, typesOf } from './support.js';
 
 const cleanup = new Cleanup();
@@ -106,7 +108,10 @@ describe('the telemetry of a server', () => {
 
   it('does so with /metrics switched off, too', async () => {
     const { telemetry, total } = recordedTelemetry();
-    const { baseUrl } = await startServer(cleanup, { telemetry, metrics: false });
+    const dataFolder = await temporaryDirectory(cleanup);
+    await using server = await createServer({ port: 0, dataFolder, logger: false, telemetry, metrics: false });
+    await server.ready;
+    const baseUrl = `http://127.0.0.1:${server.address.port}`;
     expect(await total('zkl_leading')).toBe(1);
     expect((await fetch(`${baseUrl}/metrics`)).status).toBe(404);
   });
@@ -122,8 +127,9 @@ describe('the telemetry of a server', () => {
   });
 
   it('is refused when it is malformed', async () => {
-    await expect(startServer(cleanup, { telemetry: { tracer: {} as never } })).rejects.toThrow('getTracer');
-    await expect(startServer(cleanup, { telemetryModule: 'a.mjs' })).rejects.toThrow('is for zkl-server');
+    const options = { port: 0, dataFolder: await temporaryDirectory(cleanup) };
+    await expect(createServer({ ...options, telemetry: { tracer: {} as never } })).rejects.toThrow('getTracer');
+    await expect(createServer({ ...options, telemetryModule: 'a.mjs' })).rejects.toThrow('is for zkl-server');
   });
 });
 
@@ -137,7 +143,7 @@ describe('zkl-server --telemetry-module', () => {
 
   async function startWith(name: string, code: string) {
     await writeFile(join(folder, name), code);
-    const dataFolder = await temporaryFolder(cleanup);
+    const dataFolder = await temporaryDirectory(cleanup);
     return zklServer(cleanup, '--port', '0', '--data-folder', dataFolder, '--telemetry-module', join(folder, name));
   }
 

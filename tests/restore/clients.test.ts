@@ -3,11 +3,12 @@ import { createClient, type HistoryChange } from '@zkl/client-sdk';
 import { TokenGuard } from '@zkl/client-sdk/recipes/fencing';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { describe, it } from 'vitest';
-import { Cleanup, until } from '../edge/support.js';
 import { CutProxy } from '../sdk/cut-proxy.js';
+import { Cleanup } from '../support/cleanup.js';
+import { PATIENCE_MS, until } from '../support/until.js';
 import { LastRelease } from '../upgrade/programs.js';
 import { isInHistory, LAST_RELEASE } from '../upgrade/release-source.js';
-import { Site, WAIT_MS } from './support.js';
+import { Site } from './support.js';
 
 describe.concurrent('clients across a restore', () => {
   it('a restore to yesterday while a client believes in its lock', async ({ expect }) => {
@@ -27,7 +28,7 @@ describe.concurrent('clients across a restore', () => {
     const today = await new Lock(await cutOff.session({ timeoutMs }), '/lock').acquire();
     const storage = new TokenGuard(today.token);
     proxy.muted = true;
-    await site.lose([1]);
+    await site.wipe([1]);
     expect(today.signal.aborted).toBe(false);
 
     // The backup tells how long sessions were, whatever the options are now.
@@ -52,14 +53,14 @@ describe.concurrent('clients across a restore', () => {
     const mirror = await client.mirror('/app');
     const file = await site.backup();
     for (let round = 1; round <= 2; round++) {
-      const session = await client.session({ timeoutMs: WAIT_MS });
+      const session = await client.session({ timeoutMs: PATIENCE_MS });
       await client.set('/app', 'undone');
       const held = await new Lock(session, '/app/lock').acquire();
       await mirror.reached(held.token);
       await site.kill();
       await site.restore(1, file);
       await site.serve([1]);
-      await until('the saved state', () => mirror.get('/app')?.text() === 'saved', WAIT_MS);
+      await until('the saved state', () => mirror.get('/app')?.text() === 'saved');
       expect([mirror.size, session.state, held.signal.aborted]).toEqual([1, 'expired', true]);
       expect((await client.create('/after')).stat.czxid).toBeGreaterThan(held.token);
     }
@@ -83,7 +84,7 @@ describe.concurrent('clients across a restore', () => {
           () => 'applied',
           (error: unknown) => error,
         );
-        await until('the write', async () => (await reader.get(path)).text() === 'unanswered', WAIT_MS);
+        await until('the write', async () => (await reader.get(path)).text() === 'unanswered');
         return { outcome, proxy };
       };
       return { client, writeUnanswered };
@@ -118,7 +119,7 @@ describe.concurrent('clients across a restore', () => {
     const { warnings } = await site.restore(1, site.path(1), { members });
     expect(warnings).toContainEqual(expect.stringContaining('former members were not asked: 2.'));
     const old = await site.start(2);
-    await until('its history', () => old.status().history.id !== undefined, WAIT_MS);
+    await until('its history', () => old.status().history.id !== undefined);
     await site.serve([1], { members });
     expect((await client.create('/new')).stat.czxid).toBeGreaterThan(65_536n << 32n);
   });
@@ -128,7 +129,7 @@ describe.concurrent('clients across a restore', () => {
     const [site, beside] = [await Site.of(cleanup, 1), await Site.of(cleanup, 1, { clusterId: 'staging' })];
     await site.serve([1]);
     await using client = createClient({ endpoints: [site.members[1]!, beside.members[1]!] });
-    await client.create('/kept', null, { timeoutMs: WAIT_MS });
+    await client.create('/kept', null, { timeoutMs: PATIENCE_MS });
     const file = await site.backup();
     await expect(beside.restore(1, file)).rejects.toThrow('is of cluster "zkl", and this server of "staging"');
     await expect(beside.restore(1, file, { clusterId: 'zkl' })).rejects.toThrow(`${site.members[1]} still serves`);
@@ -146,17 +147,17 @@ describe.concurrent('clients across a restore', () => {
     cleanup.add(() => release.remove());
     const site = await Site.of(cleanup, 1);
     await site.serve([1]);
-    await using client = release.sdk.createClient({ endpoints: [site.members[1]!], timeoutMs: WAIT_MS });
+    await using client = release.sdk.createClient({ endpoints: [site.members[1]!], timeoutMs: PATIENCE_MS });
     await client.create('/app', 'saved');
     const mirror = await client.mirror('/app');
-    const session = await client.session({ timeoutMs: WAIT_MS });
+    const session = await client.session({ timeoutMs: PATIENCE_MS });
     const file = await site.backup();
     const held = await new release.sdk.Lock(session, '/app/lock').acquire();
     await mirror.reached(held.token);
     await site.kill();
     await site.restore(1, file);
     await site.serve([1]);
-    await until('the saved state', () => mirror.size === 1 && held.signal.aborted, WAIT_MS);
+    await until('the saved state', () => mirror.size === 1 && held.signal.aborted);
     await client.set('/app', 'goes on', { version: 0 });
     const next = await new release.sdk.Lock(await client.session(), '/app/lock').acquire();
     expect(next.token).toBeGreaterThan(held.token);

@@ -2,10 +2,11 @@
 import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, it } from 'vitest';
-import { endOf, NODE_ARGS, ServerProcess } from '../edge/server-process.js';
-import { Cleanup, until } from '../edge/support.js';
+import { Cleanup } from '../support/cleanup.js';
+import { endOf, NODE_ARGS, ServerProcess } from '../support/server-process.js';
+import { until } from '../support/until.js';
 import { newAuthority } from '../tls/support.js';
-import { contentsOf, Site, WAIT_MS } from './support.js';
+import { contentsOf, Site } from './support.js';
 
 /** A stopped server with `/saved` and `/later`, and a backup between the two. */
 async function stoppedServer(cleanup: Cleanup) {
@@ -82,7 +83,7 @@ describe.concurrent('a restore', () => {
     const site = await Site.of(cleanup, 3, { tls, peerSecret: 'a secret of the cluster' });
     await site.serve([1, 2, 3]);
     await site.kill([1]);
-    await site.agree([2, 3]);
+    await site.untilConverged([2, 3]);
     const own = site.path(1);
     await expect(site.restore(1, own)).rejects.toThrow(/server 2 at .* history .*\nserver 3 at .* history/);
     await expect(site.restore(1, own, { peerSecret: 'another secret, by mistake' })).rejects.toThrow('seems to run');
@@ -94,11 +95,11 @@ describe.concurrent('a restore', () => {
   it('that is killed while it waits lets no server start, and can be run again', async ({ expect }) => {
     await using cleanup = new Cleanup();
     const { site, file, restore } = await stoppedServer(cleanup);
-    await site.lose([1]);
+    await site.wipe([1]);
     await expect(site.start(1, { initialClusterState: 'existing' })).rejects.toThrow('there is no other member');
-    await site.lose([1]);
+    await site.wipe([1]);
     const killed = restore(file);
-    await until('the wait', () => killed.stderr.includes('Waiting'), WAIT_MS);
+    await until('the wait', () => killed.stderr.includes('Waiting'));
     await expect(site.start(1)).rejects.toMatchObject({ code: 'DATA_FOLDER_IN_USE' });
     killed.child.kill('SIGKILL');
     await killed.ended;

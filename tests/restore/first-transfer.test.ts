@@ -1,9 +1,10 @@
 // Servers of a restored cluster fail while the empty ones get their data.
 import { setTimeout as delay } from 'node:timers/promises';
-import type { CreateServerOptions, Logger, ZklServer } from '@zkl/server';
+import type { CreateServerOptions, ZklServer } from '@zkl/server';
 import { describe, it } from 'vitest';
-import { Cleanup, until } from '../edge/support.js';
-import { Site, WAIT_MS } from './support.js';
+import { Cleanup } from '../support/cleanup.js';
+import { until } from '../support/until.js';
+import { Site } from './support.js';
 
 const EXISTING = { initialClusterState: 'existing' } as const;
 /** Time for a dial and an election. On a busy machine a wrong leader may be missed. */
@@ -24,11 +25,7 @@ async function restoredSite(cleanup: Cleanup, megabytes = 0): Promise<Site> {
 /** Starts server 3, and resolves when it was killed: with the snapshot, and no adopted epoch. */
 function killWithSnapshot(site: Site): Promise<void> {
   return new Promise((resolve, reject) => {
-    const logger: Logger = {
-      ...site.log.logger,
-      child: () => logger,
-      info: ({ event }) => void (event === 'snapshot_received' && resolve(site.kill([3]))),
-    };
+    const logger = site.log.on('snapshot_received', () => resolve(site.kill([3])));
     site.start(3, { ...EXISTING, logger }).catch(reject);
   });
 }
@@ -41,7 +38,7 @@ describe.concurrent('the first transfer of restored data', () => {
     const slow: CreateServerOptions = { limits: { snapshotBytesPerSecond: 4 * 1024 * 1024 } };
     await site.start(1, slow);
     const isReceiving = (server: ZklServer): boolean => server.status().history.id !== undefined;
-    await until('both transfers', () => others.every(isReceiving), WAIT_MS);
+    await until('both transfers', () => others.every(isReceiving));
     await site.kill([1]);
     await delay(ELECTION_MS);
     // On a busy machine a transfer may have ended in time.
@@ -59,11 +56,11 @@ describe.concurrent('the first transfer of restored data', () => {
     const site = await restoredSite(cleanup, 12);
     await site.start(1, { limits: { snapshotBytesPerSecond: 4 * 1024 * 1024 } });
     const receiver = await site.start(3, EXISTING);
-    await until('the transfer', () => receiver.status().history.id !== undefined, WAIT_MS);
+    await until('the transfer', () => receiver.status().history.id !== undefined);
     await site.kill([id]);
     await site.start(2, EXISTING);
     await site.start(id, EXISTING);
-    await site.agree([1, 2, 3]);
+    await site.untilConverged([1, 2, 3]);
     expect(await site.list()).toEqual(['/kept']);
   });
 
@@ -76,7 +73,7 @@ describe.concurrent('the first transfer of restored data', () => {
     if (third === 'founder') await site.serve([2], { initialClusterState: 'always' });
     await site.create('/written');
     await site.kill();
-    await site.lose([2]);
+    await site.wipe([2]);
     const [empty] = await Promise.all([site.start(2, EXISTING), site.start(3, EXISTING)]);
     await delay(ELECTION_MS);
     expect(empty.status()).toMatchObject({ epoch: 0, standing: 'fresh' });

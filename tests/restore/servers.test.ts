@@ -3,9 +3,10 @@ import { openDataFolder } from '@zkl/log-store';
 import { createServerIn } from '@zkl/server/testing';
 import { describe, it, vi } from 'vitest';
 import type * as contradictions from '../../packages/server/src/replica/identity/mismatch-tracker.js';
-import { endOf, ServerProcess, zklServer } from '../edge/server-process.js';
-import { Cleanup, until } from '../edge/support.js';
-import { Site, WAIT_MS } from './support.js';
+import { Cleanup } from '../support/cleanup.js';
+import { endOf, ServerProcess, zklServer } from '../support/server-process.js';
+import { until } from '../support/until.js';
+import { Site } from './support.js';
 
 // A server ends when it was contradicted for half a minute. Here each time counts as four seconds.
 vi.mock('../../packages/server/src/replica/identity/mismatch-tracker.js', async (original) => {
@@ -27,7 +28,7 @@ async function threeWithData(cleanup: Cleanup): Promise<Site> {
   const site = await Site.of(cleanup, 3);
   await site.serve(ALL);
   await site.create('/kept');
-  await site.agree(ALL);
+  await site.untilConverged(ALL);
   return site;
 }
 
@@ -37,12 +38,12 @@ describe.concurrent('a restored cluster', () => {
     const site = await threeWithData(cleanup);
     const client = site.client();
     await client.create('/last');
-    await site.agree(ALL);
+    await site.untilConverged(ALL);
     // The survivor knows nothing of the last epoch.
     await site.kill();
     await site.serve([1, 2]);
     const lost = await client.create('/lost');
-    await site.lose([1, 2]);
+    await site.wipe([1, 2]);
 
     const members = Object.entries(site.members).map((member) => member.join('='));
     const flags = ['--server-id', '3', '--data-folder', site.path(3), '--members', members.join(',')];
@@ -62,18 +63,18 @@ describe.concurrent('a restored cluster', () => {
     const site = await threeWithData(cleanup);
     const file = await site.backup();
     await site.create('/undone');
-    await site.agree(ALL);
+    await site.untilConverged(ALL);
     await site.kill();
-    await site.lose([2]);
+    await site.wipe([2]);
     const { history, parentHistory = '' } = await site.restore(1, file);
     const [old, empty] = await Promise.all([site.start(3), site.start(2)]);
-    await until('their link', () => empty.status().peers.some(({ connected }) => connected), WAIT_MS);
+    await until('their link', () => empty.status().peers.some(({ connected }) => connected));
     await site.start(1);
-    await site.agree([1, 2]);
+    await site.untilConverged([1, 2]);
     const end = await old.failed;
     expect(end.exitCode).toBe(2);
     expect(end.message).toMatch(new RegExp(`3 holds history ${parentHistory.slice(0, 8)}.*${history.slice(0, 8)}`));
-    await site.lose([3]);
+    await site.wipe([3]);
     await site.serve([3], EXISTING);
     expect(await site.list()).toEqual(['/kept']);
   });
@@ -82,13 +83,13 @@ describe.concurrent('a restored cluster', () => {
     await using cleanup = new Cleanup();
     const site = await threeWithData(cleanup);
     await site.kill();
-    await site.lose([2]);
+    await site.wipe([2]);
     const { history } = await site.restore(1, site.path(1));
     await site.start(1);
     const store = await openDataFolder(site.path(2), { serverId: 2, clusterId: 'zkl' });
     const install = vi.spyOn(store, 'installSnapshot').mockRejectedValue(new Error('the transfer breaks'));
     await using empty = await createServerIn({ openStore: () => Promise.resolve(store) }, site.optionsOf(2));
-    await until('its promise', () => install.mock.calls.length > 0, WAIT_MS);
+    await until('its promise', () => install.mock.calls.length > 0);
     await Promise.all([site.kill(), empty.stop({ graceful: false })]);
 
     site.log.lines.length = 0;
@@ -107,23 +108,23 @@ describe.concurrent('a restored cluster', () => {
       const { stdout } = await endOf(new ServerProcess(cleanup, [process.execPath, ...status]));
       return stdout.includes(`Cluster UUID ${history.slice(0, 8)} is the restored one`);
     };
-    await until('status to name the restored history', isTold, WAIT_MS);
+    await until('status to name the restored history', isTold);
     await site.start(2);
-    await site.agree([1, 2]);
+    await site.untilConverged([1, 2]);
   });
 
   it('is not joined by a second survivor that somebody else has restored', async ({ expect }) => {
     await using cleanup = new Cleanup();
     const site = await threeWithData(cleanup);
     await site.kill();
-    await site.lose([3]);
+    await site.wipe([3]);
     const reports = [await site.restore(1, site.path(1)), await site.restore(2, site.path(2))];
     const [one, two] = await Promise.all([site.start(1), site.start(2), site.start(3, EXISTING)]);
     const loser = await Promise.race([one.failed.then(() => one), two.failed.then(() => two)]);
     const end = await loser.failed;
     expect(end.exitCode).toBe(2);
     for (const { history } of reports) expect(end.message).toContain(history.slice(0, 8));
-    await site.agree([loser === one ? 2 : 1, 3]);
+    await site.untilConverged([loser === one ? 2 : 1, 3]);
     expect(await site.list()).toEqual(['/kept']);
   });
 
@@ -143,7 +144,7 @@ describe.concurrent('a restored cluster', () => {
     ]);
     expect(site.log.events('serving')).toEqual([]);
     await site.start(2);
-    await site.agree([1, 2, 3, 4, 5]);
+    await site.untilConverged([1, 2, 3, 4, 5]);
     expect(await site.list()).toEqual(['/kept']);
   });
 

@@ -8,9 +8,10 @@ import { ZnodeStateMachine } from '@zkl/state-machine';
 import { describe, it } from 'vitest';
 import { dump } from '../../packages/state-machine/src/testing/dump.js';
 import { startGuarded, transportOf, untilRisen } from '../auth/support.js';
-import { endOf, ServerProcess, zklServer } from '../edge/server-process.js';
-import { Cleanup, until } from '../edge/support.js';
-import { contentsOf, Site, WAIT_MS } from './support.js';
+import { Cleanup } from '../support/cleanup.js';
+import { endOf, ServerProcess, zklServer } from '../support/server-process.js';
+import { PATIENCE_MS, until } from '../support/until.js';
+import { contentsOf, Site } from './support.js';
 
 const packages = fileURLToPath(new URL('../../packages/', import.meta.url));
 
@@ -32,7 +33,7 @@ describe.concurrent('a restore', () => {
     );
     const lasting = [...dump(recorded)].filter(([, { stat }]) => stat.ephemeralOwner.counter === 0);
     expect(report).toMatchObject({ znodes: lasting.length, sessionsEnded: recorded.sessionCount });
-    await site.serve([1], { timing: { emptyContainerMs: WAIT_MS } });
+    await site.serve([1], { timing: { emptyContainerMs: PATIENCE_MS } });
     const client = site.client();
     for (const [path, { data, stat }] of lasting) {
       const found = await client.get(path);
@@ -59,19 +60,19 @@ describe.concurrent('a restore', () => {
     await site.serve([1], kind === 'dataFolder' ? { dataFolder: from } : {});
     const command = [process.env['CLI_PROGRAM_UNDER_TEST']!, '--endpoints', site.members[1]!, 'backup', 'follow', from];
     const follower = kind === 'followFolder' ? new ServerProcess(cleanup, [process.execPath, ...command]) : undefined;
-    if (follower) await until('its first backup', async () => (await holds(/\.zklb$/)).length > 0, WAIT_MS);
+    if (follower) await until('its first backup', async () => (await holds(/\.zklb$/)).length > 0);
     const client = site.client();
     // Sent together, these two are one block.
     const [a, b] = await Promise.all([client.create('/a'), client.create('/b')]);
     await until('a later time', () => Date.now() > b.stat.ctime);
     await client.create('/c', 'c'.repeat(100_000));
-    if (!follower) await until('a snapshot', async () => (await holds(/^snapshot.*zkl$/)).length > 0, WAIT_MS);
+    if (!follower) await until('a snapshot', async () => (await holds(/^snapshot.*zkl$/)).length > 0);
     await client.create('/d', 'the very last');
     const isFollowed = async (): Promise<boolean> => {
       const files = await Promise.all((await holds(/./)).map((name) => readFile(join(from, name)).catch(() => '')));
       return files.some((bytes) => bytes.includes('the very last'));
     };
-    await until('the last write', isFollowed, WAIT_MS);
+    await until('the last write', isFollowed);
     follower?.child.kill('SIGKILL');
     await follower?.ended;
     await site.kill();
@@ -100,12 +101,12 @@ describe.concurrent('a restore', () => {
     await mkdir(site.path('backups/lost+found'), { recursive: true });
     await site.serve([1]);
     const older = await site.backup('backups/z.zklb');
-    await site.lose([1]);
+    await site.wipe([1]);
     const first = await site.restore(1, older);
     expect(first.warnings).toEqual([expect.stringContaining('--after-epoch')]);
     await site.serve([1]);
     const newer = await site.create('/a').then(() => site.backup('backups/a.zklb'));
-    await site.lose([1]);
+    await site.wipe([1]);
     expect((await site.restore(1, older)).epoch).toBeGreaterThan(first.epoch + 65_536);
     const last = await site.restore(1, site.path('backups'), { afterEpoch: 2_000_000_000 });
     expect(last).toMatchObject({ source: { path: newer }, warnings: [expect.stringContaining('53 bits')] });
@@ -117,7 +118,7 @@ describe.concurrent('a restore', () => {
     await session.close();
     expect(await site.list()).toEqual(['/a']);
 
-    await site.lose([1]);
+    await site.wipe([1]);
     await site.serve([1]);
     await site.backup('backups/begun-anew.zklb');
     await rm(newer);
@@ -137,7 +138,7 @@ describe.concurrent('a restore', () => {
     );
     for (let i = 0; i < 6; i++)
       await Promise.all(
-        Array.from({ length: 50 }, () => sessions.open({ secretHash: new Uint8Array(32), timeoutMs: WAIT_MS })),
+        Array.from({ length: 50 }, () => sessions.open({ secretHash: new Uint8Array(32), timeoutMs: PATIENCE_MS })),
       );
     await site.kill();
     const [first, second] = [await site.restore(1, site.path(1)), await site.restore(1, site.path(1))];

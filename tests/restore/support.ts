@@ -1,97 +1,36 @@
 import { createHash } from 'node:crypto';
-import { readdir, readFile, rm } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { createClient, type Client } from '@zkl/client-sdk';
+import type { Client, NodeClientOptions } from '@zkl/client-sdk';
 import { saveBackup } from '@zkl/client-sdk/backup';
-import {
-  createServer,
-  restoreServer,
-  type CreateServerOptions,
-  type RestoreReport,
-  type RestoreServerOptions,
-  type ZklServer,
-} from '@zkl/server';
-import { keptLog } from '../edge/kept-log.js';
-import { membersOf, temporaryFolder, until, type Cleanup } from '../edge/support.js';
+import { restoreServer, type RestoreReport, type RestoreServerOptions } from '@zkl/server';
+import { type Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { Cluster, type TestServerOptions } from '../support/cluster.js';
+import { membersOf } from '../support/ports.js';
+import { PATIENCE_MS, until } from '../support/until.js';
 
-/** Long, for a machine that is busy. */
-export const WAIT_MS = 90_000;
-
-/** Servers on real ports and folders, which a test stops, loses and restores. */
-export class Site {
-  readonly log = keptLog();
-  readonly members: Record<string, string>;
-  readonly #running = new Map<number, ZklServer>();
-  readonly #cleanup: Cleanup;
-  readonly #folder: string;
-  readonly #common: CreateServerOptions;
-
-  private constructor(cleanup: Cleanup, folder: string, members: Site['members'], common: CreateServerOptions) {
-    this.#cleanup = cleanup;
-    this.#folder = folder;
-    this.#common = common;
-    this.members = members;
-    cleanup.add(() => this.kill());
+/** A cluster that a test backs up, loses and restores. */
+export class Site extends Cluster {
+  /** Starts no server. */
+  static async of(cleanup: Cleanup, size: number, options: TestServerOptions = {}): Promise<Site> {
+    const limits = { logSegmentBytes: 1024 * 1024, ...options.limits };
+    return new Site(cleanup, await temporaryDirectory(cleanup), await membersOf(size), { ...options, limits });
   }
 
-  /** Nothing runs yet. */
-  static async of(cleanup: Cleanup, size: number, common: CreateServerOptions = {}): Promise<Site> {
-    return new Site(cleanup, await temporaryFolder(cleanup), await membersOf(size), common);
-  }
-
-  /** The data folder of a server, or a place for something else. */
-  path(name: number | string): string {
-    return join(this.#folder, String(name));
-  }
-
-  optionsOf(serverId: number): CreateServerOptions {
-    const limits = { logSegmentBytes: 1024 * 1024, ...this.#common.limits };
-    return { ...this.#common, limits, serverId, members: this.members, dataFolder: this.path(serverId) };
-  }
-
-  async start(id: number, more: CreateServerOptions = {}): Promise<ZklServer> {
-    const server = await createServer({ ...this.optionsOf(id), logger: this.log.logger, ...more });
-    this.#running.set(id, server);
-    return server;
-  }
-
-  /** Starts these, and waits until they agree. */
-  async serve(ids: readonly number[], more: CreateServerOptions = {}): Promise<void> {
-    await Promise.all(ids.map((id) => this.start(id, more)));
-    await this.agree(ids);
-  }
-
-  /** Waits until all of these serve, count, and have the same state. */
-  async agree(ids: readonly number[]): Promise<void> {
-    const doAgree = (): boolean => {
-      const all = ids.map((id) => this.#running.get(id)!.status());
-      return all.every(
-        ({ caughtUp, standing, digest }) => caughtUp && standing === 'voter' && digest === all[0]!.digest,
-      );
-    };
-    await until(`servers ${ids.join(', ')} to agree`, doAgree, WAIT_MS);
-  }
-
-  async kill(ids: readonly number[] = [...this.#running.keys()]): Promise<void> {
-    await Promise.all(ids.map(async (id) => this.#running.get(id)?.stop({ graceful: false })));
-    for (const id of ids) this.#running.delete(id);
-  }
-
-  /** Kills these, and removes their data. */
-  async lose(ids: readonly number[]): Promise<void> {
-    await this.kill(ids);
-    for (const id of ids) await rm(this.path(id), { recursive: true, force: true });
+  /** Also waits until the servers have the same state, so that a test may lose any of them. */
+  override async serve(ids: readonly number[], options?: TestServerOptions): Promise<void> {
+    await super.serve(ids, options);
+    await this.untilConverged(ids);
   }
 
   /** Without the wait, unless `more` asks for it. */
   restore(id: number, from: string, more: Partial<RestoreServerOptions> = {}): Promise<RestoreReport> {
-    return restoreServer({ ...this.optionsOf(id), from, wait: false, ...more });
+    const { dependencies: _, ...options } = this.optionsOf(id);
+    return restoreServer({ ...options, from, wait: false, ...more });
   }
 
-  client(more: { endpoints?: string[]; discover?: boolean; stream?: boolean } = {}): Client {
-    const client = createClient({ endpoints: Object.values(this.members), timeoutMs: WAIT_MS, ...more });
-    this.#cleanup.add(() => client.close());
-    return client;
+  override client(options: Partial<NodeClientOptions> = {}): Client {
+    return super.client({ timeoutMs: PATIENCE_MS, ...options });
   }
 
   /** Creates a znode, and answers with its zxid. */
@@ -116,7 +55,7 @@ export class Site {
 
   /** Waits for a line of a server's log. */
   logged(message: RegExp): Promise<unknown> {
-    return until(String(message), () => this.log.lines.some((line) => message.test(String(line['message']))), WAIT_MS);
+    return until(String(message), () => this.log.lines.some((line) => message.test(String(line['message']))));
   }
 }
 

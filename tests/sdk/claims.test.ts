@@ -6,7 +6,7 @@ import { CronJob } from 'cron';
 import { Cron } from 'croner';
 import { scheduleJob } from 'node-schedule';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { until } from './support.js';
+import { until } from '../support/until.js';
 
 let cluster: TestCluster;
 let clients: Client[];

@@ -2,13 +2,15 @@ import { createClient, type Client } from '@zkl/client-sdk';
 import { ERROR_CODE_NAMES } from '@zkl/state-machine';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { SERVER_ERROR_CODES } from '../../packages/client-sdk/src/api/error-code.js';
-import { EmbeddedCluster, failure, until } from './support.js';
+import { Cluster } from '../support/cluster.js';
+import { until } from '../support/until.js';
+import { failure } from './support.js';
 
-let cluster: EmbeddedCluster;
+let cluster: Cluster;
 let client: Client;
 
 beforeAll(async () => {
-  cluster = await EmbeddedCluster.start(3);
+  cluster = await Cluster.start(3);
   client = createClient({ endpoints: cluster.endpoints });
 });
 
@@ -132,15 +134,15 @@ describe('against three real servers', () => {
 });
 
 it('writes go on after the death of the leader; after that of a majority an error says so', async () => {
-  await using own = await EmbeddedCluster.start(3);
+  await using own = await Cluster.start(3);
   await using writer = createClient({ endpoints: own.endpoints });
   await writer.create('/a');
   const leaderId = await own.untilLeader();
-  await own.kill(leaderId);
+  await own.kill([leaderId]);
   const startedAt = performance.now();
   await writer.set('/a', 'after');
   expect(performance.now() - startedAt).toBeLessThan(5_000);
-  await own.kill(await own.untilLeader());
+  await own.kill([await own.untilLeader()]);
   const error = await failure(writer.set('/a', 'alone', { timeoutMs: 3_000 }));
   expect(['NO_QUORUM', 'NO_LEADER', 'OUTCOME_UNKNOWN', 'REQUEST_TIMEOUT']).toContain(error.code);
   expect(
@@ -148,20 +150,18 @@ it('writes go on after the death of the leader; after that of a majority an erro
   ).toBe('after');
   const reports = await writer.cluster.statusAll();
   expect(reports.filter(({ kind }) => kind === 'ok')).toHaveLength(1);
-  await own.startServer(leaderId);
-  await until(
-    () =>
-      writer.set('/a', 'together', { timeoutMs: 1_000 }).then(
-        () => true,
-        () => false,
-      ),
-    20_000,
+  await own.start(leaderId);
+  await until(() =>
+    writer.set('/a', 'together', { timeoutMs: 1_000 }).then(
+      () => true,
+      () => false,
+    ),
   );
   expect((await writer.get('/a')).text()).toBe('together');
 });
 
 it('a client that stays on one server is told of every leader that follows', async () => {
-  await using own = await EmbeddedCluster.start(3);
+  await using own = await Cluster.start(3);
   const first = await own.untilLeader();
   const [here, there] = [1, 2, 3].filter((id) => id !== first);
   await using client = createClient({ endpoints: own.endpoints, server: here! });
@@ -170,14 +170,14 @@ it('a client that stays on one server is told of every leader that follows', asy
     return { serverId, leaderId };
   };
   expect(await where()).toEqual({ serverId: here, leaderId: first });
-  await own.kill(first);
+  await own.kill([first]);
   const second = await own.untilLeader();
   expect(await where()).toEqual({ serverId: here, leaderId: second });
-  await own.startServer(first);
-  await until(() => own.server(first).status().serving, 15_000);
+  await own.start(first);
+  await until(() => own.server(first).status().serving);
   if (second === here) expect(await where()).toEqual({ serverId: here, leaderId: here });
   else {
-    await own.kill(there!);
+    await own.kill([there!]);
     const third = await own.untilLeader();
     expect(await where()).toEqual({ serverId: here, leaderId: third });
   }

@@ -1,8 +1,9 @@
 import { createClient } from '@zkl/client-sdk';
 import { createServer, type AddressInfo } from 'node:net';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { Cluster } from '../support/cluster.js';
 import { NameServer } from './name-server.js';
-import { EmbeddedCluster, failure } from './support.js';
+import { failure } from './support.js';
 
 const NAME = '_zkl._tcp.crew.test';
 
@@ -13,12 +14,11 @@ beforeEach(async () => {
 });
 afterEach(() => names[Symbol.asyncDispose]());
 
-const portsOf = ({ endpoints }: EmbeddedCluster): number[] =>
-  endpoints.map((endpoint) => Number(endpoint.split(':')[1]));
+const portsOf = ({ endpoints }: Cluster): number[] => endpoints.map((endpoint) => Number(endpoint.split(':')[1]));
 
 describe('a cluster that has a name', () => {
   test('is found by it, also when its servers have moved', async () => {
-    await using cluster = await EmbeddedCluster.start(3);
+    await using cluster = await Cluster.start(3);
     const [first = 0, ...others] = portsOf(cluster);
     names.records.set(NAME, [first]);
     // Without discovery it knows of no server but those that DNS tells.
@@ -26,14 +26,14 @@ describe('a cluster that has a name', () => {
     await client.create('/a', '1');
     const before = names.asked.length;
     names.records.set(NAME, others);
-    await cluster.kill(1);
+    await cluster.kill([1]);
     expect((await client.get('/a')).text()).toBe('1');
     expect(names.asked.length).toBeGreaterThan(before);
     expect(new Set(names.asked)).toEqual(new Set([NAME]));
   });
 
   test('is found past a server that takes connections and says nothing', async () => {
-    await using cluster = await EmbeddedCluster.start(1);
+    await using cluster = await Cluster.start(1);
     const silent = createServer().listen(0, '127.0.0.1');
     await new Promise((resolve) => silent.once('listening', resolve));
     const { port } = silent.address() as AddressInfo;
@@ -46,7 +46,7 @@ describe('a cluster that has a name', () => {
   });
 
   test('counts no server twice, and one can be chosen', async () => {
-    await using cluster = await EmbeddedCluster.start(3);
+    await using cluster = await Cluster.start(3);
     names.records.set(NAME, portsOf(cluster));
     await using client = createClient('zkl+srv://crew.test');
     const reports = await client.cluster.statusAll();

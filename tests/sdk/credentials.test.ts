@@ -5,9 +5,10 @@ import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { withLock } from '@zkl/client-sdk/recipes/with-lock';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { zkl } from '../cli/run-zkl.js';
-import { Cleanup } from '../edge/support.js';
+import { Cleanup } from '../support/cleanup.js';
+import { until } from '../support/until.js';
 import { CHANNELS, startGuardedCluster, TOKENS, type ChannelName, type GuardedCluster } from './guarded-cluster.js';
-import { failure, until } from './support.js';
+import { failure } from './support.js';
 
 /** Servers take a signed token for this long after its end, since clocks differ. */
 const TOLERANCE_MS = 30_000;
@@ -93,7 +94,7 @@ async function holdThroughTokens(channel: ChannelName, path: string, expiresInMs
   await until(async () => {
     expect((await session.set(path, 'x')).stat.version).toBe((writes += 1));
     return asked >= TOKENS_USED;
-  }, 100_000);
+  });
   await until(() => events >= writes);
   expect([events, held.signal.aborted]).toEqual([writes, false]);
   return [...states];
@@ -112,7 +113,7 @@ it('goes on with the old token while servers refuse the new ones', { timeout: 12
     let asked = 0;
     const token = (): string => ((asked += 1) === 1 ? cluster.signed(1500) : `not-known-yet-${asked}`);
     await using client = cluster.client(channel, { credentials: { token } });
-    await until(() => client.exists('/team/app').then(() => asked > 1), 60_000);
+    await until(() => client.exists('/team/app').then(() => asked > 1));
     await expect(client.set('/team/app', 'after')).resolves.toHaveProperty('zxid');
   });
   await Promise.all(trials);

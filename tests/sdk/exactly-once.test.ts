@@ -1,10 +1,11 @@
 import { createClient, isZklError } from '@zkl/client-sdk';
 import { expect, it } from 'vitest';
+import { Cluster } from '../support/cluster.js';
 import { CutProxy } from './cut-proxy.js';
-import { EmbeddedCluster, sequenceOf } from './support.js';
+import { sequenceOf } from './support.js';
 
 it('a write whose replies are lost on the way is applied once', async () => {
-  await using cluster = await EmbeddedCluster.start(1);
+  await using cluster = await Cluster.start(1);
   await using proxy = await CutProxy.start(cluster.endpoints[0]!);
   await using client = createClient({ endpoints: [proxy.address], discover: false });
   await client.create('/counted');
@@ -25,7 +26,7 @@ it(
   '1,000 pipelined writes survive the death of the leader: none lost, none doubled',
   { timeout: 120_000 },
   async () => {
-    await using cluster = await EmbeddedCluster.start(3);
+    await using cluster = await Cluster.start(3);
     await using client = createClient({ endpoints: cluster.endpoints, timeoutMs: 110_000 });
     await client.create('/counted');
     const leaderId = await cluster.untilLeader();
@@ -35,7 +36,7 @@ it(
       Array.from({ length: 1_000 }, async () => {
         const { path } = await client.create('/counted/n-', null, { sequential: true });
         answered += 1;
-        if (answered === 100) killing = cluster.kill(leaderId);
+        if (answered === 100) killing = cluster.kill([leaderId]);
         return path;
       }),
     );
@@ -48,7 +49,7 @@ it(
 );
 
 it('increments by compare-and-set keep count through the death of a leader', async () => {
-  await using cluster = await EmbeddedCluster.start(3);
+  await using cluster = await Cluster.start(3);
   await using client = createClient({ endpoints: cluster.endpoints, timeoutMs: 110_000 });
   await client.create('/count', '0');
   let acknowledged = 0;
@@ -59,7 +60,7 @@ it('increments by compare-and-set keep count through the death of a leader', asy
       try {
         await client.set('/count', String(Number(read.text()) + 1), { version: read.stat.version });
         acknowledged += 1;
-        if (acknowledged === 40) killing = cluster.kill(cluster.leaderId);
+        if (acknowledged === 40) killing = cluster.kill([cluster.leaderId]);
         return;
       } catch (error) {
         if (!isZklError(error, 'BAD_VERSION')) throw error;

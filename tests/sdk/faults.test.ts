@@ -3,10 +3,12 @@ import { createClient, type Client, type Session, type WatchStep } from '@zkl/cl
 import { fencedSet, TokenGuard } from '@zkl/client-sdk/recipes/fencing';
 import { Lock, type Holding } from '@zkl/client-sdk/recipes/lock';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Cleanup } from '../edge/support.js';
+import { Cleanup } from '../support/cleanup.js';
+import { Cluster } from '../support/cluster.js';
+import { until } from '../support/until.js';
 import { CutProxy } from './cut-proxy.js';
 import { startProgram, type RunningProgram } from './start-program.js';
-import { EmbeddedCluster, failure, monotonicMs, until } from './support.js';
+import { failure, monotonicMs } from './support.js';
 
 /** Of the sessions of programs that die or stand still. */
 const TIMEOUT_MS = 2_000;
@@ -15,11 +17,11 @@ const MARGIN = 0.05;
 /** How much later than it may a leader of a busy machine ends a session, at most. */
 const LATE_MS_MAX = 2_000;
 
-let cluster: EmbeddedCluster;
+let cluster: Cluster;
 let client: Client;
 
 beforeAll(async () => {
-  cluster = await EmbeddedCluster.start(3);
+  cluster = await Cluster.start(3);
   client = createClient({ endpoints: cluster.endpoints });
 });
 
@@ -88,7 +90,7 @@ describe('a lock whose holder is a process', () => {
 });
 
 it('a lock that 50 clients contend for when the leader is killed has never two holders, and serves them all', async () => {
-  await using own = await EmbeddedCluster.start(3);
+  await using own = await Cluster.start(3);
   await using clients = new Clients(own, 50);
   const sessions = await Promise.all(clients.all.map((each) => each.session({ timeoutMs: 20_000 })));
   const served: Holding[] = [];
@@ -100,7 +102,7 @@ it('a lock that 50 clients contend for when the leader is killed has never two h
       served.push(held);
       expect(others).toEqual([]);
       expect(served.every(({ token }) => token <= held.token)).toBe(true);
-      if (served.length === 10) killing = own.kill(own.leaderId);
+      if (served.length === 10) killing = own.kill([own.leaderId]);
       await session.set('/contended', String(index), { timeoutMs: 20_000 });
       expect(served.at(-1)).toBe(held);
       expect(held.signal.aborted).toBe(false);
@@ -113,7 +115,7 @@ it('a lock that 50 clients contend for when the leader is killed has never two h
 });
 
 it('a watch tells of each change once and in order across five elections', async () => {
-  await using own = await EmbeddedCluster.start(3);
+  await using own = await Cluster.start(3);
   await using writer = createClient({ endpoints: own.endpoints });
   await using cleanup = new Cleanup();
   const ways = await Promise.all(own.endpoints.map((endpoint) => CutProxy.start(endpoint)));
@@ -143,9 +145,9 @@ it('a watch tells of each change once and in order across five elections', async
       if (done && step.zxid >= (await writing)) return;
     }
   })();
-  const untilWritten = (more: number): Promise<void> => {
+  const untilWritten = (more: number): Promise<unknown> => {
     const atLeast = written.length + more;
-    return until(() => written.length >= atLeast, 20_000);
+    return until(() => written.length >= atLeast);
   };
   const epochs = new Set<number>();
   for (let round = 0; round < 5; round += 1) {
@@ -154,11 +156,11 @@ it('a watch tells of each change once and in order across five elections', async
     for (const way of ways) way.muted = true;
     await untilWritten(10);
     const leader = await own.untilLeader();
-    await own.kill(leader);
+    await own.kill([leader]);
     epochs.add(own.server(await own.untilLeader()).status().epoch);
     await untilWritten(10);
     for (const way of ways) way.cut();
-    const again = await own.startServer(leader);
+    const again = await own.start(leader);
     await again.ready;
   }
   done = true;
@@ -325,7 +327,7 @@ describe('a write whose reply is lost', () => {
 class Clients implements AsyncDisposable {
   readonly all: readonly Client[];
 
-  constructor({ endpoints }: EmbeddedCluster, count: number) {
+  constructor({ endpoints }: Cluster, count: number) {
     this.all = Array.from({ length: count }, () => createClient({ endpoints }));
   }
 

@@ -18,10 +18,11 @@ import { zklCoordinator } from '@zkl/node-cron';
 import { Redlock } from '@zkl/redlock';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { WriteIdentity } from '../../packages/client-sdk/src/stream/write-identity.js';
-import { Cleanup } from '../edge/support.js';
+import { Cleanup } from '../support/cleanup.js';
+import { until } from '../support/until.js';
 import { CutProxy } from './cut-proxy.js';
 import { CHANNELS, startGuardedCluster, TOKENS, type GuardedCluster } from './guarded-cluster.js';
-import { failure, until } from './support.js';
+import { failure } from './support.js';
 
 const cleanup = new Cleanup();
 let cluster: GuardedCluster;

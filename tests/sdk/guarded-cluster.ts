@@ -5,8 +5,8 @@ import { connect, createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { createClient, type Client, type ClientOptions } from '@zkl/client-sdk';
 import { createClient as createWebClient } from '@zkl/client-sdk/web';
-import { keptLog } from '../edge/kept-log.js';
-import { startCluster, temporaryFolder, type Cleanup } from '../edge/support.js';
+import { type Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { startCluster } from '../support/cluster.js';
 
 export const CHANNELS = ['frames', 'frames by requests', 'HTTP/2', 'fetch'] as const;
 export type ChannelName = (typeof CHANNELS)[number];
@@ -23,17 +23,16 @@ export type GuardedCluster = Awaited<ReturnType<typeof startGuardedCluster>>;
 
 /** Three servers with a policy: `ops` may do everything, `app` read and write at `/team/app`. */
 export async function startGuardedCluster(cleanup: Cleanup) {
-  const folder = await temporaryFolder(cleanup);
+  const folder = await temporaryDirectory(cleanup);
   const { publicKey, privateKey } = generateKeyPairSync('ed25519');
   const [policyFile, jwksFile] = [join(folder, 'policy.json'), join(folder, 'keys.json')];
   await writeFile(jwksFile, JSON.stringify({ keys: [publicKey.export({ format: 'jwk' })] }));
   await writePolicy(policyFile, {});
-  const log = keptLog();
+
   const cluster = await startCluster(cleanup, 3, {
     auth: { policyFile, jwksFile, jwtIssuer: 'issuer', jwtAudience: 'zkl' },
     audit: { level: 'changes' },
     timing: { electionTimeoutMs: 3000 },
-    logger: log.logger,
   });
   const endpoints = Object.values(cluster.members);
   // Before a follower: its clients hear of a leader that they cannot use.
@@ -56,7 +55,7 @@ export async function startGuardedCluster(cleanup: Cleanup) {
   cleanup.add(() => ops.close());
   for (const path of ['/team', '/team/app']) await ops.create(path);
   return {
-    ...{ folder, endpoints, log, client, ops },
+    ...{ folder, endpoints, log: cluster.log, client, ops },
     leader: () => cluster.leader(),
     /** Resolves when all servers have it. */
     setRights: async (rights: AppRights): Promise<void> => {

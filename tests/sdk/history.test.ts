@@ -1,13 +1,12 @@
 import { createClient } from '@zkl/client-sdk';
 import { describe, expect, test } from 'vitest';
-import { EmbeddedCluster, failure, until } from './support.js';
+import { Cluster } from '../support/cluster.js';
+import { failure } from './support.js';
 
 describe.each([{ stream: true }, { stream: false }])('with %o', (how) => {
   test('earlier values are read whole, and one is put back', async () => {
-    await using cluster = await EmbeddedCluster.start(1);
+    await using cluster = await Cluster.start(1);
     await using client = createClient({ endpoints: cluster.endpoints, ...how });
-    // The rise of a new cluster is a write of its own, which must not come in between.
-    await until(async () => (await client.cluster.level()).level === 1);
     const bytes = Uint8Array.of(0, 255, 10, 13);
     await client.create('/app');
     await using app = createClient({ endpoints: cluster.endpoints, chroot: '/app', ...how });
@@ -36,7 +35,7 @@ describe.each([{ stream: true }, { stream: false }])('with %o', (how) => {
 });
 
 test('more than one message holds comes in one answer', async () => {
-  await using cluster = await EmbeddedCluster.start(1);
+  await using cluster = await Cluster.start(1);
   await using client = createClient({ endpoints: cluster.endpoints });
   await client.create('/large');
   for (let i = 1; i <= 12; i += 1) await client.set('/large', new Uint8Array(600_000).fill(i));
@@ -48,7 +47,7 @@ test('more than one message holds comes in one answer', async () => {
 });
 
 test('what is forgotten is told as that, and how far back the servers remember', async () => {
-  await using cluster = await EmbeddedCluster.start(1, { historyChangesMax: 100 });
+  await using cluster = await Cluster.start(1, { limits: { historyChangesMax: 100 } });
   await using client = createClient({ endpoints: cluster.endpoints });
   const created = await client.create('/a', 'first');
   const unchanged = await client.create('/b', 'same');

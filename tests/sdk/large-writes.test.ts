@@ -1,6 +1,6 @@
 import { createClient } from '@zkl/client-sdk';
 import { describe, expect, it } from 'vitest';
-import { EmbeddedCluster } from './support.js';
+import { Cluster } from '../support/cluster.js';
 
 const MIB = 1_048_576;
 const CLIENTS = 8;
@@ -11,7 +11,7 @@ describe('large writes of many clients at once', () => {
     ['with room for all of them', {}],
     ['that share less room than they need', { pendingBytesMax: 4 * MIB }],
   ])('are all written, %s', async (_, limits) => {
-    await using cluster = await EmbeddedCluster.start(3, limits);
+    await using cluster = await Cluster.start(3, { limits });
     const clients = Array.from({ length: CLIENTS }, () =>
       createClient({ endpoints: [...cluster.endpoints], timeoutMs: 100_000 }),
     );

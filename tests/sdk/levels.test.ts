@@ -3,7 +3,9 @@ import { join } from 'node:path';
 import { createClient, isZklError, type Client } from '@zkl/client-sdk';
 import type { ZklServer } from '@zkl/server';
 import { describe, expect, it } from 'vitest';
-import { Cleanup, startCluster, startServer, temporaryFolder, until, type EmbeddedCluster } from '../edge/support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { planCluster, startCluster, startServer } from '../support/cluster.js';
+import { until } from '../support/until.js';
 
 const RECORDED = join(import.meta.dirname, '../../packages/log-store/testdata/releases/0.1/data');
 
@@ -17,16 +19,6 @@ function clientOf(cleanup: Cleanup, servers: Iterable<ZklServer>): Client {
 async function codeOf(call: Promise<unknown>): Promise<string> {
   const error: unknown = await call.catch((reason: unknown) => reason);
   return isZklError(error) ? `${error.code}: ${error.message}` : 'it did not fail';
-}
-
-/** One digest on all of them, at one zxid. */
-async function areEqual(cluster: EmbeddedCluster): Promise<void> {
-  await until('equal digests', () => {
-    const seen = new Set(
-      [...cluster.servers.values()].map((server) => JSON.stringify([server.status().applied, server.status().digest])),
-    );
-    return seen.size === 1;
-  });
 }
 
 describe('the level of a cluster', () => {
@@ -53,7 +45,7 @@ describe('the level of a cluster', () => {
     });
     // On the stream that was open before.
     await client.set('/a', large);
-    await areEqual(cluster);
+    await cluster.untilConverged();
     expect(await codeOf(client.cluster.setLimits({ valueBytesMax: 16_000_000 }))).toMatch(
       /BAD_ARGUMENTS: .*server \d has room for values of \d+ bytes at most/i,
     );
@@ -62,8 +54,9 @@ describe('the level of a cluster', () => {
 
   it('is the same for a server that starts with other options, also with an empty disk', async () => {
     await using cleanup = new Cleanup();
-    const cluster = await startCluster(cleanup, 3);
-    const client = clientOf(cleanup, cluster.servers.values());
+    const cluster = await planCluster(cleanup, 3);
+    await Promise.all(cluster.ids.map((id) => cluster.start(id)));
+    const client = cluster.client();
     // Some of it before the level is raised, when there is time for it.
     await client.create('/a', new Uint8Array(5_000));
     await until('level 1', async () => (await client.cluster.level()).level === 1);
@@ -72,17 +65,17 @@ describe('the level of a cluster', () => {
     await client.create('/b', new Uint8Array(5_500));
     await cluster.start(3);
     await until('server 3', () => cluster.servers.get(3)?.status().serving);
-    await areEqual(cluster);
+    await cluster.untilConverged();
   });
 });
 
 describe('the level of a cluster of release 0.1', () => {
   it('waits, until it is told to rise; a hold keeps it', async () => {
     await using cleanup = new Cleanup();
-    const dataFolder = join(await temporaryFolder(cleanup), 'data');
+    const dataFolder = join(await temporaryDirectory(cleanup), 'data');
     await cp(RECORDED, dataFolder, { recursive: true });
     const options = { dataFolder, clusterId: 'recorded' };
-    const { server } = await startServer(cleanup, options);
+    const { server } = await startServer(cleanup, options, 0);
     const client = clientOf(cleanup, [server]);
     const waiting = await until('the name of the history', async () => {
       const found = await client.cluster.level();
@@ -95,7 +88,7 @@ describe('the level of a cluster of release 0.1', () => {
     );
     expect(await client.cluster.planLevel('hold')).toMatchObject({ level: 0, plan: 'hold', risesInMs: undefined });
     await server.stop();
-    const again = await startServer(cleanup, options);
+    const again = await startServer(cleanup, options, 0);
     const next = clientOf(cleanup, [again.server]);
     await until('the plan', async () => (await next.cluster.level()).plan === 'hold');
     await next.cluster.planLevel('now');

@@ -5,16 +5,17 @@ import { ReadWriteLock } from '@zkl/client-sdk/recipes/read-write-lock';
 import { Semaphore } from '@zkl/client-sdk/recipes/semaphore';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { EmbeddedCluster, until } from './support.js';
+import { Cluster } from '../support/cluster.js';
+import { until } from '../support/until.js';
 
-let cluster: EmbeddedCluster;
+let cluster: Cluster;
 let client: Client;
 let a: Session;
 let b: Session;
 let c: Session;
 
 beforeAll(async () => {
-  cluster = await EmbeddedCluster.start(3);
+  cluster = await Cluster.start(3);
   client = createClient({ endpoints: cluster.endpoints });
 });
 

@@ -10,16 +10,18 @@ import { Semaphore } from '@zkl/client-sdk/recipes/semaphore';
 import { withLock } from '@zkl/client-sdk/recipes/with-lock';
 import { getEventListeners } from 'node:events';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { EmbeddedCluster, failure, until } from './support.js';
+import { Cluster } from '../support/cluster.js';
+import { until } from '../support/until.js';
+import { failure } from './support.js';
 
-let cluster: EmbeddedCluster;
+let cluster: Cluster;
 let client: Client;
 let a: Session;
 let b: Session;
 let c: Session;
 
 beforeAll(async () => {
-  cluster = await EmbeddedCluster.start(3);
+  cluster = await Cluster.start(3);
   client = createClient({ endpoints: cluster.endpoints });
 });
 
@@ -149,11 +151,11 @@ describe('a queue that is longer than one look', () => {
       });
       given.push(waiting.catch((error: unknown) => error));
       // So that the order is known.
-      if (place % 50 === 0) await until(async () => (await childrenOf(path)).length === place + 1, 60_000);
+      if (place % 50 === 0) await until(async () => (await childrenOf(path)).length === place + 1);
     }
     const gone = [...aborts.keys()].filter((place) => (place > 40 && place < 180) || place % 7 === 0);
     for (const place of gone) aborts.get(place)!.abort(new Error('gave up'));
-    await until(async () => (await childrenOf(path)).length === 301 - gone.length, 60_000);
+    await until(async () => (await childrenOf(path)).length === 301 - gone.length);
     expect(served).toEqual([]);
     await gate.release();
     await Promise.all(given);
@@ -170,15 +172,15 @@ describe('a queue that is longer than one look', () => {
     const join = async (what: string, acquire: () => Promise<Holding>): Promise<void> => {
       const held = await acquire();
       log.push(what);
-      await until(() => what === 'write' || log.length >= 150, 60_000);
+      await until(() => what === 'write' || log.length >= 150);
       await held.release();
     };
     const readers = Array.from({ length: 150 }, () => join('read', () => new ReadWriteLock(b, path).acquireRead()));
-    await until(async () => (await childrenOf(path)).length === 151, 60_000);
+    await until(async () => (await childrenOf(path)).length === 151);
     const writer = join('write', () => new ReadWriteLock(c, path).acquireWrite());
-    await until(async () => (await childrenOf(path)).length === 152, 60_000);
+    await until(async () => (await childrenOf(path)).length === 152);
     const late = join('late', () => new ReadWriteLock(b, path).acquireRead());
-    await until(async () => (await childrenOf(path)).length === 153, 60_000);
+    await until(async () => (await childrenOf(path)).length === 153);
     // Who has the path as a plain lock keeps readers out, too.
     expect(log).toEqual([]);
     await gate.release();
@@ -189,7 +191,7 @@ describe('a queue that is longer than one look', () => {
 });
 
 it('a long queue of all kinds has one holder at a time while leaders die', async () => {
-  await using own = await EmbeddedCluster.start(3);
+  await using own = await Cluster.start(3);
   const clients = Array.from({ length: 3 }, () => createClient({ endpoints: own.endpoints }));
   const sessions = await Promise.all(clients.map((each) => each.session({ timeoutMs: 60_000 })));
   const path = '/killed';
@@ -217,14 +219,14 @@ it('a long queue of all kinds has one holder at a time while leaders die', async
       );
     });
     const all = Promise.all(waiting);
-    await until(async () => (await clients[0]!.exists(path))!.numChildren === 121, 60_000);
+    await until(async () => (await clients[0]!.exists(path))!.numChildren === 121);
     await gate.release();
     for (const served of [30, 80]) {
-      await until(() => tokens.length >= served, 60_000);
+      await until(() => tokens.length >= served);
       const leader = await own.untilLeader();
-      await own.kill(leader);
+      await own.kill([leader]);
       await (
-        await own.startServer(leader)
+        await own.start(leader)
       ).ready;
     }
     await all;

@@ -2,18 +2,20 @@ import { createClient, type HistoryChange, type NodeClientOptions, type WatchEve
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { connect } from 'node:net';
 import { describe, expect, test } from 'vitest';
+import { Cluster } from '../support/cluster.js';
+import { until } from '../support/until.js';
 import { CutProxy } from './cut-proxy.js';
-import { EmbeddedCluster, failure, until } from './support.js';
+import { failure, replaceData } from './support.js';
 
 /** How many znodes a cluster has, as its own client counts them. */
-async function countOf({ endpoints }: EmbeddedCluster): Promise<number> {
+async function countOf({ endpoints }: Cluster): Promise<number> {
   await using client = createClient({ endpoints });
   return Number((await client.count('/')).count);
 }
 
 describe.each([{ stream: true }, { stream: false }])('with %o', (how) => {
   test('data that were replaced: told once, with all that this ends, and the client goes on', async () => {
-    await using cluster = await EmbeddedCluster.start(1);
+    await using cluster = await Cluster.start(1);
     await using proxy = await CutProxy.start(cluster.endpoints[0]!);
     await using client = createClient({ endpoints: [proxy.address], discover: false, timeoutMs: 30_000, ...how });
     const changes: HistoryChange[] = [];
@@ -30,7 +32,7 @@ describe.each([{ stream: true }, { stream: false }])('with %o', (how) => {
     proxy.muted = true;
     const sent = failure(client.create('/sent'));
     await until(async () => (await countOf(cluster)) === 23);
-    await cluster.replaceData();
+    await replaceData(cluster);
     await using other = createClient({ endpoints: cluster.endpoints });
     await other.create('/new', 'of the new data');
     proxy.cut();
@@ -57,11 +59,11 @@ describe.each([{ stream: true }, { stream: false }])('with %o', (how) => {
   });
 
   test('a write that was never sent is certain not to be applied to the new data', async () => {
-    await using cluster = await EmbeddedCluster.start(1);
+    await using cluster = await Cluster.start(1);
     await using client = createClient({ endpoints: cluster.endpoints, timeoutMs: 30_000, ...how });
     await client.create('/a');
     await client.set('/a', 'seen');
-    await cluster.replaceData();
+    await replaceData(cluster);
     await using other = createClient({ endpoints: cluster.endpoints });
     await other.create('/a');
     // It builds on version 1 of the znode of before; the new one may come to have that number, too.
@@ -74,14 +76,14 @@ describe.each([{ stream: true }, { stream: false }])('with %o', (how) => {
   });
 
   test('a client that was given one of three servers finds the new data, whoever leads them', async () => {
-    await using cluster = await EmbeddedCluster.start(3);
+    await using cluster = await Cluster.start(3);
     await using client = createClient({ endpoints: cluster.endpoints.slice(0, 1), timeoutMs: 30_000, ...how });
     const changes: HistoryChange[] = [];
     client.onHistory((change) => changes.push(change));
     for (let i = 0; i < 50; i += 1) await client.create(`/${i}`);
     const session = await client.session();
-    await cluster.replaceData();
-    await until(() => changes.length > 0 || client.exists('/').then(() => false), 30_000);
+    await replaceData(cluster);
+    await until(() => changes.length > 0 || client.exists('/').then(() => false));
     for (let i = 0; i < 10; i += 1) await client.create(`/${i}`);
     expect(await countOf(cluster)).toBe(10);
     expect(session.signal.aborted).toBe(true);
@@ -89,23 +91,23 @@ describe.each([{ stream: true }, { stream: false }])('with %o', (how) => {
   });
 
   test('two clusters among its endpoints: all goes to the one that answered first, also while that is away', async () => {
-    await using one = await EmbeddedCluster.start(1);
-    await using two = await EmbeddedCluster.start(1);
+    await using one = await Cluster.start(1);
+    await using two = await Cluster.start(1);
     await using client = createClient({ endpoints: [...one.endpoints, ...two.endpoints], timeoutMs: 30_000, ...how });
     for (let i = 0; i < 20; i += 1) await client.create(`/${i}`);
     const [mine, foreign] = (await countOf(one)) > 0 ? [one, two] : [two, one];
     expect([await countOf(mine), await countOf(foreign)]).toEqual([20, 0]);
-    await mine.kill(1);
+    await mine.kill([1]);
     expect((await failure(client.create('/late', null, { timeoutMs: 1_500 }))).retryable).toBe(true);
-    await mine.startServer(1);
+    await mine.start(1);
     for (let i = 20; i < 40; i += 1) await client.create(`/${i}`);
     expect(await countOf(foreign)).toBe(0);
     expect(await countOf(mine)).toBeGreaterThanOrEqual(40);
   });
 
   test('members whose addresses lead to another cluster of the same name get nothing', async () => {
-    await using inside = await EmbeddedCluster.start(3);
-    await using outside = await EmbeddedCluster.start(3);
+    await using inside = await Cluster.start(3);
+    await using outside = await Cluster.start(3);
     const leader = await inside.untilLeader();
     const portOf = (endpoint: string | undefined): number => Number(endpoint?.split(':')[1]);
     const published = portOf(inside.endpoints[leader === 1 ? 1 : 0]);

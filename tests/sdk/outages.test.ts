@@ -10,7 +10,8 @@ import { ServiceDirectory } from '@zkl/client-sdk/recipes/service-discovery';
 import { withLock } from '@zkl/client-sdk/recipes/with-lock';
 import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { EmbeddedCluster, until } from './support.js';
+import { Cluster } from '../support/cluster.js';
+import { until } from '../support/until.js';
 
 const CALL_MS = 1_000;
 const SESSION_MS = 1_000;
@@ -19,12 +20,12 @@ const AWAY_MS = 11_000;
 
 /** A cluster whose servers all go away, and come back on their data. */
 async function startCluster() {
-  const cluster = await EmbeddedCluster.start(3);
+  const cluster = await Cluster.start(3);
   return {
     endpoints: cluster.endpoints,
-    leave: () => Promise.all([1, 2, 3].map((id) => cluster.kill(id))),
+    leave: () => Promise.all([1, 2, 3].map((id) => cluster.kill([id]))),
     comeBack: async () => {
-      const servers = await Promise.all([1, 2, 3].map((id) => cluster.startServer(id)));
+      const servers = await Promise.all([1, 2, 3].map((id) => cluster.start(id)));
       await Promise.all(servers.map((server) => server.ready));
     },
     [Symbol.asyncDispose]: () => cluster[Symbol.asyncDispose](),
@@ -41,7 +42,7 @@ describe('while the cluster is away for longer than every timeout', () => {
       const options = { sessionTimeoutMs: SESSION_MS, signal: stop.signal };
       for await (const term of leaderTerms(client, '/leader', options)) {
         tokens.push(term.token);
-        await until(() => term.signal.aborted || stop.signal.aborted, 60_000);
+        await until(() => term.signal.aborted || stop.signal.aborted);
       }
     })();
     await using there = new PersistentEphemeral(client, '/there/me', 'x', SESSION_MS);
@@ -53,7 +54,7 @@ describe('while the cluster is away for longer than every timeout', () => {
     let isHeld = false;
     const losing = withLock(client, '/held', ({ signal }) => {
       isHeld = true;
-      return until(() => signal.aborted, 60_000);
+      return until(() => signal.aborted);
     });
     const lost = expect(losing).rejects.toMatchObject({ code: 'LOCK_LOST' });
     await until(() => isHeld);
@@ -66,11 +67,11 @@ describe('while the cluster is away for longer than every timeout', () => {
     await lost;
     await waiting;
     expect(ran).toBe(1);
-    await until(() => tokens.length === 2, 30_000);
+    await until(() => tokens.length === 2);
     expect(tokens[1]).toBeGreaterThan(tokens[0]!);
     for (const path of ['/there/me', '/group/me', '/services/mail/me'])
-      await until(async () => (await client.exists(path)) !== undefined, 30_000);
-    await until(() => view.instances().length === 1, 30_000);
+      await until(async () => (await client.exists(path)) !== undefined);
+    await until(() => view.instances().length === 1);
     stop.abort();
     await leading;
   });

@@ -1,20 +1,22 @@
 import { createClient, type Client } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { Cluster } from '../support/cluster.js';
+import { until } from '../support/until.js';
 import { CutProxy } from './cut-proxy.js';
 import { startProgram } from './start-program.js';
-import { EmbeddedCluster, monotonicMs, until } from './support.js';
+import { monotonicMs } from './support.js';
 
 /** Nothing here may wait for it. */
 const TIMEOUT_MS = 60_000;
 /** What takes milliseconds takes this at most on a busy machine. */
 const SOON_MS = 10_000;
 
-let cluster: EmbeddedCluster;
+let cluster: Cluster;
 let client: Client;
 
 beforeAll(async () => {
-  cluster = await EmbeddedCluster.start(3);
+  cluster = await Cluster.start(3);
   client = createClient({ endpoints: cluster.endpoints });
 });
 
@@ -67,14 +69,14 @@ describe('a session that ends with its connection', () => {
   });
 
   it('goes on when a client leaves a server by itself, and when the leader dies', async () => {
-    await using own = await EmbeddedCluster.start(3);
+    await using own = await Cluster.start(3);
     const leaderId = await own.untilLeader();
     const others = own.endpoints.filter((_, index) => index !== leaderId - 1);
     // It begins at a follower, learns who leads, and goes there.
     await using near = createClient({ endpoints: others });
     const session = await near.session({ timeoutMs: TIMEOUT_MS, endsWithConnection: true });
     await session.create('/near', '', { mode: 'ephemeral' });
-    await own.kill(leaderId);
+    await own.kill([leaderId]);
     await own.untilLeader();
     await session.set('/near', 'still here');
     expect(session.signal.aborted).toBe(false);

@@ -16,17 +16,19 @@ import { Semaphore } from '@zkl/client-sdk/recipes/semaphore';
 import { ServiceDirectory } from '@zkl/client-sdk/recipes/service-discovery';
 import { connect, type Socket } from 'node:net';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { Cluster } from '../support/cluster.js';
+import { until } from '../support/until.js';
 import { CutProxy } from './cut-proxy.js';
-import { EmbeddedCluster, failure, until } from './support.js';
+import { failure } from './support.js';
 
-let cluster: EmbeddedCluster;
+let cluster: Cluster;
 let client: Client;
 let a: Session;
 let b: Session;
 let c: Session;
 
 beforeAll(async () => {
-  cluster = await EmbeddedCluster.start(3);
+  cluster = await Cluster.start(3);
   client = createClient({ endpoints: cluster.endpoints });
 });
 
@@ -133,7 +135,7 @@ describe('a lock', () => {
 });
 
 it('a lock that 20 clients contend for has one holder at a time when the leader dies, and nobody is stranded', async () => {
-  await using own = await EmbeddedCluster.start(3);
+  await using own = await Cluster.start(3);
   const clients = Array.from({ length: 20 }, () => createClient({ endpoints: own.endpoints }));
   let holders = 0;
   let most = 0;
@@ -151,8 +153,8 @@ it('a lock that 20 clients contend for has one holder at a time when the leader 
         await held.release();
       }
     });
-    await until(() => tokens.length >= 15, 20_000);
-    await own.kill(await own.untilLeader());
+    await until(() => tokens.length >= 15);
+    await own.kill([await own.untilLeader()]);
     await Promise.all(contending);
   } finally {
     await Promise.all(clients.map((each) => each.close()));

@@ -1,13 +1,15 @@
 import { createClient, type Client, type SessionState } from '@zkl/client-sdk';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { Cluster } from '../support/cluster.js';
+import { until } from '../support/until.js';
 import { CutProxy } from './cut-proxy.js';
-import { EmbeddedCluster, failure, until } from './support.js';
+import { failure } from './support.js';
 
-let cluster: EmbeddedCluster;
+let cluster: Cluster;
 let client: Client;
 
 beforeAll(async () => {
-  cluster = await EmbeddedCluster.start(3);
+  cluster = await Cluster.start(3);
   client = createClient({ endpoints: cluster.endpoints });
   await client.create('/s');
 });
@@ -97,11 +99,11 @@ describe('a session', () => {
 });
 
 it('survives the death of its server and of the leader, with its ephemerals', async () => {
-  await using own = await EmbeddedCluster.start(3);
+  await using own = await Cluster.start(3);
   await using holder = createClient({ endpoints: own.endpoints });
   await using session = await holder.session({ timeoutMs: 8_000 });
   await session.create('/kept', 'x', { mode: 'ephemeral' });
-  for (let i = 0; i < 1; i += 1) await own.kill(await own.untilLeader());
+  for (let i = 0; i < 1; i += 1) await own.kill([await own.untilLeader()]);
   await session.set('/kept', 'y', { timeoutMs: 15_000 });
   expect((await session.get('/kept')).stat.ephemeralOwner).toBe(session.id);
   await until(() => session.state === 'connected');

@@ -1,17 +1,19 @@
 import { createClient, type Client, type WatchEvent } from '@zkl/client-sdk';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { EmbeddedCluster, failure, until } from './support.js';
+import { Cluster } from '../support/cluster.js';
+import { until } from '../support/until.js';
+import { failure } from './support.js';
 
 /** The data that an event carries. */
 function textOf(event: WatchEvent): string {
   return new TextDecoder().decode((event.type === 'reset' ? undefined : event.data) ?? new Uint8Array(0));
 }
 
-let cluster: EmbeddedCluster;
+let cluster: Cluster;
 let client: Client;
 
 beforeAll(async () => {
-  cluster = await EmbeddedCluster.start(3);
+  cluster = await Cluster.start(3);
   client = createClient({ endpoints: cluster.endpoints });
 });
 
@@ -137,7 +139,7 @@ describe('a listener of a watch', () => {
 });
 
 it('a watch sees each change once and in order across the death of servers and elections', async () => {
-  await using own = await EmbeddedCluster.start(3);
+  await using own = await Cluster.start(3);
   await using writer = createClient({ endpoints: own.endpoints });
   await using watcher = createClient({ endpoints: own.endpoints });
   await writer.create('/n', '0');
@@ -158,8 +160,8 @@ it('a watch sees each change once and in order across the death of servers and e
       await writer.set('/n', String(i), { timeoutMs: 20_000 });
       if (i % 100 === 0) {
         const leader = await own.untilLeader();
-        await own.kill(leader);
-        await own.startServer(leader);
+        await own.kill([leader]);
+        await own.start(leader);
       }
     }
   })();

@@ -8,19 +8,21 @@ import {
   type WatchStep,
 } from '@zkl/client-sdk';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { Cluster } from '../support/cluster.js';
+import { until } from '../support/until.js';
 import { CutProxy } from './cut-proxy.js';
-import { EmbeddedCluster, failure, until } from './support.js';
+import { failure } from './support.js';
 
 /** The data that an event carries. */
 function textOf(event: WatchEvent): string {
   return new TextDecoder().decode((event.type === 'reset' ? undefined : event.data) ?? new Uint8Array(0));
 }
 
-let cluster: EmbeddedCluster;
+let cluster: Cluster;
 let client: Client;
 
 beforeAll(async () => {
-  cluster = await EmbeddedCluster.start(3);
+  cluster = await Cluster.start(3);
   client = createClient({ endpoints: cluster.endpoints });
 });
 
@@ -121,7 +123,7 @@ describe('a watch', () => {
     proxy.fallSilent();
     await client.set('/silent', 'heard');
     // 12 s of silence, and 5 s for the answer that does not come.
-    await until(() => told.length > 0, 40_000);
+    await until(() => told.length > 0);
     expect(told).toEqual(['heard']);
     await listener.close();
     expect((await failure(over)).code).toBe('CLIENT_CLOSED');

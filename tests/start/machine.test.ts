@@ -2,8 +2,8 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { chmod, chown, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { endOf, NODE_ARGS, ServerProcess, zklServer } from '../edge/server-process.js';
-import { Cleanup, temporaryFolder } from '../edge/support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { endOf, NODE_ARGS, ServerProcess, zklServer } from '../support/server-process.js';
 import { stop } from './own-network.js';
 
 const SERVER = [process.execPath, ...NODE_ARGS, '--port', '0'];
@@ -28,7 +28,7 @@ it('listens on every address of a machine without IPv6', async ({ skip }) => {
   const machine = ['unshare', '--map-root-user', '--net', 'python3', '-c', NO_IPV6];
   skip(!works([...machine, 'true']), 'it needs namespaces, seccomp and python3');
   await using cleanup = new Cleanup();
-  const command = [...machine, ...SERVER, '--data-folder', await temporaryFolder(cleanup)];
+  const command = [...machine, ...SERVER, '--data-folder', await temporaryDirectory(cleanup)];
   const server = new ServerProcess(cleanup, [...command, '--host', '*', '--admin-address', '[::]:7070']);
   expect((await server.event('admin_listening')).address).toBe('0.0.0.0:7070');
   expect((await server.event('serving')).address).toMatch(/^0\.0\.0\.0:/);
@@ -39,7 +39,7 @@ it('listens on every address of a machine without IPv6', async ({ skip }) => {
 it('names the owner of what it may not use, and starts once the advice is followed', async ({ skip }) => {
   skip(process.getuid?.() !== 0, 'only root can make files of two users');
   await using cleanup = new Cleanup();
-  const folder = await temporaryFolder(cleanup);
+  const folder = await temporaryDirectory(cleanup);
   const ofRoot = zklServer(cleanup, '--port', '0', '--data-folder', folder);
   await ofRoot.event('serving');
   await stop(ofRoot);
@@ -60,7 +60,7 @@ it('names the owner of what it may not use, and starts once the advice is follow
 
 it('says that its volume is read-only', async ({ skip }) => {
   await using cleanup = new Cleanup();
-  const folder = await temporaryFolder(cleanup);
+  const folder = await temporaryDirectory(cleanup);
   const mount = 'mount -t tmpfs -o ro none "$0" && exec "$@"';
   const machine = ['unshare', '--map-root-user', '--mount', 'sh', '-c', mount, folder];
   skip(!works([...machine, 'true']), 'it needs a mount namespace');

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { NODE_ARGS, type ServerProcess } from '../edge/server-process.js';
-import { Cleanup, until } from '../edge/support.js';
+import { Cleanup } from '../support/cleanup.js';
+import { NODE_ARGS, type ServerProcess } from '../support/server-process.js';
+import { PATIENCE_MS, until } from '../support/until.js';
 import { OwnNetwork, stop, whyNoNetwork } from './own-network.js';
 
 const obstacle = whyNoNetwork();
-const PATIENCE_MS = 120_000;
 
 const GET = 'http.get(process.argv[1], (reply) => { console.log(reply.statusCode); reply.pipe(process.stdout); })';
 const probe = (network: OwnNetwork, path: string): Promise<string> =>
@@ -14,7 +14,7 @@ const zkl = (network: OwnNetwork, id: number, ...args: string[]): Promise<string
   network.run(process.execPath, process.env['CLI_PROGRAM_UNDER_TEST']!, '--endpoints', `127.0.0.1:700${id}`, ...args);
 
 const says = (server: ServerProcess, words: string): Promise<unknown> =>
-  until(words, () => server.stdout.includes(words), PATIENCE_MS);
+  until(words, () => server.stdout.includes(words));
 
 /** Three servers that listen on every address, as in pods. */
 async function serve(network: OwnNetwork): Promise<[ServerProcess, ServerProcess, ServerProcess]> {

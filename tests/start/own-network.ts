@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { ServerProcess } from '../edge/server-process.js';
-import { temporaryFolder, type Cleanup } from '../edge/support.js';
 import { NameServer } from '../sdk/name-server.js';
+import { type Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { ServerProcess } from '../support/server-process.js';
 
 /** Without ARP, what is sent to an address that nobody has gets no answer at all. */
 const SET_UP = `set -e
@@ -59,7 +59,7 @@ export class OwnNetwork {
 
   /** @param program - The file of `zkl-server`. */
   static async make(cleanup: Cleanup, program: string): Promise<OwnNetwork> {
-    const folder = await temporaryFolder(cleanup);
+    const folder = await temporaryDirectory(cleanup);
     await writeFile(join(folder, 'secret'), 'only for this network\n');
     const holder = spawn('unshare', [...UNSHARE, process.execPath, '-e', HOLDER], {
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],

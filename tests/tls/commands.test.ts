@@ -4,11 +4,11 @@ import { openProcessCluster } from '@zkl/cli/cluster';
 import { createClient } from '@zkl/client-sdk';
 import { expect, it } from 'vitest';
 import { temporaryFolder, zkl } from '../cli/run-zkl.js';
-import { WAIT_MS } from './support.js';
+import { PATIENCE_MS } from '../support/until.js';
 
 /** The last answer of a command that succeeds. */
 async function answerOf(...words: string[]): Promise<Record<string, unknown>> {
-  const done = await zkl([...words, '--json'], { timeoutMs: 2 * WAIT_MS });
+  const done = await zkl([...words, '--json'], { timeoutMs: 2 * PATIENCE_MS });
   expect(done.code, done.stdout + done.stderr).toBe(0);
   return done.json().at(-1) ?? {};
 }
@@ -42,7 +42,7 @@ it('zkl cluster start --tls makes all that is needed, and later commands are ops
   const [first] = await cluster.status();
   expect(first?.status?.security).toMatchObject({ tlsMode: 'required', policyEnforced: true, clearTextClients: 0 });
   const own = `certFile=${String(made['certFile'])}&keyFile=${String(made['keyFile'])}`;
-  await using client = createClient(`${cluster.connectionString}&${own}&timeoutMs=${WAIT_MS}`);
+  await using client = createClient(`${cluster.connectionString}&${own}&timeoutMs=${PATIENCE_MS}`);
   await client.create('/by-anyone');
   await cluster.destroy();
   expect(existsSync(folder.path)).toBe(false);

@@ -4,12 +4,9 @@ import { copyFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls';
 import { isZklError } from '@zkl/client-sdk';
-import type { LogFields, Logger } from '@zkl/server';
 import { writeAuthority, writeCertificate } from '@zkl/server/certificates';
-import { temporaryFolder, until, type Cleanup } from '../edge/support.js';
-
-/** Long, for a machine that is busy. */
-export const WAIT_MS = 90_000;
+import { type Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { until } from '../support/until.js';
 
 export interface Files {
   readonly caFile: string;
@@ -25,7 +22,7 @@ export interface Authority {
 
 /** Each certificate that it makes has files of its own, also a copy of `caFile`. */
 export async function newAuthority(cleanup: Cleanup): Promise<Authority> {
-  const folder = await temporaryFolder(cleanup);
+  const folder = await temporaryDirectory(cleanup);
   const authority = await writeAuthority({ folder });
   let made = 0;
   const make = async (use: 'server' | 'client', names: readonly string[], days?: number): Promise<Files> => {
@@ -70,7 +67,7 @@ export const GET_METRICS = 'GET /metrics HTTP/1.1\r\nhost: localhost\r\nconnecti
 export async function answerTo(socket: TLSSocket, bytes: string | Buffer): Promise<string> {
   let answer = '';
   socket.on('data', (piece: Buffer) => (answer += piece.toString())).write(bytes);
-  await until('the end of the connection', () => socket.destroyed, WAIT_MS);
+  await until('the end of the connection', () => socket.destroyed);
   return answer;
 }
 
@@ -80,25 +77,4 @@ export function outcomeOf(promise: Promise<unknown>): Promise<string> {
     () => 'served',
     (error: unknown) => (isZklError(error) ? error.message : String(error)),
   );
-}
-
-/** Keeps what servers log. */
-export class Log implements Logger {
-  readonly lines: (LogFields & { message: string })[] = [];
-  readonly info = (fields: LogFields, message = ''): void => void this.lines.push({ ...fields, message });
-  readonly debug = this.info;
-  readonly warn = this.info;
-  readonly error = this.info;
-  readonly fatal = this.info;
-  readonly child = (): Logger => this;
-
-  /** The messages of one event. */
-  of(event: string): string[] {
-    return this.lines.filter((line) => line.event === event).map(({ message }) => message);
-  }
-
-  /** Waits for an event with these words. */
-  says(event: string, words = ''): Promise<string> {
-    return until(`${event}: ${words}`, () => this.of(event).find((message) => message.includes(words)), WAIT_MS);
-  }
 }

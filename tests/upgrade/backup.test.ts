@@ -3,7 +3,7 @@ import { createClient } from '@zkl/client-sdk';
 import { saveBackup } from '@zkl/client-sdk/backup';
 import { verifyBackup } from '@zkl/server/backup';
 import { expect, it } from 'vitest';
-import { Cleanup, temporaryFolder } from '../edge/support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { MixedCluster } from './mixed-cluster.js';
 import { LastRelease, thisRelease } from './programs.js';
 import { isInHistory, LAST_RELEASE } from './release-source.js';
@@ -12,7 +12,7 @@ it.skipIf(!isInHistory(LAST_RELEASE.commit))(
   `a cluster of release ${LAST_RELEASE.name} can be saved as soon as one server is upgraded`,
   async () => {
     await using cleanup = new Cleanup();
-    const file = join(await temporaryFolder(cleanup), 'old.zklb');
+    const file = join(await temporaryDirectory(cleanup), 'old.zklb');
     const release = await LastRelease.build();
     cleanup.add(() => release.remove());
     await using cluster = await MixedCluster.start(release.server);

@@ -2,7 +2,8 @@ import { join } from 'node:path';
 import { createServer } from '@zkl/server';
 import { createServerIn } from '@zkl/server/testing';
 import { expect, it } from 'vitest';
-import { Cleanup, membersOf, temporaryFolder } from '../edge/support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { membersOf } from '../support/ports.js';
 
 const LAST_RELEASE = { peerVersions: { min: 1, max: 1 } };
 const OTHER_LIMITS = { limits: { valueBytesMax: 2_048 } };
@@ -10,7 +11,7 @@ const OTHER_LIMITS = { limits: { valueBytesMax: 2_048 } };
 it('a server with other limits does not slip in by a leader of the last release, which compares none', async () => {
   await using cleanup = new Cleanup();
   const members = await membersOf(3);
-  const folder = await temporaryFolder(cleanup);
+  const folder = await temporaryDirectory(cleanup);
   const optionsOf = (serverId: number) => ({
     serverId,
     members,

@@ -5,7 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { compareDigests } from '@zkl/cli/cluster';
 import { createClient, type Client, type ServerStatus } from '@zkl/client-sdk';
-import { membersOf, until } from '../edge/support.js';
+import { membersOf } from '../support/ports.js';
+import { until } from '../support/until.js';
 
 const SERVING_WITHIN_MS = 120_000;
 

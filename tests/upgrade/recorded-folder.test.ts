@@ -5,7 +5,8 @@ import { createClient, type Client } from '@zkl/client-sdk';
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import { describe, expect, it } from 'vitest';
 import { dump } from '../../packages/state-machine/src/testing/dump.js';
-import { Cleanup, startServer, temporaryFolder } from '../edge/support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { startServer } from '../support/cluster.js';
 
 const packages = fileURLToPath(new URL('../../packages/', import.meta.url));
 const releases = await readdir(join(packages, 'log-store/testdata/releases'));
@@ -31,9 +32,9 @@ async function read(client: Client, path: string, found: Map<string, unknown>): 
 describe.each(releases)('the data folder of a server of release %s', (release) => {
   it('serves what was written, when this release starts with it', async () => {
     await using cleanup = new Cleanup();
-    const dataFolder = await temporaryFolder(cleanup);
+    const dataFolder = await temporaryDirectory(cleanup);
     await cp(join(packages, 'log-store/testdata/releases', release, 'data'), dataFolder, { recursive: true });
-    const { server } = await startServer(cleanup, { clusterId: 'recorded', serverId: 1, dataFolder });
+    const { server } = await startServer(cleanup, { clusterId: 'recorded', serverId: 1, dataFolder }, 0);
     const client = createClient({ endpoints: [`127.0.0.1:${server.address.port}`] });
     cleanup.add(() => client.close());
     const found = new Map<string, unknown>();

@@ -3,7 +3,7 @@ import { createClient } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { openDataFolder } from '@zkl/log-store';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Cleanup, temporaryFolder } from '../edge/support.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import type { Sdk } from './clients.js';
 import type { ServerProgram } from './mixed-cluster.js';
 import { LastRelease, thisRelease } from './programs.js';
@@ -46,7 +46,7 @@ describe.skipIf(!hasLast)(`three servers of release ${LAST_RELEASE.name}${withou
 
   it('do not start with a folder that they would misread, and say why', async () => {
     await using cleanup = new Cleanup();
-    const folder = await temporaryFolder(cleanup);
+    const folder = await temporaryDirectory(cleanup);
     const store = await openDataFolder(folder, { clusterId: 'zkl', serverId: 1 });
     await store.open();
     await store.raiseFormat(2);

@@ -2,7 +2,7 @@ import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { vi } from 'vitest';
-import type { Cleanup } from '../../edge/support.js';
+import type { Cleanup } from '../../support/cleanup.js';
 import type { Network } from '../network.js';
 import { kill, PATIENTLY, run, start } from '../support.js';
 import { need, PATH } from './prepare.js';

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { Cleanup, temporaryFolder } from '../../edge/support.js';
+import { Cleanup, temporaryDirectory } from '../../support/cleanup.js';
 import { createNetwork } from '../network.js';
 import { childOf, imageSettings, PATIENTLY, ROOT, run, start } from '../support.js';
 import { need, PACKED, unpackDebian } from './prepare.js';
@@ -22,7 +22,7 @@ it('pack.sh takes the versions of the lock file, and no native code', () => {
 it('the image builds without a network, and serves as its user on a read-only root', async () => {
   need('buildah', 'bwrap');
   await using cleanup = new Cleanup();
-  const folder = await temporaryFolder(cleanup);
+  const folder = await temporaryDirectory(cleanup);
   const { enter } = await createNetwork(cleanup);
   const storage = ['--storage-driver=vfs', `--root=${folder}/storage`, `--runroot=${folder}/run`];
   const buildah = (...words: string[]) => run([...enter, 'buildah', ...storage, ...words]);

@@ -2,7 +2,7 @@
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { Cleanup, temporaryFolder } from '../../edge/support.js';
+import { Cleanup, temporaryDirectory } from '../../support/cleanup.js';
 import { createNetwork } from '../network.js';
 import { blocksOf, PATIENTLY, report, ROOT } from '../support.js';
 import { startControlPlane, type Shell } from './control-plane.js';
@@ -37,7 +37,7 @@ async function allHaveReloaded(what: string): Promise<void> {
 
 beforeAll(async () => {
   need('bwrap', 'curl');
-  folder = await temporaryFolder(cleanup);
+  folder = await temporaryDirectory(cleanup);
   cpSync(join(ROOT, 'deploy/kubernetes'), join(folder, 'deploy/kubernetes'), { recursive: true });
   const network = await createNetwork(cleanup);
   shell = await startControlPlane(cleanup, folder, network);

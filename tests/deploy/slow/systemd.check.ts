@@ -5,7 +5,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
-import { Cleanup, temporaryFolder } from '../../edge/support.js';
+import { Cleanup, temporaryDirectory } from '../../support/cleanup.js';
 import { createNetwork, type Host } from '../network.js';
 import { blocksOf, childOf, kill, PATIENTLY, report, ROOT, run, start } from '../support.js';
 import { need, PATH, unpackDebian } from './prepare.js';
@@ -56,7 +56,7 @@ function startOtherMembers(): void {
 
 beforeAll(async () => {
   need('systemd-nspawn', 'bwrap');
-  folder = await temporaryFolder(cleanup);
+  folder = await temporaryDirectory(cleanup);
   await run(['sh', '-c', makeSecrets], { cwd: folder, env: { PATH } });
   const network = await createNetwork(cleanup);
   hosts = [await network.addHost(), await network.addHost(), await network.addHost()];

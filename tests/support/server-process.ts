@@ -2,9 +2,10 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { createClient, type Client } from '@connectrpc/connect';
 import { createConnectTransport } from '@connectrpc/connect-node';
 import { RegisterService } from '@zkl/protocol';
-import { until, type Cleanup } from './support.js';
+import type { Cleanup } from './cleanup.js';
+import { until } from './until.js';
 
-/** Made before the tests (tests/build). */
+/** The `zkl-server` program, which tests/build bundles before the tests run. */
 export const NODE_ARGS = [process.env['ZKL_SERVER_PROGRAM']!];
 
 export interface LogLine {
@@ -13,7 +14,7 @@ export interface LogLine {
   readonly [field: string]: unknown;
 }
 
-/** A server as a process of its own, and what it said. */
+/** A child process, usually a server, with its captured output. */
 export class ServerProcess {
   readonly child: ChildProcess;
   readonly ended: Promise<number | null>;
@@ -33,15 +34,17 @@ export class ServerProcess {
   }
 
   lines(): LogLine[] {
+    // The text after the last newline is an incomplete line.
     return this.stdout
       .split('\n')
+      .slice(0, -1)
       .filter((line) => line.startsWith('{'))
       .map((line) => JSON.parse(line) as LogLine);
   }
 
   async event(name: string): Promise<LogLine> {
     try {
-      return await until(`the event ${name}`, () => this.lines().find(({ event }) => event === name), 30_000);
+      return await until(`the event ${name}`, () => this.lines().find(({ event }) => event === name));
     } catch (cause) {
       throw new Error(`There was no event ${name}. The server wrote:\n${this.stdout}${this.stderr}`, { cause });
     }

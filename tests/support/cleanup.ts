@@ -1,0 +1,28 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+/** Releases what a test has created (servers, directories, clients), in reverse order. */
+export class Cleanup implements AsyncDisposable {
+  readonly #steps: (() => unknown)[] = [];
+
+  add(step: () => unknown): void {
+    this.#steps.push(step);
+  }
+
+  /** Registers a resource for disposal, and returns it. */
+  use<T extends AsyncDisposable>(resource: T): T {
+    this.add(() => resource[Symbol.asyncDispose]());
+    return resource;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const step of this.#steps.splice(0).reverse()) await step();
+  }
+}
+
+export async function temporaryDirectory(cleanup: Cleanup): Promise<string> {
+  const directory = await mkdtemp(join(tmpdir(), 'zkl-test-'));
+  cleanup.add(() => rm(directory, { recursive: true, force: true }));
+  return directory;
+}

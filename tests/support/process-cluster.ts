@@ -1,0 +1,96 @@
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { createClient, type Client } from '@zkl/client-sdk';
+import { temporaryDirectory, type Cleanup } from './cleanup.js';
+import { membersOf } from './ports.js';
+import { zklServer, type ServerProcess } from './server-process.js';
+import { PATIENCE_MS, until } from './until.js';
+import { untilUp, type MemberState } from './up.js';
+
+type Addresses = Readonly<Record<string, string>>;
+
+/** The servers of one cluster, each a separate `zkl-server` process with its own data directory. */
+export class ProcessCluster {
+  readonly members: Addresses;
+  readonly #adminAddresses: Addresses;
+  readonly #cleanup: Cleanup;
+  readonly #directory: string;
+  readonly #running = new Map<number, ServerProcess>();
+
+  private constructor(cleanup: Cleanup, directory: string, members: Addresses, adminAddresses: Addresses) {
+    this.#cleanup = cleanup;
+    this.#directory = directory;
+    this.#adminAddresses = adminAddresses;
+    this.members = members;
+  }
+
+  /** Reserves ports and a directory, and starts no server. */
+  static async of(cleanup: Cleanup, size: number): Promise<ProcessCluster> {
+    return new ProcessCluster(cleanup, await temporaryDirectory(cleanup), await membersOf(size), await membersOf(size));
+  }
+
+  /** `flags` are added to those of every server. They may replace `--members`. */
+  start(id: number, ...flags: string[]): ServerProcess {
+    const members = Object.entries(this.members).map((member) => member.join('='));
+    const list = flags.includes('--members') ? [] : ['--members', members.join(',')];
+    const own = ['--server-id', `${id}`, '--data-folder', this.path(id), '--admin-address', this.#adminAddresses[id]!];
+    const server = zklServer(this.#cleanup, ...own, ...list, ...flags);
+    this.#running.set(id, server);
+    return server;
+  }
+
+  /** Starts these servers, and waits until they are up, as `up.ts` defines it. */
+  async serve(ids: readonly number[], ...flags: string[]): Promise<void> {
+    await Promise.all(ids.map((id) => this.start(id, ...flags).event('serving')));
+    await untilUp(() => Promise.all(ids.map((id) => this.#stateOf(id))));
+  }
+
+  /** Sends the signal to these servers, and waits until they have exited. */
+  async stop(ids: readonly number[], signal: 'SIGKILL' | 'SIGTERM' = 'SIGTERM'): Promise<void> {
+    const servers = ids.flatMap((id) => this.#running.get(id) ?? []);
+    for (const id of ids) this.#running.delete(id);
+    for (const server of servers) server.child.kill(signal);
+    for (const server of servers) await server.ended;
+  }
+
+  /** Kills these servers and deletes their data directories. */
+  async wipe(ids: readonly number[]): Promise<void> {
+    await this.stop(ids, 'SIGKILL');
+    for (const id of ids) await rm(this.path(id), { recursive: true, force: true });
+  }
+
+  /** Waits for a leader, and resolves with its id. */
+  untilLeader(): Promise<number> {
+    return until('a leader', async () => {
+      for (const id of this.#running.keys()) if (/^zkl_leading\S* 1$/m.test(await this.#metricsOf(id))) return id;
+      return undefined;
+    });
+  }
+
+  /** A client that is given the addresses of these servers. */
+  client(...ids: number[]): Client {
+    return this.#cleanup.use(createClient({ endpoints: ids.map((id) => this.members[id]!), timeoutMs: PATIENCE_MS }));
+  }
+
+  /** The data directory of a server. */
+  path(id: number): string {
+    return join(this.#directory, `${id}`);
+  }
+
+  async #metricsOf(id: number): Promise<string> {
+    return (await fetch(`http://${this.#adminAddresses[id]}/metrics`)).text();
+  }
+
+  async #stateOf(id: number): Promise<MemberState> {
+    const { ok } = await fetch(`http://${this.#adminAddresses[id]}/readyz`, { method: 'HEAD' });
+    const metrics = await this.#metricsOf(id);
+    const peers = [...metrics.matchAll(/^zkl_peer_connected\{peer="(\d+)".* (\d)$/gm)];
+    return {
+      id,
+      servesAndVotes: ok,
+      featureLevel: Number(/^zkl_level\{.* (\d+)$/m.exec(metrics)?.[1]),
+      enforcesPolicy: /^zkl_auth_policy_enforced\S* 1$/m.test(metrics),
+      peers: peers.map(([, peer, value]) => ({ id: Number(peer), connected: value === '1' })),
+    };
+  }
+}
