@@ -1,11 +1,11 @@
 import { Inject } from '@nestjs/common';
 import type { Client } from '@zkl/client-sdk';
 
-/** The token of the client. */
+/** The injection token of the zkl client. */
 export const ZKL_CLIENT = Symbol('ZKL_CLIENT');
 
 /**
- * Injects the client of the cluster.
+ * Injects the zkl client.
  *
  * @example
  * ```ts
@@ -19,17 +19,17 @@ export const ZKL_CLIENT = Symbol('ZKL_CLIENT');
  */
 export const InjectClient = (): ReturnType<typeof Inject> => Inject(ZKL_CLIENT);
 
-/** Where decorated objects have the client. */
+/** The property in which instances of decorated classes hold the client. */
 const client = Symbol('the client of @zkl/nestjs');
 
-/** Lets Nest give the client to all objects of a class, whatever their scope. */
+/** Makes Nest inject the client into every instance of a class, whatever its scope. */
 export function giveClient(prototype: object): void {
   if (client in prototype) return;
   Object.defineProperty(prototype, client, { value: undefined, writable: true });
   InjectClient()(prototype, client);
 }
 
-/** @throws when the object was not made by Nest. */
+/** Returns the injected client. @throws if Nest did not create the instance. */
 export function clientOf(instance: unknown, method: string): Client {
   const given = (instance as { readonly [client]?: Client } | undefined)?.[client];
   if (given === undefined) {

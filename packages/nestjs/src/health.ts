@@ -1,14 +1,15 @@
 import { isZklError, type Client } from '@zkl/client-sdk';
 
-/** What an indicator of `@nestjs/terminus` says. */
+/** The result format of a `@nestjs/terminus` health indicator. */
 export type ClusterHealthResult<K extends string> = Record<
   K,
   { readonly status: 'up' | 'down'; readonly [detail: string]: unknown }
 >;
 
 /**
- * Says whether a majority of the cluster answers, for `HealthCheckService` of `@nestjs/terminus`.
- * Take it for readiness: a restart of the application mends no cluster.
+ * A health indicator for `HealthCheckService` of `@nestjs/terminus`. It is up if a majority of the
+ * cluster responds. Use it for readiness and not for liveness, because restarting the application
+ * does not fix the cluster.
  */
 export class ClusterHealth {
   readonly #client: Client;
@@ -18,8 +19,8 @@ export class ClusterHealth {
   }
 
   /**
-   * @param key - The name in the result.
-   * @param options - `timeoutMs`: after so long it is down. Default: 1,000.
+   * @param key - The name of the indicator in the result.
+   * @param options - `timeoutMs`: how long to wait before reporting `down`. Default: 1,000.
    */
   async isHealthy<K extends string>(
     key: K,
@@ -27,7 +28,7 @@ export class ClusterHealth {
   ): Promise<ClusterHealthResult<K>> {
     const { timeoutMs = 1_000 } = options;
     try {
-      // A read that only a majority can answer.
+      // A linearizable read succeeds only if a majority responds.
       await this.#client.exists('/', { timeoutMs });
       return { [key]: { status: 'up' as const } } as ClusterHealthResult<K>;
     } catch (error) {

@@ -7,12 +7,15 @@ import { onAbort } from '@zkl/client-sdk/signals';
 import { LEADERSHIP } from './while-leading.js';
 import type { AnyMethod } from './wrap-method.js';
 
-/** After a method has failed, another instance leads for so long at least. */
+/**
+ * How long an instance stays out of the election after its method failed, so that another instance
+ * takes over.
+ */
 const PAUSE_MS = 1_000;
-/** So long the end of the application waits for methods that have to stop. */
+/** How long application shutdown waits for aborted methods to return. */
 const STOP_MS = 5_000;
 
-/** Calls the methods with `@WhileLeading`, from the start of the application to its end. */
+/** Runs the elections of all `@WhileLeading` methods, from application bootstrap to shutdown. */
 export class Leaderships implements OnApplicationBootstrap, OnModuleDestroy {
   readonly #client: Client;
   readonly #discovery: DiscoveryService;
@@ -63,7 +66,7 @@ export class Leaderships implements OnApplicationBootstrap, OnModuleDestroy {
     }
   }
 
-  /** Runs the method, and stays the leader when it has returned. */
+  /** Runs the method for one term, and keeps the leadership after the method has returned. */
   async #serve(term: Holding, run: (signal: AbortSignal) => unknown): Promise<void> {
     const controller = new AbortController();
     const leave = [term.signal, this.#stop.signal].map((signal) =>
@@ -73,7 +76,7 @@ export class Leaderships implements OnApplicationBootstrap, OnModuleDestroy {
       await run(controller.signal);
       await new Promise<void>((resolve) => void leave.push(onAbort(controller.signal, resolve)));
     } catch (error) {
-      // It was told to stop.
+      // An error after the abort is just the method's way of stopping.
       if (!controller.signal.aborted) throw error;
     } finally {
       for (const each of leave) each();

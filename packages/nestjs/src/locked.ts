@@ -6,13 +6,14 @@ import { wrapMethod } from './wrap-method.js';
 const held = new AsyncLocalStorage<Held>();
 
 /**
- * A method that runs on one instance at a time. The others wait, first come, first served.
+ * Runs the method under a distributed lock, so only one call runs at a time across all instances.
+ * Other calls wait in order of arrival. If the lock is lost during a call, the call rejects with
+ * `LOCK_LOST` after the method has finished; use {@link currentLock} to stop early.
  *
- * @param name - The name of the lock: `/locks/<name>` in the cluster. Or a function that makes it
- *   of the arguments, for a lock for each thing.
- * @param options - `timeoutMs` ends the wait, with the platform's `TimeoutError`.
- * @throws {@link ZklError} `LOCK_LOST` from the method, once it has ended, when the lock was lost
- *   meanwhile. Let it look at {@link currentLock}.
+ * @param name - The name of the lock, which is stored at `/locks/<name>`. Pass a function of the
+ *   method's arguments to use a separate lock per entity.
+ * @param options - `timeoutMs` limits the wait for the lock. On timeout the call rejects with a
+ *   `DOMException` named `TimeoutError`.
  *
  * @example
  * ```ts
@@ -43,8 +44,8 @@ export function Locked<A extends never[]>(
 }
 
 /**
- * What the method with {@link Locked} holds that called this: a `signal` that is aborted when the
- * lock is lost, and a fencing `token`. Undefined outside of such a method.
+ * Returns the lock that the enclosing {@link Locked} method holds: its fencing `token`, and a
+ * `signal` that is aborted if the lock is lost. Undefined outside such a method.
  */
 export function currentLock(): Held | undefined {
   return held.getStore();

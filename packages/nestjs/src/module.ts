@@ -6,7 +6,7 @@ import { ClusterHealth } from './health.js';
 import { Leaderships } from './leaderships.js';
 import { configurable, type ZklModuleOptions } from './options.js';
 
-/** Closes the client that the module has made. */
+/** Closes the client at shutdown, if the module created it. */
 class OwnClient implements OnApplicationShutdown {
   readonly #client: Client | undefined;
 
@@ -20,7 +20,7 @@ class OwnClient implements OnApplicationShutdown {
 }
 
 /**
- * The client of a zkl cluster for a whole application. Import it once, in the root module.
+ * Provides a zkl client to the whole application. Import it once, in the root module.
  *
  * @example
  * ```ts

@@ -4,16 +4,16 @@ import { clientOf } from './client.js';
 import { wrapMethod, type AnyMethod } from './wrap-method.js';
 
 /**
- * A job that is started on all instances at about the same time runs on one of them. For methods
- * with `@Cron` or `@Interval`. On the others the method resolves with undefined.
+ * Runs a `@Cron` or `@Interval` method on only one of the instances that call it at about the same
+ * time. On the other instances the call resolves with undefined.
  *
- * If the instance dies, or the method fails, nobody else runs it until the next time.
+ * If the method fails or its instance dies, no other instance runs the job until the next scheduled
+ * time. If the cluster does not respond in time, the call rejects with a {@link ZklError} and the
+ * method does not run.
  *
  * @param name - The name of the job, without a slash.
- * @param options - `quietMs`: for how long after a run no other one begins. Take about half of the
- *   time between two runs.
- * @throws {@link ZklError} from the method, when the cluster did not answer in time. Then it did
- *   not run.
+ * @param options - `quietMs`: how long other runs are skipped after a run has started. Use about
+ *   half the interval between runs.
  *
  * @example
  * ```ts
@@ -31,7 +31,7 @@ import { wrapMethod, type AnyMethod } from './wrap-method.js';
 export function OnlyOne(name: string, options: OnlyOneOptions): MethodDecorator {
   return wrapMethod((method, called) => {
     const jobOf = (client: Client): AnyMethod => onlyOne(client, name, options, method);
-    // Options that make no sense are told when the class is defined.
+    // Validate the options now, so that mistakes are reported when the class is defined.
     jobOf({} as Client);
     const jobs = new WeakMap<Client, AnyMethod>();
     return function (this: unknown, ...args) {

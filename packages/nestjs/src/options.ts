@@ -2,12 +2,12 @@ import { ConfigurableModuleBuilder } from '@nestjs/common';
 import type { Client, NodeClientOptions } from '@zkl/client-sdk';
 
 /**
- * What the module is told: the options of `createClient`, such as `endpoints`, or a client that
- * there is already. That one is not closed with the application.
+ * The options of the module: either the options of `createClient`, such as `endpoints`, or an
+ * existing client. An existing client is not closed at application shutdown.
  */
 export type ZklModuleOptions = NodeClientOptions | { readonly client: Client };
 
-/** `forRoot`, `forRootAsync`, and the token of their options: as of every module of Nest. */
+/** Nest's standard `forRoot` and `forRootAsync`, and the injection token of their options. */
 export const configurable = new ConfigurableModuleBuilder<ZklModuleOptions>({ moduleName: 'Zkl' })
   .setClassMethodName('forRoot')
   .build();

@@ -1,17 +1,17 @@
 import { SetMetadata, type CustomDecorator } from '@nestjs/common';
 
-/** What {@link WhileLeading} notes at a method. */
+/** The metadata key under which {@link WhileLeading} stores the name of the election. */
 export const LEADERSHIP = 'zkl:leadership';
 
 /**
- * A method that is called on the one instance that leads, as soon as the application has started.
- * It gets an `AbortSignal`: when that is aborted, another instance may lead, and the method has to
- * stop. An instance that does not lead any more becomes a candidate again.
+ * Joins a leader election at application start, and calls the method on the elected instance. The
+ * method receives an `AbortSignal`. Once that is aborted, another instance may become the leader,
+ * and the method must stop. An instance that loses the leadership joins the election again.
  *
- * The instance leads until it is lost or shut down, also after the method has returned. If the
- * method throws, another instance leads.
+ * An instance stays the leader until its session expires or it shuts down, even after the method
+ * has returned. If the method throws, another instance takes over.
  *
- * @param name - What is led: `/leaders/<name>` in the cluster.
+ * @param name - The name of the election, which is stored at `/leaders/<name>`.
  *
  * @example
  * ```ts

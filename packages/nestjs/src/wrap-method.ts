@@ -1,13 +1,13 @@
 import 'reflect-metadata';
 import { giveClient } from './client.js';
 
-/** A method of any class. What it returns is a promise, or becomes one. */
+/** Any method. Its result is a promise, or is wrapped in one. */
 // eslint-disable-next-line @typescript-eslint/no-explicit-any -- Only `any` takes every method.
 export type AnyMethod = (...args: any[]) => unknown;
 
 /**
- * A decorator that puts another function in the place of a method. Decorators above and below it
- * keep what they noted at the method, such as `@Cron`.
+ * Builds a decorator that replaces a method with a wrapper. The method's metadata is copied to the
+ * wrapper, so decorators such as `@Cron` work in either order.
  */
 export function wrapMethod(wrap: (method: AnyMethod, name: string) => AnyMethod): MethodDecorator {
   return (prototype: object, key: string | symbol, descriptor: PropertyDescriptor): void => {

@@ -1,13 +1,12 @@
 /**
- * node-cron asks a run coordinator at each firing of a task with `distributed: true`. This one asks
- * a zkl cluster.
+ * A run coordinator for node-cron that is backed by a zkl cluster. node-cron consults the
+ * coordinator each time a task with `distributed: true` fires.
  *
- * Guarantees: each firing runs on one machine at most, also when servers die, connections break, or
- * the clocks of the machines are up to an hour apart.
+ * Guarantees: each firing runs on at most one machine, even if servers fail, connections break, or
+ * the machines' clocks differ by up to an hour.
  *
- * Not guaranteed: that each firing runs to its end. If the machine that was chosen dies, this
- * firing is lost, and the next one runs elsewhere. For work that must be done take `runOnce` of
- * @zkl/client-sdk.
+ * Not guaranteed: that each firing completes. If the chosen machine dies, that firing is lost, and
+ * the next one runs elsewhere. For work that must be done, use `runOnce` from @zkl/client-sdk.
  */
 import type { Client } from '@zkl/client-sdk';
 import { claim } from '@zkl/client-sdk/recipes/claim';
@@ -15,22 +14,22 @@ import type { RunCoordinator } from 'node-cron';
 
 /** Options of {@link zklCoordinator}. */
 export interface CoordinatorOptions {
-  /** The folder of what was claimed. Default: `/cron`. */
+  /** The parent znode of the claims. Default: `/cron`. */
   readonly path?: string | undefined;
   /**
-   * How late a job may begin, in milliseconds, while the cluster does not answer. After that no
-   * machine runs it. Default: that of the client, 10 seconds.
+   * How long the start of a job may be delayed while the cluster does not respond, in milliseconds.
+   * After that no machine runs it. Default: the client's `timeoutMs` (10 seconds).
    */
   readonly timeoutMs?: number | undefined;
 }
 
-/** So far may the clock of a machine be behind the others. */
+/** How long a claim is kept, which is the tolerated clock skew between machines. */
 const KEEP_MS = 3_600_000;
 
 /**
- * Makes a run coordinator for node-cron, from 4.4.1 on.
+ * Creates a run coordinator for node-cron 4.4.1 or later.
  *
- * @param client - Of your zkl cluster.
+ * @param client - A zkl client.
  *
  * @example
  * ```ts
@@ -46,13 +45,13 @@ const KEEP_MS = 3_600_000;
 export function zklCoordinator(client: Pick<Client, 'create'>, options: CoordinatorOptions = {}): RunCoordinator {
   const { path = '/cron', timeoutMs } = options;
   return {
-    // The key is the name of the task, a colon, and the planned time. There is no `onComplete`: if
-    // the key was given back, a machine whose clock is late would run the job again.
+    // The key is the task's name, a colon, and the scheduled time. There is deliberately no
+    // `onComplete`: if it released the key, a machine with a slow clock would run the job again.
     shouldRun: (key, ttlMs) => claim(client, `${path}/${nameOf(key)}`, { keepMs: Math.max(ttlMs, KEEP_MS), timeoutMs }),
   };
 }
 
-/** A key as the name of a znode: it may have a slash. */
+/** Escapes a key, which may contain slashes, for use as a znode name. */
 function nameOf(key: string): string {
   return encodeURIComponent(key).replaceAll('%3A', ':');
 }

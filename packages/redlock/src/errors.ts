@@ -1,25 +1,25 @@
 import type { Client } from '@zkl/client-sdk';
 
-/** What became of one try. As there is one cluster, one vote decides. */
+/** The result of one attempt. There is only one cluster, so a single vote decides. */
 export interface ExecutionStats {
   readonly membershipSize: number;
   readonly quorumSize: number;
   readonly votesFor: Set<Client>;
-  /** Why it failed: a {@link ResourceLockedError}, or the error of the client. */
+  /** Why the attempt failed: a {@link ResourceLockedError}, or an error of the client. */
   readonly votesAgainst: Map<Client, Error>;
 }
 
-/** What a call resolves with that was done. */
+/** The result of a successful call. */
 export interface ExecutionResult {
   readonly attempts: readonly Promise<ExecutionStats>[];
 }
 
-/** Somebody else has a resource, or the lock is no longer held. */
+/** Another client holds the resource, or the lock is no longer held. */
 export class ResourceLockedError extends Error {
   override readonly name = 'ResourceLockedError';
 }
 
-/** What every call rejects with that could not be done. The `cause` says why. */
+/** The error of every failed lock operation. Its `cause` gives the reason. */
 export class ExecutionError extends Error {
   override readonly name = 'ExecutionError';
   readonly attempts: readonly Promise<ExecutionStats>[];

@@ -1,25 +1,25 @@
 import { ExecutionError, ResourceLockedError } from './errors.js';
 import type { Lock } from './lock.js';
 
-/** The signal of `using`: aborted when the lock is lost, and then `error` says why. */
+/** The signal that `using` passes on. If the lock is lost, it is aborted and `error` is set. */
 export type RedlockAbortSignal = AbortSignal & { error?: Error };
 
-/** Between two tries to extend a lock, in milliseconds. */
+/** The delay between attempts to extend a lock, in milliseconds. */
 const PAUSE_MS = 50;
 
-/** A lock that is extended until it is released. Its signal is aborted when that fails for good. */
+/** Keeps extending a lock until it is released, and aborts its signal if the lock is lost. */
 export class KeptLock {
   readonly #controller = new AbortController();
   readonly #duration: number;
   readonly #leadMs: number;
   #lock: Lock;
   #next: NodeJS.Timeout | undefined;
-  /** Does not depend on the cluster, nor on a clock that somebody sets. */
+  /** Fires when the lock expires. A timer depends on neither the cluster nor the wall clock. */
   #end: NodeJS.Timeout | undefined;
   #extending: Promise<void> | undefined;
   #isReleased = false;
 
-  /** @param leadMs - How long before the end of each duration it is extended. */
+  /** @param leadMs - How long before its expiration the lock is extended. */
   constructor(lock: Lock, duration: number, leadMs: number) {
     this.#lock = lock;
     this.#duration = duration;
@@ -31,7 +31,7 @@ export class KeptLock {
     return this.#controller.signal;
   }
 
-  /** Waits for an extension under way, so that it does not overtake the release. */
+  /** Releases the lock, after waiting for any extension in flight so that the two cannot race. */
   async release(): Promise<void> {
     this.#isReleased = true;
     this.#stop();

@@ -1,40 +1,43 @@
 /**
- * Resources that one holder has for a time: the keys of a Redis lock as znodes.
+ * Time-limited leases on named resources: the equivalent of a Redis lock's keys, stored as znodes.
  *
- * Guarantees: all resources of a lease are taken in one transaction, or none is. Nobody else gets
- * one of them before its time has passed since it was taken or extended, also when its holder is
- * cut off. The token grows from each holder of a resource to the next.
+ * Guarantees: all resources of a lease are acquired in one transaction, or none is. No other client
+ * gets one of them until the duration has passed since it was acquired or extended, even if the
+ * holder is disconnected. The fencing token increases from each holder of a resource to the next.
  *
- * Each znode has a time to live, and its data begin with that time. The cluster removes it within a
- * second of its time, but it may take minutes after its servers were restarted. So those who wait
- * count as well, from when they first saw it.
+ * Each znode has a TTL, and its data starts with that duration. The cluster normally deletes the
+ * znode within a second of its expiry, but may take minutes after its servers were restarted.
+ * Waiters therefore also time the lease from when they first saw it, and delete it when it is
+ * overdue.
  */
 import { randomUUID } from 'node:crypto';
 import { isZklError, type Client, type Transaction } from '@zkl/client-sdk';
 import { joinSignals } from '@zkl/client-sdk/signals';
 
-/** The folder of all leases. It stays, so that taking one is a single write. */
+/**
+ * The parent znode of all leases. It is persistent, so that acquiring a lease is a single write.
+ */
 const FOLDER = '/redlock';
 const PREFIX = `${FOLDER}/lock-`;
-/** Resources that were found taken, of which is remembered since when. */
+/** The maximum number of resources for which a waiter remembers when it first saw them held. */
 const SEEN_MAX = 10_000;
 
-/** What a holder has. */
+/** A lease on a set of resources. */
 export interface Lease {
   readonly resources: readonly string[];
-  /** The zxid that took all of the resources. */
+  /** The fencing token: the zxid of the write that acquired the resources. */
   readonly token: bigint;
-  /** For how long, from each extension on. Undefined when another process took it. */
+  /** The duration, which restarts at each extension. Undefined if another process acquired it. */
   readonly durationMs: number | undefined;
 }
 
-/** One that was just taken or extended. */
+/** A lease that was just acquired or extended. */
 export interface FreshLease extends Lease {
-  /** When the cluster was asked for it, as from `Date.now()`: its time began then or later. */
+  /** The `Date.now()` at which the request was sent. The lease started no earlier than this. */
   readonly since: number;
 }
 
-/** Somebody else has a resource. */
+/** Another client holds a resource. */
 export class Taken extends Error {
   override readonly name = 'Taken';
 }
@@ -43,7 +46,9 @@ type LeaseClient = Pick<Client, 'create' | 'get' | 'transaction' | 'watch'>;
 
 export class Leases {
   readonly #client: LeaseClient;
-  /** The state in which a resource was found taken, and since when it is known here. */
+  /**
+   * For each resource that was found held: its mzxid, and when this client first saw that mzxid.
+   */
   readonly #seen = new Map<string, { readonly mzxid: bigint; readonly at: number }>();
 
   constructor(client: LeaseClient) {
@@ -51,9 +56,9 @@ export class Leases {
   }
 
   /**
-   * Takes resources, and waits for them if it has to.
+   * Acquires the resources, and waits for them if necessary.
    *
-   * @throws {@link Taken} when they were not free within `waitMs`; {@link ZklError}
+   * @throws {@link Taken} if they did not become free within `waitMs`; {@link ZklError}
    */
   async take(resources: readonly string[], durationMs: number, waitMs: number): Promise<FreshLease> {
     const paths = pathsOf(resources);
@@ -69,10 +74,10 @@ export class Leases {
   }
 
   /**
-   * Lets the time begin anew.
+   * Restarts the duration of a lease.
    *
-   * @param withinMs - How long the cluster may take.
-   * @throws {@link Taken} when it is no longer held; {@link ZklError}
+   * @param withinMs - The deadline of the request to the cluster.
+   * @throws {@link Taken} if the lease is no longer held; {@link ZklError}
    */
   async extend(lease: Lease, durationMs: number, withinMs: number): Promise<FreshLease> {
     const since = Date.now();
@@ -81,7 +86,7 @@ export class Leases {
     for (const path of pathsOf(resources)) transaction.when(path, { czxid: token });
     const data = dataOf(durationMs);
     for (const path of pathsOf(resources)) {
-      // Nothing can change the time to live of a znode.
+      // A znode's TTL cannot be changed, so a different duration requires recreating the znode.
       if (durationMs === lease.durationMs) transaction.set(path, data);
       else transaction.delete(path).create(path, data, { mode: 'ttl', ttlMs: durationMs });
     }
@@ -91,16 +96,16 @@ export class Leases {
   }
 
   /**
-   * Gives back what is still held.
+   * Releases those resources that are still held.
    *
-   * @returns How many of the resources that were.
+   * @returns The number of resources that were released.
    */
   async release({ resources, token }: Pick<Lease, 'resources' | 'token'>): Promise<number> {
     const released = pathsOf(resources).map((path) => this.#remove(path, { czxid: token }));
     return (await Promise.all(released)).filter((isReleased) => isReleased).length;
   }
 
-  /** `taken`: one of the paths that somebody else has. */
+  /** Makes one attempt to acquire. On failure, `taken` is a path that another client holds. */
   async #tryTake(paths: readonly string[], durationMs: number): Promise<{ token: bigint; taken: string | undefined }> {
     const data = dataOf(durationMs);
     const transaction = this.#client.transaction();
@@ -125,7 +130,7 @@ export class Leases {
     }
   }
 
-  /** Waits until a resource was given back, its time is over, or the wait is. */
+  /** Waits until the resource is released, its lease is overdue, or `waitMs` has passed. */
   async #untilFree(path: string, waitMs: number): Promise<void> {
     let node;
     try {
@@ -160,12 +165,15 @@ export class Leases {
   }
 }
 
-/** How long it is held, and something that no other try has. */
+/** The data of a lease's znodes: the duration, and a UUID that identifies this attempt. */
 function dataOf(durationMs: number): string {
   return `${durationMs} ${randomUUID()}`;
 }
 
-/** The znode of each resource, once. A resource may have any name, also one with a slash. */
+/**
+ * The znode paths of the resources, without duplicates. Names are escaped, so they may contain
+ * slashes.
+ */
 function pathsOf(resources: readonly string[]): string[] {
   return [...new Set(resources)].map((name) => PREFIX + encodeURIComponent(name));
 }

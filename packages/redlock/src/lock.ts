@@ -1,22 +1,23 @@
 import type { ExecutionResult, ExecutionStats } from './errors.js';
 
-/** What a lock needs of the `Redlock` that made it. */
+/** The methods that a lock needs from the `Redlock` that created it. */
 export interface LockOwner {
   release(lock: Lock): Promise<ExecutionResult>;
   extend(lock: Lock, duration: number): Promise<Lock>;
 }
 
-/** Resources that are held, until `expiration`. */
+/** A lock on a set of resources, which is valid until `expiration`. */
 export class Lock {
   readonly redlock: LockOwner;
   readonly resources: string[];
   /**
-   * The fencing token, a whole number as text. It grows from each holder of a resource to the next:
-   * let whatever the lock guards refuse one that is lower than the highest it has seen.
+   * The fencing token, as a decimal string. It increases from each holder of a resource to the
+   * next. The protected resource should reject a token that is lower than the highest one it has
+   * seen.
    */
   readonly value: string;
   readonly attempts: readonly Promise<ExecutionStats>[];
-  /** Until when it is held, as from `Date.now()`; 0 once it was released or extended. */
+  /** When the lock expires, comparable with `Date.now()`; 0 once it was released or extended. */
   expiration: number;
 
   constructor(
@@ -38,7 +39,8 @@ export class Lock {
   }
 
   /**
-   * Holds it for `duration` from now on. This lock is void then, and the new one takes its place.
+   * Extends the lock to `duration` milliseconds from now. Resolves with a new lock that replaces
+   * this one.
    */
   extend(duration: number): Promise<Lock> {
     return this.redlock.extend(this, duration);

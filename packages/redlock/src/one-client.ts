@@ -1,6 +1,8 @@
 import type { Client } from '@zkl/client-sdk';
 
-/** The one client of a lock, given alone or in a list, as redlock wants it. */
+/**
+ * Extracts the single zkl client. It may be passed alone, or in an array as redlock's API expects.
+ */
 export function oneClient(given: Client | Iterable<Client>): Client {
   const clients = typeof given === 'object' && Symbol.iterator in given ? [...given] : [given];
   const [client] = clients;

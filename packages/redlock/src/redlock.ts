@@ -11,19 +11,20 @@ interface Executed<T> extends ExecutionResult {
   readonly value: T;
 }
 
-/** As redlock says it: programs may look for it. */
+/** The exact text of redlock's error, because applications may match on it. */
 const NO_QUORUM = 'The operation was unable to achieve a quorum during its retry window.';
 
 type Routine<T> = (signal: RedlockAbortSignal) => Promise<T>;
 
 /**
- * The interface of redlock 5 on a zkl cluster.
+ * The API of redlock 5, backed by a zkl cluster.
  *
- * Guarantees: no two locks on a resource are held at the same time, each until its `expiration`,
- * also when servers die, or the holder is cut off.
+ * Guarantees: at most one lock on a resource is valid at any time, where a lock is valid until its
+ * `expiration`. This holds even if servers fail or the holder is disconnected.
  *
- * Not guaranteed: that a process stops at the `expiration` of its lock. After a long pause it may
- * not know yet that it is past it. Let whatever it writes to check `lock.value`, which grows.
+ * Not guaranteed: that a process stops working when its lock expires. After a long pause it may not
+ * know yet that the lock has expired. Resources that it writes to should check the fencing token
+ * `lock.value`.
  *
  * @example
  * ```ts
@@ -41,13 +42,13 @@ export class Redlock extends EventEmitter {
   readonly settings: Settings;
   readonly #client: Client;
   readonly #leases: Leases;
-  /** What is known of locks that were made here. */
+  /** The leases of the locks that this instance created. */
   readonly #leaseOf = new WeakMap<Lock, Lease>();
 
-  /** @param clients - One client, alone or in a list. It knows all servers of its cluster. */
+  /** @param clients - One zkl client, alone or in an array. It connects to all servers. */
   constructor(clients: Client | Iterable<Client>, settings: Partial<Settings> = {}) {
     super();
-    // Without a listener Node.js would throw what is only told here.
+    // Errors are emitted for information only. Without a listener, Node.js would throw them.
     this.on('error', () => undefined);
     this.#client = oneClient(clients);
     this.clients = new Set([this.#client]);
@@ -61,15 +62,16 @@ export class Redlock extends EventEmitter {
   }
 
   /**
-   * Takes all of the resources, or none.
+   * Acquires all of the resources, or none.
    *
-   * @param duration - For how long, in milliseconds. Then they are free, unless it is extended.
-   * @throws {@link ExecutionError} when somebody else has one of them for as long as the settings
-   *   wait, and when the cluster does not answer.
+   * @param duration - How long to hold them, in milliseconds. The lock then expires unless it was
+   *   extended.
+   * @throws {@link ExecutionError} if another client holds a resource for the whole retry period,
+   *   or if the cluster does not respond.
    */
   async acquire(resources: string[], duration: number, settings?: Partial<Settings>): Promise<Lock> {
     checkDuration(duration);
-    // The characters of a text would be taken for resources.
+    // A string is iterable, so each of its characters would be locked as a resource.
     if (!Array.isArray(resources))
       throw new Error(`The resources must be an array, such as [${JSON.stringify(resources)}].`);
     const used = withSettings(this.settings, settings);
@@ -78,9 +80,9 @@ export class Redlock extends EventEmitter {
   }
 
   /**
-   * Gives a lock back.
+   * Releases a lock.
    *
-   * @throws {@link ExecutionError} when it was not held any more, or not all of it.
+   * @throws {@link ExecutionError} if any of its resources was no longer held.
    */
   async release(lock: Lock, _settings?: Partial<Settings>): Promise<ExecutionResult> {
     lock.expiration = 0;
@@ -93,10 +95,11 @@ export class Redlock extends EventEmitter {
   }
 
   /**
-   * Holds a lock for `duration` from now on. The given one is void then.
+   * Extends a lock to `duration` milliseconds from now. Resolves with a new lock that replaces
+   * `existing`.
    *
-   * @throws {@link ExecutionError} when it is not held any more, or the cluster does not answer
-   *   before it expires.
+   * @throws {@link ExecutionError} if the lock is no longer held, or expires before the cluster
+   *   responds.
    */
   async extend(existing: Lock, duration: number, settings?: Partial<Settings>): Promise<Lock> {
     checkDuration(duration);
@@ -113,10 +116,10 @@ export class Redlock extends EventEmitter {
   }
 
   /**
-   * Calls a function while a lock is held, and extends the lock until the function has ended.
+   * Runs a function under a lock, and keeps extending the lock until the function has finished.
    *
-   * @param routine - Gets a signal that is aborted when the lock is lost: stop then.
-   * @returns What the function returns.
+   * @param routine - Receives a signal that is aborted if the lock is lost. It should stop then.
+   * @returns The result of the function.
    */
   using<T>(
     resources: string[],
@@ -157,7 +160,7 @@ export class Redlock extends EventEmitter {
     return lock;
   }
 
-  /** Does something on the cluster, and tells of it as redlock does. */
+  /** Runs an operation on the cluster, and reports its result in redlock's format. */
   async #execute<T>(run: () => Promise<T>): Promise<Executed<T>> {
     const stats = { membershipSize: 1, quorumSize: 1, votesFor: new Set<Client>(), votesAgainst: new Map() };
     const attempts = [Promise.resolve(stats)];

@@ -1,10 +1,10 @@
-/** What redlock can be told, with the same names and defaults. */
+/** The settings of redlock, with the same names and defaults. */
 export interface Settings {
-  /** How much of the duration is left for clocks that do not run alike. Default: 0.01. */
+  /** The fraction of the duration that is reserved for clock drift. Default: 0.01. */
   readonly driftFactor: number;
   /**
-   * With the two that follow: how long `acquire` waits for a resource that somebody else has, which
-   * is `retryCount * (retryDelay + retryJitter)`. -1: for ever. Default: 10.
+   * `acquire` waits up to `retryCount * (retryDelay + retryJitter)` milliseconds for a resource
+   * that another client holds. -1 waits indefinitely. Default: 10.
    */
   readonly retryCount: number;
   /** In milliseconds. Default: 200. */
@@ -12,8 +12,8 @@ export interface Settings {
   /** In milliseconds. Default: 100. */
   readonly retryJitter: number;
   /**
-   * `using` extends its lock when so many milliseconds are left at least; it does so earlier, at
-   * half of the duration. Default: 500.
+   * `using` extends its lock at the latest when this many milliseconds remain. If half the duration
+   * is more than that, it extends at half the duration. Default: 500.
    */
   readonly automaticExtensionThreshold: number;
 }
@@ -26,7 +26,7 @@ export const DEFAULTS: Settings = {
   automaticExtensionThreshold: 500,
 };
 
-/** `base`, with those of the given settings that are numbers. */
+/** Overrides `base` with those of the given settings that are numbers. */
 export function withSettings(base: Settings, given: Partial<Settings> | undefined): Settings {
   const numbers = Object.entries(given ?? {}).filter(([, value]) => typeof value === 'number');
   return { ...base, ...Object.fromEntries(numbers) };
@@ -38,8 +38,8 @@ export function waitMsOf({ retryCount, retryDelay, retryJitter }: Settings): num
 }
 
 /**
- * How much earlier than after its duration a lock is taken to be over: 2 ms are for rounding, as in
- * redlock.
+ * The safety margin that is subtracted from a lock's duration. As in redlock, it includes 2 ms for
+ * rounding.
  */
 export function driftOf(duration: number, { driftFactor }: Settings): number {
   return Math.round(driftFactor * duration) + 2;

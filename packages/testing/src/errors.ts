@@ -1,15 +1,15 @@
-/** What went wrong with a test cluster: with its use, or with waiting for it. */
+/** The error codes of a test cluster. */
 export type TestClusterErrorCode =
-  /** The option or argument is not allowed: nothing was done. */
+  /** An option or argument is invalid. Nothing was done. */
   | 'BAD_ARGUMENTS'
-  /** The server is not in the state that this needs: nothing was done. */
+  /** The server is not in the state that the call requires. Nothing was done. */
   | 'WRONG_STATE'
-  /** What was waited for did not come in time. */
+  /** The awaited condition was not reached in time. */
   | 'DEADLINE_EXCEEDED'
-  /** A server ended by itself; `cause` says why. */
+  /** A server stopped unexpectedly; `cause` gives the reason. */
   | 'SERVER_FAILED';
 
-/** An error of a test cluster; those of its clients are ZklErrors. */
+/** An error of the test cluster itself. Its clients throw `ZklError`. */
 export class TestClusterError extends Error {
   override readonly name = 'TestClusterError';
   readonly code: TestClusterErrorCode;

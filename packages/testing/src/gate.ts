@@ -1,18 +1,18 @@
-/** One step that waits for its time. */
+/** A delivery that waits until it is due. */
 interface Waiting {
   readonly step: () => void;
   readonly dueMs: number;
 }
 
 /**
- * The longest time that a timer can wait, in milliseconds: one that is asked for more ends at once.
- * What takes longer, such as `Infinity`, never comes.
+ * The longest delay that `setTimeout` supports, in milliseconds; a longer one fires immediately.
+ * This package treats longer delays, such as `Infinity`, as "never".
  */
 export const TIMER_MS_MAX: number = 2 ** 31 - 1;
 
 /**
- * One way between two parties: open, or holding what goes through it, in order, until it is open
- * again.
+ * One direction of the network path between two parties. While the gate is closed it holds
+ * deliveries back, and it releases them in order when it opens again.
  */
 export class Gate {
   #open = true;
@@ -25,32 +25,32 @@ export class Gate {
     return this.#open;
   }
 
-  /** Runs `step` after everything that went in before it; never in the caller's own turn. */
+  /** Runs `step` after all earlier steps, and always in a later event loop iteration. */
   pass(step: () => void): void {
     this.#lastDueMs = Math.max(this.#lastDueMs, performance.now() + this.#delayMs);
     this.#waiting.push({ step, dueMs: this.#delayMs === 0 && this.#waiting.length === 0 ? 0 : this.#lastDueMs });
     this.#schedule();
   }
 
-  /** Nothing passes from now on. What is on its way stays. */
+  /** Stops all deliveries. Queued ones are kept. */
   close(): void {
     this.#open = false;
   }
 
-  /** Lets everything pass that waits, and what comes. */
+  /** Delivers what is queued, and lets later deliveries through. */
   open(): void {
     this.#open = true;
     this.#schedule();
   }
 
   /**
-   * Everything that goes in takes this long from now on, in milliseconds. 0: until the next turn.
+   * Sets the latency of later deliveries, in milliseconds. 0 means the next event loop iteration.
    */
   delay(delayMs: number): void {
     this.#delayMs = delayMs;
   }
 
-  /** Forgets what waits. */
+  /** Drops the queued deliveries. */
   clear(): void {
     this.#unschedule();
     this.#waiting = [];
@@ -67,7 +67,7 @@ export class Gate {
   }
 
   #unschedule(): void {
-    // Each of the two takes the other's handle for nothing.
+    // The handle is a timeout or an immediate. Each function ignores the other kind.
     clearTimeout(this.#timer as NodeJS.Timeout | undefined);
     clearImmediate(this.#timer as NodeJS.Immediate | undefined);
     this.#timer = undefined;

@@ -1,10 +1,10 @@
 import { Gate } from './gate.js';
 import { MemorySocket } from './memory-socket.js';
 
-/** Who has an end of a connection: a server by its id, or 0 for every client. */
+/** The owner of one end of a connection: a server id, or 0 for any client. */
 export type Party = number;
 
-/** The clients, all of them. */
+/** The party that stands for all clients. */
 export const CLIENTS: Party = 0;
 
 interface Listener {
@@ -13,21 +13,21 @@ interface Listener {
 }
 
 /**
- * A network in memory: addresses that parties listen on, and for each ordered pair of parties a
- * gate, by which they are cut off from each other or slowed down. Connections last while a gate is
- * closed, as they do when packets are lost; new ones wait.
+ * An in-memory network. Parties listen on addresses, and each ordered pair of parties has a gate
+ * that can block or delay its traffic. A closed gate behaves like packet loss: existing connections
+ * stay open, and new connections wait.
  */
 export class MemoryNetwork {
   readonly #listeners = new Map<string, Listener>();
   readonly #gates = new Map<string, Gate>();
   readonly #sockets = new Map<Party, Set<MemorySocket>>();
-  /** Parties stay with their addresses, listening or not. */
+  /** The owner of each address, which is remembered after the owner stops listening. */
   readonly #parties = new Map<string, Party>();
   readonly #frozen = new Set<Party>();
   #isCut: (from: Party, to: Party) => boolean = () => false;
   #ports = 40_000;
 
-  /** Listens; the returned function ends that. One listener an address. */
+  /** Listens on an address, which must be free. Returns a function that stops listening. */
   listen(address: string, party: Party, onConnection: (socket: MemorySocket) => void): () => void {
     if (this.#listeners.has(address)) {
       throw Object.assign(new Error(`listen EADDRINUSE: ${address}`), { code: 'EADDRINUSE', syscall: 'listen' });
@@ -57,7 +57,7 @@ export class MemoryNetwork {
     return socket;
   }
 
-  /** The way from one party to another. */
+  /** The gate for traffic from one party to another. */
   gate(from: Party, to: Party): Gate {
     const key = `${from} ${to}`;
     let gate = this.#gates.get(key);
@@ -68,33 +68,33 @@ export class MemoryNetwork {
     return gate;
   }
 
-  /** A party stands still: nothing reaches it, and nothing leaves it. */
+  /** Blocks all traffic to and from a party. */
   freeze(party: Party): void {
     this.#frozen.add(party);
     this.#settle();
   }
 
-  /** It goes on: what waited for it comes. */
+  /** Unblocks a frozen party, and delivers the traffic that was held back. */
   thaw(party: Party): void {
     this.#frozen.delete(party);
     this.#settle();
   }
 
   /**
-   * From now on nothing passes from the one to the other where `isCut` says so, and everything that
-   * waited elsewhere does.
+   * Blocks the directions for which `isCut` returns true, and unblocks all others, which delivers
+   * the traffic that they held back.
    */
   cut(isCut: (from: Party, to: Party) => boolean): void {
     this.#isCut = isCut;
     this.#settle();
   }
 
-  /** Ends all connections of a party at once, as when its process is killed. */
+  /** Resets all connections of a party, as happens when its process is killed. */
   reset(party: Party): void {
     for (const socket of this.#sockets.get(party) ?? []) socket.reset();
   }
 
-  /** Ends everything, and tells nobody. */
+  /** Shuts the network down without delivering any further traffic. */
   close(): void {
     this.#listeners.clear();
     for (const gate of this.#gates.values()) {
@@ -121,7 +121,7 @@ export class MemoryNetwork {
     const listener = this.#listeners.get(address);
     if (listener === undefined) {
       const error = new Error(`connect ECONNREFUSED ${address}`);
-      // The refusal has to come back too.
+      // The refusal travels back through the network, so it can be delayed or blocked too.
       back.pass(() => socket.destroy(Object.assign(error, { code: 'ECONNREFUSED', syscall: 'connect' })));
       return;
     }

@@ -1,7 +1,7 @@
 import { Duplex } from 'node:stream';
 import type { Gate } from './gate.js';
 
-/** What a socket says of its ends. */
+/** The local and remote addresses of a socket. */
 export interface SocketEnds {
   readonly localAddress: string;
   readonly localPort: number;
@@ -12,9 +12,9 @@ export interface SocketEnds {
 type WriteDone = (error?: Error | null) => void;
 
 /**
- * One end of a connection in memory: what node:http, node:http2 and the links between servers use
- * of a net.Socket. Bytes go to the other end through a gate, in order, in a later turn, and are
- * copied; an end that does not read holds the other one up.
+ * One end of an in-memory connection. It implements the part of net.Socket that node:http,
+ * node:http2 and peer connections use. Bytes are copied and delivered through a gate, in order and
+ * asynchronously. An end that does not read applies back-pressure to the writer.
  */
 export class MemorySocket extends Duplex {
   readonly localAddress: string;
@@ -23,7 +23,7 @@ export class MemorySocket extends Duplex {
   readonly remotePort: number;
   bytesRead = 0;
   bytesWritten = 0;
-  /** Until the other end has accepted; what is written waits. */
+  /** True until the other end has accepted the connection. Writes are queued meanwhile. */
   connecting: boolean;
   readonly #out: Gate;
   #other: MemorySocket | undefined;
@@ -32,7 +32,7 @@ export class MemorySocket extends Duplex {
   #isReset = false;
   #closesAtEnd = false;
 
-  /** `out`: the way of what this end writes. */
+  /** @param out - The gate that this end's writes pass through. */
   constructor(ends: SocketEnds, out: Gate, connecting: boolean) {
     super({ allowHalfOpen: false });
     this.localAddress = ends.localAddress;
@@ -43,7 +43,7 @@ export class MemorySocket extends Duplex {
     this.#out = out;
   }
 
-  /** Both ends know each other: what was written goes out. */
+  /** Links this end to the other end, and sends the writes that were queued while connecting. */
   join(other: MemorySocket): void {
     this.#other = other;
     if (!this.connecting) return;
@@ -56,8 +56,7 @@ export class MemorySocket extends Duplex {
   }
 
   /**
-   * Ends it as the system does for a process that is killed: this end just goes, the other end
-   * hears of a reset.
+   * Closes the socket as the OS does for a killed process: the other end gets a connection reset.
    */
   reset(): void {
     this.#isReset = true;
@@ -65,10 +64,9 @@ export class MemorySocket extends Duplex {
   }
 
   /**
-   * From now on the end of the other's bytes is the end of this connection, and no `end` is heard.
-   * node:http2's wrapper of a stream that is no net.Socket ends its own side at an `end`, and dies
-   * of an assertion (ERR_INTERNAL_ASSERTION, the whole process) when the session writes before that
-   * is through.
+   * Makes the socket close at end of input instead of emitting `end`. On `end`, the wrapper that
+   * node:http2 puts around streams other than net.Socket starts closing its own side, and it
+   * crashes the process with ERR_INTERNAL_ASSERTION if the session writes before that has finished.
    */
   closeAtEnd(): this {
     this.#closesAtEnd = true;
@@ -105,7 +103,7 @@ export class MemorySocket extends Duplex {
     return { address: this.localAddress, family: 'IPv4', port: this.localPort };
   }
 
-  /** Ends it once everything is written. */
+  /** Closes the socket once all data is written. */
   destroySoon(): void {
     if (this.writable) this.end();
     if (this.writableFinished) this.destroy();
@@ -119,7 +117,7 @@ export class MemorySocket extends Duplex {
   }
 
   override _write(chunk: Buffer, _encoding: BufferEncoding, done: WriteDone): void {
-    // The writer may use its buffer again as soon as this is done.
+    // Copy the bytes, because the writer may reuse its buffer once the write completes.
     const bytes = Buffer.from(chunk);
     this.bytesWritten += bytes.byteLength;
     this.#send((other) => other.#receive(bytes, done), done);
@@ -140,15 +138,15 @@ export class MemorySocket extends Duplex {
     const other = this.#other;
     const heldUp = this.#heldUp;
     this.#heldUp = undefined;
-    // A write of the other end that waited for this one to read goes nowhere.
+    // Complete any write of the other end that was waiting for this end to read.
     heldUp?.();
     if (other !== undefined) this.#farewell(other, this.#isReset || error !== null);
     done(error);
   }
 
   /**
-   * What the other end hears of the end of this one: a reset, or, unless it had it before, the end
-   * of the bytes.
+   * Notifies the other end that this end was destroyed: with a reset, or with end of input unless
+   * that was already sent.
    */
   #farewell(other: MemorySocket, isReset: boolean): void {
     const wasEnded = this.writableFinished;

@@ -9,15 +9,15 @@ interface TlsFiles {
   readonly keyFile: string;
 }
 
-/** The certificates of one test cluster, in a temporary folder. */
+/** The certificates of one test cluster, in a temporary directory. */
 export interface TestCertificates {
   readonly server: TlsFiles;
-  /** It has the name `zkl:ops`. */
+  /** Issued for the name `zkl:ops`. */
   readonly client: TlsFiles;
   remove(): Promise<void>;
 }
 
-/** Makes an authority, one certificate for all these hosts, and one for clients. */
+/** Creates a CA, one server certificate for all `hosts`, and one client certificate. */
 export async function makeTestCertificates(hosts: readonly string[]): Promise<TestCertificates> {
   const folder = await mkdtemp(join(tmpdir(), 'zkl-test-tls-'));
   const remove = (): Promise<void> => rm(folder, { recursive: true, force: true });

@@ -1,8 +1,8 @@
 import { systemClock, type Clock } from '@zkl/consensus';
 
 /**
- * The machine's clock, for one server, that can stand still: what a frozen process sees of time
- * when it goes on.
+ * The system clock for one server, with timers that can be paused. Time keeps passing during a
+ * pause, as it does for a suspended process.
  */
 export class TestClock implements Clock {
   #paused = false;
@@ -17,7 +17,7 @@ export class TestClock implements Clock {
   }
 
   every(periodMs: number, callback: () => void): () => void {
-    // A frozen process misses its ticks: they do not come later.
+    // A suspended process misses its ticks; they are not made up later.
     return systemClock.every(periodMs, () => {
       if (!this.#paused) callback();
     });

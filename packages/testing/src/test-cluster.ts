@@ -1,3 +1,10 @@
+/**
+ * A real zkl cluster for application tests, without ports, files or child processes. The servers
+ * run the production code in the test's own process, on an in-memory network (`memory-network.ts`)
+ * and in-memory disks (`test-disk.ts`), so a test can kill servers, partition the network and break
+ * disks with one call.
+ */
+
 import { createClient, type Client, type NodeClientOptions, type TlsOptions } from '@zkl/client-sdk';
 import type { ServerId } from '@zkl/consensus';
 import type { CreateServerOptions } from '@zkl/server';
@@ -11,35 +18,34 @@ import { waitUntil } from './wait-until.js';
 export interface TestClusterOptions {
   /** The number of servers, 1 to 9. Default: 3. */
   readonly servers?: number | undefined;
-  /** How long the methods of the cluster wait, in milliseconds. Default: 10,000. */
+  /** The timeout of the cluster's methods that wait, in milliseconds. Default: 10,000. */
   readonly timeoutMs?: number | undefined;
   /**
-   * Servers and clients speak TLS, with certificates in a temporary folder. Clients show one with
-   * the name `zkl:ops`. Default: false.
+   * Use TLS between all servers and clients, with certificates in a temporary directory. Clients
+   * present a certificate with the name `zkl:ops`. Default: false.
    */
   readonly tls?: boolean | undefined;
   /**
-   * Options of the servers, except those that the cluster sets itself (ids, members, folders,
-   * ports). Timeouts are shorter than a server's own defaults.
+   * Options for all servers, except those that the cluster sets itself (ids, members, data
+   * directories, ports). The default timeouts are shorter than a standalone server's.
    */
   readonly server?: Omit<CreateServerOptions, 'serverId' | 'members' | 'dataFolder' | 'host' | 'port'> | undefined;
   /**
-   * What a server has around it beside disk, network and clock.
+   * Overrides of a server's dependencies other than disk, network and clock.
    *
-   * `ServerDependencies` of @zkl/server/testing, whose types need those of browsers.
+   * The result is a `ServerDependencies` from @zkl/server/testing. It is declared as `unknown`
+   * because that type needs the DOM type definitions.
    *
    * @internal
    */
   readonly surroundings?: ((id: ServerId) => unknown) | undefined;
 }
 
-/**
- * In one process nothing is far away: servers are noticed missing, and leaders found, within this.
- */
+/** Short timeouts for failure detection and elections, which suffice within one process. */
 const TIMING = { tickMs: 5, heartbeatMs: 20, electionTimeoutMs: 250 };
 /**
- * What a server sets aside for the changes that watches go back to: its default takes longer to
- * allocate than everything else takes to start.
+ * A smaller change history than the default, whose allocation would take longer than the rest of a
+ * server's start.
  */
 const LIMITS = { historyChangesMax: 10_000, historyBytesMax: 4 * 1024 * 1024 };
 const SERVERS_MAX = 9;
@@ -47,9 +53,9 @@ const SERVERS_MAX = 9;
 const hostOf = (id: ServerId): string => `server-${id}.test`;
 
 /**
- * Starts a cluster of real servers in this process: the code that `zkl-server` runs, on a network
- * and disks in memory. It needs no ports and no files, so tests that use it can run side by side.
- * Everything ends with the cluster.
+ * Starts a cluster of real servers in this process. They run the same code as `zkl-server`, on an
+ * in-memory network and in-memory disks. The cluster needs no ports and no files, so tests that use
+ * it can run in parallel. Disposing of the cluster stops its servers and closes its clients.
  *
  * ```ts
  * await using cluster = await startTestCluster({ servers: 3 });
@@ -59,8 +65,8 @@ const hostOf = (id: ServerId): string => `server-${id}.test`;
  * await client.set('/a', 'y');
  * ```
  *
- * @throws {@link TestClusterError} BAD_ARGUMENTS; DEADLINE_EXCEEDED when the cluster does not serve
- *   in time.
+ * @throws {@link TestClusterError} `BAD_ARGUMENTS`, or `DEADLINE_EXCEEDED` if the cluster is not
+ *   serving in time.
  */
 export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   const { servers = 3 } = options;
@@ -79,16 +85,16 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
   }
 }
 
-/** Made by {@link startTestCluster}. */
+/** An in-process cluster. Create it with {@link startTestCluster}. */
 export class TestCluster implements AsyncDisposable {
-  /** The servers in the order of their ids: 1, 2, 3, ... */
+  /** The servers, ordered by id: 1, 2, 3, ... */
   readonly servers: readonly TestServer[];
   readonly #network = new MemoryNetwork();
   readonly #clients = new Set<Client>();
   readonly #timeoutMs: number;
   readonly #certificates: TestCertificates | undefined;
 
-  /** Made by {@link startTestCluster}. */
+  /** Use {@link startTestCluster} instead of calling the constructor. */
   constructor(size: number, options: TestClusterOptions, certificates?: TestCertificates) {
     this.#certificates = certificates;
     this.#timeoutMs = options.timeoutMs ?? 10_000;
@@ -118,19 +124,25 @@ export class TestCluster implements AsyncDisposable {
     return this.servers.map(({ endpoint }) => endpoint);
   }
 
-  /** The files that its clients use; undefined without `tls`. `ca.key` stands beside `caFile`. */
+  /**
+   * The TLS files of the cluster's clients; undefined without the option `tls`. The CA's key is
+   * `ca.key`, in the same directory as `caFile`.
+   */
   get tls(): TlsOptions | undefined {
     return this.#certificates?.client;
   }
 
-  /** Starts every server that is down. Resolves when all running servers serve. */
+  /** Starts every server that is down. Resolves when all running servers are serving. */
   async start(): Promise<void> {
     const down = this.servers.filter(({ state }) => state === 'down');
     await Promise.all(down.map((server) => server.start()));
     await this.whenServing();
   }
 
-  /** Makes a client of all servers, or of those in `of`. It is closed with the cluster. */
+  /**
+   * Creates a client whose endpoints are all servers, or those listed in `of`. It is closed
+   * together with the cluster.
+   */
   client(
     options: Omit<NodeClientOptions, 'endpoints' | 'connect'> & { readonly of?: readonly ServerId[] } = {},
   ): Client {
@@ -147,9 +159,9 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /**
-   * Returns a server by its id.
+   * Returns the server with this id.
    *
-   * @throws {@link TestClusterError} BAD_ARGUMENTS when there is none.
+   * @throws {@link TestClusterError} `BAD_ARGUMENTS` if there is no such server.
    */
   server(id: ServerId): TestServer {
     const server = this.servers[id - 1];
@@ -157,10 +169,10 @@ export class TestCluster implements AsyncDisposable {
     return server;
   }
 
-  /** Resolves with the server that leads, as soon as there is one other than `except`. */
+  /** Waits for a leader other than the server `except`, and resolves with it. */
   leader(except?: ServerId): Promise<TestServer> {
     return waitUntil('a leader', this.#timeoutMs, () =>
-      // Of two that believe it, the later epoch is right.
+      // If two servers both believe that they are the leader, the one with the higher epoch is.
       this.servers
         .filter(({ isLeader, id }) => isLeader && id !== except)
         .sort((a, b) => (b.status?.epoch ?? 0) - (a.status?.epoch ?? 0))
@@ -169,8 +181,8 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /**
-   * Resolves when every running server serves, and counts for the next quorum. A server that was
-   * empty counts a moment after it serves.
+   * Resolves when every running server is serving and is a voter. A server that started with an
+   * empty disk becomes a voter shortly after it starts serving.
    */
   async whenServing(): Promise<void> {
     await waitUntil('all servers to serve', this.#timeoutMs, () => {
@@ -179,7 +191,7 @@ export class TestCluster implements AsyncDisposable {
     });
   }
 
-  /** Kills the leader. Resolves with the killed server when another one leads. */
+  /** Kills the leader. Resolves with the killed server once a new leader has been elected. */
   async killLeader(): Promise<TestServer> {
     const killed = await this.leader();
     await killed.kill();
@@ -187,7 +199,7 @@ export class TestCluster implements AsyncDisposable {
     return killed;
   }
 
-  /** Starts a server that is down, with what is on its disk. Resolves when it serves. */
+  /** Starts a server that is down, from the data on its disk. Resolves when it is serving. */
   async restart(id: ServerId): Promise<TestServer> {
     const server = this.server(id);
     await server.start();
@@ -196,9 +208,9 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /**
-   * Cuts the servers into groups that cannot reach one another. A server in no group is alone.
-   * Connections stay open, and what is sent waits, as when packets are lost. Clients reach all
-   * servers, or only those in `clients`.
+   * Partitions the servers into groups that cannot reach each other. A server that is in no group
+   * is isolated. As with packet loss, connections stay open and traffic is held back. Clients can
+   * reach all servers, or only those in `options.clients`.
    */
   partition(groups: readonly (readonly ServerId[])[], options: { readonly clients?: readonly ServerId[] } = {}): void {
     const groupOf = new Map(groups.flatMap((ids, group) => ids.map((id) => [this.server(id).id, group] as const)));
@@ -210,26 +222,26 @@ export class TestCluster implements AsyncDisposable {
     });
   }
 
-  /** Cuts one server off from the others. Clients still reach it. */
+  /** Partitions one server from the others. Clients can still reach it. */
   isolate(id: ServerId): void {
     this.partition([[id], this.servers.map((server) => server.id).filter((other) => other !== id)]);
   }
 
-  /** Ends all cuts. What waited arrives. */
+  /** Removes all partitions, and delivers the traffic that was held back. */
   heal(): void {
     this.#network.cut(() => false);
   }
 
   /**
-   * Delays everything that one server sends to another, in milliseconds. 0 stands for the clients.
+   * Sets the latency from one server to another, in milliseconds. The id 0 stands for all clients.
    */
   delay(from: ServerId, to: ServerId, delayMs: number): void {
     this.#network.gate(from, to).delay(delayMs);
   }
 
   /**
-   * Ends a session as if its client had been silent for its timeout. Its ephemeral znodes go, and
-   * its client hears of it.
+   * Expires a session as if it had timed out. Its ephemeral znodes are deleted, and its client is
+   * notified.
    */
   async expireSession(session: { readonly id: bigint }): Promise<void> {
     const leader = await this.leader();

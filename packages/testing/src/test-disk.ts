@@ -2,13 +2,15 @@ import { FileLogStore, MemoryDisk } from '@zkl/log-store';
 import { TIMER_MS_MAX } from './gate.js';
 
 /**
- * The disk of one server, in memory. It outlives the server: what was synced is there at the next
- * start, and nothing else.
+ * The in-memory disk of one server. It outlives the server, so synced data is available at the next
+ * start.
  */
 export class TestDisk {
-  /** How long each write and each sync takes, in milliseconds. `Infinity`: it never ends. */
+  /** The duration of each write and each sync, in milliseconds. With `Infinity` they hang. */
   delayMs = 0;
-  /** What the next writes and syncs fail with (`EIO`, `ENOSPC`), undefined for none. */
+  /**
+   * The error code (`EIO`, `ENOSPC`) with which writes and syncs fail; undefined if they succeed.
+   */
   failure: string | undefined;
   readonly #disk = new MemoryDisk({
     schedule: ({ kind }, run) => {
@@ -19,7 +21,7 @@ export class TestDisk {
     fault: ({ kind }) => (kind === 'write' || kind === 'sync' ? this.failure : undefined),
   });
 
-  /** The store of a server that starts. */
+  /** Opens the log store for a starting server. */
   open(): FileLogStore {
     return new FileLogStore({
       folder: 'data',
@@ -29,10 +31,7 @@ export class TestDisk {
     });
   }
 
-  /**
-   * The server is gone, and with it what was not synced: all of it, some of it or none, as luck has
-   * it.
-   */
+  /** Simulates a crash, which loses a random part of the unsynced data: all, some or none. */
   crash(): void {
     this.#disk.crash(Math.random);
   }

@@ -3,8 +3,8 @@ import type { TestCluster } from './test-cluster.js';
 import { waitUntil } from './wait-until.js';
 
 /**
- * For this package's tests: writes and reads until it is stopped. `stop` rejects when a call
- * failed, or read something else than was written.
+ * Generates writes and reads for this package's tests until it is stopped. `stop` rejects if a call
+ * failed, or if a read did not return the last write.
  */
 export async function load(client: Client): Promise<{ readonly stop: () => Promise<number> }> {
   let isOver = false;
@@ -20,7 +20,7 @@ export async function load(client: Client): Promise<{ readonly stop: () => Promi
     return count;
   };
   const workers = Promise.all(ids.map(worker));
-  // Told when it is stopped.
+  // `stop` reports the error.
   workers.catch(() => undefined);
   return {
     stop: async () => {
@@ -30,7 +30,7 @@ export async function load(client: Client): Promise<{ readonly stop: () => Promi
   };
 }
 
-/** Resolves when all servers have one state. */
+/** Resolves when all servers have the same state digest. */
 export async function whenEqual(cluster: TestCluster): Promise<void> {
   await waitUntil('equal digests', 10_000, () => {
     const [first, ...others] = cluster.servers.map(({ status }) => status);

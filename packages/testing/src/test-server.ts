@@ -9,16 +9,18 @@ import { TestClock } from './test-clock.js';
 import { TestDisk } from './test-disk.js';
 
 /**
- * - `running`.
- * - `paused`: it is frozen, like a process that was stopped or swapped out.
- * - `down`: it was killed or stopped, or has failed.
+ * The state of a test server.
+ *
+ * - `running`: started and not paused.
+ * - `paused`: frozen, like a process that was suspended or swapped out.
+ * - `down`: killed, stopped or failed.
  */
 export type TestServerState = 'running' | 'paused' | 'down';
 
-/** One server of a test cluster, with methods that disturb it. */
+/** One server of a test cluster, with methods that inject faults. */
 export class TestServer {
   readonly id: ServerId;
-  /** Its endpoint for clients. Only the network of this cluster knows the name. */
+  /** The server's endpoint. The host name resolves only in this cluster's in-memory network. */
   readonly endpoint: string;
   readonly #options: CreateServerOptions;
   readonly #network: MemoryNetwork;
@@ -28,7 +30,7 @@ export class TestServer {
   #server: ZklServer | undefined;
   #state: TestServerState = 'down';
 
-  /** Made by the cluster. */
+  /** Servers are created by their cluster. */
   constructor(
     id: ServerId,
     endpoint: string,
@@ -48,33 +50,33 @@ export class TestServer {
   }
 
   /**
-   * The server, as a program that embeds it has it.
+   * The embedded server, as `createServer` returns it.
    *
-   * @throws {@link TestClusterError} WRONG_STATE while it is down.
+   * @throws {@link TestClusterError} `WRONG_STATE` while the server is down.
    */
   get server(): ZklServer {
     if (this.#server === undefined) throw new TestClusterError('WRONG_STATE', `server ${this.id} is down`);
     return this.#server;
   }
 
-  /** Its status; undefined while it is down. */
+  /** The server's status; undefined while it is down. */
   get status(): ServerStatus | undefined {
     return this.#server?.status();
   }
 
-  /** True while it is part of a quorum and has caught up. */
+  /** True while the server is part of a quorum and has caught up with the leader. */
   get isServing(): boolean {
     return this.#state === 'running' && this.status?.serving === true;
   }
 
-  /** True while it leads a quorum. */
+  /** True while the server is the leader of a quorum. */
   get isLeader(): boolean {
     return this.isServing && this.status?.role === 'leading';
   }
 
   /**
-   * Starts it with what is on its disk. Resolves when it has read that; `TestCluster.whenServing`
-   * waits until it serves.
+   * Starts the server from the data on its disk, and resolves when that data is loaded. To wait
+   * until it is serving, use `TestCluster.whenServing`.
    */
   async start(): Promise<void> {
     if (this.#state !== 'down') throw new TestClusterError('WRONG_STATE', `server ${this.id} is already running`);
@@ -93,13 +95,13 @@ export class TestServer {
     this.#server = server;
     this.#state = 'running';
     void server.failed.then(() => this.#onGone(server));
-    // Who waits for it looks at its status.
+    // Callers poll the status instead of awaiting `ready`.
     server.ready.catch(() => undefined);
   }
 
   /**
-   * Ends it as `kill -9` does: it tells nobody, and what was not synced is lost. Resolves when
-   * nothing of it runs any more.
+   * Kills the server like `kill -9`: it notifies no peer or client, and may lose unsynced data.
+   * Resolves when the server has stopped completely.
    */
   async kill(): Promise<void> {
     const { server } = this;
@@ -111,7 +113,7 @@ export class TestServer {
     this.#disk.crash();
   }
 
-  /** Ends it as SIGTERM does: a leader hands over first. */
+  /** Stops the server gracefully, like SIGTERM: a leader hands over its leadership first. */
   async stop(): Promise<void> {
     const { server } = this;
     if (this.#state === 'paused') this.resume();
@@ -119,7 +121,7 @@ export class TestServer {
     this.#onGone(server);
   }
 
-  /** Freezes it as SIGSTOP does. Connections stay open. */
+  /** Suspends the server like SIGSTOP. Its connections stay open. */
   pause(): void {
     if (this.#state !== 'running') throw new TestClusterError('WRONG_STATE', `server ${this.id} is ${this.#state}`);
     this.#state = 'paused';
@@ -127,7 +129,7 @@ export class TestServer {
     this.#network.freeze(this.id);
   }
 
-  /** Continues it, as SIGCONT does. */
+  /** Resumes a paused server, like SIGCONT. */
   resume(): void {
     if (this.#state !== 'paused') throw new TestClusterError('WRONG_STATE', `server ${this.id} is ${this.#state}`);
     this.#state = 'running';
@@ -135,13 +137,14 @@ export class TestServer {
     this.#clock.resume();
   }
 
-  /** Makes every write and every sync take this long, in milliseconds. 0 ends that. */
+  /** Makes every disk write and sync take this long, in milliseconds. 0 restores normal speed. */
   slowDisk(delayMs: number): void {
     this.#disk.delayMs = delayMs;
   }
 
   /**
-   * Makes every write and every sync fail with this code (`EIO`, `ENOSPC`). `undefined` ends that.
+   * Makes every disk write and sync fail with this code (`EIO`, `ENOSPC`). `undefined` repairs the
+   * disk.
    */
   failDisk(code: string | undefined): void {
     this.#disk.failure = code;
@@ -160,7 +163,7 @@ export class TestServer {
   }
 }
 
-/** It has what the server uses of a socket, and not all that node:net has. */
+/** A MemorySocket implements only the part of net.Socket that the server uses, hence the cast. */
 function asSocket(socket: MemorySocket): Socket {
   return socket as unknown as Socket;
 }

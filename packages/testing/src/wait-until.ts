@@ -2,7 +2,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { TestClusterError } from './errors.js';
 
 /**
- * Waits until `condition` answers with something. Rejects with DEADLINE_EXCEEDED after `timeoutMs`.
+ * Polls `condition` until it returns a value other than undefined. Rejects with `DEADLINE_EXCEEDED`
+ * after `timeoutMs`.
  */
 export async function waitUntil<T>(what: string, timeoutMs: number, condition: () => T | undefined): Promise<T> {
   const deadlineMs = performance.now() + timeoutMs;

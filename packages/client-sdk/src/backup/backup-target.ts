@@ -1,4 +1,4 @@
-// Where a backup goes: a file, a folder in which it is named, or a stream.
+// The destinations of a backup: a file, a directory in which the file is named, or a stream.
 import { randomBytes } from 'node:crypto';
 import { mkdir, open, readdir, realpath, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join, sep } from 'node:path';
@@ -6,27 +6,27 @@ import { ZklError } from '../api/zkl-error.js';
 import { badArguments } from '../options/validate.js';
 import type { BackupFacts } from './download.js';
 
-/** What a `Writable` of Node.js has. */
+/** The part of a Node.js `Writable` that a backup needs. */
 export interface BackupStream {
   write(bytes: Uint8Array, done: (error?: Error | null) => void): unknown;
   on(event: 'error', listener: (error: Error) => void): unknown;
   off(event: 'error', listener: (error: Error) => void): unknown;
 }
 
-/** A backup that is whole. */
+/** A completed backup. */
 export interface SavedBackup extends BackupFacts {
   /** The file; undefined for a stream. */
   readonly path: string | undefined;
-  /** The older backups that `keep` has removed. */
+  /** The older backups that were deleted because of `keep`. */
   readonly removed: readonly string[];
 }
 
-/** Takes the bytes of one attempt, and keeps them if it succeeds. */
+/** Receives the bytes of one download attempt, and keeps them if the attempt succeeds. */
 export type Target = (
   attempt: (write: (bytes: Uint8Array) => Promise<void>) => Promise<BackupFacts>,
 ) => Promise<SavedBackup>;
 
-/** A `.part` that nobody has written to for so long is of a process that was killed. */
+/** A `.part` file that has not been written for this long was left behind by a killed process. */
 const ABANDONED_MS = 3_600_000;
 /** One large sync at the end would stall a server that shares the disk. */
 const SYNC_EVERY_BYTES = 2 << 20;
@@ -40,7 +40,7 @@ export function streamTarget(stream: BackupStream, signal: AbortSignal | undefin
         reject(new ZklError({ code: 'ABORTED', outcome: 'rejected', message: 'The backup was aborted' }));
       if (signal?.aborted === true) return onAbort();
       signal?.addEventListener('abort', onAbort, { once: true });
-      // A stream that fails emits the error after the callback, so the listener stays then.
+      // A failing stream emits 'error' after the write callback, so keep the listener in that case.
       stream.on('error', reject);
       stream.write(bytes, (error) => {
         signal?.removeEventListener('abort', onAbort);
@@ -60,7 +60,7 @@ export async function pathTarget(path: string, keep: number | undefined): Promis
       `The option keep needs a directory, but ${path} is not one`,
       'Add a trailing slash to have the directory created',
     );
-  // A rename would put a file in the place of a device, a pipe or a link.
+  // The final rename would replace a device or a pipe with a regular file.
   if (found?.isFile() === false)
     throw badArguments(`${path} is not a regular file`, 'Pass a file path, a directory path or a writable stream');
   const file = found === undefined ? path : await realpath(path);
@@ -70,11 +70,12 @@ export async function pathTarget(path: string, keep: number | undefined): Promis
 async function folderTarget(folder: string, keep: number | undefined): Promise<Target> {
   await mkdir(folder, { recursive: true, mode: 0o700 });
   return async (attempt) => {
-    // Only what was there before may go: else two saves at a time remove each other's file.
+    // Delete only files that existed before, or two concurrent saves would delete each other's
+    // file.
     const before = new Set(keep === undefined ? [] : await readdir(folder));
     const saved = await saveFile(join(folder, 'zkl'), attempt, (facts) => join(folder, nameOf(facts)));
     if (keep === undefined) return { ...saved, removed: [] };
-    // The new one stays, whatever the clock has said of the others.
+    // Always keep the new backup, even if clock skew gave other files later names.
     const alike = await filesLike(folder, prefixOf(saved), BACKUP_ENDING);
     const others = alike.filter((path) => path !== saved.path && before.has(basename(path)));
     const removed = others.sort().slice(0, Math.max(0, others.length - (keep - 1)));
@@ -83,7 +84,10 @@ async function folderTarget(folder: string, keep: number | undefined): Promise<T
   };
 }
 
-/** With the history in it, a cluster that has come back empty prunes none of the good backups. */
+/**
+ * The prefix includes the cluster UUID, so that backups of a cluster that has come back empty never
+ * push out the good backups of its old data.
+ */
 function prefixOf({ clusterId, history = '00000000' }: BackupFacts): string {
   return `zkl-${clusterId}-${history.slice(0, 8)}-`;
 }
@@ -93,13 +97,13 @@ function nameOf(facts: BackupFacts): string {
   return `${prefixOf(facts)}${time}-${facts.zxid.toString(16).padStart(16, '0')}.zklb`;
 }
 
-/** Only a whole and synced file gets its name. */
+/** Writes to a temporary file, and renames it only once it is complete and synced. */
 async function saveFile(
   stem: string,
   attempt: Parameters<Target>[0],
   pathOf: (facts: BackupFacts) => string,
 ): Promise<BackupFacts & { readonly path: string }> {
-  // Whoever may write to a folder need not be allowed to clean it.
+  // Ignore failures: a user may be allowed to write to the directory but not to clean it up.
   await removeAbandoned(stem).catch(() => undefined);
   const part = `${stem}.${randomBytes(6).toString('hex')}.part`;
   const file = await open(part, 'ax', 0o600);
@@ -142,7 +146,7 @@ async function syncFolder(folder: string): Promise<void> {
   if (process.platform === 'win32') return;
   await using handle = await open(folder, 'r');
   await handle.sync().catch((error: NodeJS.ErrnoException) => {
-    // Some network file systems cannot sync a folder.
+    // Some network file systems cannot sync a directory.
     if (error.code !== 'EINVAL' && error.code !== 'ENOTSUP') throw error;
   });
 }

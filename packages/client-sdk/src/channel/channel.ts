@@ -1,3 +1,10 @@
+/**
+ * The transport interface of the client. A channel carries requests and streams to one server, and
+ * reports every failure as a value that says whether the request may have reached the server.
+ * Retries and server selection are built on top of it, so they work the same over direct
+ * connections (`direct/`), HTTP/2 (`http2/`), `fetch` (`fetch/`) and the simulator's network.
+ */
+
 import type {
   DescMessage,
   DescMethodBiDiStreaming,
@@ -10,78 +17,95 @@ import type { ErrorDetail } from '@zkl/protocol/lean';
 /** A unary method of a generated service. */
 export type UnaryMethod<I extends DescMessage, O extends DescMessage> = DescMethodUnary<I, O>;
 
-/** What became of one request on one connection. */
+/** The result of one request on one connection. */
 export type UnaryResult<T> =
   | { readonly kind: 'answer'; readonly message: T }
-  /** The server said no. Without `detail` it was not zkl's own code that said it. */
+  /** The server returned an error. Without `detail`, the error did not come from zkl's own code. */
   | {
       readonly kind: 'refused';
-      /** Connect's name of the code: `not_found`, `unavailable`. */
+      /** The Connect status code, such as `not_found` or `unavailable`. */
       readonly code: string;
       readonly message: string;
       readonly detail: ErrorDetail | undefined;
     }
-  /** No answer will come. `sent` is false only when the server certainly did not act on the request. */
+  /**
+   * No response will arrive. `sent` is false only if the server certainly did not process the
+   * request.
+   */
   | { readonly kind: 'lost'; readonly sent: boolean; readonly reason: string; readonly cause: unknown }
-  /** An answer came that makes no sense: not zkl, damaged, or larger than allowed. */
+  /** The response is unusable: not from a zkl server, corrupt, or over the size limit. */
   | { readonly kind: 'garbled'; readonly reason: string; readonly cause: unknown };
 
-/** Why a request has no answer. */
+/** The ways in which a request can fail. */
 export type Failed = Exclude<UnaryResult<never>, { kind: 'answer' }>;
 export type Refusal = Extract<Failed, { kind: 'refused' }>;
 export type Garbled = Extract<Failed, { kind: 'garbled' }>;
 
-/** How a stream ended: as a request does, or the server does not know it. `lost` without a reason of its own is an ordinary end. */
+/**
+ * Why a stream closed: any failure of a request, or `unimplemented` if the server does not support
+ * the method. A normal close by the server is reported as `lost`.
+ */
 export type StreamEnd =
   | Failed
   /**
-   * `status`: of HTTP, where it was not said in the words of the protocol, and so perhaps by
-   * something that stands before the server.
+   * `status` is the HTTP status, if the response was a plain HTTP error and may therefore come from
+   * a proxy.
    */
   | { readonly kind: 'unimplemented'; readonly status?: number };
 
-/** Whom a stream tells what happens. Nothing is told before `openStream` has returned, and nothing after `onEnd`. */
+/**
+ * Receives the events of a stream. It is not called before `openStream` has returned, nor after
+ * `onEnd`.
+ */
 export interface StreamListener {
-  /** One whole message. The bytes are the listener's. */
+  /** Receives one complete message. The listener owns the bytes. */
   onMessage(message: Uint8Array): void;
-  /** There is room again after `send` answered false. */
+  /** The send buffer has space again after `send` returned false. */
   onDrain(): void;
   /** Called once, but not after `close`. */
   onEnd(end: StreamEnd): void;
 }
 
-/** A stream of messages in both directions. */
+/** A bidirectional stream of messages. */
 export interface ChannelStream {
-  /** Sends a message, whose bytes must not be changed after. False: enough is under way, wait for `onDrain`. Never refuses. */
+  /**
+   * Sends a message, whose bytes must not be modified afterwards. The message is always accepted;
+   * false means that the buffer is full, and the caller should wait for `onDrain`.
+   */
   send(message: Uint8Array): boolean;
   /**
-   * Says that no more messages are sent; answers still come. Absent where servers need not be told.
+   * Half-closes the stream: no more messages are sent, but responses still arrive. Absent for
+   * transports that do not need it.
    */
   end?(): void;
-  /** Runs it after everything that this turn of the event loop brings, once what arrived has been looked at. */
+  /**
+   * Runs the callback at the end of this event loop iteration, after pending input is processed.
+   */
   defer(callback: () => void): void;
-  /** Whether the stream keeps the process alive. Initially: yes. */
+  /** Sets whether the stream keeps the process alive. Initially it does. */
   keepAlive(on: boolean): void;
-  /** Ends the stream; nothing is told any more. Idempotent. */
+  /** Closes the stream. The listener is not called again. Idempotent. */
   close(): void;
 }
 
 /**
- * Gives up a request: its result is not reported any more, and the server is told, where the protocol can. True when the
- * request may have reached the server. Does nothing, and returns false, after the result was reported.
+ * Cancels a request: its result is not reported, and the server is notified if the protocol allows
+ * it. Returns true if the request may have reached the server. After the result has been reported,
+ * it does nothing and returns false.
  */
 export type CancelCall = () => boolean;
 
 /**
- * One connection to one server. Knows neither other servers nor retries. It connects when first used, and again when used
- * after the connection broke; it never fails by an exception, and reports every result exactly once.
+ * A connection to one server, with no retries and no knowledge of other servers. It connects on
+ * first use, and reconnects on the next use after a failure. It never throws, and reports every
+ * result exactly once.
  */
 export interface Channel {
   /**
-   * Sends a request. Results of different requests come in any order.
+   * Sends a request. Results of different requests may arrive in any order.
    *
-   * @param timeoutMs - Told to the server, so that it answers before rather than after: what stood in the way, say. Nothing happens
-   *   here when it has passed. Undefined: it is not told.
+   * @param timeoutMs - Sent to the server, so that it can respond with a specific error before the
+   *   deadline. The channel itself does not enforce it. If undefined, no timeout is sent.
    * @param onResult - Called once, never before `unary` has returned.
    */
   unary<I extends DescMessage, O extends DescMessage>(
@@ -90,14 +114,16 @@ export interface Channel {
     timeoutMs: number | undefined,
     onResult: (result: UnaryResult<MessageShape<O>>) => void,
   ): CancelCall;
-  /** Opens a stream in both directions. Absent where there is none: browsers cannot stream requests. */
+  /** Opens a bidirectional stream. Absent in browsers, which cannot stream requests. */
   openStream?(method: DescMethodBiDiStreaming, listener: StreamListener): ChannelStream;
   /**
-   * Sends one request that is answered by a stream of messages. Where it is absent, streams in both directions do what it would.
+   * Sends a request whose response is a stream of messages. If this method is absent, the client
+   * uses a bidirectional stream instead.
    *
-   * @param onMessage - The next message is read when what it returns has resolved: that is the back-pressure.
-   * @param onEnd - Called once, unless the call was given up before.
-   * @returns How to give it up.
+   * @param onMessage - The next message is read only after the returned promise has resolved, which
+   *   provides back-pressure.
+   * @param onEnd - Called once, unless the call was cancelled first.
+   * @returns A function that cancels the call.
    */
   serverStream?<I extends DescMessage, O extends DescMessage>(
     method: DescMethodServerStreaming<I, O>,
@@ -106,33 +132,43 @@ export interface Channel {
     onEnd: (end: StreamEnd) => void,
   ): () => void;
   /**
-   * Asks the connection itself for a sign of life. If none comes in time the connection is dead, and all its requests are lost.
-   * Does nothing while one is awaited, and where connections cannot be asked.
+   * Pings the server at the transport level. If no response arrives in time, the connection is
+   * closed and all its requests are reported as lost. Does nothing while a ping is pending, or if
+   * the transport has no pings.
    */
   probe(timeoutMs: number): void;
-  /** When the last sign of life came, whether it was asked for or not, on the clock of `performance.now()`; 0 for never. */
+  /**
+   * When the server was last known to be alive, by a ping response or other traffic, on the
+   * `performance.now()` clock; 0 if never.
+   */
   readonly aliveAtMs: number;
-  /** Ends the connection; requests under way are lost. Idempotent. */
+  /** Closes the connection. Requests in flight are reported as lost. Idempotent. */
   close(): void;
 }
 
-/** A channel that opens streams in both directions. */
+/** A channel that supports bidirectional streams. */
 export type StreamingChannel = Channel & Required<Pick<Channel, 'openStream'>>;
 
-/** Whether a channel opens streams in both directions. */
+/** Whether a channel supports bidirectional streams. */
 export function canStream(channel: Channel): channel is StreamingChannel {
   return channel.openStream !== undefined;
 }
 
-/** What a channel is made for. */
+/** The server that a channel connects to, and the channel's settings. */
 export interface ChannelTarget {
-  /** `http://host:port` or `https://host:port`, for browsers also with a path; without a slash at the end. */
+  /**
+   * `http://host:port` or `https://host:port`, without a trailing slash. In browsers it may have a
+   * path.
+   */
   readonly url: string;
-  /** The largest reply that is read, in bytes. */
+  /** The size limit for responses, in bytes. */
   readonly messageBytesMax: number;
-  /** Asked before each call: the token to show, or what the call ends with, unsent. */
+  /**
+   * Called before each call. Resolves with the bearer token to send, or with a failure that ends
+   * the call before it is sent.
+   */
   readonly token?: (() => Promise<string | Failed>) | undefined;
 }
 
-/** Makes channels: HTTP/2 in Node.js, fetch in browsers. Does not connect yet. */
+/** Creates a channel without connecting it yet. */
 export type OpenChannel = (target: ChannelTarget) => Channel;

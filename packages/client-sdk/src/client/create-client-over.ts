@@ -5,17 +5,17 @@ import { resolveOptions } from '../options/resolve-options.js';
 import type { Client } from '../api/client.js';
 import { ZklClient } from './zkl-client.js';
 
-/** Why a client with connections of another making cannot use `zkl+srv://`. */
+/** The reason why a client with a custom transport cannot use `zkl+srv://`. */
 export const NOT_ON_TCP = {
   reason: 'SRV records are only resolved for TCP connections that the client opens itself',
   hint: 'Resolve the servers yourself and pass them as endpoints',
 };
 
 /**
- * As `createClient`, over channels of another making.
+ * Like `createClient`, but with a custom channel implementation.
  *
- * @param bounds - What may wait in the client, where it is to be something else than usual.
- * @throws {@link BadArgumentsError} when the options are malformed.
+ * @param bounds - Overrides of the client's buffer limits.
+ * @throws {@link BadArgumentsError} if the options are malformed.
  */
 export function createClientOver(
   open: OpenChannel,

@@ -15,38 +15,47 @@ import {
   type ToldHistory,
 } from './told-history.js';
 
-/** How long a server may take to say what it serves, in milliseconds. */
+/** How long a server may take to report its cluster UUID, in milliseconds. */
 const ASK_TIMEOUT_MS = 2_000;
-/** How long an endpoint is left alone where other data were found, in milliseconds, while others are there: one that the cluster told, and one of the program's. */
+/**
+ * How long to avoid an endpoint that has a different cluster UUID, in milliseconds, while other
+ * endpoints are available. The first applies to discovered endpoints, the second to configured
+ * ones.
+ */
 const AVOID_TOLD_MS = 60_000;
 const AVOID_OWN_MS = 5_000;
 
-/** The client has gone on with other data than it knew. */
+/** The client has switched to a cluster with a different cluster UUID. */
 export interface HistoryChange {
   /**
-   * - `replaced`: by other data. Nothing that the client has read or written needs to be there, and
-   *   zxids begin anew.
-   * - `restored`: from a backup. What was written after the backup is gone, and zxids go on.
+   * - `replaced`: the data are unrelated to the old data. Anything that the client has read or
+   *   written may be missing, and zxids start over.
+   * - `restored`: the cluster was restored from a backup. Writes made after the backup are lost,
+   *   and zxids keep increasing.
    */
   readonly kind: 'replaced' | 'restored';
-  /** The ids of both histories, 32 hexadecimal digits; undefined where servers name none. */
+  /**
+   * The old and the new cluster UUID, as 32 hexadecimal digits. Undefined if the servers report
+   * none.
+   */
   readonly before: string | undefined;
   readonly now: string | undefined;
 }
 
 type Asked = UnaryResult<ListMembersResponse> | Failure;
 
-/** What came of asking one server to prove itself: undefined when it serves what the client knows. */
+/** The result of verifying a server. Undefined if it has the cluster UUID that the client knows. */
 export type ProofFailure = Failure | { readonly kind: 'other' } | undefined;
 
 /**
- * Which data a client works with, so that it never goes on with others while somebody serves those. Every answer is looked at; who names other data, or refuses
- * because of them, has all endpoints asked.
+ * Tracks the cluster UUID of the data that the client works with, so that the client never switches
+ * to other data while some server still has the known data. Every response is checked. If a server
+ * reports a different cluster UUID, or refuses a request because of one, all endpoints are queried.
  */
 export class Histories {
-  /** Called when other data have taken the place of those that were known, before anything is asked of them. */
+  /** Called when the client switches to a new cluster UUID, before any request is sent under it. */
   onChange: (change: HistoryChange) => void = () => undefined;
-  /** How often that was so. */
+  /** The number of such switches. */
   changes = 0;
   readonly #router: Router;
   #known: KnownHistory = NOTHING_KNOWN;
@@ -60,12 +69,12 @@ export class Histories {
     this.#router = router;
   }
 
-  /** The id that requests name; empty while none is known. */
+  /** The cluster UUID to send with requests; empty while it is unknown. */
   get id(): Uint8Array {
     return this.#known.history;
   }
 
-  /** Looks at an answer. False: it is of other data, and nothing of it may be learned. */
+  /** Checks a response. False means that it comes from other data and must be ignored. */
   admits(endpoint: Endpoint, told: ToldHistory): boolean {
     const isSame = isSameHistory(this.#known, told, endpoint.isTold ? endpoint.serverId : undefined);
     if (isSame === false) {
@@ -77,14 +86,16 @@ export class Histories {
     return true;
   }
 
-  /** Whether an endpoint is known to have the same data. If it is not, that is being found out. */
+  /**
+   * Whether an endpoint is known to have the client's cluster UUID. If not, starts verifying it.
+   */
   vouchesFor(endpoint: Endpoint): boolean {
     if (endpoint.isProven) return true;
     void this.prove(endpoint);
     return false;
   }
 
-  /** Asks a server at an address that only the cluster has told what it serves. */
+  /** Verifies the cluster UUID of a discovered endpoint. Concurrent calls share one request. */
   prove(endpoint: Endpoint): Promise<ProofFailure> {
     const running = this.#proofs.get(endpoint);
     if (running !== undefined) return running;
@@ -100,7 +111,10 @@ export class Histories {
     return proof;
   }
 
-  /** Finds out what is served where, after this server was found to have other data. Resolves when it is known whether to go on, and with what. */
+  /**
+   * Queries all endpoints after `suspect` reported a different cluster UUID. Resolves once the
+   * client has decided whether to stay, to switch, or to keep waiting.
+   */
   settle(suspect: Endpoint): Promise<void> {
     this.#suspects.add(suspect);
     this.#settling ??= this.#settle().finally(() => {
@@ -131,7 +145,9 @@ export class Histories {
     }
   }
 
-  /** What all of them serve. One that serves what is known is enough: the others are not waited for then. */
+  /**
+   * Asks each endpoint for its cluster UUID. Resolves early if one has the known UUID and a leader.
+   */
   #askAll(known: KnownHistory, endpoints: readonly Endpoint[]): Promise<ReadonlyMap<Endpoint, HistoryAnswer>> {
     const answers = new Map<Endpoint, HistoryAnswer>();
     return new Promise((resolve) => {
@@ -160,7 +176,10 @@ export class Histories {
     this.onChange({ kind, before, now: historyText(told.history) });
   }
 
-  /** Asks one server, once, what it serves and who the members are. It ends with the client. */
+  /**
+   * Asks one server for its cluster UUID and members, without retries. Closing the client cancels
+   * the request.
+   */
   ask(endpoint: Endpoint, timeoutMs = ASK_TIMEOUT_MS): Promise<Asked> {
     return new Promise((resolve) => {
       const end = (result: Asked): void => {

@@ -1,17 +1,22 @@
-/** What may wait in a client, at most, beside what its options say. Of each kind one alone always has room. */
+/**
+ * Buffer limits of a client that are not exposed as options. A single write or event is always
+ * accepted, even if it exceeds the limit.
+ */
 export interface ClientBounds {
   /**
-   * Bytes of writes that are sent on a session stream and not answered. Less than what a server reads
-   * ahead on a stream (4 MiB): a sign of life that is asked for after them is answered at once, however
-   * busy it is. And many clients that write at once leave their data with themselves, where no deadline
-   * makes it uncertain, rather than with a server that cannot take it all.
+   * The maximum bytes of unanswered writes on a session stream. This is less than the server's
+   * read-ahead per stream (4 MiB), so a ping that follows the writes is answered promptly even by a
+   * busy server. It also keeps the backlog of many busy clients on the clients, where a missed
+   * deadline has the outcome `rejected` and not `unknown`.
    */
   readonly streamBytesInFlightMax: number;
-  /** Bytes of events that wait for the consumer of a watch, before the server is told to stop. */
+  /** The maximum bytes of events buffered for a watch's consumer before the watch is paused. */
   readonly watchBytesMax: number;
 }
 
-/** Those of a client. Simulations draw others, so that little data meets them. */
+/**
+ * The default limits. Simulations use smaller ones, so that little data is enough to reach them.
+ */
 export const CLIENT_BOUNDS: ClientBounds = {
   streamBytesInFlightMax: 2_097_152,
   watchBytesMax: 16_777_216,

@@ -111,7 +111,7 @@ describe('a connection string', () => {
     ['zkl://user:secret@h1:7001', 'is not an endpoint'],
     ['zkl://h 1:7001', 'is not an endpoint'],
     ['zkl://h1:7001/app/', 'ends with /'],
-    ['zkl://h1:7001/app//x', 'empty name'],
+    ['zkl://h1:7001/app//x', 'empty segment'],
     ['zkl://h1:7001/?timeout=5', 'unknown option "timeout"'],
     ['zkl://h1:7001/?timeoutMs=5&timeoutMs=6', 'timeoutMs twice'],
     ['zkl://h1:7001/?timeoutMs=1e3', 'sets timeoutMs to "1e3"'],

@@ -1,21 +1,25 @@
 import { onAbort } from './on-abort.js';
 
-/** Timers know no longer time; a longer one is waited for in parts. */
+/** The longest delay that `setTimeout` supports. Longer timeouts use a chain of timers. */
 const TIMER_MS_MAX = 2_147_483_647;
 
-/** Browsers without it take what `using` is compiled to, which falls back to this symbol. */
+/**
+ * In browsers without `Symbol.dispose`, compiled `using` statements look for this registered
+ * symbol.
+ */
 const dispose: typeof Symbol.dispose = Symbol.dispose ?? (Symbol.for('Symbol.dispose') as typeof Symbol.dispose);
 
 /**
- * One signal out of several, and out of a timeout: aborted with the reason of the first that is, or
- * with a `TimeoutError`. In place of `AbortSignal.any`, which forgets timeouts on Node.js 20 and
- * may forget a signal whose controller was collected, and of `AbortSignal.timeout`.
+ * Combines several signals and a timeout into one signal. It is aborted with the reason of the
+ * first signal that is aborted, or with a `TimeoutError`. It replaces `AbortSignal.timeout` and
+ * `AbortSignal.any`; the latter loses timeouts on Node.js 20, and may lose a signal whose
+ * controller was garbage-collected.
  *
- * Release it when it is needed no more: with `using`, or by {@link JoinedSignal.release}. Until
- * then it keeps the process alive if it has a timeout. One that was aborted is released already.
+ * Release the result when you are done with it, with `using` or {@link JoinedSignal.release}. Until
+ * then its timeout keeps the process alive. An aborted signal is released automatically.
  *
- * @param signals - Those that are undefined are left out.
- * @param timeoutMs - Default, and for `Infinity`: none.
+ * @param signals - Undefined entries are ignored.
+ * @param timeoutMs - No timeout if omitted or `Infinity`.
  *
  * @example
  * ```ts
@@ -30,7 +34,7 @@ export function joinSignals(signals: Iterable<AbortSignal | undefined>, timeoutM
   return new JoinedSignal(signals, timeoutMs);
 }
 
-/** What {@link joinSignals} makes. */
+/** The result of {@link joinSignals}. */
 export class JoinedSignal implements Disposable {
   readonly #controller = new AbortController();
   readonly #leave: (() => void)[] = [];
@@ -50,8 +54,8 @@ export class JoinedSignal implements Disposable {
   }
 
   /**
-   * Lets go of the signals and of the timer. The signal is not aborted by this, and never will be.
-   * Idempotent.
+   * Detaches from the source signals and cancels the timer. This does not abort the signal, and
+   * nothing aborts it afterwards. Idempotent.
    */
   release(): void {
     for (const leave of this.#leave.splice(0)) leave();
@@ -71,7 +75,7 @@ function timeoutReason(): DOMException {
   return new DOMException('The operation was aborted due to timeout', 'TimeoutError');
 }
 
-/** Calls back after any time. Returns how to stop that. */
+/** Like `setTimeout`, but for a delay of any length. Returns a function that cancels it. */
 function after(ms: number, callback: () => void): () => void {
   let leftMs = ms;
   let timer: ReturnType<typeof setTimeout>;

@@ -1,4 +1,4 @@
-/** Those who wait for one signal, behind its one listener. */
+/** The callbacks that wait for one signal, and the single event listener that calls them. */
 interface Waiting {
   readonly callbacks: Set<() => void>;
   readonly listener: () => void;
@@ -7,11 +7,11 @@ interface Waiting {
 const waitingFor = new WeakMap<AbortSignal, Waiting>();
 
 /**
- * Calls back once when a signal is aborted, at once if it is already. However many wait for a
- * signal, it has one listener: a thousand of them cost, and make the runtime warn of a leak that is
- * none.
+ * Calls `callback` once when the signal is aborted, or immediately if it already is. All callbacks
+ * of a signal share one event listener, because thousands of listeners are slow and trigger a
+ * spurious leak warning.
  *
- * @returns How to wait no more. When nobody does the listener is gone.
+ * @returns A function that unsubscribes. The listener is removed with the last callback.
  */
 export function onAbort(signal: AbortSignal, callback: () => void): () => void {
   if (signal.aborted) {
@@ -19,7 +19,7 @@ export function onAbort(signal: AbortSignal, callback: () => void): () => void {
     return () => undefined;
   }
   const waiting = waitingFor.get(signal) ?? listenTo(signal);
-  // A function of its own for each call: the same callback may wait twice.
+  // Wrap the callback so that the same function can be registered twice.
   const own = (): void => callback();
   waiting.callbacks.add(own);
   return () => {
@@ -35,7 +35,7 @@ function listenTo(signal: AbortSignal): Waiting {
     waitingFor.delete(signal);
     const all = [...callbacks];
     for (const callback of all) {
-      // One that was told to wait no more by another is not called.
+      // Skip a callback that an earlier callback has unsubscribed.
       if (callbacks.delete(callback)) callAlone(callback);
     }
   };
@@ -46,8 +46,8 @@ function listenTo(signal: AbortSignal): Waiting {
 }
 
 /**
- * What one callback throws must not keep the others from being called: it is thrown by itself, as
- * for listeners of events.
+ * Rethrows a callback's exception asynchronously, as event listeners do, so that the remaining
+ * callbacks still run.
  */
 function callAlone(callback: () => void): void {
   try {

@@ -3,20 +3,20 @@ import { decodeText } from '../codec/data.js';
 import { makeError } from '../api/zkl-error.js';
 import { badArguments, show } from '../options/validate.js';
 
-/** How values of one type are stored in the data of a znode. */
+/** Converts between values of one type and the data of a znode. */
 export interface Codec<T> {
-  /** Makes data of a value. What it throws becomes `INVALID_VALUE`. */
+  /** Encodes a value. An exception is reported as `INVALID_VALUE`. */
   readonly encode: (value: T) => DataInput | Promise<DataInput>;
   /**
-   * Makes a value of data; null means that there is no data. What it throws becomes
+   * Decodes a znode's data, which is null if the znode has none. An exception is reported as
    * `INVALID_VALUE`.
    */
   readonly decode: (data: Uint8Array | null) => T | Promise<T>;
 }
 
 /**
- * A validator of the Standard Schema (https://standardschema.dev), version 1, such as those of Zod,
- * Valibot and ArkType.
+ * A validator that implements version 1 of Standard Schema (https://standardschema.dev), as the
+ * schemas of Zod, Valibot and ArkType do.
  */
 export interface StandardSchema<T = unknown> {
   readonly '~standard': {
@@ -30,18 +30,18 @@ export interface StandardSchema<T = unknown> {
 type StandardResult<T> =
   { readonly value: T; readonly issues?: undefined } | { readonly issues: readonly { readonly message: string }[] };
 
-/** Text as UTF-8. Null data is `''`. */
+/** Stores text as UTF-8. Null data is read as `''`. */
 export const textCodec: Codec<string> = { encode: (value) => value, decode: decodeText };
 
-/** Bytes as they are. Null data is an empty array. */
+/** Stores bytes unchanged. Null data is read as an empty array. */
 export const bytesCodec: Codec<Uint8Array> = { encode: (value) => value, decode: (data) => data ?? new Uint8Array(0) };
 
 /**
- * JSON in UTF-8.
+ * Stores values as JSON in UTF-8.
  *
- * @param schema - Checks values. A written value is stored as it was given. A read value is what
- *   the schema makes of it: defaults are filled in, text becomes a date. Default: nothing is
- *   checked.
+ * @param schema - Validates values on write and on read. A written value is stored as given. A read
+ *   returns the schema's output, with its defaults and transformations applied (such as a string to
+ *   a date). Default: no validation.
  */
 export function jsonCodec<T>(schema?: StandardSchema<T>): Codec<T> {
   const read = async (value: unknown): Promise<T> => {
@@ -61,7 +61,11 @@ export function jsonCodec<T>(schema?: StandardSchema<T>): Codec<T> {
   };
 }
 
-/** A codec, or the JSON codec of a schema. @throws {@link BadArgumentsError} when it is neither. */
+/**
+ * Returns a codec unchanged, and wraps a schema in a JSON codec.
+ *
+ * @throws {@link BadArgumentsError} if the argument is neither.
+ */
 export function toCodec<T>(given: Codec<T> | StandardSchema<T>): Codec<T> {
   // A schema may be a function.
   const { '~standard': standard, encode, decode } = Object(given) as Partial<Codec<T> & StandardSchema<T>>;
@@ -70,7 +74,7 @@ export function toCodec<T>(given: Codec<T> | StandardSchema<T>): Codec<T> {
   throw badArguments(`Invalid codec: ${show(given)}`, 'Pass a codec, such as jsonCodec(), or a schema');
 }
 
-/** Runs a step of a codec. @throws {@link ZklError} `INVALID_VALUE` */
+/** Runs a codec's `encode` or `decode`. @throws {@link ZklError} `INVALID_VALUE` if that throws. */
 export async function convert<R>(path: string, what: string, step: () => R | Promise<R>): Promise<R> {
   try {
     return await step();

@@ -9,7 +9,7 @@ import { flag } from '../options/validate.js';
 import { convert, type Codec } from './codec.js';
 import { TypedWatch, type TypedEvent } from './typed-watch.js';
 
-/** A value that was read. */
+/** The result of {@link TypedNode.get}. */
 export interface TypedValue<T> extends ReadResult {
   readonly value: T;
   readonly stat: Stat;
@@ -18,22 +18,22 @@ export interface TypedValue<T> extends ReadResult {
 /** Options of {@link TypedNode.update}. */
 export interface UpdateOptions extends CallOptions {
   /**
-   * Create the znode when there is none. `fn` is then called with undefined. Default: false, and
-   * the call rejects with `NO_NODE`.
+   * Create the znode if it does not exist; `fn` is then called with undefined. Default: false, in
+   * which case the call rejects with `NO_NODE`.
    */
   readonly create?: boolean | undefined;
 }
 
-/** What `update` resolves with. */
+/** The result of `update`. */
 export interface UpdateResult<T> extends WriteResult {
-  /** What was written. */
+  /** The value that was written. */
   readonly value: T;
   readonly stat: Stat;
 }
 
 /**
- * One znode whose data is a value of one type. A value or data that does not fit rejects with
- * `INVALID_VALUE`.
+ * A znode whose data is a typed value. If a value cannot be encoded or data cannot be decoded, the
+ * call rejects with `INVALID_VALUE`.
  *
  * @example
  * ```ts
@@ -54,7 +54,7 @@ export class TypedNode<T> {
   readonly #calls: ZnodeCalls;
   readonly #codec: Codec<T>;
 
-  /** Made by {@link Calls.node}. */
+  /** Use {@link Calls.node} instead of calling the constructor. */
   constructor(calls: ZnodeCalls, path: string, codec: Codec<T>) {
     this.path = path;
     this.#calls = calls;
@@ -78,11 +78,12 @@ export class TypedNode<T> {
   }
 
   /**
-   * Replaces the value by what `fn` makes of it. It reads, calls `fn`, and writes if nobody else
-   * wrote meanwhile; otherwise it begins again. So `fn` may be called several times, and should
-   * only compute. No update of others is lost.
+   * Replaces the value with the result of `fn`, using compare-and-set: it reads the value, calls
+   * `fn`, and writes only if the znode has not changed meanwhile. Otherwise it retries, so
+   * concurrent updates are never lost. `fn` may be called several times, and should have no side
+   * effects.
    *
-   * `timeoutMs` and `signal` apply to the whole loop.
+   * `timeoutMs` and `signal` apply to all attempts together.
    */
   async update(
     fn: (value: T, stat: Stat) => T | Promise<T>,
@@ -113,16 +114,17 @@ export class TypedNode<T> {
         return { value, stat, zxid, serverId, leaderId };
       } catch (error) {
         const isRaced = isZklError(error, 'BAD_VERSION') || (isCreated && isLostRace(error, before !== undefined));
-        // Not for ever, if others are always faster.
+        // Stop at the deadline, in case other writers keep winning the race.
         if (!isRaced || (endsAtMs !== undefined && performance.now() >= endsAtMs)) throw error;
       }
     }
   }
 
   /**
-   * Iterates the present value, then every change of it, in order; undefined while there is no such
-   * znode. Data that does not fit is reported by `error`, beside the last good value. It ends when
-   * the loop is left, by the signal, and with the client.
+   * Yields the current value and then every change, in order. The value is undefined while the
+   * znode does not exist. Data that cannot be decoded is reported in `error`, together with the
+   * last valid value. The watch stops when the loop is left, the signal is aborted, or the client
+   * is closed.
    */
   watch(options: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<TypedEvent<T>, void, undefined> {
     const watch = this.#calls.watch(this.path, { ...options, scope: 'node', data: true, snapshot: true });
@@ -147,7 +149,7 @@ export class TypedNode<T> {
   }
 }
 
-/** Somebody created it, or deleted it after it was read. */
+/** Whether another client created or deleted the znode after we read it. */
 function isLostRace(error: unknown, wasThere: boolean): boolean {
   return wasThere ? isZklError(error, 'NO_NODE') : isZklError(error, 'NODE_EXISTS');
 }

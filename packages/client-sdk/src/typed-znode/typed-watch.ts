@@ -1,21 +1,21 @@
 import { isZklError, type ZklError } from '../api/zkl-error.js';
 import type { Watch, WatchEvent } from '../api/watch.js';
 
-/** A value as a watch tells it. */
+/** An event of {@link TypedNode.watch}. */
 export interface TypedEvent<T> {
   /**
-   * Undefined when there is no such znode. When the data does not fit, the last good value since
-   * the znode was created, if there is one.
+   * Undefined if the znode does not exist. If the data cannot be decoded: the last valid value
+   * since the znode was created, if any.
    */
   readonly value: T | undefined;
   readonly zxid: bigint;
-  /** `INVALID_VALUE`: the data of the znode does not fit the type. */
+  /** `INVALID_VALUE`, if the znode's data cannot be decoded. */
   readonly error?: ZklError;
 }
 
 /**
- * The values of a znode as its watch tells them. An iterator by hand, and no generator: one of
- * those that waits for a value cannot be left before that comes.
+ * Decodes the events of a znode's watch into values. This is a hand-written iterator because
+ * `return()` on an async generator has to wait for a pending `next()`, which may never resolve.
  */
 export class TypedWatch<T> implements AsyncGenerator<TypedEvent<T>, void, undefined> {
   readonly #watch: Watch;
@@ -31,7 +31,7 @@ export class TypedWatch<T> implements AsyncGenerator<TypedEvent<T>, void, undefi
   }
 
   next(): Promise<IteratorResult<TypedEvent<T>, void>> {
-    // A value may take long to read: those after it wait.
+    // Decoding can be asynchronous, so chain the calls to keep the values in order.
     const next = this.#last.then(() => this.#next());
     this.#last = next.catch(() => undefined);
     return next;
@@ -60,7 +60,7 @@ export class TypedWatch<T> implements AsyncGenerator<TypedEvent<T>, void, undefi
     this.#events ??= this.#watch[Symbol.asyncIterator]();
     const next = await this.#events.next();
     const value = next.done === true ? undefined : await this.#read(next.value);
-    // It may have been left meanwhile.
+    // `return()` may have been called during the awaits above.
     return value === undefined || this.#isLeft ? { done: true, value: undefined } : { done: false, value };
   }
 

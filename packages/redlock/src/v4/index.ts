@@ -4,13 +4,13 @@ import { Leases, Taken, type FreshLease } from '../leases.js';
 import { oneClient } from '../one-client.js';
 import { DEFAULTS, driftOf, waitMsOf, withSettings, type Settings } from '../settings.js';
 
-/** What redlock 4 can be told. */
+/** The options of redlock 4. */
 export type Options = Partial<Omit<Settings, 'automaticExtensionThreshold'>>;
 
-/** As Node.js did it before promises. */
+/** A Node.js-style error-first callback. */
 export type Callback<T = void> = (error: Error | null, value?: T) => void;
 
-/** What could not be done. The `cause` says why. */
+/** The error of every failed lock operation. Its `cause` gives the reason. */
 export class LockError extends Error {
   override readonly name = 'LockError';
   readonly attempts: number | undefined;
@@ -21,16 +21,17 @@ export class LockError extends Error {
   }
 }
 
-/** Resources that are held, until `expiration`. */
+/** A lock on a set of resources, which is valid until `expiration`. */
 export class Lock {
   readonly redlock: Redlock;
   readonly resource: string[];
   /**
-   * The fencing token, a whole number as text. It grows from each holder of a resource to the next:
-   * let whatever the lock guards refuse one that is lower than the highest it has seen.
+   * The fencing token, as a decimal string. It increases from each holder of a resource to the
+   * next. The protected resource should reject a token that is lower than the highest one it has
+   * seen.
    */
   value: string | null;
-  /** Until when it is held, as from `Date.now()`; 0 once it was released. */
+  /** When the lock expires, comparable with `Date.now()`; 0 once it was released. */
   expiration: number;
   readonly attempts: number;
   readonly attemptsRemaining: number;
@@ -55,15 +56,15 @@ export class Lock {
     return this.redlock.unlock(this, callback);
   }
 
-  /** Holds it for `ttl` milliseconds from now on. */
+  /** Extends the lock to `ttl` milliseconds from now. */
   extend(ttl: number, callback?: Callback<Lock>): Promise<Lock> {
     return this.redlock.extend(this, ttl, callback);
   }
 }
 
 /**
- * The interface of redlock 4 on a zkl cluster, with promises and callbacks, without `disposer`. It
- * promises the same as the one for redlock 5.
+ * The API of redlock 4, backed by a zkl cluster. It supports promises and callbacks, but not
+ * `disposer`. It has the same guarantees as the redlock 5 API.
  *
  * @example
  * ```ts
@@ -81,10 +82,10 @@ export class Redlock extends EventEmitter {
   readonly servers: readonly Client[];
   readonly #settings: Settings;
   readonly #leases: Leases;
-  /** For how long each lock is held at a time. */
+  /** The current duration of each lock. */
   readonly #durationOf = new WeakMap<Lock, number>();
 
-  /** @param clients - One client, alone or in a list. It knows all servers of its cluster. */
+  /** @param clients - One zkl client, alone or in an array. It connects to all servers. */
   constructor(clients: Client | Iterable<Client>, options: Options = {}) {
     super();
     const client = oneClient(clients);
@@ -102,10 +103,10 @@ export class Redlock extends EventEmitter {
   }
 
   /**
-   * Takes all of the resources, or none, for `ttl` milliseconds.
+   * Acquires all of the resources, or none, for `ttl` milliseconds.
    *
-   * @throws {@link LockError} when somebody else has one of them for as long as the options wait,
-   *   and when the cluster does not answer.
+   * @throws {@link LockError} if another client holds a resource for the whole retry period, or if
+   *   the cluster does not respond.
    */
   lock(resource: string | string[], ttl: number, callback?: Callback<Lock>): Promise<Lock> {
     return this.lockWithOptions(resource, ttl, {}, callback);
@@ -133,7 +134,7 @@ export class Redlock extends EventEmitter {
     return this.lockWithOptions(resource, ttl, options, callback);
   }
 
-  /** @throws {@link LockError} when it was not held any more, or not all of it. */
+  /** @throws {@link LockError} if any of the lock's resources was no longer held. */
   unlock(lock: Lock, callback?: Callback): Promise<void> {
     lock.expiration = 0;
     return told(this.#unlock(lock), callback);
@@ -144,10 +145,10 @@ export class Redlock extends EventEmitter {
   }
 
   /**
-   * Holds a lock for `ttl` milliseconds from now on. Resolves with the same lock.
+   * Extends a lock to `ttl` milliseconds from now. Resolves with the same lock object.
    *
-   * @throws {@link LockError} when it is not held any more, or the cluster does not answer before
-   *   it expires.
+   * @throws {@link LockError} if the lock is no longer held, or expires before the cluster
+   *   responds.
    */
   extend(lock: Lock, ttl: number, callback?: Callback<Lock>): Promise<Lock> {
     return told(this.#extend(lock, ttl), callback);
@@ -197,7 +198,10 @@ export class Redlock extends EventEmitter {
   }
 }
 
-/** Tells a callback too, if there is one: then nobody has to look at the promise. */
+/**
+ * Passes the result to an optional callback as well. With a callback, an ignored promise does not
+ * cause an unhandled rejection.
+ */
 function told<T>(promise: Promise<T>, callback: Callback<T> | undefined): Promise<T> {
   if (callback !== undefined) {
     promise.then(

@@ -5,16 +5,16 @@ import { takeFromQuery } from '../../options/connection-string.js';
 import { withoutService } from '../../cluster/service-name.js';
 import { badArguments, onlyKnown, show } from '../../options/validate.js';
 
-/** How a client proves servers, and itself; the files are PEM. */
+/** The TLS settings of a client. All files are in PEM format. */
 export interface TlsOptions {
-  /** The authorities that vouch for servers. Default: those that Node.js knows. */
+  /** The CA certificates used to verify servers. Default: the CAs that Node.js trusts. */
   readonly caFile?: string | undefined;
-  /** The certificate of this client, for servers that ask for one; with its `keyFile`. */
+  /** The client certificate, for servers that request one. Requires `keyFile`. */
   readonly certFile?: string | undefined;
   readonly keyFile?: string | undefined;
   /**
-   * The name that the certificates of servers must have. Default: the host of the address. For
-   * tunnels.
+   * The name that server certificates must be valid for, which is useful behind a tunnel. Default:
+   * the host of the server's address.
    */
   readonly serverName?: string | undefined;
 }
@@ -22,23 +22,28 @@ export interface TlsOptions {
 const NAMES = ['caFile', 'certFile', 'keyFile', 'serverName'] as const satisfies readonly (keyof TlsOptions)[];
 
 /**
- * The TLS of a client's connections. The files are read again for each, so that renewed ones count.
+ * The TLS configuration of a client. The files are re-read for each connection, so renewed
+ * certificates take effect without a restart.
  */
 export class ClientTls {
   readonly #options: TlsOptions;
-  /** Made anew only when a file has changed: that takes some milliseconds. */
+  /** Rebuilt only when a file has changed, because that takes several milliseconds. */
   #context: { readonly content: string; readonly context: SecureContext } | undefined;
 
-  /** @throws {@link BadArgumentsError} when the options make no sense, or a file cannot be used. */
+  /** @throws {@link BadArgumentsError} if the options are invalid or a file cannot be used. */
   constructor(options: TlsOptions) {
     this.#options = options;
     if (options.caFile !== undefined || options.certFile !== undefined) this.#read();
   }
 
-  /** For a connection to this host. DNS is not believed: a cluster's name is what counts. */
+  /**
+   * Returns the TLS options for a host. For an SRV name, the certificate must match the cluster's
+   * name and not the SRV target, because DNS responses are not trusted.
+   */
   to(host: string): ConnectionOptions {
     const name = this.#options.serverName ?? withoutService(host);
-    // An address is no name to ask for. The check stays on, whatever the environment says.
+    // SNI does not allow IP addresses. Verification stays on even with
+    // NODE_TLS_REJECT_UNAUTHORIZED=0.
     return {
       secureContext: this.#present(),
       servername: isIP(name) === 0 ? name : '',
@@ -48,7 +53,8 @@ export class ClientTls {
   }
 
   /**
-   * A certificate and its key are renewed one after the other: until both are, the old ones count.
+   * Falls back to the previous context if the files are unusable. During a renewal, the certificate
+   * and its key do not match until both have been replaced.
    */
   #present(): SecureContext {
     try {
@@ -101,9 +107,9 @@ export function toClientTls(given: unknown): ClientTls | undefined {
 function read(name: string, file: string | undefined): string {
   if (file === undefined) return '';
   try {
-    // PEM is ASCII: without marks and zero bytes it is the same in UTF-8 and UTF-16.
+    // PEM is ASCII, so dropping byte order marks and zero bytes makes UTF-16 files readable too.
     const text = readFileSync(file, 'latin1').replaceAll(/[^\n -~]/g, '');
-    // Node.js takes an empty file for none, and would trust its own authorities.
+    // Node.js treats an empty file as no file, and would fall back to its default CAs.
     const kind = name === 'keyFile' ? 'PRIVATE KEY' : 'CERTIFICATE';
     const instead = text.includes('-----END ') ? ' (are certificate and key swapped?)' : '';
     if (!new RegExp(`-----END [A-Z0-9 ]*${kind}-----`).test(text))
@@ -115,8 +121,8 @@ function read(name: string, file: string | undefined): string {
 }
 
 /**
- * Takes the options of `tls` out of the query of a connection string: the rest is the same in
- * browsers, which have none of them.
+ * Removes the `tls` options from the query of a connection string. The remainder goes to the parser
+ * that is shared with browsers, which have no such options.
  */
 export function splitTls(text: string): { readonly rest: string; readonly tls: TlsOptions | undefined } {
   const { rest, taken } = takeFromQuery(text, NAMES);

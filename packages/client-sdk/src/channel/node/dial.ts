@@ -1,7 +1,10 @@
 import { type ConnectOpts, Socket, type SocketConstructorOpts } from 'node:net';
 import { Duplex } from 'node:stream';
 
-/** A connection: a `Duplex` of `node:stream`, such as a socket. Told in full, so that the types of this package hold where those of Node.js are missing. */
+/**
+ * A connection: a `Duplex` from `node:stream`, such as a socket. The members are spelled out so
+ * that this package's types compile without the Node.js type definitions.
+ */
 export interface DialedConnection {
   readonly destroyed: boolean;
   write(chunk: Uint8Array): boolean;
@@ -10,20 +13,23 @@ export interface DialedConnection {
   on(event: string, listener: (...told: never[]) => void): unknown;
 }
 
-/** Opens a connection to a server, which need not stand yet. What it throws, or the connection's error, is a lost connection. */
+/**
+ * Opens a connection to a server, and may return it while it is still connecting. An exception, or
+ * an error on the connection, counts as a lost connection.
+ */
 export type Dial = (address: { readonly host: string; readonly port: number }) => DialedConnection;
 
-/** What a socket reads at once, at most. */
+/** The maximum number of bytes per socket read. */
 const READ_BYTES_MAX = 65_536;
 
-/** Where all connections read to: what came is handed on, as a copy, before anybody reads again. */
+/** The read buffer that all sockets share. Each chunk is copied out before the next read. */
 let readBuffer: Uint8Array | undefined;
 
 /**
- * A socket that is to be connected. Without `onread` Node.js makes room for 64 KiB each time that
- * something comes, mostly a hundred bytes or a few thousand, and takes it through the buffers of a
- * stream: for many connections of which each has little to say that was a quarter of what hearing
- * it cost.
+ * Creates an unconnected socket that reads into the shared buffer. Without `onread`, Node.js
+ * allocates 64 KiB for every read, although most are a few hundred or thousand bytes, and passes
+ * the data through stream buffers. With many low-traffic connections that was a quarter of the cost
+ * of receiving.
  */
 export function makeSocket(): Socket {
   const buffer = (readBuffer ??= new Uint8Array(READ_BYTES_MAX));
@@ -31,30 +37,31 @@ export function makeSocket(): Socket {
     socket.emit('data', Buffer.from(from.subarray(0, bytes)));
     return true;
   };
-  // The constructor takes what the types know of `connect` alone.
+  // The constructor accepts `onread`, although the type definitions list it only for `connect`.
   const options: SocketConstructorOpts & ConnectOpts = { onread: { buffer, callback } };
   const socket = new Socket(options);
   return socket;
 }
 
-/** A connection to where the URL says, as it is. */
+/** Connects to the URL's host and port with the given dialer. */
 export function dialTo(dial: Dial, url: URL): Duplex {
   const defaultPort = url.protocol === 'https:' ? 443 : 80;
   const port = url.port === '' ? defaultPort : Number(url.port);
   return attempt(() => {
     const connection = dial({ host: hostOf(url), port }) as Duplex & Partial<Pick<Socket, 'setNoDelay'>>;
-    // A socket of the program's own would hold back the end of a request for 40 ms, until the one before it is acknowledged.
+    // Disable Nagle's algorithm on a custom socket, or it delays the end of a request by 40 ms
+    // while it waits for an ACK.
     connection.setNoDelay?.(true);
     return connection;
   });
 }
 
-/** As the URL writes it, IPv6 stands in brackets. */
+/** The URL's host name, without the brackets around an IPv6 address. */
 export function hostOf(url: URL): string {
   return url.hostname.replace(/^\[(.*)\]$/, '$1');
 }
 
-/** A connection that breaks at once, in place of an exception. */
+/** Turns an exception from `dial` into a connection that fails immediately. */
 function attempt(dial: () => Duplex): Duplex {
   try {
     return dial();
