@@ -1,7 +1,7 @@
 /**
- * What `npm test`, `npm start` and other first commands run, to work on a fresh clone: it installs
- * the dependencies if they are missing or older than the lock file, then hands over to the real
- * program. Node's own modules only.
+ * Entry point of `npm test`, `npm start` and the other commands that must work in a fresh clone. It
+ * installs the dependencies if they are missing or differ from the lock file, then runs the real
+ * program. It can only import Node.js built-in modules.
  */
 import { spawn } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
@@ -10,36 +10,32 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
-/** What runs in this process. @type {Record<string, string>} */
+/** Commands that run in this process. @type {Record<string, string>} */
 const sources = { start: 'packages/cli/src/start.ts', demo: 'packages/cli/src/demo.ts' };
 
-const tests = [
-  'node_modules/vitest/vitest.mjs',
-  'run',
-  '--reporter=default',
-  '--reporter=json',
-  '--outputFile.json=reports/vitest.json',
-];
-
 const tsx = ['--import', 'tsx', '--conditions', '@zkl/source'];
-/** What runs in a process of its own: the arguments of Node.js. @type {Record<string, string[]>} */
-const programs = { test: tests, lab: [...tsx, 'tools/lab/main.ts'], course: [...tsx, 'tools/course/main.ts'] };
+/** Commands that run in a child process, with their arguments. @type {Record<string, string[]>} */
+const programs = {
+  test: ['node_modules/vitest/vitest.mjs', 'run', '--mode', 'quick'],
+  lab: [...tsx, 'tools/lab/main.ts'],
+  course: [...tsx, 'tools/course/main.ts'],
+};
 
 /** @param {string} message */
-function say(message) {
+function log(message) {
   process.stderr.write(`zkl: ${message}\n`);
 }
 
 /** @param {string} message @returns {never} */
 function fail(message) {
-  say(message);
+  log(message);
   process.exit(1);
 }
 
 /**
- * Whether what is installed is what the lock file asks for. By content: a checkout gives the lock
- * file a new time without changing it. Optional packages are left out, for most of them belong to
- * other platforms.
+ * Whether the installed packages match the lock file. Compares contents, because a checkout changes
+ * the lock file's modification time. Ignores optional packages, which are mostly for other
+ * platforms.
  */
 function isInstalled() {
   const installedPath = join(root, 'node_modules', '.package-lock.json');
@@ -54,8 +50,8 @@ function isInstalled() {
 }
 
 /**
- * Runs a program on this terminal and waits for its end. A signal from the terminal reaches the
- * program by itself; one sent to this process alone is handed on.
+ * Runs a program on this terminal and waits until it exits. The terminal delivers Ctrl-C to the
+ * program directly. Signals that are sent to this process alone are forwarded.
  *
  * @param {string} command @param {string[]} args @param {{ shell?: boolean }} [options]
  * @returns {Promise<{ code: number | null, signal: NodeJS.Signals | null, error?: Error }>}
@@ -76,25 +72,24 @@ function run(command, args, options = {}) {
 }
 
 async function install() {
-  say('installing the dependencies (npm ci); this happens once and takes about a minute');
+  log('installing dependencies with npm ci (needed once, takes about a minute)');
   const args = ['ci', '--include=dev', '--no-audit', '--no-fund', '--loglevel=error'];
   const npm = process.env.npm_execpath;
   const result = npm?.endsWith('.js')
     ? await run(process.execPath, [npm, ...args])
     : await run('npm', args, { shell: process.platform === 'win32' });
   if (result.signal) exitLike(result);
-  if (result.error)
-    fail(`npm could not be started: ${result.error.message}. Install Node.js with npm, then try again.`);
+  if (result.error) fail(`cannot start npm: ${result.error.message}. Install Node.js with npm, then try again.`);
   if (result.code !== 0) {
     fail(
-      `npm ci failed with code ${result.code}; its reason is above. Usual causes: no network to the package registry ` +
-        '(check `npm ping`), or no space left on the disk. Run the same command again once that is mended.',
+      `npm ci failed with exit code ${result.code}; see its output above. Check that the package registry is ` +
+        'reachable (`npm ping`) and that the disk has free space, then run the same command again.',
     );
   }
 }
 
 /**
- * Ends as the program ended, so that a shell or CI sees no difference.
+ * Exits with the program's exit code, or with 128 plus the signal that killed it, as a shell does.
  *
  * @param {{ code: number | null, signal: NodeJS.Signals | null }} result
  */
@@ -105,12 +100,12 @@ function exitLike({ code, signal }) {
 const [name = '', ...args] = process.argv.slice(2);
 const source = sources[name];
 const program = programs[name] ?? [];
-if (!source && program.length === 0)
-  fail(`usage: node tools/bootstrap.mjs ${Object.keys({ ...sources, ...programs }).join('|')} [arguments]`);
+if (!source && program.length === 0 && name !== 'install')
+  fail(`usage: node tools/bootstrap.mjs install|${Object.keys({ ...sources, ...programs }).join('|')} [arguments]`);
 
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
 if (major < 20 || (major === 20 && minor < 19)) {
-  fail(`Node.js 20.19 or newer is needed; this is ${process.versions.node}.`);
+  fail(`Node.js 20.19 or later is required, but this is ${process.versions.node}. Upgrade Node.js.`);
 }
 
 if (!isInstalled()) await install();
@@ -118,4 +113,4 @@ if (source) {
   process.chdir(root);
   const { runFresh } = await import('./fresh-program.mjs');
   await runFresh(source);
-} else exitLike(await run(process.execPath, [...program, ...args]));
+} else if (program.length > 0) exitLike(await run(process.execPath, [...program, ...args]));

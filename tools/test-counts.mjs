@@ -1,25 +1,25 @@
 /**
- * Prints the counts of a vitest JSON report alone on a line. A report without a test, or without a
- * file, is a failure.
+ * Prints the total of one or more vitest JSON reports on one line. A report that is missing or has
+ * no tests counts as one failure.
  */
 import { existsSync, readFileSync } from 'node:fs';
 
-const [path = 'reports/vitest.json'] = process.argv.slice(2);
+const total = { passed: 0, failed: 0, skipped: 0 };
 
-function readCounts() {
-  if (!existsSync(path)) return { passed: 0, failed: 1, skipped: 0 };
-  const report = JSON.parse(readFileSync(path, 'utf8'));
-  // A file that fails to load has no test of its own that failed.
+for (const path of process.argv.length > 2 ? process.argv.slice(2) : ['reports/vitest.json']) {
+  const report = existsSync(path) ? JSON.parse(readFileSync(path, 'utf8')) : undefined;
+  if (!report?.numTotalTests) {
+    total.failed += 1;
+    continue;
+  }
+  // A file that fails to load has no failed test of its own.
   const broken = report.testResults.filter(
     (file) => file.status === 'failed' && !file.assertionResults.some((test) => test.status === 'failed'),
   );
-  return {
-    passed: report.numPassedTests,
-    failed: report.numFailedTests + broken.length,
-    skipped: report.numPendingTests + report.numTodoTests,
-  };
+  total.passed += report.numPassedTests;
+  total.failed += report.numFailedTests + broken.length;
+  total.skipped += report.numPendingTests + report.numTodoTests;
 }
 
-const { passed, failed, skipped } = readCounts();
-console.log(`${passed} passed, ${failed} failed, ${skipped} skipped`);
-if (failed > 0 || passed === 0) process.exitCode = 1;
+console.log(`${total.passed} passed, ${total.failed} failed, ${total.skipped} skipped`);
+if (total.failed > 0 || total.passed === 0) process.exitCode = 1;

@@ -38,33 +38,17 @@ jobs:
       - run: npm run buf:breaking
       - run: npm run build -- --skip-nx-cache
       - run: npm run check:pack
-      - run: npm run check:app
 
-  unit:
-    runs-on: ubuntu-latest
-    timeout-minutes: 15
-    strategy:
-      fail-fast: false
-      matrix:
-        node: [20, 22, 24]
-    steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
-        with:
-          node-version: ${{ matrix.node }}
-          cache: npm
-      - run: npm ci
-      - run: npm run test:unit
-
-  integration:
+  test:
     runs-on: ubuntu-latest
     timeout-minutes: 20
     strategy:
       fail-fast: false
       matrix:
         node: [20, 22, 24]
+        script: [test, 'test:ci']
     steps:
-      # The last release is built out of the history, to upgrade from.
+      # The upgrade tests build the last release from the git history.
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0
@@ -73,4 +57,5 @@ jobs:
           node-version: ${{ matrix.node }}
           cache: npm
       - run: npm ci
-      - run: npm run test:integration
+      - run: .ci/install-programs
+      - run: .ci/as-root npm run ${{ matrix.script }}

@@ -1,4 +1,5 @@
-# What is too long for every push: the whole suite on each version of Node.js, and each package manager.
+# What takes too long for every push: the nightly tier, and all tests and package managers on each
+# version of Node.js.
 name: nightly
 
 on:
@@ -13,6 +14,21 @@ env:
   NX_DAEMON: 'false'
 
 jobs:
+  nightly:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      # The upgrade tests build the last release from the git history.
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 22
+          cache: npm
+      - run: npm ci
+      - run: .ci/as-root npm run test:nightly
+
   matrix:
     runs-on: ubuntu-latest
     timeout-minutes: 60
@@ -22,9 +38,12 @@ jobs:
         node: [20, 22, 24]
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
       - uses: actions/setup-node@v4
         with:
           node-version: ${{ matrix.node }}
           cache: npm
       - run: npm ci
-      - run: npm run test:matrix -- ${{ matrix.node }}
+      - run: .ci/install-programs nightly
+      - run: .ci/as-root npm run test:matrix -- ${{ matrix.node }}

@@ -12,7 +12,7 @@ permissions:
 jobs:
   publish:
     runs-on: ubuntu-latest
-    timeout-minutes: 30
+    timeout-minutes: 45
     environment: npm
     permissions:
       contents: read
@@ -25,8 +25,8 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 24
-      - name: The whole check
-        run: .ci/run
+      - name: All tiers of tests
+        run: .ci/as-root .ci/run && .ci/as-root .ci/run nightly
       - name: The tag is the version
         run: test "v$(node -p "require('./packages/protocol/package.json').version")" = "$GITHUB_REF_NAME"
       - name: Name the repository, which provenance is checked against

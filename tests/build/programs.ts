@@ -1,10 +1,16 @@
-import { buildProgram } from './build-program.js';
+import { fileURLToPath } from 'node:url';
+import { freshProgram } from '../../tools/fresh-program.mjs';
 
-/** Before the integration tests: `zkl-server` and `zkl` are built once, and the tests start what was built. */
-export async function setup(): Promise<() => Promise<unknown>> {
-  const [server, cli] = await Promise.all([buildProgram('@zkl/server', 'zkl-server'), buildProgram('@zkl/cli', 'zkl')]);
-  // The workers that run the tests inherit it.
-  process.env['ZKL_SERVER_PROGRAM'] = server.program;
-  process.env['CLI_PROGRAM_UNDER_TEST'] = cli.program;
-  return () => Promise.all([server.remove(), cli.remove()]);
+/**
+ * Global setup of the tests that start processes. Bundles `zkl-server` and `zkl` with their
+ * dependencies, because a bundle starts several times faster than the sources do through tsx.
+ */
+export async function setup(): Promise<void> {
+  const [server, cli] = await Promise.all([
+    freshProgram('packages/server/src/bin/zkl-server.ts'),
+    freshProgram('packages/cli/src/bin/zkl.ts'),
+  ]);
+  // The workers that run the tests inherit these.
+  process.env['ZKL_SERVER_PROGRAM'] = fileURLToPath(server);
+  process.env['CLI_PROGRAM_UNDER_TEST'] = fileURLToPath(cli);
 }

@@ -41,17 +41,18 @@ function shown(text: string): RegExp {
 }
 
 describe.each(examples.map(({ name }) => name))('%s', async (name) => {
-  // Some have their servers within, and run on no other cluster.
+  // Some examples embed their servers and cannot use another cluster.
   const runsOnAnyCluster = (await page(name)).includes('ZKL_ENDPOINTS');
 
-  test.runIf(runsOnAnyCluster)('on three servers: prints what its page shows, and leaves nothing behind', async () => {
-    const environment = { ZKL_ENDPOINTS: cluster.endpoints.join(',') };
-    const done = await run(`examples/${name}/main.ts`, [], { environment });
-    expect([done.code, done.stderr]).toEqual([0, '']);
-    expect(done.stdout).toMatch(shown(await page(name)));
-    await using client = createClient({ endpoints: cluster.endpoints });
-    expect((await client.listChildren('/')).children).toEqual([]);
-  });
+  if (runsOnAnyCluster)
+    test('on three servers: prints what its page shows, and leaves nothing behind', async () => {
+      const environment = { ZKL_ENDPOINTS: cluster.endpoints.join(',') };
+      const done = await run(`examples/${name}/main.ts`, [], { environment });
+      expect([done.code, done.stderr]).toEqual([0, '']);
+      expect(done.stdout).toMatch(shown(await page(name)));
+      await using client = createClient({ endpoints: cluster.endpoints });
+      expect((await client.listChildren('/')).children).toEqual([]);
+    });
 
   test('with a server of its own: prints the same', async () => {
     // One of them starts seven processes.

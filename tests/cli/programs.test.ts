@@ -9,7 +9,7 @@ import { createRequire } from 'node:module';
 import { createClient } from '@zkl/client-sdk';
 import { openProcessCluster } from '@zkl/cli/cluster';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { run, zkl } from './run-zkl.js';
+import { zkl } from './run-zkl.js';
 
 const startProgram = fileURLToPath(new URL('../../packages/cli/src/start.ts', import.meta.url));
 const loader = pathToFileURL(createRequire(import.meta.url).resolve('tsx')).href;
@@ -82,12 +82,3 @@ test(
     expect((await cluster.status()).map(({ process }) => process)).toEqual(['stopped', 'stopped', 'stopped']);
   },
 );
-
-test('npm run demo: the whole story, every step of it checked', async () => {
-  const demo = await run('packages/cli/src/demo.ts', [], { timeoutMs: 230_000 });
-  expect(demo.stderr).toBe('');
-  expect(demo.code).toBe(0);
-  expect(demo.stdout).toMatch(/none of \d+ acknowledged writes is lost/);
-  expect(demo.stdout).toMatch(/five digests at zxid .*, all equal/);
-  expect(demo.stdout).toMatch(/All is well: \d+ checks passed/);
-});

@@ -31,7 +31,7 @@ function step(what: string, node: string, ...command: readonly string[]): void {
 for (const version of asked.length === 0 ? VERSIONS : asked) {
   const node = nodeBinary(version);
   const report = `--outputFile.json=reports/node-${version}.json`;
-  const vitest = ['node_modules/vitest/vitest.mjs', 'run', '--reporter=default', '--reporter=json', report];
+  const vitest = ['node_modules/vitest/vitest.mjs', 'run', report];
   step(`tests on Node.js ${version}`, node, ...vitest, ...tests);
   if (tests.length > 0) continue;
   step(`build on Node.js ${version}`, node, 'node_modules/nx/dist/bin/nx.js', 'run-many', '--targets=build');

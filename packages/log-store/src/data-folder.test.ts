@@ -92,10 +92,18 @@ describe('openDataFolder', () => {
     expect((await readdir(root)).filter((name) => name !== 'lock')).toEqual(['file']);
   });
 
-  it.skipIf(process.getuid?.() === 0)('refuses a folder that it may not write', async () => {
+  it('refuses a folder that it may not write', async () => {
     await mkdir(folder, { recursive: true });
-    await chmod(folder, 0o500);
-    expect(await refusal(folder, self)).toMatchObject({ code: 'FOLDER_NOT_WRITABLE', exitCode: 2 });
+    await chmod(root, 0o755);
+    await chmod(folder, 0o555);
+    // Root may write anywhere, so it runs the test as the user "nobody".
+    const isRoot = process.geteuid?.() === 0;
+    if (isRoot) process.seteuid?.(65_534);
+    try {
+      expect(await refusal(folder, self)).toMatchObject({ code: 'FOLDER_NOT_WRITABLE', exitCode: 2 });
+    } finally {
+      if (isRoot) process.seteuid?.(0);
+    }
   });
 
   it('refuses an unknown format, and an identity with any bit flipped', async () => {

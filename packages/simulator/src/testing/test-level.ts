@@ -20,16 +20,13 @@ export interface LevelTest {
   readonly operationsMin: number;
 }
 
-/**
- * The tests that all levels have: runs can be repeated, properties hold, and planted bugs are
- * noticed.
- */
+/** The tests of every simulation level: runs are deterministic, and all properties hold. */
 export function testLevel<S extends CommonSettings, R extends Run<S>, O extends Outcome>(
   level: Level<S, R, O>,
   { twice, budgetMs, seedsMin, reached, committedMin, operationsMin }: LevelTest,
 ): void {
   describe(`the simulation, level ${level.name}`, () => {
-    it('does the same for the same seed, and another thing for another', { timeout: 300_000 }, async () => {
+    it('does the same for the same seed, and another thing for another', async () => {
       for (const seed of twice) {
         const [first, second] = [await runSeed(level, seed), await runSeed(level, seed)];
         expect(second.traceHash).toBe(first.traceHash);
@@ -39,7 +36,7 @@ export function testLevel<S extends CommonSettings, R extends Run<S>, O extends 
       }
     });
 
-    it('holds every property, from a base that the commit draws', { timeout: 20 * budgetMs }, async () => {
+    it('holds every property, from a base that the commit draws', async () => {
       const until = performance.now() + budgetMs;
       let done = 0;
       const totals = await runMany(level, {
@@ -57,9 +54,14 @@ export function testLevel<S extends CommonSettings, R extends Run<S>, O extends 
       expect(totals.operations).toBeGreaterThan(operationsMin * seedsMin);
     });
   });
+}
 
+/** Checks that the simulation of a level finds each bug that is planted in it. */
+export function testPlantedBugs<S extends CommonSettings, R extends Run<S>, O extends Outcome>(
+  level: Level<S, R, O>,
+): void {
   describe(`a planted bug is noticed, level ${level.name}`, () => {
-    it.each(level.plantedBugs)('$switches', { timeout: 240_000 }, async ({ switches, from, within, override, by }) => {
+    it.each(level.plantedBugs)('$switches', async ({ switches, from, within, override, by }) => {
       const { failures } = await runMany(level, { from, seeds: within, plantedBugs: new Set(switches), override });
       expect(failures.length).toBe(1);
       const property = failures[0]!.failure!.message.split(':')[0]!;

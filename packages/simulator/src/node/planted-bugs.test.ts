@@ -1,0 +1,4 @@
+import { testPlantedBugs } from '../testing/test-level.js';
+import { NODE_LEVEL } from './level.js';
+
+testPlantedBugs(NODE_LEVEL);

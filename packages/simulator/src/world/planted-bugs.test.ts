@@ -1,0 +1,4 @@
+import { testPlantedBugs } from '../testing/test-level.js';
+import { WORLD_LEVEL } from './level.js';
+
+testPlantedBugs(WORLD_LEVEL);

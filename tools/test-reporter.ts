@@ -1,0 +1,41 @@
+import { relative } from 'node:path';
+import type { Reporter, TestModule } from 'vitest/node';
+
+const SLOWEST_FILES = 20;
+
+/**
+ * Ends a test run with its slowest files. With `FAIL_ON_SKIP=1` it also fails the run if any test
+ * was skipped: CI installs all that the tests need, so a skip there means lost coverage.
+ */
+export class SummaryReporter implements Reporter {
+  onTestRunEnd(modules: readonly TestModule[]): void {
+    if (modules.length > SLOWEST_FILES) printSlowest(modules);
+    if (process.env['FAIL_ON_SKIP'] === '1') failOnSkips(modules);
+  }
+}
+
+const pathOf = ({ moduleId }: TestModule): string => relative(process.cwd(), moduleId);
+
+function printSlowest(modules: readonly TestModule[]): void {
+  const files = modules.map((module) => {
+    const { collectDuration, duration } = module.diagnostic();
+    return { path: pathOf(module), seconds: (collectDuration + duration) / 1_000 };
+  });
+  console.log(`The ${SLOWEST_FILES} slowest files, imports included:`);
+  for (const { path, seconds } of files.sort((a, b) => b.seconds - a.seconds).slice(0, SLOWEST_FILES)) {
+    console.log(`${seconds.toFixed(1).padStart(7)} s  ${path}`);
+  }
+}
+
+function failOnSkips(modules: readonly TestModule[]): void {
+  const skipped = modules.flatMap((module) => [...module.children.allTests('skipped')]);
+  if (skipped.length === 0) return;
+  console.error(`\nFAIL: ${skipped.length} test(s) were skipped, and FAIL_ON_SKIP is set.`);
+  console.error('All tests together need Linux, root, a full git clone and .ci/install-programs.');
+  for (const test of skipped) {
+    const result = test.result();
+    const reason = result.state === 'skipped' && result.note !== undefined ? ` (${result.note})` : '';
+    console.error(`  ${pathOf(test.module)} > ${test.fullName}${reason}`);
+  }
+  process.exitCode = 1;
+}

@@ -1,0 +1,59 @@
+/**
+ * Assigns every test file of the repository to one tier, which decides when it runs, and to one
+ * vitest project, which decides how it runs. See docs/internals/testing.md.
+ */
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+const ROOT = fileURLToPath(new URL('..', import.meta.url));
+
+/** `quick` is `npm test`, `ci` is what `.ci/run` adds, and `nightly` is `npm run test:nightly`. */
+export const TIERS = ['quick', 'ci', 'nightly'] as const;
+export type Tier = (typeof TIERS)[number];
+export type Project = 'unit' | 'integration' | 'isolated';
+
+/** Files that are too slow for every change. */
+export const NIGHTLY_FILES: readonly string[] = [
+  'tests/cli/demo.test.ts',
+  'tests/cli/examples.test.ts',
+  'tests/deploy/pods.test.ts',
+  'tests/start/names.test.ts',
+  'tests/upgrade/backup.test.ts',
+  'tests/upgrade/locks.test.ts',
+  'tests/upgrade/old-clients.test.ts',
+  'tests/upgrade/other-cluster.test.ts',
+];
+
+/** @param path - Relative to the repository's root, with forward slashes. */
+export function tierOf(path: string): Tier {
+  if (NIGHTLY_FILES.includes(path)) return 'nightly';
+  if (/^packages\/simulator\/.*\/planted-bugs\.test\.ts$/.test(path)) return 'ci';
+  return /^tests\/(?!(?:edge|sdk|support)\/)/.test(path) ? 'ci' : 'quick';
+}
+
+/** These replace the global timers or measure the heap, so other files' leftovers disturb them. */
+const ISOLATED_PATHS =
+  /^(?:packages\/simulator\/src\/(?:core|node|world)\/|benchmarks\/src\/counted\/|tests\/fuzz\/fuzz\.)/;
+/** Module mocks, V8 flags and OpenTelemetry's global providers would leak into the next file. */
+const ISOLATED_CODE = /\bvi\.(?:mock|doMock)\(|\bsetFlagsFromString\(|from '@opentelemetry\/sdk/;
+
+/**
+ * Files of `unit` and `integration` share worker processes, because loading the server's modules
+ * takes longer than most tests do. Each file of `isolated` gets a new process.
+ */
+export function projectOf(path: string): Project {
+  if (ISOLATED_PATHS.test(path) || ISOLATED_CODE.test(readFileSync(join(ROOT, path), 'utf8'))) return 'isolated';
+  return path.startsWith('tests/') ? 'integration' : 'unit';
+}
+
+const GENERATED_DIRECTORY = /^(?:\..*|node_modules|dist|coverage|reports|_site|course-work)$/;
+
+/** All test files, relative to the repository's root. */
+export function findTestFiles(directory = ''): string[] {
+  return readdirSync(join(ROOT, directory), { withFileTypes: true }).flatMap((entry) => {
+    const path = directory + entry.name;
+    if (entry.isDirectory()) return GENERATED_DIRECTORY.test(entry.name) ? [] : findTestFiles(`${path}/`);
+    return /\.test\.[cm]?[jt]sx?$/.test(path) ? [path] : [];
+  });
+}
