@@ -27,6 +27,8 @@ export default defineConfig(({ mode }) => {
       include: files.filter((file) => file.project === name).map(({ path }) => path),
       isolate: name === 'isolated',
       globalSetup: name === 'unit' ? [] : ['tests/build/programs.ts'],
+      setupFiles: ['tools/test-clock.ts'],
+      tags: [{ name: 'stepped-clock' }],
       unstubEnvs: true,
       // These limits only catch tests that hang. A busy machine must not reach them.
       testTimeout: 300_000,

@@ -96,6 +96,6 @@ async function make(source, file, list) {
  */
 function replace(path, contents) {
   const temporary = `${path}.${process.pid}`;
-  writeFileSync(temporary, contents);
+  writeFileSync(temporary, contents, { mode: 0o755 });
   renameSync(temporary, path);
 }

@@ -28,6 +28,5 @@ describe('hostile bytes', () => {
       // A target all of whose inputs are refused tests nothing.
       expect(seen.size).toBeGreaterThan(1);
     },
-    60_000,
   );
 });

@@ -3,10 +3,7 @@ import { createClient } from '@zkl/client-sdk';
 import { wipe } from './faults/data-folder.js';
 import { startTrialCluster, statusOf, type TrialCluster } from './faults/trial-cluster.js';
 import { Trial } from './faults/trial.js';
-import { PATIENCE_MS } from './faults/until.js';
-
-/** By how much a deadline may be missed on a machine that is busy. */
-const LATE_MS = 5_000;
+import { PATIENCE_MS, within } from './faults/until.js';
 
 describe('three servers', () => {
   let servers: TrialCluster;
@@ -55,13 +52,13 @@ describe('three servers', () => {
     await Promise.all([leader, other].map((id) => servers.cluster.kill(id)));
     await statusOf(servers.cluster, survivor, ({ serving }) => !serving, 'to notice that it is alone');
 
-    const started = performance.now();
     const refusal = { code: 'NO_QUORUM', outcome: 'rejected', retryable: true };
-    await Promise.all([
+    const refused = Promise.all([
       expect(client.set('/alone', 'after')).rejects.toMatchObject(refusal),
       expect(client.get('/alone')).rejects.toMatchObject(refusal),
     ]);
-    expect(performance.now() - started).toBeLessThan(timeoutMs + LATE_MS);
+    // Timers fire in order however late they are, so the calls' deadlines come before this one.
+    await within(timeoutMs + 1_000, 'both calls to be refused', refused);
     const local = await client.get('/alone', { consistency: 'local' });
     expect([local.serverId, local.text()]).toEqual([survivor, 'before']);
 

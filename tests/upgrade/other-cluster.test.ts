@@ -56,7 +56,7 @@ describe.skipIf(!isInHistory(LAST_RELEASE.commit))(
         return connect(port, '127.0.0.1');
       };
       await using client = createClient({ endpoints: [other], connect: dial });
-      const until = performance.now() + 10_000;
+      const until = performance.now() + 60_000;
       let answeredBy = 0;
       while (answeredBy !== leader && performance.now() < until)
         answeredBy = (await client.register.write('x')).serverId;

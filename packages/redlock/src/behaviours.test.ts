@@ -1,11 +1,13 @@
 /** What programs that use redlock rely on: the same tests for the original and for this package. */
+// @module-tag stepped-clock
 import { createRequire } from 'node:module';
-import { setTimeout as delay } from 'node:timers/promises';
 import { startTestCluster } from '@zkl/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as ours from './index.js';
 import { isRedisInstalled, startRedis } from './testing/redis.js';
 import * as oursV4 from './v4/index.js';
+
+const delay = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 type V4 = typeof oursV4.Redlock;
 type Settings = Partial<ours.Settings>;

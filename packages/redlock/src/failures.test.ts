@@ -1,4 +1,5 @@
 /** What no lock on one Redis can promise. */
+// @module-tag stepped-clock
 import { startTestCluster, type TestCluster } from '@zkl/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ExecutionError, Redlock } from './index.js';

@@ -1,3 +1,4 @@
+// @module-tag stepped-clock
 import type { Block, ServerId, StateMachine } from '@zkl/consensus';
 import type { LogFields, Logger } from '@zkl/server';
 import type { ServerDependencies } from '@zkl/server/testing';

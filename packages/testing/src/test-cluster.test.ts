@@ -1,3 +1,4 @@
+// @module-tag stepped-clock
 import { isZklError } from '@zkl/client-sdk';
 import { describe, expect, it } from 'vitest';
 import { startTestCluster } from './index.js';

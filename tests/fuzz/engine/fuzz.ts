@@ -131,12 +131,15 @@ export async function judge(target: FuzzTarget, input: Uint8Array): Promise<Judg
 async function measured(target: FuzzTarget, input: Uint8Array): Promise<string> {
   const timeMsMax = (target.timeMsMax ?? 100) + (input.length * TIME_US_PER_BYTE) / 1_000;
   const memoryMax = MEMORY_FREE_BYTES + input.length * MEMORY_PER_BYTE;
-  // A machine that is busy with something else makes anything slow: what is slow is slow each time.
+  // Garbage collection or compilation can slow down one run. A slow input is slow in every run.
   for (let again = 0; ; again += 1) {
     const before = memory();
     const startedMs = performance.now();
+    const cpuBefore = process.cpuUsage();
     const outcome = await target.run(input);
-    const tookMs = performance.now() - startedMs;
+    const { user, system } = process.cpuUsage(cpuBefore);
+    // A decoder is charged only for its CPU time. A server also for the time until it responds.
+    const tookMs = Math.min(performance.now() - startedMs, target.sharesProcess ? Infinity : (user + system) / 1_000);
     const took = memory() - before;
     const isHeavy = target.sharesProcess !== true && took > memoryMax;
     if (tookMs <= timeMsMax && !isHeavy) return outcome;

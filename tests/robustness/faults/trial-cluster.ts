@@ -32,7 +32,10 @@ export interface TrialCluster {
 /** Starts servers and waits until they serve. */
 export async function startTrialCluster(options: TrialClusterOptions): Promise<TrialCluster> {
   const folder = await mkdtemp(join(tmpdir(), 'zkl-trial-'));
-  const server = await buildProgram('@zkl/server', 'zkl-server');
+  // Under vitest, the global setup has built the server already.
+  const built = process.env['ZKL_SERVER_PROGRAM'];
+  const server =
+    built === undefined ? await buildProgram('@zkl/server', 'zkl-server') : { program: built, remove: async () => {} };
   const network = options.network === undefined ? undefined : await Network.open(options.size, options.network.seed);
   try {
     const environment = options.injected === true ? { NODE_OPTIONS: await injectionIn(folder) } : undefined;

@@ -1,3 +1,4 @@
+// @module-tag stepped-clock
 import { create } from '@bufbuild/protobuf';
 import {
   GetHistoryResponseSchema,

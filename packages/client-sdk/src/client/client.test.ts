@@ -1,11 +1,13 @@
 // Over 400 lines: every rule of the client against servers with faults, which share one set-up.
+// @module-tag stepped-clock
 import { connect as connectTcp } from 'node:net';
-import { setTimeout as delay } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createClient, isZklError, type Client, type ClientOptions, type ZklError } from '../index.js';
 import { FrozenProxy } from '../testing/frozen-proxy.js';
 import { refusal, TestCluster } from '../testing/test-cluster.js';
 import { Code } from '@connectrpc/connect';
+
+const delay = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 let cluster: TestCluster;
 const clients: Client[] = [];
@@ -19,7 +21,7 @@ afterEach(async () => {
   await cluster[Symbol.asyncDispose]();
 });
 
-/** The default of `attemptTimeoutMs`: what takes less was noticed, not waited for, also on a busy machine. */
+/** The default of `attemptTimeoutMs`. A client that reacts sooner has not waited for the timeout. */
 const SILENCE_MS = 2_000;
 
 function open(options: Partial<ClientOptions> = {}): Client {

@@ -1,3 +1,4 @@
+// @module-tag stepped-clock
 import { create, fromBinary, toBinary, type MessageInitShape } from '@bufbuild/protobuf';
 import { AttachResponseSchema, ExchangeRequestSchema, ListMembersResponseSchema } from '@zkl/protocol';
 import { appendReply, ByteWriter, FrameCutter, ZXID_ZERO, type Reply } from '@zkl/wire';
@@ -37,8 +38,8 @@ function tcp(onSocket: (socket: Socket) => void): Promise<string> {
 /** For what ends by what the server answers, not by the deadline: as long as a slow machine needs. */
 const PATIENT = { timeoutMs: 15_000 };
 
-/** By how much a deadline may be missed on a machine that is busy. */
-const LATE_MS = 5_000;
+/** By how much a call may miss its deadline, on the stepped clock. */
+const LATE_MS = 100;
 
 /** An HTTP/2 server, of which the test counts the requests. */
 async function http2(onStream: (stream: ServerHttp2Stream, path: string) => void) {

@@ -1,3 +1,4 @@
+// @module-tag stepped-clock
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { Client } from '../api/client.js';
 import { createClientOver } from '../client/create-client-over.js';

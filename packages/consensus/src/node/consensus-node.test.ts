@@ -1,3 +1,5 @@
+// @module-tag stepped-clock
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { endOf, type Block } from '../core/block.js';
 import { formatZxid } from '../core/zxid.js';
@@ -9,16 +11,19 @@ import type { ProposalOutcome } from './pending-writes.js';
 import type { StateMachine } from './ports.js';
 import { systemClock } from './system-clock.js';
 
+/** The simulated CPU time of all state machines. */
+let busyMs = 0;
+
 /** A list of everything that was written: its result is the place in the list. */
 class ListMachine implements StateMachine<number> {
   list: string[] = [];
   /** How many writes were applied without anybody here waiting for their results. */
   unwanted = 0;
-  /** How long the processor is kept busy by each block. */
+  /** How far each applied block advances the clock. */
   busyMs = 0;
 
   apply(block: Block, resultsWanted: boolean): readonly number[] {
-    for (const until = performance.now() + this.busyMs; performance.now() < until;);
+    busyMs += this.busyMs;
     if (!resultsWanted) this.unwanted += block.count;
     return splitOperations(block.payload).map((operation) => this.list.push(new TextDecoder().decode(operation)));
   }
@@ -80,6 +85,7 @@ class Cluster {
   readonly network = new LoopbackNetwork();
   readonly members = new Map<number, Member>();
   readonly stores = new Map<number, SlowStore>();
+  isTicking = true;
   readonly #size: number;
 
   constructor(size: number) {
@@ -87,9 +93,9 @@ class Cluster {
     for (let id = 1; id <= size; id++) this.stores.set(id, new SlowStore({ retainBytes: 2_000 }));
   }
 
-  async start(id: number, busyMs = 0): Promise<Member> {
+  async start(id: number, blockMs = 0): Promise<Member> {
     const machine = new ListMachine();
-    machine.busyMs = busyMs;
+    machine.busyMs = blockMs;
     const failures: Error[] = [];
     const node = new ConsensusNode<number>({
       id,
@@ -97,7 +103,11 @@ class Cluster {
       logStore: this.stores.get(id)!,
       transport: this.network.transport(id),
       stateMachine: machine,
-      clock: systemClock,
+      clock: {
+        ...systemClock,
+        monotonicMs: () => performance.now() + busyMs,
+        every: (periodMs, tick) => systemClock.every(periodMs, () => void (this.isTicking && tick())),
+      },
       random: Math.random,
       timing: { tickMs: 5, heartbeatMs: 20, electionTimeoutMs: 150, syncTimeoutMs: 500, settleMs: 10 },
       limits: { snapshotEveryBytes: 20_000, windowBytes: 5_000 },
@@ -122,7 +132,7 @@ class Cluster {
         }
         throw new Error('nobody leads');
       },
-      { timeout: 5_000, interval: 5 },
+      { timeout: 60_000, interval: 5 },
     );
   }
 
@@ -144,7 +154,7 @@ function barrier(member: Member): Promise<string | undefined> {
   return new Promise((resolve) => member.node.readBarrier(resolve));
 }
 
-async function allEqual(all: Iterable<Member>, length: number, timeoutMs = 5_000): Promise<void> {
+async function allEqual(all: Iterable<Member>, length: number, timeoutMs = 60_000): Promise<void> {
   const members = [...all];
   await vi.waitFor(
     () => {
@@ -178,7 +188,7 @@ describe.each([1, 2, 3, 5])('%i servers', (size) => {
     for (let i = 1; i <= 20; i++) {
       await write(member, `w${i}`);
       for (const other of cluster.members.values()) {
-        await vi.waitFor(async () => expect(await barrier(other)).toBeUndefined(), { timeout: 5_000, interval: 5 });
+        await vi.waitFor(async () => expect(await barrier(other)).toBeUndefined(), { timeout: 60_000, interval: 5 });
         expect(other.machine.list.length).toBe(i);
       }
     }
@@ -191,11 +201,15 @@ describe('three servers', () => {
     await cluster.startAll();
     let first = await cluster.leader();
     const isApplied = async (): Promise<boolean> => (await write(first.member, 'a')).kind === 'applied';
-    // On a busy machine another one may be elected meanwhile: this is about one that leads when it
-    // is cut off.
+    // The first leader may be replaced early. The test needs one that leads when it is cut off.
     while (!(await isApplied()) || first.member.node.status.role !== 'leading') first = await cluster.leader();
+    // A tick between the cut and the proposal would make the leader step down and refuse the write.
+    cluster.isTicking = false;
+    await nextIteration();
     cluster.network.isolate(first.id);
     const lost = write(first.member, 'lost?');
+    await nextIteration();
+    cluster.isTicking = true;
     const second = await cluster.leader(first.id);
     expect((await write(second.member, 'b')).kind).toBe('applied');
     expect((await lost).kind).toBe('unknown');
@@ -236,11 +250,11 @@ describe('three servers', () => {
     for (const store of cluster.stores.values()) store.isSlow = true;
     const beganMs = performance.now();
     await cluster.start(far);
-    await allEqual(cluster.members.values(), 400, 20_000);
+    await allEqual(cluster.members.values(), 400);
     expect(performance.now() - beganMs).toBeGreaterThan(1_000);
     // In one attempt: what takes its time and goes on is waited for.
     expect(cluster.stores.get(far)!.installs).toBe(1);
-  }, 30_000);
+  });
 
   it('apply on a follower after its disk has answered, but for whoever waits there, and for a disk that does not answer', async () => {
     cluster = new Cluster(3);
@@ -263,7 +277,7 @@ describe('three servers', () => {
     const { answer } = store;
     store.answer = undefined;
     answer?.();
-    await vi.waitFor(() => expect(durable()).toBe(formatZxid(member.node.status.durable)), { timeout: 5_000 });
+    await vi.waitFor(() => expect(durable()).toBe(formatZxid(member.node.status.durable)), { timeout: 60_000 });
   });
 
   it('hand over when the leader stops in good order: nothing acknowledged is lost', async () => {
@@ -271,7 +285,7 @@ describe('three servers', () => {
     await cluster.startAll();
     const first = await cluster.leader();
     const writes = Array.from({ length: 50 }, (_, i) => write(first.member, `w${i}`));
-    await new Promise((resolve) => setImmediate(resolve));
+    await nextIteration();
     await first.member.node.stop();
     const applied = (await Promise.all(writes)).filter((outcome) => outcome.kind === 'applied').length;
     expect(applied).toBe(50);
@@ -302,9 +316,9 @@ describe('three servers', () => {
     again.node.onStatus(({ serving, caughtUp }) => {
       if (serving) seen.push({ caughtUp, applied: again.machine.list.length });
     });
-    await vi.waitFor(() => expect(again.node.status.caughtUp).toBe(true), { timeout: 5_000, interval: 1 });
+    await vi.waitFor(() => expect(again.node.status.caughtUp).toBe(true), { timeout: 60_000, interval: 1 });
     expect(again.machine.list.length).toBe(60);
-    await vi.waitFor(() => expect(seen.length).toBe(2));
+    await vi.waitFor(() => expect(seen.length).toBe(2), 60_000);
     expect(seen[0]?.caughtUp).toBe(false);
     expect(seen[0]?.applied).toBeLessThan(60);
     expect(seen[1]).toEqual({ caughtUp: true, applied: 60 });

@@ -4,6 +4,8 @@ import type { PersistBatch } from '../core/core-io.js';
 import { Persister } from './persister.js';
 import type { LogStore, LogWrite } from './ports.js';
 
+const eventually = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 60_000, interval: 1 });
+
 /** A log store whose writes end when the test says so. */
 class GatedStore {
   readonly writes: LogWrite[] = [];
@@ -47,10 +49,10 @@ describe('Persister', () => {
     for (const number of [1, 2, 3]) persister.add(batch(number));
     expect(store.writes.length).toBe(1);
     store.finish();
-    await vi.waitFor(() => expect(store.writes.length).toBe(2));
+    await eventually(() => expect(store.writes.length).toBe(2));
     expect(counters(store.writes[1])).toEqual([2, 3]);
     store.finish();
-    await vi.waitFor(() => expect(persisted).toEqual([[1], [2, 3]]));
+    await eventually(() => expect(persisted).toEqual([[1], [2, 3]]));
   });
 
   it('writes much in several steps, each of which is told', async () => {
@@ -59,10 +61,10 @@ describe('Persister', () => {
       batch(number, { blocks: [{ firstCounter: number, payload: new Uint8Array(1_500_000) } as Block] });
     for (const number of [1, 2, 3, 4, 5]) persister.add(large(number));
     for (const expected of [[1], [2, 3], [4, 5]]) {
-      await vi.waitFor(() => expect(counters(store.writes.at(-1))).toEqual(expected));
+      await eventually(() => expect(counters(store.writes.at(-1))).toEqual(expected));
       store.finish();
     }
-    await vi.waitFor(() => expect(persisted).toEqual([[1], [2, 3], [4, 5]]));
+    await eventually(() => expect(persisted).toEqual([[1], [2, 3], [4, 5]]));
   });
 
   it('writes nothing together with a cut that comes after it, or behind a hard state that comes before it', async () => {
@@ -72,7 +74,7 @@ describe('Persister', () => {
     persister.add(batch(3));
     persister.add(batch(4, { truncateTo: { epoch: 1, counter: 1 } }));
     for (const expected of [[1], [2], [3], [4]]) {
-      await vi.waitFor(() => expect(counters(store.writes.at(-1))).toEqual(expected));
+      await eventually(() => expect(counters(store.writes.at(-1))).toEqual(expected));
       store.finish();
     }
   });
@@ -81,17 +83,17 @@ describe('Persister', () => {
     const { store, persister, persisted, full, fatal } = setUp();
     persister.add(batch(1));
     store.finish(Object.assign(new Error('no room'), { code: 'DISK_FULL' }));
-    await vi.waitFor(() => expect(full).toEqual([true]));
+    await eventually(() => expect(full).toEqual([true]));
     persister.add(batch(2));
     expect(store.writes.length).toBe(1);
     persister.retry();
     expect(counters(store.writes[1])).toEqual([1, 2]);
     store.finish();
-    await vi.waitFor(() => expect(full).toEqual([true, false]));
+    await eventually(() => expect(full).toEqual([true, false]));
     expect(persisted).toEqual([[1, 2]]);
     persister.add(batch(3));
     store.finish(new Error('EIO'));
-    await vi.waitFor(() => expect(fatal.length).toBe(1));
+    await eventually(() => expect(fatal.length).toBe(1));
     persister.add(batch(4));
     persister.retry();
     expect(store.writes.length).toBe(3);

@@ -1,33 +1,31 @@
-import { setImmediate as turn, setTimeout as delay } from 'node:timers/promises';
-import { afterEach, describe, expect, it } from 'vitest';
+import type * as PerfHooks from 'node:perf_hooks';
+import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { idleMetrics } from '../reference/idle-metrics.js';
 import { Measures } from './measures.js';
 import { ServerMetrics } from './metrics.js';
 
-describe('the delay of the event loop', () => {
-  const metrics = new ServerMetrics(idleMetrics, new Measures());
-  afterEach(() => metrics.stop());
+vi.mock('node:perf_hooks', async (original) => {
+  const hooks = await original<typeof PerfHooks>();
+  const monitor = () => Object.assign(hooks.createHistogram(), { enable: vi.fn(), disable: vi.fn() });
+  return { ...hooks, monitorEventLoopDelay: vi.fn(monitor) };
+});
 
-  async function longest(): Promise<number> {
+it('reports the longest event loop delay since the last scrape, without the sampling interval', async () => {
+  const metrics = new ServerMetrics(idleMetrics, new Measures());
+  onTestFinished(() => metrics.stop());
+  const { calls, results } = vi.mocked(monitorEventLoopDelay).mock;
+  const histogram = results[0]!.value as PerfHooks.RecordableHistogram & { enable: () => void };
+  expect(histogram.enable).toHaveBeenCalledOnce();
+
+  async function scrapeAfter(...delaysMs: number[]): Promise<number> {
+    // Node.js records the time between two samples, in nanoseconds.
+    for (const delayMs of delaysMs) histogram.record((calls[0]![0]!.resolution! + delayMs) * 1e6);
     const { text } = await metrics.render();
     return Number(/^zkl_event_loop_delay_max_seconds\{.*\} (\S+)$/m.exec(text)?.[1]);
   }
 
-  it('is the longest since it was last asked for, without the time between two looks at it', async () => {
-    const deadline = performance.now() + 10_000;
-    const blockedSeconds = 0.4;
-    let seen = 0;
-    // The first look begins with the first turn of the loop: what stood still before it is not
-    // seen.
-    while (seen < blockedSeconds / 2 && performance.now() < deadline) {
-      await delay(1);
-      const untilMs = performance.now() + blockedSeconds * 1_000;
-      while (performance.now() < untilMs);
-      await turn();
-      await delay(1);
-      seen = await longest();
-    }
-    expect(seen).toBeGreaterThan(blockedSeconds * 0.9);
-    expect(await longest()).toBeLessThan(seen);
-  });
+  expect(await scrapeAfter(1, 400, 2)).toBeCloseTo(0.4, 3);
+  expect(await scrapeAfter(30)).toBeCloseTo(0.03, 3);
+  expect(await scrapeAfter()).toBe(0);
 });

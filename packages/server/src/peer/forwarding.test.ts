@@ -1,3 +1,4 @@
+// @module-tag stepped-clock
 import { afterEach, describe, expect, it } from 'vitest';
 import type { ForwardReply } from './forward-reply.js';
 import type { PeerLimits } from './peer-limits.js';

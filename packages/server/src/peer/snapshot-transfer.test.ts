@@ -1,3 +1,4 @@
+// @module-tag stepped-clock
 import type { SnapshotReader } from '@zkl/consensus';
 import { afterEach, describe, expect, it } from 'vitest';
 import { PeerError } from './peer-error.js';

@@ -1,3 +1,4 @@
+// @module-tag stepped-clock
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
@@ -74,12 +75,11 @@ describe('a loss', () => {
     const events = new RecordedEvents();
     await cluster.get(1).transport.start(events);
     await until(() => events.up.has(2));
-    const killedMs = performance.now();
     child.kill('SIGKILL');
     await until(() => !events.up.has(2));
-    const noticedMs = performance.now() - killedMs;
-    // A few milliseconds; the bound leaves room for a busy machine, and none for silence, which takes 3 s to be noticed.
-    expect(noticedMs).toBeLessThan(1_500);
+    // The closed connection reports the loss, not the heartbeat timeout.
+    const [lost] = cluster.get(1).logger.of('peer_lost');
+    expect(lost?.fields['code']).toBe('LINK_CLOSED');
     expect(cluster.get(1).transport.isConnected(2)).toBe(false);
   });
 

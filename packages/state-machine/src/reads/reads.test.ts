@@ -1,6 +1,7 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { PAGE_CHILDREN_MAX } from '../limits.js';
+import { Rows } from '../store/rows.js';
 import { Feeder } from '../testing/blocks.js';
 import { namesOf } from '../testing/dump.js';
 
@@ -124,16 +125,17 @@ describe('children', () => {
 
   it('many of one node: a page is quick, also between creates (100,000 of them in bench/hot-path.mts)', () => {
     const feeder = family(20_000);
-    const pagesMs: number[] = [];
     for (let i = 0; i < 50; i++) {
       feeder.create(`/f/${i}-new`);
-      const start = performance.now();
+      using rowReads = vi.spyOn(Rows.prototype, 'chunk');
+      using fieldReads = vi.spyOn(Rows.prototype, 'get');
       const page = feeder.machine.children('/f', { startAfter: String(i * 399).padStart(6, '0'), limit: 100 });
-      pagesMs.push(performance.now() - start);
       expect(page).toMatchObject({ more: true });
+      // Sorting or scanning the children would read each of the 20,000 rows.
+      const reads = rowReads.mock.calls.length + fieldReads.mock.calls.length;
+      expect(reads).toBeGreaterThan(100);
+      expect(reads).toBeLessThan(3_000);
     }
-    // The middle one: the machine may be busy with other things.
-    expect(pagesMs.sort((a, b) => a - b)[25]).toBeLessThan(20);
     expect(namesOf(feeder.machine, '/f', 10_000).length).toBe(20_050);
   });
 });

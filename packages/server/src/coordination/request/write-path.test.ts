@@ -1,3 +1,4 @@
+// @module-tag stepped-clock
 import type { RefusalReason, Status, Zxid } from '@zkl/consensus';
 import { encodeResult, type Result } from '@zkl/state-machine';
 import { describe, expect, it } from 'vitest';
@@ -166,7 +167,7 @@ describe('submitWrite', () => {
     'does not call a write rejected because a later attempt was refused with %s',
     async (reason) => {
       const { dependencies } = play({ proposals: [{ kind: 'unknown' }, refused(reason)] });
-      expect(await submit(dependencies, true)).toMatchObject({
+      expect(await submit(dependencies, true, 300)).toMatchObject({
         failure: { code: 'OUTCOME_UNKNOWN', outcome: 'unknown', retryable: true },
       });
     },
