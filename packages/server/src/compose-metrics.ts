@@ -1,53 +1,41 @@
 import type { NodeStatus } from '@zkl/consensus';
-import type { Replica } from './compose-replica.js';
-import type { Coordination } from './coordination/coordination.js';
-import type { ServerOptions } from './options/resolve-options.js';
-import type { Admission } from './coordination/request/admission.js';
-import type { ServerDependencies } from './server-dependencies.js';
-import type { ServerEvents } from './server-events.js';
-import type { ServerStatus } from './api/services/cluster-service.js';
-import { isTroubled } from './replica/digests/digest-checker.js';
 import { VERSION } from './base/version.js';
 import { roomOf } from './metrics/disk-metrics.js';
-import type { Measures } from './metrics/measures.js';
 import { ServerMetrics, type MetricsSource } from './metrics/metrics.js';
+import { isTroubled } from './replica/digests/digest-checker.js';
+import type { RunContext } from './server-context.js';
+import type { DataLayers } from './server-layers.js';
 
-interface MeasuredParts {
-  readonly replica: Replica;
-  readonly admission: Admission;
-  readonly status: () => ServerStatus;
-  readonly events: ServerEvents;
-  readonly coordination: Coordination;
-  readonly dependencies: ServerDependencies;
-}
-
-/** Connects the metrics with the parts of a server. */
-export function composeMetrics(options: ServerOptions, measures: Measures, parts: MeasuredParts): ServerMetrics {
-  const { node, state, backups } = parts.replica;
+/** Connects the metrics to the layers that they report on. Undefined when metrics are off. */
+export function composeMetrics(context: RunContext, layers: DataLayers): ServerMetrics | undefined {
+  const { options, measures } = context;
+  if (measures === undefined) return undefined;
+  const { replica, backups, coordination } = layers;
   const source: MetricsSource = {
     serverId: options.serverId,
     clusterId: options.clusterId,
     version: VERSION,
-    requestsInFlight: () => parts.admission.requests,
-    requestBytesInFlight: () => parts.admission.bytes,
-    connections: parts.events.connections,
-    reloads: parts.events.reloads,
-    tls: parts.events.tls,
+    requestsInFlight: () => coordination.admission.requests,
+    requestBytesInFlight: () => coordination.admission.bytes,
+    connections: context.connections,
+    reloads: context.reloads,
+    tls: context.tls,
     backupSentAtMs: () => backups.sentAtMs,
-    auth: parts.events.accessControl(),
-    coordination: () => parts.coordination.counts,
-    membersCounting: () => membersCounting(node.status),
-    level: () => state.rules.level,
+    auth: context.accessControl,
+    coordination: () => coordination.counts,
+    membersCounting: () => membersCounting(replica.node.status),
+    level: () => replica.state.rules.level,
     disk: () => roomOf(options.dataFolder),
     status: () => {
-      const status = parts.status();
+      const status = layers.status();
       const stateDiverged = isTroubled({ verdict: status.stateVerdict });
       return { ...status, writesRefused: status.writesRefused !== undefined, stateDiverged };
     },
   };
-  return new ServerMetrics(source, measures, parts.dependencies.telemetry?.meter);
+  return new ServerMetrics(source, measures, context.dependencies.telemetry?.meter);
 }
 
+/** The members whose acks count towards a quorum. Only the leader knows; other servers report 0. */
 function membersCounting({ role, serving, peers }: NodeStatus): number {
   return role === 'leading' && serving ? 1 + peers.filter(({ counts }) => counts).length : 0;
 }

@@ -1,132 +1,129 @@
 import { randomInt } from 'node:crypto';
-import { ConsensusNode, type LogStore, type StateMachine } from '@zkl/consensus';
+import { ConsensusNode } from '@zkl/consensus';
 import { ChangeHistory, ZnodeStateMachine, type Result } from '@zkl/state-machine';
 import { LEVEL_MAX } from '@zkl/wire';
-import { backupPages } from './backup/backup-pages.js';
-import { BackupSender } from './backup/backup-sender.js';
-import type { LeaderDuty } from './coordination/coordination.js';
-import { composeIdentity } from './replica/identity/compose-identity.js';
-import type { ClusterIdentity } from './replica/identity/cluster-identity.js';
-import { isReceived, isRestored } from './replica/identity/restored-cluster.js';
-import { composeLevels, connectLevels, withLevels } from './replica/levels/compose-levels.js';
-import type { FeatureLevels } from './replica/levels/feature-levels.js';
-import type { Logger } from './base/logger.js';
+import { dataBytesByMemory } from './options/memory.js';
 import type { ServerOptions } from './options/resolve-options.js';
-import type { HandshakeHooks } from './peer/handshake.js';
-import type { PeerSecurity } from './peer/peer-security.js';
-import { TcpPeerTransport } from './peer/tcp-peer-transport.js';
+import { TcpPeerTransport, type TcpPeerTransportOptions } from './peer/tcp-peer-transport.js';
+import { ClusterView } from './replica/cluster-view.js';
+import { composeDigests } from './replica/digests/compose-digests.js';
 import { DigestedState } from './replica/digests/digested-state.js';
-import { addressesOf, clockOf, type ServerDependencies } from './server-dependencies.js';
+import { handshakeHooks } from './replica/handshake-hooks.js';
+import type { ClusterIdentity } from './replica/identity/cluster-identity.js';
+import { composeIdentity, composeUuidAssigner } from './replica/identity/compose-identity.js';
+import { isReceived, isRestored } from './replica/identity/restored-cluster.js';
+import { composeLevels } from './replica/levels/compose-levels.js';
+import type { FeatureLevels } from './replica/levels/feature-levels.js';
+import { LevelGate } from './replica/levels/level-gate.js';
+import { Membership } from './replica/membership.js';
+import type { ReplicaCore } from './replica/replica-core.js';
+import type { Replica } from './replica/replica.js';
+import type { RunContext } from './server-context.js';
+import { addressesOf, clockOf } from './server-dependencies.js';
 
-/** One server's copy of the state: the log, the machine that applies it, and the links by which it stays the same as the others. */
-export interface Replica {
-  readonly state: ZnodeStateMachine;
-  /** Of the changes of znodes, for watches. */
-  readonly history: ChangeHistory;
-  readonly digested: DigestedState;
-  readonly transport: TcpPeerTransport;
-  readonly node: ConsensusNode<Result>;
-  readonly keeper: ClusterIdentity;
-  readonly levels: FeatureLevels;
-  readonly backups: BackupSender;
-  readonly duties: readonly LeaderDuty[];
-}
-
-/** Puts the replica together. Nothing runs yet. */
-export function composeReplica(
-  options: ServerOptions,
-  logger: Logger,
-  around: {
-    readonly logStore: LogStore;
-    readonly dependencies: ServerDependencies;
-    readonly security: PeerSecurity;
-    readonly isEnforcing: () => boolean;
-    readonly onFatal: (error: Error) => void;
-  },
-): Replica {
-  const { logStore, dependencies, onFatal } = around;
-  const { history, state } = stateOf(options);
+/**
+ * Builds the replica layer. Nothing runs until its node is started, so the transport, the node and
+ * the view can be given functions that use `identity` and `levels`, which are built on them.
+ */
+export function composeReplica(context: RunContext): Replica {
+  const { options, logger, logStore, dependencies, onFatal } = context;
+  const { serverId, limits, timing } = options;
+  const membership = new Membership(serverId, options.members);
+  const { history, state } = createState(options);
   const digested = new DigestedState(state);
-  const { levelMax = LEVEL_MAX } = dependencies;
-  const own = { options, logger, logStore, state, levelMax, node: () => node, transport: () => transport };
-  const past = composeIdentity({
-    ...own,
-    delays: dependencies.bounds?.identity,
-    aroundUuidAssigner: dependencies.aroundUuidAssigner,
-    onEnd: onFatal,
+  const dataBytesMax = dataLimitOf(options);
+  const hooks = handshakeHooks(
+    () => identity,
+    () => levels,
+  );
+  const transport = createTransport(context, membership, { hooks, dataBytesMax });
+  const { blockBytesMax, pendingBytesMax, snapshotEveryBytes, snapshotBytesPerSecond } = limits;
+  const node = new ConsensusNode<Result>({
+    id: serverId,
+    voters: membership.ids,
+    logStore,
+    transport,
+    stateMachine: dependencies.aroundState?.(digested, state) ?? digested,
+    clock: clockOf(dependencies),
+    random: Math.random,
+    timing: { tickMs: timing.tickMs, heartbeatMs: timing.heartbeatMs, electionTimeoutMs: timing.electionTimeoutMs },
+    limits: { blockBytesMax, pendingBytesMax, snapshotEveryBytes, snapshotBytesPerSecond },
+    emptyFolderVotes: options.initialClusterState === 'always' ? 'always' : 'auto',
+    isReceived: (last) => isReceived(last, logStore),
+    isRestored,
+    beforeVoting: (found) => {
+      levels.recall();
+      return identity.beforeVoting(found);
+    },
+    firstWrite: () => identity.firstWrite(),
+    onFatal,
   });
-  const { keeper } = past;
-  const levels = composeLevels({ ...own, isEnforcing: around.isEnforcing });
-  const transport = createTransport(options, logger, around, withLevels(keeper, levels));
-  past.connect(transport);
-  connectLevels(levels, transport);
-  digested.beforeRestore = () => levels.recall();
-  digested.afterRestore = () => levels.checkRoom();
-  const machine = dependencies.aroundState?.(digested, state) ?? digested;
-  const node = createNode(options, { logStore, dependencies, transport, state: machine, keeper, levels, onFatal });
-  const backups = new BackupSender((isFresh) => backupPages({ options, state, node }, isFresh), logger);
-  return { state, history, digested, transport, node, keeper, levels, backups, duties: [past.namer, levels] };
+  const view = new ClusterView({
+    // The UUID is the log's first write, so it is applied before any client write is answered.
+    clusterUuids: () => ({ id: state.rules.historyId, parent: state.rules.parentId }),
+    obstacle: () => identity.obstacle,
+  });
+
+  const levelMax = dependencies.levelMax ?? LEVEL_MAX;
+  const core: ReplicaCore = { options, logger, logStore, membership, state, transport, node, levelMax };
+  const identity: ClusterIdentity = composeIdentity(core, {
+    delays: dependencies.bounds?.identity,
+    onConflict: (reason) => view.withhold(reason),
+    onFatal,
+  });
+  const uuidAssigner = composeUuidAssigner(core, identity, dependencies.aroundUuidAssigner);
+  const levels: FeatureLevels = composeLevels(core, () => context.accessControl.status.enforced);
+  composeDigests(core, {
+    ring: digested.ring,
+    memory: context.stateMemory,
+    onDiverged: (epoch) => view.diverge(epoch),
+    resync: context.resync,
+  });
+  // The identity comes first, because later observers read the cluster UUID.
+  digested.observe(identity);
+  digested.observe(levels);
+
+  return {
+    ...core,
+    history,
+    digested,
+    view,
+    identity,
+    levels,
+    dataBytesMax,
+    levelGate: new LevelGate({ level: () => state.rules.level, members: () => levels.allMembers }),
+    leaderTasks: [uuidAssigner, levels],
+    quorumReachable: () => membership.isQuorum((id) => id === serverId || transport.isConnected(id)),
+  };
 }
 
-/** The replicated state, empty, and the history of its changes. */
-function stateOf({ limits }: ServerOptions): { readonly history: ChangeHistory; readonly state: ZnodeStateMachine } {
+function createState({ limits }: ServerOptions): Pick<Replica, 'history' | 'state'> {
   const { valueBytesMax, sessionsMax, historyChangesMax, historyBytesMax } = limits;
   const history = new ChangeHistory({ changesMax: historyChangesMax, bytesMax: historyBytesMax });
   const hashSeed = randomInt(2 ** 32);
   return { history, state: new ZnodeStateMachine({ limits: { valueBytesMax, sessionsMax }, hashSeed, history }) };
 }
 
+function dataLimitOf({ limits: { dataBytesMax } }: ServerOptions): () => number {
+  return dataBytesMax === undefined ? dataBytesByMemory() : (): number => dataBytesMax;
+}
+
 function createTransport(
-  options: ServerOptions,
-  logger: Logger,
-  { dependencies, security }: { dependencies: ServerDependencies; security: PeerSecurity },
-  hooks: HandshakeHooks,
+  { options, logger, dependencies, peerSecurity }: RunContext,
+  membership: Membership,
+  handshake: Pick<TcpPeerTransportOptions, 'hooks' | 'dataBytesMax'>,
 ): TcpPeerTransport {
-  return new TcpPeerTransport({
+  const transport = new TcpPeerTransport({
+    ...handshake,
     id: options.serverId,
     clusterId: options.clusterId,
-    members: addressesOf(dependencies, options.members),
+    members: addressesOf(dependencies, membership.members),
     secret: options.peerSecret,
-    security,
+    security: peerSecurity,
     versions: dependencies.peerVersions,
     limits: dependencies.bounds?.peers,
     logger,
-    hooks,
   });
-}
-
-function createNode(
-  options: ServerOptions,
-  parts: {
-    logStore: LogStore;
-    dependencies: ServerDependencies;
-    transport: TcpPeerTransport;
-    state: StateMachine<Result>;
-    keeper: ClusterIdentity;
-    levels: FeatureLevels;
-    onFatal: (error: Error) => void;
-  },
-): ConsensusNode<Result> {
-  const { blockBytesMax, pendingBytesMax, snapshotEveryBytes, snapshotBytesPerSecond } = options.limits;
-  const { tickMs, heartbeatMs, electionTimeoutMs } = options.timing;
-  return new ConsensusNode<Result>({
-    id: options.serverId,
-    voters: [...options.members.keys()],
-    logStore: parts.logStore,
-    transport: parts.transport,
-    stateMachine: parts.state,
-    clock: clockOf(parts.dependencies),
-    random: Math.random,
-    timing: { tickMs, heartbeatMs, electionTimeoutMs },
-    limits: { blockBytesMax, pendingBytesMax, snapshotEveryBytes, snapshotBytesPerSecond },
-    emptyFolderVotes: options.initialClusterState === 'always' ? 'always' : 'auto',
-    isReceived: (last) => isReceived(last, parts.logStore),
-    isRestored,
-    beforeVoting: (found) => {
-      parts.levels.recall();
-      return parts.keeper.beforeVoting(found);
-    },
-    firstWrite: () => parts.keeper.firstWrite(),
-    onFatal: parts.onFatal,
-  });
+  membership.onChange(() => transport.setMembers(addressesOf(dependencies, membership.members)));
+  return transport;
 }

@@ -12,10 +12,11 @@ import type { Logger } from './base/logger.js';
 import { doubtfulOptions } from './options/doubtful-options.js';
 import { formatAddress, isLoopback, parseAddress, type MemberAddress } from './options/members.js';
 import type { ServerOptions } from './options/resolve-options.js';
-import { peerSecurityOf, type PeerSecurity } from './peer/peer-security.js';
+import { peerSecurityOf } from './peer/peer-security.js';
 import { listenOnePort, type OnePort } from './api/port/one-port.js';
 import { waitForAddress } from './api/port/wait-for-address.js';
-import { ServerRun, type RunEvents } from './server-run.js';
+import type { ServerContext } from './server-context.js';
+import { ServerRun } from './server-run.js';
 import type { ServerStatus } from './api/services/cluster-service.js';
 import { zxidFromBigint } from './base/zxid-codec.js';
 import { openStoreOf, type ServerDependencies } from './server-dependencies.js';
@@ -43,33 +44,15 @@ export class ZklServer implements AsyncDisposable {
   readonly #dependencies: ServerDependencies;
   readonly #ready = deferred<void>();
   readonly #failed = deferred<ServerError>();
-  readonly #events: RunEvents = {
-    onFatal: (error) => this.#onFatal(error),
-    onServing: () => this.#ready.resolve(),
-    connections: () => this.connections,
-    reloads: () => this.#files.states,
-    peers: () => this.#peers,
-    tls: () => ({
-      mode: this.#options.tls.mode,
-      expiresAtMs: this.#tls?.material.expiresAtMs,
-      authorityExpiresAtMs: this.#tls?.material.authorityExpiresAtMs,
-      clearText: this.#port?.clearText() ?? { clients: 0, from: [], total: 0 },
-    }),
-    ownAddress: () => this.address,
-    resync: (options) => void this.resync(options),
-    accessControl: () => this.#accessControl,
-    stateMemory: { verdict: 'unknown' },
-  };
+  readonly #context: ServerContext;
   /** Set from the start on: nobody has the server before. */
   #run!: ServerRun;
   #port: OnePort | undefined;
   readonly #files: WatchedFiles;
-  readonly #peers: PeerSecurity;
-  readonly #accessControl: AccessControl;
   readonly #tls: ServerTls | undefined;
   #admin: AdminPort | undefined;
   #stopping: Promise<void> | undefined;
-  readonly #anew = new ResyncQueue((options, onRunEnded) =>
+  readonly #resyncs = new ResyncQueue((options, onRunEnded) =>
     this.#resync(options, onRunEnded).catch((error: unknown) => this.#onFatal(error)),
   );
   /** Resolves when the first run has started, or has failed to. */
@@ -81,8 +64,26 @@ export class ZklServer implements AsyncDisposable {
     this.#dependencies = dependencies;
     this.#files = files;
     this.#tls = options.tls.mode === 'off' ? undefined : new ServerTls(options, logger, files);
-    this.#peers = peerSecurityOf(options, logger, files, this.#tls);
-    this.#accessControl = new AccessControl(options, logger, files);
+    this.#context = {
+      options,
+      logger,
+      dependencies,
+      peerSecurity: peerSecurityOf(options, logger, files, this.#tls),
+      accessControl: new AccessControl(options, logger, files),
+      stateMemory: { verdict: 'unknown' },
+      connections: () => this.connections,
+      reloads: () => files.states,
+      tls: () => ({
+        mode: options.tls.mode,
+        expiresAtMs: this.#tls?.material.expiresAtMs,
+        authorityExpiresAtMs: this.#tls?.material.authorityExpiresAtMs,
+        clearText: this.#port?.clearText() ?? { clients: 0, from: [], total: 0 },
+      }),
+      ownAddress: () => this.address,
+      resync: (request) => void this.resync(request),
+      onServing: () => this.#ready.resolve(),
+      onFatal: (error) => this.#onFatal(error),
+    };
   }
 
   /**
@@ -176,7 +177,7 @@ export class ZklServer implements AsyncDisposable {
    * @internal
    */
   resync(options: ResyncOptions): Promise<void> {
-    return this.#anew.take(options);
+    return this.#resyncs.take(options);
   }
 
   /**
@@ -193,7 +194,7 @@ export class ZklServer implements AsyncDisposable {
   }
 
   #compose(): Promise<ServerRun> {
-    return ServerRun.compose(this.#options, this.#logger, this.#events, this.#dependencies).catch((error: unknown) => {
+    return ServerRun.compose(this.#context).catch((error: unknown) => {
       throw toServerError(error);
     });
   }
@@ -222,7 +223,7 @@ export class ZklServer implements AsyncDisposable {
     const { adminAddress } = this.#options;
     if (adminAddress === undefined) return;
     const address = parseAddress(adminAddress);
-    const admin = (this.#admin = new AdminPort(() => this.#run.parts.admin, this.#logger));
+    const admin = (this.#admin = new AdminPort(() => this.#run.parts.api.admin, this.#logger));
     await this.#openAt(address.host, () => admin.listen(address));
   }
 
@@ -244,15 +245,15 @@ export class ZklServer implements AsyncDisposable {
   #listen(): Promise<OnePort> {
     const { host, port, limits } = this.#options;
     const parts = (): ServerRun['parts'] => this.#run.parts;
-    const { readMaxBytes } = parts().direct;
+    const { readMaxBytes } = parts().api.direct;
     const direct = {
       readMaxBytes,
-      accessControl: this.#accessControl,
+      accessControl: this.#context.accessControl,
       get services() {
-        return parts().direct.services;
+        return parts().api.direct.services;
       },
       get arrivals() {
-        return parts().direct.arrivals;
+        return parts().api.direct.arrivals;
       },
     };
     return listenOnePort({
@@ -264,10 +265,10 @@ export class ZklServer implements AsyncDisposable {
         http2StreamsMax: limits.http2StreamsMax,
       },
       listen: this.#dependencies.listen,
-      onHttp: (request, response) => parts().handleHttp(request, response),
-      onHttp2Stream: (stream, headers) => parts().handleStream(stream, headers),
+      onHttp: (request, response) => parts().api.handleHttp(request, response),
+      onHttp2Stream: (stream, headers) => parts().api.handleStream(stream, headers),
       direct: (portLimits) => new DirectPort(direct, portLimits),
-      onPeer: (socket, head) => parts().transport.accept(socket, head),
+      onPeer: (socket, head) => parts().replica.transport.accept(socket, head),
       tls: this.#tls,
       onRefused: (reason, address) => {
         this.#logger.debug({ event: 'connection_refused', reason, address }, 'a connection was closed unserved');
@@ -282,7 +283,8 @@ export class ZklServer implements AsyncDisposable {
    * finds it.
    */
   #warnIfUnreachable(): void {
-    const { host, members, serverId } = this.#options;
+    const { host, serverId } = this.#options;
+    const { members } = this.#run.parts.replica.membership;
     const { address } = this;
     const others = [...members].filter(([id]) => id !== serverId).map(([, member]) => member.host);
     if (isLoopback(host) || !isLoopback(address.host) || others.every(isLoopback)) return;
@@ -293,7 +295,8 @@ export class ZklServer implements AsyncDisposable {
   }
 
   #logStarted(status: NodeStatus): void {
-    const { dataFolder, members } = this.#options;
+    const { dataFolder } = this.#options;
+    const { members } = this.#run.parts.replica.membership;
     const fresh = compareZxid(status.lastLogged, ZXID_ZERO) === 0;
     const lastLogged = formatZxid(status.lastLogged);
     const address = formatAddress(this.address);
@@ -349,15 +352,15 @@ export class ZklServer implements AsyncDisposable {
     this.#ready.reject(new ServerError('INTERNAL', 'the server was stopped before it served'));
     this.#logger.info({ event: 'stopping', graceful }, 'stops');
     const closePort = async (closeGraceMs: number): Promise<void> => this.#port?.close({ graceMs: closeGraceMs });
-    if (this.#anew.underWay !== undefined) {
+    if (this.#resyncs.underWay !== undefined) {
       if (!graceful) await closePort(0);
-      await this.#anew.underWay;
+      await this.#resyncs.underWay;
     }
     await this.#run.end({ graceful, graceMs, endConnections: closePort });
     // A run that had ended before has left the port open.
     await closePort(graceMs);
     this.#files.stop();
-    this.#accessControl.stop();
+    this.#context.accessControl.stop();
     await this.#admin?.close();
     this.#logger.info({ event: 'stopped' }, 'has stopped');
   }

@@ -35,7 +35,7 @@ const hex = fc.option(
 /** The body alone is turned and cut: whoever says it knows the secret. */
 const about: FuzzTarget = {
   name: 'peer-about',
-  covers: [codec('about-codec')],
+  covers: [codec('handshake-info-codec')],
   valid: fc
     .record({ history: hex, candidate: hex, committed: zxid, currentEpoch: u32, release: fc.string({ maxLength: 9 }) })
     .map((told) => encodeAbout({ ...EMPTY_HANDSHAKE_HOOKS.localInfo(1, false), ...told }, KEY))
@@ -60,7 +60,7 @@ function written(write: (writer: FrameWriter) => void): Uint8Array {
 
 const words: FuzzTarget = {
   name: 'peer-words',
-  covers: [codec('word-codec')],
+  covers: [codec('control-codec')],
   valid: fc
     .oneof(
       fc.record({ case: fc.constantFrom('keepCandidate' as const, 'candidateKept' as const), value: bytes }),
@@ -82,7 +82,7 @@ const digest = fc.uint8Array({ minLength: 8, maxLength: 8 }).map((eight) => Buff
 const point = fc.record({ zxid, digest });
 const states: FuzzTarget = {
   name: 'peer-states',
-  covers: [codec('state-codec')],
+  covers: [codec('digest-codec')],
   valid: fc
     .oneof(
       fc.record({

@@ -4,6 +4,7 @@ import type { ZnodeStateMachine } from '@zkl/state-machine';
 import { formatAddress } from '../options/members.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 import { VERSION } from '../base/version.js';
+import type { Membership } from '../replica/membership.js';
 import { encodeBackup } from './backup-file.js';
 import type { BackupHead } from './heads.js';
 
@@ -13,6 +14,7 @@ const PAGE_BYTES = 256 * 1024;
 /** What a backup is made from. */
 export interface BackupOrigin {
   readonly options: ServerOptions;
+  readonly membership: Membership;
   readonly state: ZnodeStateMachine;
   readonly node: { readonly copySource: CopySource };
 }
@@ -67,7 +69,7 @@ async function* blocksOf(source: CopySource, { snapshotZxid, zxid }: BackupHead)
   }
 }
 
-function headOf({ options, state }: BackupOrigin, snapshotZxid: Zxid): BackupHead {
+function headOf({ options, membership, state }: BackupOrigin, snapshotZxid: Zxid): BackupHead {
   const { level, plan, limits, historyId, parentId } = state.rules;
   return {
     release: VERSION,
@@ -77,7 +79,7 @@ function headOf({ options, state }: BackupOrigin, snapshotZxid: Zxid): BackupHea
     history: historyId && Buffer.from(historyId).toString('hex'),
     parentHistory: parentId && Buffer.from(parentId).toString('hex'),
     serverId: options.serverId,
-    members: [...options.members].map(([id, address]) => ({ id, address: formatAddress(address) })),
+    members: [...membership.members].map(([id, address]) => ({ id, address: formatAddress(address) })),
     firstLimits: state.firstLimits,
     limits,
     maxSessionTimeoutMs: options.timing.maxSessionTimeoutMs,

@@ -3,6 +3,7 @@ import { peerV1 } from '@zkl/protocol';
 import { FRAME } from './frame.js';
 import type { FrameCursor } from './frame-cursor.js';
 import type { FrameWriter } from './frame-writer.js';
+import type { SessionTouch } from './touch-codec.js';
 
 /** What servers say to each other beside the traffic of writes; undefined for what this release does not know. */
 export type ControlMessage = Exclude<peerV1.Word['what'], { case: undefined }>;
@@ -22,4 +23,16 @@ export function decodeControlMessage(cursor: FrameCursor): ControlMessage | unde
   } catch {
     throw cursor.fault('words that cannot be read');
   }
+}
+
+/** Reports to the leader that a session which ends with its connection has lost this stream. */
+export function connectionEndedMessage({ session, attachment }: SessionTouch): ControlMessage {
+  const fields = { sessionEpoch: session.epoch, sessionCounter: session.counter, attachment: BigInt(attachment) };
+  return { case: 'connectionEnded', value: create(peerV1.ConnectionEndedSchema, fields) };
+}
+
+/** The session and the stream that a `connectionEnded` message is about. */
+export function lostStreamOf(ended: peerV1.ConnectionEnded): SessionTouch {
+  const { sessionEpoch: epoch, sessionCounter: counter, attachment } = ended;
+  return { session: { epoch, counter }, attachment: Number(attachment) };
 }

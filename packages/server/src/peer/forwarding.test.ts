@@ -28,7 +28,7 @@ describe('forwarded writes', () => {
   it('arrive in order and are each answered once, a thousand at a time', async () => {
     const { cluster } = await start();
     const arrived: string[] = [];
-    cluster.get(2).transport.onForward = (from, operation, reply) => {
+    cluster.get(2).transport.on('forward', (from, operation, reply) => {
       const text = Buffer.from(operation).toString();
       arrived.push(`${from} ${text}`);
       // Answers come later, out of order, and a second one is not a thing.
@@ -40,7 +40,7 @@ describe('forwarded writes', () => {
         );
         reply({ kind: 'unknown' });
       });
-    };
+    });
     const outcomes = Array.from({ length: 1_000 }, (_, index) => forward(cluster, String(index)));
     expect(outcomes.every(({ replies }) => replies.length === 0)).toBe(true);
     await until(() => outcomes.every(({ replies }) => replies.length > 0));
@@ -56,7 +56,7 @@ describe('forwarded writes', () => {
   it('that were sent are unknown after a loss, and a late answer changes nothing', async () => {
     const { cluster, events } = await start();
     const replies: ((reply: ForwardReply) => void)[] = [];
-    cluster.get(2).transport.onForward = (_from, _operation, reply) => void replies.push(reply);
+    cluster.get(2).transport.on('forward', (_from, _operation, reply) => void replies.push(reply));
     const outcome = forward(cluster, 'x');
     await until(() => replies.length === 1);
     cluster.disconnect(1, 2);
@@ -76,7 +76,7 @@ describe('forwarded writes', () => {
   it('that were sent are unknown once another server leads, however silent their link is, and the link goes on', async () => {
     const { cluster } = await start();
     const replies: ((reply: ForwardReply) => void)[] = [];
-    cluster.get(2).transport.onForward = (_from, _operation, reply) => void replies.push(reply);
+    cluster.get(2).transport.on('forward', (_from, _operation, reply) => void replies.push(reply));
     const sent = forward(cluster, 'x');
     await until(() => replies.length === 1);
     const queued = forward(cluster, 'y');
@@ -95,7 +95,7 @@ describe('forwarded writes', () => {
   it('that were not sent yet are certainly not applied after a loss', async () => {
     const { cluster, events } = await start();
     let arrived = 0;
-    cluster.get(2).transport.onForward = () => void (arrived += 1);
+    cluster.get(2).transport.on('forward', () => void (arrived += 1));
     await new Promise<void>((resolve) => {
       setImmediate(() => {
         cluster.cut(1);
@@ -122,7 +122,7 @@ describe('forwarded writes', () => {
   it('are refused beyond their number and their bytes, and taken again after', async () => {
     const { cluster } = await start({ forwardsMax: 10, forwardBytesMax: 2_048 });
     const replies: ((reply: ForwardReply) => void)[] = [];
-    cluster.get(2).transport.onForward = (_from, _operation, reply) => void replies.push(reply);
+    cluster.get(2).transport.on('forward', (_from, _operation, reply) => void replies.push(reply));
     const outcomes = Array.from({ length: 12 }, () => forward(cluster, 'x'));
     await until(() => replies.length === 10);
     const refused = outcomes.flatMap((outcome) => outcome.replies);
@@ -140,7 +140,7 @@ describe('forwarded writes', () => {
   it('are unknown when no answer comes in time', async () => {
     const { cluster, events } = await start({ forwardTimeoutMs: 100, pingIntervalMs: 20, silentIntervalsMax: 1_000 });
     const outcome = forward(cluster, 'never answered');
-    cluster.get(2).transport.onForward = () => undefined;
+    cluster.get(2).transport.on('forward', () => undefined);
     await until(() => outcome.replies.length === 1);
     expect(outcome.replies).toEqual([{ kind: 'unknown' }]);
     expect(events.get(1)!.log).toEqual(['up 2']);

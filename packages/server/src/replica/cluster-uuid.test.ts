@@ -5,8 +5,7 @@ const own = new Uint8Array(16).fill(0x41);
 const other = new Uint8Array(16).fill(0x9f);
 
 function viewOf(id: Uint8Array | undefined): ClusterView {
-  const view = new ClusterView();
-  view.historySource = () => ({ id, parent: undefined });
+  const view = new ClusterView({ clusterUuids: () => ({ id, parent: undefined }) });
   return view;
 }
 
@@ -25,9 +24,10 @@ it('a client that knows no history is served everywhere', () => {
 });
 
 it('does not serve whoever knows a history while its own data have no name: they may be of another one', () => {
-  const view = new ClusterView();
+  let own: Uint8Array | undefined = undefined;
+  const view = new ClusterView({ clusterUuids: () => ({ id: own, parent: undefined }) });
   expect(view.otherThan(other)).toMatchObject({ code: 'NOT_SYNCED', outcome: 'rejected', retryable: true });
-  view.historySource = () => ({ id: other, parent: undefined });
+  own = other;
   expect(view.otherThan(other)).toBeUndefined();
 });
 

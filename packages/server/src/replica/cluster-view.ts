@@ -5,6 +5,14 @@ import { uuidMismatchFailure, NO_CLUSTER_UUID, type ClusterUuids } from './clust
 /** What the view is told of. */
 type ViewStatus = Status & Partial<Pick<NodeStatus, 'caughtUp'>>;
 
+/** Facts that the view reads on demand. */
+export interface ClusterViewSources {
+  /** The cluster UUID in the applied state. Default: none is known. */
+  readonly clusterUuids?: () => ClusterUuids;
+  /** Why this server has not served yet, if the reason is known. */
+  readonly obstacle?: () => string | undefined;
+}
+
 const STARTING = 'This server is starting, and still reads its data: try again in a moment, or try another one.';
 const STOPPING = rejected('SHUTTING_DOWN');
 
@@ -21,11 +29,12 @@ export class ClusterView {
   /** Since when this server takes part in no quorum; undefined while it does. */
   #apartSinceMs: number | undefined = performance.now();
   readonly #waiters = new Set<() => void>();
-  /** Where `history` is read: what the state has applied. */
-  historySource: () => ClusterUuids = () => NO_CLUSTER_UUID;
-  /** Where `obstacle` is read: what the server knows of why it has not served yet. */
-  obstacleSource: () => string | undefined = () => undefined;
+  readonly #sources: ClusterViewSources;
   #hasServed = false;
+
+  constructor(sources: ClusterViewSources = {}) {
+    this.#sources = sources;
+  }
 
   get role(): Status['role'] {
     return this.#status.role;
@@ -52,7 +61,7 @@ export class ClusterView {
    */
   get obstacle(): string | undefined {
     if (this.ready || (this.#hasServed && this.#withheld === undefined)) return undefined;
-    const reason = this.obstacleSource();
+    const reason = this.#sources.obstacle?.();
     return reason === undefined ? undefined : `${reason.charAt(0).toUpperCase()}${reason.slice(1)}.`;
   }
 
@@ -82,7 +91,7 @@ export class ClusterView {
 
   /** The history that the data here are of, as far as that is committed. */
   history(): ClusterUuids {
-    return this.historySource();
+    return this.#sources.clusterUuids?.() ?? NO_CLUSTER_UUID;
   }
 
   /** Why a client that knows this history (none, or an empty one: any) is not served here; undefined when it is. */

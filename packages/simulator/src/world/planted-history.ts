@@ -54,7 +54,7 @@ function idIn({ blocks }: LogWrite): string | undefined {
 /** `id-drawn-while-one-is-away`: a leader asks no other server before it names the history. */
 export function plantInNaming(bugs: ReadonlySet<string>): Pick<ServerDependencies, 'aroundUuidAssigner'> {
   if (!bugs.has('id-drawn-while-one-is-away')) return {};
-  return { aroundUuidAssigner: (known) => ({ ...known, others: [], allSpeak: () => true }) };
+  return { aroundUuidAssigner: (known) => ({ ...known, membership: { peers: [] }, allSpeak: () => true }) };
 }
 
 const METHODS = new Map<string, DescMethod>(

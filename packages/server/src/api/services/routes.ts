@@ -16,7 +16,6 @@ import type { ServerOptions } from '../../options/resolve-options.js';
 import type { ClusterView } from '../../replica/cluster-view.js';
 import { valueBytesPossible } from '../../options/message-sizes.js';
 import type { SessionTimeouts } from '../../coordination/session/granted-timeout.js';
-import { VERSION } from '../../base/version.js';
 import { attachService } from './attach-service.js';
 import { authService } from './auth-service.js';
 import { backupService, type BackupServiceDependencies } from './backup-service.js';
@@ -95,7 +94,7 @@ function levelCalls({ unary, view, levels, options }: RoutesDependencies): Level
     get levelMax() {
       return levels.goal;
     },
-    members: () => levels.with({ id: serverId, release: VERSION }),
+    members: () => levels.allMembers,
     leaderId: () => view.leaderId,
     risesInMs: () => levels.risesInMs,
     valueProblem: (valueBytes) => {

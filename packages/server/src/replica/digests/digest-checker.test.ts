@@ -1,5 +1,6 @@
 import type { Block, NodeStatus, ServerId, Zxid } from '@zkl/consensus';
 import { describe, expect, it } from 'vitest';
+import { Membership } from '../membership.js';
 import type { ResyncOptions } from '../resync.js';
 import { silentLogger } from '../../base/logger.js';
 import type { DigestMessage } from '../../peer/digest-codec.js';
@@ -28,14 +29,13 @@ class Server {
   constructor(id: ServerId, cluster: Map<ServerId, Server>) {
     this.id = id;
     this.marks = new DigestChecker({
-      id,
-      members: new Set([1, 2, 3]),
+      membership: new Membership(id, new Map([1, 2, 3].map((port) => [port, { host: 'localhost', port }]))),
       ring: this.ring,
       memory: this.memory,
       logger: silentLogger,
       status: () => this.#status(cluster),
       understands: () => true,
-      tell: (to, word) => cluster.get(to)?.marks.onWord(id, word),
+      send: (to, word) => cluster.get(to)?.marks.onMessage(id, word),
       onDurable: (_leader, _epoch, durable) => this.durable.push(durable),
       onDiverged: (epoch) => (this.divergedIn = epoch),
       resync: (options) => this.begun.push(options),
@@ -131,9 +131,9 @@ describe('DigestChecker', () => {
       [1, { ...order, point: { zxid, digest: own } }],
       [1, { ...order, point: { ...order.point, zxid: { epoch: 1, counter: 5 } } }],
     ];
-    for (const [from, word] of refused) follower.marks.onWord(from, word);
+    for (const [from, word] of refused) follower.marks.onMessage(from, word);
     expect(follower.begun).toEqual([]);
-    follower.marks.onWord(1, order);
+    follower.marks.onMessage(1, order);
     expect(follower.begun).toHaveLength(1);
   });
 });

@@ -1,4 +1,5 @@
 import { compareZxid, formatZxid, type NodeStatus, type ServerId, type Zxid } from '@zkl/consensus';
+import type { Membership } from '../membership.js';
 import type { ResyncOptions } from '../resync.js';
 import type { Logger } from '../../base/logger.js';
 import type { StateVerdict, DigestMessage } from '../../peer/digest-codec.js';
@@ -20,15 +21,14 @@ export interface StateMemory {
 
 /** What comparing states needs of the server. */
 export interface DigestCheckerDependencies {
-  readonly id: ServerId;
-  readonly members: ReadonlySet<ServerId>;
+  readonly membership: Membership;
   readonly ring: DigestRing;
   readonly memory: StateMemory;
   readonly logger: Logger;
   readonly status: () => NodeStatus;
   /** Whether this server understands what is told. */
   readonly understands: (peer: ServerId) => boolean;
-  readonly tell: (to: ServerId, word: DigestMessage) => void;
+  readonly send: (to: ServerId, message: DigestMessage) => void;
   /** The leader's log is durable up to here. */
   readonly onDurable: (leader: ServerId, epoch: number, durable: Zxid) => void;
   /** The leader of this epoch has found that this server's state is wrong; undefined: that it is not. */
@@ -68,42 +68,42 @@ export class DigestChecker {
     return this.#pings < this.#silentUntil;
   }
 
-  onWord(from: ServerId, word: DigestMessage): void {
-    if (word.kind === 'answer') {
-      this.#judge?.onAnswer(from, word);
+  onMessage(from: ServerId, message: DigestMessage): void {
+    if (message.kind === 'answer') {
+      this.#judge?.onAnswer(from, message);
       return;
     }
     const { role, leader, epoch } = this.#parts.status();
     // One that leads no more has nothing to say.
-    if (role !== 'following' || leader !== from || epoch !== word.epoch) return;
-    if (word.kind === 'mark') this.#onMark(from, word);
-    else this.#onOrder(from, word);
+    if (role !== 'following' || leader !== from || epoch !== message.epoch) return;
+    if (message.kind === 'mark') this.#onMark(from, message);
+    else this.#onOrder(from, message);
   }
 
   #turn({ epoch, durable, peers }: NodeStatus): void {
-    const { id, members, ring, tell, understands } = this.#parts;
-    if (this.#judge === undefined || this.#judgedEpoch !== epoch) this.#judge = new DigestComparator(id, members);
+    const { membership, ring, send, understands } = this.#parts;
+    if (this.#judge === undefined || this.#judgedEpoch !== epoch) this.#judge = new DigestComparator(membership);
     this.#judgedEpoch = epoch;
     const judge = this.#judge;
     const synced = peers.filter((peer) => peer.synced).map((peer) => ({ ...peer, answers: understands(peer.id) }));
     const asked = synced.filter(({ answers }) => answers);
     const order = judge.turn(synced, (after) => ring.toCompare(after?.zxid));
     this.#report(judge.judgement);
-    if (order?.to === id) this.#resync(order);
+    if (order?.to === membership.selfId) this.#resync(order);
     else if (order !== undefined) {
       const { to, point: at, agreeing } = order;
-      tell(to, { kind: 'resync', epoch, point: at, agreeing });
+      send(to, { kind: 'resync', epoch, point: at, agreeing });
     }
     const { point } = judge;
     if (point === undefined) return;
     for (const peer of asked) {
       const verdict = judge.judgement.verdicts.get(peer.id) ?? 'unknown';
-      tell(peer.id, { kind: 'mark', epoch, point, durable, verdict });
+      send(peer.id, { kind: 'mark', epoch, point, durable, verdict });
     }
   }
 
   #onMark(from: ServerId, { epoch, point, durable, verdict }: Extract<DigestMessage, { kind: 'mark' }>): void {
-    const { ring, onDurable, onDiverged, tell } = this.#parts;
+    const { ring, onDurable, onDiverged, send } = this.#parts;
     onDurable(from, epoch, durable);
     this.#learn(verdict);
     if (verdict !== 'unknown') onDiverged(verdict === 'differs' ? epoch : undefined);
@@ -111,17 +111,17 @@ export class DigestChecker {
     ring.whenAt(zxid, (digest) => {
       if (this.#isSilent) return;
       this.#answer = { zxid, digest };
-      tell(from, { kind: 'answer', zxid, digest });
+      send(from, { kind: 'answer', zxid, digest });
     });
   }
 
   /** It is believed only with a proof: more than half of the members, without this one, have a state that this one has not. */
   #onOrder(from: ServerId, { point, agreeing }: Extract<DigestMessage, { kind: 'resync' }>): void {
-    const { id, members, logger } = this.#parts;
-    const others = new Set(agreeing.filter((other) => other !== id && members.has(other)));
+    const { membership, logger } = this.#parts;
+    const isQuorum = membership.isQuorum((id) => id !== membership.selfId && agreeing.includes(id));
     const isKnown = this.#answer !== undefined && compareZxid(this.#answer.zxid, point.zxid) === 0;
     const own = isKnown ? this.#answer?.digest : undefined;
-    if (others.size * 2 > members.size && own !== undefined && own !== point.digest) {
+    if (isQuorum && own !== undefined && own !== point.digest) {
       this.#resync({ setAside: true, point, agreeing });
       return;
     }
@@ -159,7 +159,8 @@ export class DigestChecker {
 
   /** What a leader says of the others, when that changes. */
   #report(judgement: ComparisonResult): void {
-    const { id, logger } = this.#parts;
+    const { membership, logger } = this.#parts;
+    const id = membership.selfId;
     const before = this.#told;
     if (judgement === before) return;
     this.#told = judgement;

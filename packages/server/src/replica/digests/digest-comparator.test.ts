@@ -1,11 +1,13 @@
 import { describe, expect, it } from 'vitest';
+import { Membership } from '../membership.js';
 import { DigestComparator, type ResyncOrder, type ComparedPeer } from './digest-comparator.js';
 
 const RIGHT = 'aaaaaaaaaaaaaaaa';
 const WRONG = 'bbbbbbbbbbbbbbbb';
 const OTHER = 'cccccccccccccccc';
 
-const membersOf = (size: number): Set<number> => new Set(Array.from({ length: size }, (_, i) => i + 1));
+const membersOf = (size: number): Membership =>
+  new Membership(1, new Map(Array.from({ length: size }, (_, i) => [i + 1, { host: 'localhost', port: i }])));
 
 /** A leader with id 1 and its peers, whose states are given by id. */
 class Cluster {
@@ -17,7 +19,7 @@ class Cluster {
 
   constructor(members: number, states: Record<number, string | undefined>) {
     this.members = members;
-    this.judge = new DigestComparator(1, membersOf(members));
+    this.judge = new DigestComparator(membersOf(members));
     this.states = states;
   }
 
@@ -179,7 +181,7 @@ describe('DigestComparator', () => {
   });
 
   it('goes on after a while without one that does not answer', () => {
-    const judge = new DigestComparator(1, membersOf(3));
+    const judge = new DigestComparator(membersOf(3));
     const peers = [2, 3].map((id) => ({ id, answers: true, counts: true }));
     const points: number[] = [];
     for (let turn = 0; turn < 25; turn += 1) {

@@ -1,5 +1,6 @@
 import { compareZxid, type ServerId } from '@zkl/consensus';
 import type { StatePoint, StateVerdict } from '../../peer/digest-codec.js';
+import type { Membership } from '../membership.js';
 
 /** Turns after which a place is given up that not all have answered: who is so far behind has no vote. */
 const ROUND_TURNS_MAX = 10;
@@ -55,7 +56,7 @@ const NOTHING: ComparisonResult = { verdicts: new Map(), differing: [], hopeless
  */
 export class DigestComparator {
   readonly #id: ServerId;
-  readonly #members: ReadonlySet<ServerId>;
+  readonly #membership: Membership;
   /** Who is not seen with all that a member has, and since which turn. */
   readonly #missing = new Map<ServerId, number>();
   #hasStoodDown = false;
@@ -77,10 +78,9 @@ export class DigestComparator {
   #turn = 0;
   #judgement = NOTHING;
 
-  /** `members`: all of the cluster, this one included. */
-  constructor(id: ServerId, members: ReadonlySet<ServerId>) {
-    this.#id = id;
-    this.#members = members;
+  constructor(membership: Membership) {
+    this.#id = membership.selfId;
+    this.#membership = membership;
   }
 
   get judgement(): ComparisonResult {
@@ -128,7 +128,7 @@ export class DigestComparator {
     const isWhole = ({ id, counts, answers }: ComparedPeer): boolean =>
       counts && (!answers || this.#answers.get(id) !== undefined);
     const whole = new Set(peers.filter(isWhole).map(({ id }) => id));
-    for (const id of this.#members) {
+    for (const id of this.#membership.ids) {
       if (id === this.#id || whole.has(id)) this.#missing.delete(id);
       else if (!this.#missing.has(id)) this.#missing.set(id, this.#turn);
     }
@@ -152,7 +152,7 @@ export class DigestComparator {
     const digests = new Set(votes.values());
     const having = (digest: string): ServerId[] =>
       [...votes].flatMap(([id, own]) => (own === digest ? [id] : [])).sort((a, b) => a - b);
-    const right = [...digests].find((digest) => having(digest).length * 2 > this.#members.size);
+    const right = [...digests].find((digest) => this.#membership.isQuorum((id) => votes.get(id) === digest));
     const differing = right === undefined ? [] : [...votes.keys()].filter((id) => votes.get(id) !== right);
     if (digests.size === 1 || right !== undefined) this.#broughtUp.clear();
     const verdictOf = (id: ServerId): StateVerdict => {

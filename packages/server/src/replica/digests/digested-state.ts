@@ -2,28 +2,41 @@ import type { Block, StateMachine } from '@zkl/consensus';
 import type { Result, ZnodeStateMachine } from '@zkl/state-machine';
 import { DigestRing } from './digest-ring.js';
 
-/** The state machine as the node drives it, with a digest noted after blocks, so that servers can be compared. */
+/** A component that follows the state machine. An exception in any method stops the server. */
+export interface StateObserver {
+  /** True while `onApplied` needs the results of all writes. Building them costs time. */
+  readonly resultsWanted?: boolean;
+  /** Called after each block. `results` is empty unless the node or an observer wants them. */
+  onApplied(results: readonly Result[]): void;
+  /** Called before the state is replaced by a snapshot. */
+  beforeRestore?(): void;
+  afterRestore?(): void;
+}
+
+/**
+ * The state machine as the consensus node drives it. It records a digest of the state after each
+ * block, so that replicas can be compared, and notifies the components that depend on the state.
+ */
 export class DigestedState implements StateMachine<Result> {
+  readonly ring = new DigestRing();
   readonly #state: ZnodeStateMachine;
-  readonly #ring = new DigestRing();
-  /** Whether `onApplied` is to be told of results that nobody else wants. Set by the owner before the node starts. */
-  resultsWanted: () => boolean = () => false;
-  /** Told of each block that was applied, with its results if they were wanted. Set by the owner before the node starts. */
-  onApplied: (results: readonly Result[]) => void = () => undefined;
+  readonly #observers: StateObserver[] = [];
 
   constructor(state: ZnodeStateMachine) {
     this.#state = state;
   }
 
-  get ring(): DigestRing {
-    return this.#ring;
+  /** Observers are called in the order in which they were added, so lower layers come first. */
+  observe(observer: StateObserver): void {
+    this.#observers.push(observer);
   }
 
   apply(block: Block, resultsWanted: boolean): readonly Result[] {
     this.#state.passedMs = performance.now();
-    const results = this.#state.apply(block, resultsWanted || this.resultsWanted());
-    this.#ring.onApplied(block, () => this.#state.digestLanes);
-    this.onApplied(results);
+    const isWanted = resultsWanted || this.#observers.some((observer) => observer.resultsWanted === true);
+    const results = this.#state.apply(block, isWanted);
+    this.ring.onApplied(block, () => this.#state.digestLanes);
+    for (const observer of this.#observers) observer.onApplied(results);
     return results;
   }
 
@@ -31,19 +44,11 @@ export class DigestedState implements StateMachine<Result> {
     return this.#state.snapshot();
   }
 
-  /** Told before a snapshot is read. Set by the owner before the node starts. */
-  beforeRestore: () => void = () => undefined;
-
-  /**
-   * Told after one was read. What it throws ends the run. Set by the owner before the node starts.
-   */
-  afterRestore: () => void = () => undefined;
-
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    this.#ring.clear();
-    this.beforeRestore();
+    this.ring.clear();
+    for (const observer of this.#observers) observer.beforeRestore?.();
     await this.#state.restore(chunks);
-    this.#ring.onRestored(this.#state.appliedZxid, this.#state.digestLanes);
-    this.afterRestore();
+    this.ring.onRestored(this.#state.appliedZxid, this.#state.digestLanes);
+    for (const observer of this.#observers) observer.afterRestore?.();
   }
 }

@@ -14,7 +14,7 @@ function folderOf(members: readonly number[], isForced = false) {
     }
   };
   return (list = members): BootstrapGuard => {
-    const founding = new BootstrapGuard({ id: 1, members: list, logStore: { notes, note }, isForced });
+    const founding = new BootstrapGuard({ id: 1, membership: { ids: list }, logStore: { notes, note }, isForced });
     founding.recall();
     return founding;
   };
@@ -29,7 +29,13 @@ const WITH_DATA = { empty: false, committed: { epoch: 1, counter: 4 }, currentEp
 describe('servers without data begin no cluster', () => {
   it.each([true, false])('with a guest that was never admitted (said to exist: %s)', (isExisting) => {
     const members = [1, 2, 3];
-    const founding = new BootstrapGuard({ id: 1, members, logStore: {}, isForced: false, isExisting });
+    const founding = new BootstrapGuard({
+      id: 1,
+      membership: { ids: members },
+      logStore: {},
+      isForced: false,
+      isExisting,
+    });
     expect(founding.refuse(blank(2, members, { ...WITH_DATA, currentEpoch: 0 }))?.code).toBe('WAITS_FOR_DATA');
     expect(founding.refuse(blank(2, members, WITH_DATA))).toBeUndefined();
   });

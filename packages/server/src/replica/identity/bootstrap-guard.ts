@@ -2,6 +2,7 @@ import { compareZxid, ZXID_ZERO, type LogStore, type ServerId } from '@zkl/conse
 import { ServerError } from '../../base/server-error.js';
 import { PeerError } from '../../peer/peer-error.js';
 import type { HandshakeInfo } from '../../peer/handshake-info.js';
+import type { Membership } from '../membership.js';
 import type { ServerInfo } from './find-mismatch.js';
 import { RESTORED_NOTE, RestoredCluster } from './restored-cluster.js';
 
@@ -12,8 +13,7 @@ const DATA = 'data-elsewhere';
 /** What the rule needs to know of its server. */
 export interface BootstrapGuardOptions {
   readonly id: ServerId;
-  /** In order. */
-  readonly members: readonly ServerId[];
+  readonly membership: Pick<Membership, 'ids'>;
   readonly logStore: Pick<LogStore, 'note' | 'notes'>;
   /** The operator has said that empty folders vote. */
   readonly isForced: boolean;
@@ -58,7 +58,7 @@ export class BootstrapGuard {
    * @throws ServerError when it must get data, and has nobody to get them from.
    */
   recall(): void {
-    if (this.#options.isExisting === true && this.#options.members.length === 1) {
+    if (this.#options.isExisting === true && this.#options.membership.ids.length === 1) {
       throw new ServerError(
         'CONFIGURATION',
         'the data folder is empty, initialClusterState is "existing", and there is no other member: check dataFolder and members, or restore a backup',
@@ -68,7 +68,7 @@ export class BootstrapGuard {
     const { notes } = this.#options.logStore;
     for (const entry of wordsOf(notes?.get(LISTS))) {
       const [id = '', list = ''] = entry.split('=');
-      if (list !== this.#options.members.join(',')) this.#lists.set(Number(id), list);
+      if (list !== this.#options.membership.ids.join(',')) this.#lists.set(Number(id), list);
     }
     for (const id of wordsOf(notes?.get(DATA))) this.#data.add(Number(id));
   }
@@ -92,7 +92,7 @@ export class BootstrapGuard {
     }
     const before = this.#noted();
     const list = theirs.members.join(',');
-    const isOther = theirs.members.length > 0 && list !== this.#options.members.join(',');
+    const isOther = theirs.members.length > 0 && list !== this.#options.membership.ids.join(',');
     // Who neither counts on this server nor serves anybody is in nobody's way.
     if (isOther && (theirs.serving || theirs.members.includes(this.#options.id))) this.#lists.set(theirs.id, list);
     else this.#lists.delete(theirs.id);
@@ -122,10 +122,10 @@ export class BootstrapGuard {
   /** Why this server begins no cluster; undefined when it may. */
   get reason(): string | undefined {
     if (this.#restored.reason !== undefined) return this.#restored.reason;
-    const { id, members, isForced, isExisting } = this.#options;
+    const { id, membership, isForced, isExisting } = this.#options;
     const [other] = this.#lists;
     if (other !== undefined) {
-      const lists = `server ${id} has the members ${members.join(', ')}, server ${other[0]} has ${other[1].replaceAll(',', ', ')}`;
+      const lists = `server ${id} has the members ${membership.ids.join(', ')}, server ${other[0]} has ${other[1].replaceAll(',', ', ')}`;
       return `${lists}: no cluster begins until server ${other[0]} is seen with the same list. If it is gone for good, start those that are left with new data folders`;
     }
     if (isExisting === true && this.#data.size === 0) {

@@ -7,6 +7,7 @@ import { describe, expect, it } from 'vitest';
 import { silentLogger } from '../../base/logger.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/empty-handshake-hooks.js';
+import { Membership } from '../membership.js';
 import { ClusterIdentity } from './cluster-identity.js';
 import type { HandshakeInfo } from '../../peer/handshake-info.js';
 
@@ -40,7 +41,6 @@ function keeperOf(...rounds: ReadonlyMap<number, HandshakeInfo>[]) {
   const keeper = new ClusterIdentity({
     options: {
       serverId: 3,
-      members,
       dataFolder: 'data',
       timing: { electionTimeoutMs: 5 },
       limits: {
@@ -52,18 +52,20 @@ function keeperOf(...rounds: ReadonlyMap<number, HandshakeInfo>[]) {
     } as unknown as ServerOptions,
     logger: silentLogger,
     logStore,
+    membership: new Membership(3, members),
     state,
     status: () => undefined,
     levelMax: 1,
-    isNaming: () => true,
+    assignsUuid: () => true,
     remembered: () => ({ epoch: 1, durable: zxid(1, 1) }),
     forget: (server) => void forgotten.push(server),
-    ask: (timeoutMs) => {
+    queryPeers: (timeoutMs) => {
       questions.push(timeoutMs);
       return Promise.resolve((rounds.length > 1 ? rounds.shift() : rounds[0]) ?? new Map());
     },
-    part: (from) => void parted.push(from),
-    onEnd: (reason) => void ended.push(reason),
+    disconnect: (from) => void parted.push(from),
+    onFatal: (reason) => void ended.push(reason),
+    onConflict: () => undefined,
   });
   return { keeper, logStore, state, forgotten, ended, parted, questions };
 }

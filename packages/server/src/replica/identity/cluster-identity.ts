@@ -9,7 +9,7 @@ import { VERSION } from '../../base/version.js';
 import { MemberListConflict } from './member-list-conflict.js';
 import { MismatchTracker } from './mismatch-tracker.js';
 import { describeEmptyDirectories } from './empty-directories.js';
-import { checkMembers, hasData, hasLogged, idsOf, isFresh, nameInLog, nameInSnapshot } from './recovered-log.js';
+import { checkMembers, hasData, hasLogged, isFresh, nameInLog, nameInSnapshot } from './recovered-log.js';
 import { BootstrapGuard } from './bootstrap-guard.js';
 import { hexOf, newDataIncarnation, randomId } from './ids.js';
 import type { HandshakeInfo } from '../../peer/handshake-info.js';
@@ -27,8 +27,6 @@ const ASK_AGAIN_MS = 1_000;
  * the rules.
  */
 export class ClusterIdentity implements HandshakeHooks {
-  /** Why it serves no clients: it was to be part of another cluster. Undefined: it does. */
-  onClaimed: (reason: string | undefined) => void = () => undefined;
   readonly #options: ClusterIdentityOptions;
   readonly #mismatches: MismatchTracker;
   readonly #bootstrap: BootstrapGuard;
@@ -54,7 +52,7 @@ export class ClusterIdentity implements HandshakeHooks {
     const { serverId: id, initialClusterState } = options.options;
     this.#mismatches = new MismatchTracker(id, () => performance.now(), options.delays);
     const [isForced, isExisting] = [initialClusterState === 'always', initialClusterState === 'existing'];
-    const own = { id, members: idsOf(options.options), logStore: options.logStore };
+    const own = { id, membership: options.membership, logStore: options.logStore };
     this.#bootstrap = new BootstrapGuard({ ...own, isForced, isExisting, onRestored: options.onRestored });
     const { state } = options;
     const isUsed = (): boolean => state.znodeCount > 1 || state.sessionCount > 0;
@@ -68,13 +66,13 @@ export class ClusterIdentity implements HandshakeHooks {
 
   /** What a leader with an empty log proposes ahead of all writes. */
   firstWrite(): Uint8Array | undefined {
-    if (!this.#options.isNaming()) return undefined;
+    if (!this.#options.assignsUuid()) return undefined;
     return encodeCommand({ kind: 'nameHistory', id: randomId(HISTORY_BYTES) });
   }
 
   /** The log is read: finds out who this server is, and what the others know of it. See `NodeOptions.beforeVoting`. */
   async beforeVoting(found: RecoveredLog): Promise<string | undefined> {
-    const { logStore, options } = this.#options;
+    const { logStore, membership } = this.#options;
     const holdsData = hasData(found);
     if (holdsData) await this.#recall(found);
     else this.#bootstrap.recall();
@@ -84,12 +82,12 @@ export class ClusterIdentity implements HandshakeHooks {
     this.#found = found;
     this.#conflict.recall(!holdsData);
     this.#checkConflict();
-    const forgotten = options.members.size > 1 ? await this.#askOthers(found, dataIncarnation) : undefined;
+    const forgotten = membership.members.size > 1 ? await this.#askOthers(found, dataIncarnation) : undefined;
     // What was noted about a folder without data is about another past.
     const past = holdsData ? this.#bootstrap.forget() : { history: undefined, parent: undefined, candidate: undefined };
     if (forgotten !== undefined) await logStore.noteDamage?.(forgotten);
     if (forgotten !== undefined) this.#dataIncarnation = newDataIncarnation();
-    await logStore.note?.({ ...past, members: idsOf(options).join(','), life: this.#dataIncarnation });
+    await logStore.note?.({ ...past, members: membership.ids.join(','), life: this.#dataIncarnation });
     return forgotten;
   }
 
@@ -151,13 +149,13 @@ export class ClusterIdentity implements HandshakeHooks {
   }
 
   localInfo(to: ServerId, asks: boolean): HandshakeInfo {
-    const { options, state, logStore, remembered } = this.#options;
+    const { options, membership, state, logStore, remembered } = this.#options;
     const { status } = this;
     const { rules } = state;
     const found = this.#found;
     const known = remembered(to);
     const dataIncarnation = this.#peerIncarnations.get(to);
-    const own = options.members.get(options.serverId);
+    const own = membership.members.get(options.serverId);
     return {
       release: VERSION,
       level: rules.level,
@@ -165,7 +163,7 @@ export class ClusterIdentity implements HandshakeHooks {
       levelPrepared: Math.max(rules.level, (logStore.format ?? 1) - 1),
       levelPlan: rules.plan,
       valueBytesPossible: valueBytesPossible(options.limits),
-      members: idsOf(options),
+      members: membership.ids,
       address: own === undefined ? '' : formatAddress(own),
       asks,
       logRecovered: found !== undefined,
@@ -198,7 +196,7 @@ export class ClusterIdentity implements HandshakeHooks {
     this.#checkConflict();
     if (!isOver || this.#conflictReason === undefined || this.#end !== undefined) return;
     this.#end = new ServerError('CONFIGURATION', this.#conflictReason);
-    this.#options.onEnd(this.#end);
+    this.#options.onFatal(this.#end);
   }
 
   #checkConflict(): void {
@@ -213,7 +211,7 @@ export class ClusterIdentity implements HandshakeHooks {
     if (reason !== undefined) logger.error({ event: 'claimed' }, reason);
     else
       logger.info({ event: 'claimed_no_more' }, 'no other cluster counts on this server any more: it serves clients');
-    this.onClaimed(reason);
+    this.#options.onConflict(reason);
   }
 
   #meet(from: ServerId, theirs: HandshakeInfo, belongs: boolean): void {
@@ -236,7 +234,7 @@ export class ClusterIdentity implements HandshakeHooks {
     this.#options.logger.error({ event: 'begins_nothing' }, this.#bootstrap.reason);
     for (const [id, theirs] of this.#met) {
       const why = this.#bootstrap.refuse(theirs);
-      if (why !== undefined) this.#options.part(id, why);
+      if (why !== undefined) this.#options.disconnect(id, why);
     }
   }
 
@@ -269,14 +267,14 @@ export class ClusterIdentity implements HandshakeHooks {
   #finish({ message }: Mismatch): void {
     if (this.#end !== undefined) return;
     this.#end = new ServerError('CONFIGURATION', `${message}. The others serve, so this server ends`);
-    if (this.status !== undefined) this.#options.onEnd(this.#end);
+    if (this.status !== undefined) this.#options.onFatal(this.#end);
   }
 
   /** What this server knew of itself when it ran last. */
   async #recall(found: RecoveredLog): Promise<void> {
-    const { logStore, options } = this.#options;
+    const { logStore, membership } = this.#options;
     const { notes } = logStore;
-    checkMembers(notes?.get('members'), options);
+    checkMembers(notes?.get('members'), membership.ids);
     this.#history = notes?.get('history');
     this.#parent = notes?.get('parent');
     if (this.#history === undefined) {
@@ -291,10 +289,10 @@ export class ClusterIdentity implements HandshakeHooks {
 
   /** What the others remember of this server. */
   async #askOthers(found: RecoveredLog, dataIncarnation: string): Promise<string | undefined> {
-    const { options, ask } = this.#options;
+    const { options, queryPeers } = this.#options;
     let hasWaited = false;
     for (;;) {
-      const answers = await ask(options.timing.electionTimeoutMs);
+      const answers = await queryPeers(options.timing.electionTimeoutMs);
       if (this.#end !== undefined) throw this.#end;
       if (this.#hasOtherLimits(answers)) {
         await new Promise((resolve) => setTimeout(resolve, ASK_AGAIN_MS));
@@ -394,7 +392,7 @@ export class ClusterIdentity implements HandshakeHooks {
     this.#isJudgeDue = false;
     for (const [id, theirs] of this.#met) {
       const why = this.#compare({ ...theirs, id }, true);
-      if (why !== undefined) this.#options.part(id, why);
+      if (why !== undefined) this.#options.disconnect(id, why);
     }
   }
 

@@ -1,58 +1,46 @@
-import type { ConsensusNode, LogStore } from '@zkl/consensus';
-import { ZnodeStateMachine, type Result } from '@zkl/state-machine';
+import { ZnodeStateMachine } from '@zkl/state-machine';
 import { expect, it } from 'vitest';
 import { silentLogger } from '../../base/logger.js';
-import type { ServerOptions } from '../../options/resolve-options.js';
-import type { TcpPeerTransport } from '../../peer/tcp-peer-transport.js';
 import type { ControlMessage } from '../../peer/control-codec.js';
+import { PeerHandlers } from '../../peer/peer-handlers.js';
+import { Membership } from '../membership.js';
+import type { ReplicaCore } from '../replica-core.js';
 import { composeIdentity } from './compose-identity.js';
 
+function identityWith(core: Partial<Record<keyof ReplicaCore, unknown>>) {
+  const base = { options: { serverId: 3 }, logger: silentLogger, logStore: {}, node: {}, levelMax: 1 };
+  const all = { ...base, membership: new Membership(3, new Map()), state: new ZnodeStateMachine(), ...core };
+  return composeIdentity(all as ReplicaCore, { onFatal: () => undefined, onConflict: () => undefined });
+}
+
 it.each([
-  { peer: 1, isNamed: false },
-  { peer: 2, isNamed: true },
-])('a history that begins beside version $peer of the protocol has an id: $isNamed', ({ peer, isNamed }) => {
+  { peer: 1, hasUuid: false },
+  { peer: 2, hasUuid: true },
+])('a cluster that starts with a peer of protocol version $peer gets a UUID: $hasUuid', ({ peer, hasUuid }) => {
   const transport = {
+    on: () => undefined,
     speaks: (version: number) => version <= 2,
-    linkedSpeak: (version: number) => version <= peer,
-  } as unknown as TcpPeerTransport;
-  const { keeper } = composeIdentity({
-    options: { serverId: 3, members: new Map() } as unknown as ServerOptions,
-    logger: silentLogger,
-    logStore: {} as unknown as LogStore,
-    state: new ZnodeStateMachine(),
-    node: () => ({}) as unknown as ConsensusNode<Result>,
-    transport: () => transport,
-    levelMax: 1,
-    onEnd: () => undefined,
-  });
-  expect(keeper.firstWrite() !== undefined).toBe(isNamed);
+    connectedSpeak: (version: number) => version <= peer,
+  };
+  expect(identityWith({ transport }).firstWrite() !== undefined).toBe(hasUuid);
 });
 
-it('an earlier leader that is heard late does not replace the candidate of the present one', async () => {
-  const noted: unknown[] = [];
-  const said: [number, ControlMessage][] = [];
-  const node = { status: { leader: 2 } } as unknown as ConsensusNode<Result>;
-  const transport = {
-    say: (to: number, word: ControlMessage) => void said.push([to, word]),
-  } as unknown as TcpPeerTransport;
-  const parts = composeIdentity({
-    options: { serverId: 3, members: new Map() } as unknown as ServerOptions,
-    logger: silentLogger,
-    logStore: { note: async (changes: unknown) => void noted.push(changes) } as unknown as LogStore,
-    state: new ZnodeStateMachine(),
-    node: () => node,
-    transport: () => transport,
-    levelMax: 1,
-    onEnd: () => undefined,
+it('a delayed message from a former leader does not replace the candidate of the current one', async () => {
+  const stored: unknown[] = [];
+  const sent: [number, ControlMessage][] = [];
+  const handlers = new PeerHandlers();
+  identityWith({
+    logStore: { note: async (changes: unknown) => void stored.push(changes) },
+    node: { status: { leader: 2 } },
+    transport: {
+      on: handlers.on.bind(handlers),
+      sendControl: (to: number, message: ControlMessage) => void sent.push([to, message]),
+    },
   });
-  parts.connect(transport);
-  const candidateOf = (leader: number): ControlMessage => ({
-    case: 'keepCandidate',
-    value: new Uint8Array(16).fill(leader),
-  });
-  transport.onWord(2, candidateOf(2));
-  transport.onWord(1, candidateOf(1));
+  for (const leader of [2, 1]) {
+    handlers.dispatchControl(leader, { case: 'keepCandidate', value: new Uint8Array(16).fill(leader) });
+  }
   await new Promise((resolve) => setImmediate(resolve));
-  expect(noted).toEqual([{ candidate: '02'.repeat(16) }]);
-  expect(said).toEqual([[2, { case: 'candidateKept', value: new Uint8Array(16).fill(2) }]]);
+  expect(stored).toEqual([{ candidate: '02'.repeat(16) }]);
+  expect(sent).toEqual([[2, { case: 'candidateKept', value: new Uint8Array(16).fill(2) }]]);
 });

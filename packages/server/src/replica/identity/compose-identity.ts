@@ -1,91 +1,74 @@
-import type { ConsensusNode, LogStore } from '@zkl/consensus';
-import type { Result, ZnodeStateMachine } from '@zkl/state-machine';
-import type { ServerError } from '../../base/server-error.js';
-import type { Logger } from '../../base/logger.js';
-import type { ServerOptions } from '../../options/resolve-options.js';
 import { PeerError } from '../../peer/peer-error.js';
-import type { TcpPeerTransport } from '../../peer/tcp-peer-transport.js';
+import type { ReplicaCore } from '../replica-core.js';
 import { ClusterIdentity } from './cluster-identity.js';
-import { UuidAssigner, type UuidAssignerDependencies } from './uuid-assigner.js';
-import type { IdentityDelays } from './identity-delays.js';
+import type { ClusterIdentityOptions } from './identity-options.js';
 import { LogThrottle } from './log-throttle.js';
+import { UuidAssigner, type UuidAssignerDependencies } from './uuid-assigner.js';
 
-/** Which history this server belongs to: who knows it, and who gives it its id. */
-export interface HistoryParts {
-  readonly keeper: ClusterIdentity;
-  readonly namer: UuidAssigner;
-  /** To be called before the transport starts. */
-  connect(transport: TcpPeerTransport): void;
-}
-
-/** Puts these parts together. Node and transport are made after them. */
-export function composeIdentity(parts: {
-  readonly options: ServerOptions;
-  readonly logger: Logger;
-  readonly logStore: LogStore;
-  readonly state: ZnodeStateMachine;
-  readonly node: () => ConsensusNode<Result>;
-  readonly transport: () => TcpPeerTransport;
-  readonly levelMax: number;
-  readonly delays?: IdentityDelays | undefined;
-  readonly aroundUuidAssigner?: ((known: UuidAssignerDependencies) => UuidAssignerDependencies) | undefined;
-  readonly onEnd: (reason: ServerError) => void;
-}): HistoryParts {
-  const { levelMax, options, logger, logStore, state, node, transport, onEnd, aroundUuidAssigner } = parts;
-  const told = new LogThrottle();
-  const keeper = new ClusterIdentity({
+/** Connects a `ClusterIdentity` to the consensus node and the transport. */
+export function composeIdentity(
+  { options, logger, logStore, membership, state, levelMax, node, transport }: ReplicaCore,
+  dependencies: Pick<ClusterIdentityOptions, 'delays' | 'onConflict' | 'onFatal'>,
+): ClusterIdentity {
+  const throttle = new LogThrottle();
+  const identity = new ClusterIdentity({
+    ...dependencies,
     options,
     logger,
     logStore,
+    membership,
     state,
     levelMax,
-    delays: parts.delays,
-    status: () => (node().isTakingPart ? node().status : undefined),
-    remembered: (server) => node().remembered(server),
-    forget: (server) => node().forget(server),
-    ask: (timeoutMs) => transport().ask(timeoutMs),
-    part: (from, why) => transport().part(from, why),
-    // Release 0.1 speaks version 1 alone. It takes the id for an empty write and keeps no note of
-    // it, so it would have no proof that it belongs here, once that write is purged from its log.
-    isNaming: () => transport().speaks(2) && transport().linkedSpeak(2),
+    status: () => (node.isTakingPart ? node.status : undefined),
+    remembered: (server) => node.remembered(server),
+    forget: (server) => node.forget(server),
+    queryPeers: (timeoutMs) => transport.queryPeers(timeoutMs),
+    disconnect: (peer, reason) => transport.disconnect(peer, reason),
+    // Release 0.1 (protocol version 1) treats the UUID command as an empty write and does not store
+    // the UUID. Once that write is purged, such a server could not prove that it belongs here.
+    assignsUuid: () => transport.speaks(2) && transport.connectedSpeak(2),
     onRestored: (reason) => {
-      if (told.isDue(reason)) logger.info({ event: 'waits_for_restored' }, reason);
-      // Release 0.1 does not tell its history, and cannot hold a restored one.
-      transport().speakFrom(2);
-      for (const id of options.members.keys()) transport().part(id, new PeerError('WAITS_FOR_DATA', reason));
+      if (throttle.isDue(reason)) logger.info({ event: 'waits_for_restored' }, reason);
+      // Release 0.1 reports no cluster UUID and cannot hold restored data, so stop talking to it.
+      transport.speakFrom(2);
+      for (const id of membership.peers) transport.disconnect(id, new PeerError('WAITS_FOR_DATA', reason));
     },
-    onEnd,
   });
-  const known: UuidAssignerDependencies = {
-    others: [...options.members.keys()].filter((id) => id !== options.serverId),
-    isNamed: () => state.rules.historyId !== undefined,
-    knownElsewhere: () => keeper.knownElsewhere,
-    peers: () => node().status.peers,
-    allSpeak: (version) => transport().allSpeak(version),
-    linkedSpeak: (version) => transport().linkedSpeak(version),
-    say: (to, word) => transport().say(to, word),
-    keep: async (candidate) => void (await keeper.keepCandidate(candidate)),
-    onKept: (by, candidate) => keeper.onCandidateKept(by, candidate),
-    propose: (operation, done) => node().propose(operation, done),
+  transport.on('keepCandidate', (from, candidate) => {
+    // A delayed message from a former leader must not replace the current leader's candidate.
+    if (node.status.leader !== from) return;
+    void identity.keepCandidate(candidate).then(
+      (isKept) => isKept && transport.sendControl(from, { case: 'candidateKept', value: candidate }),
+      // The log store reports its own disk failures, which stop the server.
+      () => undefined,
+    );
+  });
+  return identity;
+}
+
+/**
+ * Connects a `UuidAssigner` to the consensus node and the transport.
+ *
+ * @param wrap - Lets the simulator plant a bug in the assigner's dependencies.
+ */
+export function composeUuidAssigner(
+  { membership, state, node, transport }: ReplicaCore,
+  identity: ClusterIdentity,
+  wrap?: (dependencies: UuidAssignerDependencies) => UuidAssignerDependencies,
+): UuidAssigner {
+  const dependencies: UuidAssignerDependencies = {
+    membership,
+    hasUuid: () => state.rules.historyId !== undefined,
+    knownElsewhere: () => identity.knownElsewhere,
+    peers: () => node.status.peers,
+    allSpeak: (version) => transport.allSpeak(version),
+    connectedSpeak: (version) => transport.connectedSpeak(version),
+    send: (to, message) => transport.sendControl(to, message),
+    keep: async (candidate) => void (await identity.keepCandidate(candidate)),
+    onKept: (by, candidate) => identity.onCandidateKept(by, candidate),
+    propose: (operation, done) => node.propose(operation, done),
   };
-  const namer = new UuidAssigner(aroundUuidAssigner?.(known) ?? known);
-  return {
-    keeper,
-    namer,
-    connect: (made) => {
-      made.beforeSnapshot = (theirs) => keeper.beforeSnapshot(theirs);
-      made.onWord = (from, word) => {
-        if (word.case === 'candidateKept') namer.onKept(from, word.value);
-        else if (word.case === 'keepCandidate' && node().status.leader === from) {
-          // What an earlier leader said before it stood still may come late, and must not take the
-          // place of the later one's.
-          void keeper.keepCandidate(word.value).then(
-            (isKept) => isKept && made.say(from, { case: 'candidateKept', value: word.value }),
-            // The store ends the run itself when its disk fails.
-            () => undefined,
-          );
-        }
-      };
-    },
-  };
+  const assigner = new UuidAssigner(wrap?.(dependencies) ?? dependencies);
+  transport.on('candidateKept', (from, candidate) => assigner.onKept(from, candidate));
+  return assigner;
 }

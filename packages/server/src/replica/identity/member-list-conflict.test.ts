@@ -16,7 +16,7 @@ function alone({ isUsed = true, isBlank = true, members = [3] } = {}) {
     }
   };
   const claims = new MemberListConflict({
-    ...{ id: 3, members, logStore: { notes, note } },
+    ...{ id: 3, membership: { ids: members }, logStore: { notes, note } },
     ...{ isUsed: () => isUsed, nowMs: () => clock.nowMs },
   });
   claims.recall(isBlank);

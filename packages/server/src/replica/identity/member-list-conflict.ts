@@ -1,4 +1,5 @@
 import type { LogStore, ServerId } from '@zkl/consensus';
+import { hasMajority, type Membership } from '../membership.js';
 import type { ServerInfo } from './find-mismatch.js';
 import { IDENTITY_DELAYS, type IdentityDelays } from './identity-delays.js';
 
@@ -9,8 +10,7 @@ const CLAIMED = 'claimed-by';
 /** What the rule needs to know of its server. */
 export interface MemberListConflictOptions {
   readonly id: ServerId;
-  /** In order. */
-  readonly members: readonly ServerId[];
+  readonly membership: Pick<Membership, 'ids'>;
   readonly logStore: Pick<LogStore, 'note' | 'notes'>;
   /** Whether a client has stored anything here. */
   readonly isUsed: () => boolean;
@@ -51,7 +51,7 @@ export class MemberListConflict {
     this.#list = this.#options.logStore.notes?.get(CLAIMED);
     // A claim to an earlier folder at this place is over, and so is one once this server has that
     // list.
-    if (isBlank || this.#list === this.#options.members.join(',')) this.#keep(undefined);
+    if (isBlank || this.#list === this.#options.membership.ids.join(',')) this.#keep(undefined);
     // It serves nobody before those who claim it had time to say so again.
     if (this.#list !== undefined) this.#sinceMs = this.#startedMs;
   }
@@ -62,7 +62,7 @@ export class MemberListConflict {
    */
   onDialled({ id, members }: ServerInfo): boolean {
     const own = this.#options;
-    if (!members.includes(own.id) || !own.members.every((member) => members.includes(member))) return false;
+    if (!members.includes(own.id) || !own.membership.ids.every((member) => members.includes(member))) return false;
     const now = own.nowMs();
     const list = members.join(',');
     if (!this.isOpen) {
@@ -89,9 +89,9 @@ export class MemberListConflict {
     if (this.#list === undefined || this.#sinceMs === undefined) return undefined;
     if (now - this.#startedMs >= this.#delays.reportExpiresMs && !this.#isByMajority(now)) this.#sinceMs = undefined;
     if (this.#sinceMs === undefined) return undefined;
-    const { id, members } = this.#options;
+    const { id, membership } = this.#options;
     const list = this.#list.replaceAll(',', ', ');
-    return `server ${id} has the members ${members.join(', ')}, and a cluster with the members ${list} counts on it: it serves no clients. Start it with that list and an empty data folder; or, if it is none of them, correct its address there`;
+    return `server ${id} has the members ${membership.ids.join(', ')}, and a cluster with the members ${list} counts on it: it serves no clients. Start it with that list and an empty data folder; or, if it is none of them, correct its address there`;
   }
 
   #keep(list: string | undefined): void {
@@ -102,7 +102,7 @@ export class MemberListConflict {
   }
 
   #isByMajority(now: number): boolean {
-    const heard = [...this.#heardMs.values()].filter((ms) => now - ms < this.#delays.reportExpiresMs).length;
-    return 2 * heard > (this.#list?.split(',').length ?? Infinity);
+    const ids = this.#list?.split(',').map(Number) ?? [];
+    return hasMajority(ids, (id) => now - (this.#heardMs.get(id) ?? -Infinity) < this.#delays.reportExpiresMs);
   }
 }

@@ -19,8 +19,8 @@ export function idsOf({ members }: ServerOptions): ServerId[] {
 }
 
 /** `before`: those that the data folder had when it was used last, in order, with commas. */
-export function checkMembers(before: string | undefined, options: ServerOptions): void {
-  const now = idsOf(options).join(',');
+export function checkMembers(before: string | undefined, ids: readonly ServerId[]): void {
+  const now = ids.join(',');
   if (before === undefined || before === now) return;
   throw new ServerError(
     'CONFIGURATION',

@@ -11,13 +11,13 @@ afterEach(() => void vi.useRealTimers());
 function lead(more: Partial<UuidAssignerDependencies>) {
   const proposed: unknown[] = [];
   const namer = new UuidAssigner({
-    others: [2, 3],
-    isNamed: () => false,
+    membership: { peers: [2, 3] },
+    hasUuid: () => false,
     knownElsewhere: () => undefined,
     peers: () => [{ id: 2, synced: true, counts: true } as never],
     allSpeak: () => false,
-    linkedSpeak: () => true,
-    say: () => undefined,
+    connectedSpeak: () => true,
+    send: () => undefined,
     keep: () => Promise.resolve(),
     onKept: () => undefined,
     propose: (operation) => proposed.push(decodeCommand(operation)?.command),
@@ -39,7 +39,7 @@ it('takes the id that a member has already, though another one is away: that may
 });
 
 it('waits with that while a server is connected that does not know the command', () => {
-  expect(lead({ knownElsewhere: () => KNOWN, linkedSpeak: () => false })).toEqual([]);
+  expect(lead({ knownElsewhere: () => KNOWN, connectedSpeak: () => false })).toEqual([]);
 });
 
 it('goes on when a member was away for the moment in which the last one had kept the id', async () => {
@@ -47,13 +47,13 @@ it('goes on when a member was away for the moment in which the last one had kept
   const said: { readonly to: number; readonly id: Uint8Array }[] = [];
   let isAway = false;
   const namer = new UuidAssigner({
-    others: [2, 3],
-    isNamed: () => false,
+    membership: { peers: [2, 3] },
+    hasUuid: () => false,
     knownElsewhere: () => undefined,
     peers: () => [2, ...(isAway ? [] : [3])].map((id) => ({ id, synced: true, counts: true }) as never),
     allSpeak: () => true,
-    linkedSpeak: () => true,
-    say: (to, { value }) => said.push({ to, id: value as Uint8Array }),
+    connectedSpeak: () => true,
+    send: (to, { value }) => said.push({ to, id: value as Uint8Array }),
     keep: () => Promise.resolve(),
     onKept: () => undefined,
     propose: (operation) => proposed.push(decodeCommand(operation)?.command),

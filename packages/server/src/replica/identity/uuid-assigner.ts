@@ -1,6 +1,7 @@
 import type { NodeStatus, ServerId } from '@zkl/consensus';
 import { encodeCommand } from '@zkl/wire';
 import type { ControlMessage } from '../../peer/control-codec.js';
+import type { Membership } from '../membership.js';
 
 /** How often a leader looks whether the history can get its id. */
 const LOOK_EVERY_MS = 250;
@@ -8,17 +9,16 @@ const HISTORY_BYTES = 16;
 
 /** What the namer needs of the rest of the server. */
 export interface UuidAssignerDependencies {
-  /** The other members. */
-  readonly others: readonly ServerId[];
-  readonly isNamed: () => boolean;
+  readonly membership: Pick<Membership, 'peers'>;
+  readonly hasUuid: () => boolean;
   /** The id that another member knows already. */
   readonly knownElsewhere: () => string | undefined;
   readonly peers: () => NodeStatus['peers'];
   /** Whether all the others speak this version of the peer protocol, or a later one. */
   readonly allSpeak: (version: number) => boolean;
   /** The same of those that are connected now. */
-  readonly linkedSpeak: (version: number) => boolean;
-  readonly say: (to: ServerId, word: ControlMessage) => void;
+  readonly connectedSpeak: (version: number) => boolean;
+  readonly send: (to: ServerId, message: ControlMessage) => void;
   /** Keeps it on this server's disk. */
   readonly keep: (candidate: Uint8Array) => Promise<void>;
   readonly onKept: (by: ServerId, candidate: Uint8Array) => void;
@@ -45,7 +45,7 @@ export class UuidAssigner {
 
   /** This server leads, and has applied all that its epoch began with. */
   begin(): void {
-    if (this.#dependencies.isNamed()) return;
+    if (this.#dependencies.hasUuid()) return;
     this.#timer ??= setInterval(() => this.#look(), LOOK_EVERY_MS);
   }
 
@@ -65,12 +65,12 @@ export class UuidAssigner {
   }
 
   #look(): void {
-    const { isNamed, knownElsewhere, linkedSpeak, others, keep, say } = this.#dependencies;
-    if (isNamed()) return this.end();
+    const { hasUuid, knownElsewhere, connectedSpeak, membership, keep, send } = this.#dependencies;
+    if (hasUuid()) return this.end();
     // It was committed once, so it needs nobody's consent. Who has it already, and nothing else in
     // common with this server, is let in only then: waiting for all would be for ever.
     const known = knownElsewhere();
-    if (known !== undefined && linkedSpeak(2)) return this.#propose(Buffer.from(known, 'hex'));
+    if (known !== undefined && connectedSpeak(2)) return this.#propose(Buffer.from(known, 'hex'));
     if (!this.#isAllHere()) return this.#reset();
     if (this.#candidate === undefined) {
       const candidate = randomId();
@@ -84,24 +84,24 @@ export class UuidAssigner {
         () => undefined,
       );
     }
-    for (const id of others) {
-      if (!this.#kept.has(id)) say(id, { case: 'keepCandidate', value: this.#candidate });
+    for (const id of membership.peers) {
+      if (!this.#kept.has(id)) send(id, { case: 'keepCandidate', value: this.#candidate });
     }
     // One of them may have been away for the moment in which the last word came.
     this.#proposeIfKept();
   }
 
   #isAllHere(): boolean {
-    const { others, peers, allSpeak } = this.#dependencies;
+    const { membership, peers, allSpeak } = this.#dependencies;
     const counting = new Set(peers().flatMap(({ id, synced, counts }) => (synced && counts ? [id] : [])));
-    return allSpeak(2) && others.every((id) => counting.has(id));
+    return allSpeak(2) && membership.peers.every((id) => counting.has(id));
   }
 
   #proposeIfKept(): void {
-    const { others } = this.#dependencies;
+    const { membership } = this.#dependencies;
     const candidate = this.#candidate;
     if (candidate === undefined || this.#isProposed || !this.#isOwnKept || !this.#isAllHere()) return;
-    if (!others.every((id) => this.#kept.has(id))) return;
+    if (!membership.peers.every((id) => this.#kept.has(id))) return;
     this.#propose(candidate);
   }
 

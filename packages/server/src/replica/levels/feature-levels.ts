@@ -3,6 +3,8 @@ import type { ClusterRules, RecalledRules } from '@zkl/state-machine';
 import { encodeCommand, LEVEL_PLANS, LEVEL_RELEASES, type ClusterLimits, type LevelPlan } from '@zkl/wire';
 import { ServerError } from '../../base/server-error.js';
 import type { Logger } from '../../base/logger.js';
+import { VERSION } from '../../base/version.js';
+import type { Membership } from '../membership.js';
 import { nextStep, type LevelStep, type MemberLevel } from './next-step.js';
 
 /** How often it is looked whether the cluster can go on. */
@@ -25,7 +27,7 @@ export interface PeerLevelInfo {
 
 /** What the keeper needs of the rest of the server. */
 export interface FeatureLevelsDependencies {
-  readonly others: readonly ServerId[];
+  readonly membership: Pick<Membership, 'selfId' | 'peers'>;
   readonly levelMax: number;
   /** The highest level that this server has a use for now. */
   readonly levelWanted: () => number;
@@ -97,8 +99,8 @@ export class FeatureLevels {
 
   /** In the order of their ids, without this server. */
   get members(): readonly MemberLevel[] {
-    const { others, isConnected, isOld } = this.#dependencies;
-    return others.map((id) => {
+    const { membership, isConnected, isOld } = this.#dependencies;
+    return membership.peers.map((id) => {
       const known = isOld(id) ? undefined : this.#introduced.get(id);
       return {
         id,
@@ -111,9 +113,10 @@ export class FeatureLevels {
   }
 
   /** All members, in the order of their ids: those, and this server. */
-  with(own: Pick<MemberLevel, 'id' | 'release'>): readonly MemberLevel[] {
-    const { levelMax } = this.#dependencies;
-    const all = [{ ...own, connected: true, levelMax, prepared: this.prepared }, ...this.members];
+  get allMembers(): readonly MemberLevel[] {
+    const { membership, levelMax } = this.#dependencies;
+    const own = { id: membership.selfId, release: VERSION, connected: true, levelMax, prepared: this.prepared };
+    const all = [own, ...this.members];
     return all.sort((a, b) => a.id - b.id);
   }
 
@@ -134,6 +137,14 @@ export class FeatureLevels {
     state.recall({ ...(limits && { limits }), ...(plan && { plan }) });
     this.#isOpen = true;
     if (this.prepared > 0) this.#dependencies.onPrepared(this.prepared);
+  }
+
+  beforeRestore(): void {
+    this.recall();
+  }
+
+  afterRestore(): void {
+    this.checkRoom();
   }
 
   /** This server leads, and has applied all that its epoch began with. */
@@ -243,8 +254,8 @@ export class FeatureLevels {
   }
 
   #look(): void {
-    const { others, isOld, state, levelMax } = this.#dependencies;
-    if (others.some((id) => isOld(id))) this.#knownSinceMs = undefined;
+    const { membership, isOld, state, levelMax } = this.#dependencies;
+    if (membership.peers.some((id) => isOld(id))) this.#knownSinceMs = undefined;
     else this.#noteKnown();
     const { level, plan, historyId } = state.rules;
     if (!this.#leading || this.#isBusy || level >= this.goal) return;
@@ -287,13 +298,13 @@ export class FeatureLevels {
 
   /** The last moment at which the plan counts: what was planned before is applied first. */
   #begin(target: number): void {
-    const { readBarrier, state, others, askToPrepare } = this.#dependencies;
+    const { readBarrier, state, membership, askToPrepare } = this.#dependencies;
     this.#isBusy = true;
     readBarrier((refusal) => {
       this.#isBusy = false;
       if (refusal !== undefined || !this.#leading || state.rules.plan === 'hold') return;
-      for (const id of others) askToPrepare(id, target);
-      if (others.length === 0) void this.#prepare(target);
+      for (const id of membership.peers) askToPrepare(id, target);
+      if (membership.peers.length === 0) void this.#prepare(target);
     });
   }
 
@@ -324,7 +335,7 @@ export class FeatureLevels {
   }
 
   async #write(level: number, limits: ClusterLimits | undefined): Promise<void> {
-    const { store, state, others, tellPrepared, onPrepared, logger } = this.#dependencies;
+    const { store, state, membership, tellPrepared, onPrepared, logger } = this.#dependencies;
     if (limits !== undefined) state.recall({ limits });
     const { valueBytesMax, sessionsMax } = state.firstLimits;
     if (state.rules.level === 0) await keep(store, { limits: `${valueBytesMax} ${sessionsMax}` });
@@ -335,14 +346,14 @@ export class FeatureLevels {
       { event: 'level_prepared', clusterLevel: level },
       `servers that do not know level ${level} of release ${release} cannot open the data folder any more`,
     );
-    for (const id of others) tellPrepared(id, level);
+    for (const id of membership.peers) tellPrepared(id, level);
     this.#look();
   }
 
   #noteKnown(): void {
-    const { others, state } = this.#dependencies;
+    const { membership, state } = this.#dependencies;
     const target = state.rules.level + 1;
-    const isKnown = others.every((id) => (this.#introduced.get(id)?.levelMax ?? 0) >= target);
+    const isKnown = membership.peers.every((id) => (this.#introduced.get(id)?.levelMax ?? 0) >= target);
     this.#knownSinceMs = isKnown ? (this.#knownSinceMs ?? performance.now()) : undefined;
   }
 

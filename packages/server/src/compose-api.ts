@@ -1,0 +1,151 @@
+import { setMaxListeners } from 'node:events';
+import { ServerResponse } from 'node:http';
+import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
+import type { Zxid } from '@zkl/consensus';
+import { SessionService, WatchService, type ResponseHeader } from '@zkl/protocol';
+import type { AdminSource } from './api/admin/admin-port.js';
+import { whyNotReady } from './api/admin/readiness.js';
+import type { DirectOptions } from './api/direct/direct-connection.js';
+import { PlainGrpc } from './api/grpc/plain-grpc.js';
+import { ArrivingRequests } from './api/http/arriving-requests.js';
+import { createHttpHandler } from './api/http/http-handler.js';
+import type { HttpRequest, HttpResponse } from './api/http/http-types.js';
+import { serveAttach, serveExchange } from './api/rpc/attach-rpc.js';
+import { addToBoth } from './api/rpc/both-routers.js';
+import { toConnectError } from './api/rpc/connect-error.js';
+import { guarded } from './api/rpc/guarded-router.js';
+import { serveWatch } from './api/rpc/watch-rpc.js';
+import { wrapped, type WrapHandler } from './api/rpc/wrapped-router.js';
+import { addServices, type RoutesDependencies } from './api/services/routes.js';
+import { UnaryRequests } from './api/services/unary-requests.js';
+import { rejected } from './base/failure.js';
+import type { ServerMetrics } from './metrics/metrics.js';
+import type { MemberAddress, Members } from './options/members.js';
+import { messageBytesMax, valueBytesPossible, writeBytesMax } from './options/message-sizes.js';
+import type { Membership } from './replica/membership.js';
+import type { ServerContext } from './server-context.js';
+import type { DataLayers } from './server-layers.js';
+
+/** A started request must arrive completely within this time, as the port requires for HTTP/1.1. */
+const REQUEST_ARRIVES_MS = 60_000;
+
+/** The entry points of the client API, which the listening ports call. */
+export interface Api {
+  readonly handleHttp: (request: HttpRequest, response: HttpResponse) => void;
+  /** Sees each HTTP/2 request first. Returns false for a request that `handleHttp` must serve. */
+  readonly handleStream: (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => boolean;
+  /** What connections that use zkl's own framing instead of HTTP/2 need. */
+  readonly direct: DirectOptions;
+  readonly admin: AdminSource;
+  /** Closes all open streams with `SHUTTING_DOWN`. */
+  readonly closeStreams: () => void;
+}
+
+/** Builds the client API: the same services over every protocol, behind one access control. */
+export function composeApi(
+  context: ServerContext,
+  layers: DataLayers,
+  { metrics, spans }: { readonly metrics: ServerMetrics | undefined; readonly spans: WrapHandler | undefined },
+): Api {
+  const { options, logger, accessControl } = context;
+  const { membership, node, view, levels, state, history } = layers.replica;
+  const shutdown = new AbortController();
+  // Each open stream listens to this signal, so many listeners are not a leak.
+  setMaxListeners(0, shutdown.signal);
+  const services: RoutesDependencies = {
+    options,
+    node,
+    view,
+    levels,
+    memory: { state, history },
+    coordination: layers.coordination,
+    backups: layers.backups,
+    status: layers.status,
+    unary: createUnary(context, layers, metrics),
+    members: () => reachableMembers(membership, context.ownAddress()),
+    reflection: options.reflection,
+    sessionTimeouts: options.timing,
+    shutdownSignal: shutdown.signal,
+  };
+  const readMaxBytes = messageBytesMax(options.limits);
+  const arrivals = new ArrivingRequests({
+    bytesMax: options.limits.requestBytesInFlightMax,
+    timeoutMs: REQUEST_ARRIVES_MS,
+  });
+  const grpc = new PlainGrpc({ readMaxBytes, arrivals, logger, accessControl });
+  addStreams(grpc, services);
+  const renderMetrics = options.metrics ? metrics?.render.bind(metrics) : undefined;
+  const serve = createHttpHandler({
+    arrivals,
+    accessControl,
+    valueBytesMax: valueBytesPossible(options.limits),
+    readMaxBytes,
+    corsAllowedOrigins: options.corsAllowedOrigins,
+    hosts: [...options.allowedHosts, options.host, ...[...membership.members.values()].map(({ host }) => host)],
+    logger,
+    metrics: renderMetrics,
+    routes: (router) => addServices(guarded(wrapped(addToBoth(router, grpc), spans), accessControl), services),
+  });
+  context.dependencies.onCalls?.(grpc);
+  return {
+    handleHttp: (request, response) => {
+      // Keeps the client from sending its next request on a connection that is about to close.
+      if (view.stopping && response instanceof ServerResponse) response.shouldKeepAlive = false;
+      serve(request, response);
+    },
+    handleStream: (stream, headers) => grpc.take(stream, headers),
+    direct: { services: grpc, readMaxBytes, arrivals, accessControl },
+    admin: { whyNotReady: () => whyNotReady(view, node.status.standing), metrics: renderMetrics },
+    closeStreams: () => shutdown.abort(toConnectError(rejected('SHUTTING_DOWN'), view.leaderId)),
+  };
+}
+
+function createUnary(
+  { options }: ServerContext,
+  { replica, coordination }: DataLayers,
+  metrics: ServerMetrics | undefined,
+): UnaryRequests {
+  return new UnaryRequests({
+    serverId: options.serverId,
+    view: replica.view,
+    state: replica.state,
+    admission: coordination.admission,
+    access: coordination.access,
+    levelGate: replica.levelGate,
+    writeBytesMax: writeBytesMax(options.limits),
+    requestTimeoutMs: options.timing.requestTimeoutMs,
+    onRequestEnd: (method, code, durationMs) => metrics?.onRequestEnd(method, code, durationMs),
+    // Unary requests reach the leader in the same way as the requests of a session stream.
+    writePath: coordination.streams,
+    readPath: coordination.streams,
+  });
+}
+
+/** Registers the streaming calls that bypass Connect for speed. */
+function addStreams(grpc: PlainGrpc, { unary, coordination, shutdownSignal }: RoutesDependencies): void {
+  const { hub, streams } = coordination;
+  const context = {
+    header: (zxid: Zxid): ResponseHeader => unary.header(zxid),
+    leaderId: () => unary.leaderId,
+    get valueBytesMax(): number {
+      return unary.valueBytesMax;
+    },
+    writeBytesMax: unary.writeBytesMax,
+  };
+  grpc.addStream(`/${SessionService.typeName}/Attach`, (stream, permit) =>
+    serveAttach(stream, streams, context, permit),
+  );
+  grpc.addStream(`/${SessionService.typeName}/Exchange`, (stream, permit) =>
+    serveExchange(stream, streams, context, permit),
+  );
+  grpc.addStream(`/${WatchService.typeName}/Watch`, (stream, permit) =>
+    serveWatch(stream, unary, hub, shutdownSignal, permit),
+  );
+}
+
+/** The members as clients reach them: a single server configured with port 0 reports its real port. */
+function reachableMembers({ selfId, members }: Membership, own: MemberAddress): Members {
+  const configured = members.get(selfId);
+  if (configured?.port !== 0) return members;
+  return new Map([[selfId, { host: configured.host, port: own.port }]]);
+}

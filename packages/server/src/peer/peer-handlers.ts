@@ -1,0 +1,54 @@
+import type { ServerId } from '@zkl/consensus';
+import type { ControlMessage } from './control-codec.js';
+import type { DigestMessage } from './digest-codec.js';
+import type { ForwardReply } from './forward-reply.js';
+import type { SessionTouch, TouchAnswer } from './touch-codec.js';
+
+type ControlArguments = { [M in ControlMessage as M['case']]: [from: ServerId, value: M['value']] };
+
+/**
+ * The arguments of the handler for each kind of event, apart from consensus messages, which go
+ * straight to the node. A new case of the control message in `proto/zkl/peer` becomes a kind here.
+ */
+export interface PeerHandlerArguments extends ControlArguments {
+  /** A follower forwards a client's write. Call `reply` once. `operation` is never overwritten. */
+  forward: [from: ServerId, operation: Uint8Array, reply: (reply: ForwardReply) => void];
+  /** A follower reports session heartbeats. Call `reply` once, or never if leadership is lost. */
+  touch: [from: ServerId, touches: readonly SessionTouch[], reply: (answer: TouchAnswer) => void];
+  /** The leader reports that these sessions have moved from this server to another one. */
+  sessionsMoved: [from: ServerId, moved: readonly SessionTouch[]];
+  /** A peer reports how many bytes of znode data it can hold. */
+  dataLimit: [from: ServerId, bytes: number];
+  digest: [from: ServerId, message: DigestMessage];
+  /** The peers are about to be pinged. A message sent now shares the ping's socket write. */
+  ping: [];
+}
+
+export type PeerHandlerKind = keyof PeerHandlerArguments;
+export type PeerHandler<K extends PeerHandlerKind> = (...args: PeerHandlerArguments[K]) => void;
+
+/** Without a handler these two are rejected, because the peer waits for a response. */
+const FALLBACKS: { readonly [K in PeerHandlerKind]?: PeerHandler<K> } = {
+  forward: (_from, _operation, reply) => reply({ kind: 'refused', reason: 'notLeader' }),
+  touch: (_from, _touches, reply) => reply({ kind: 'notLeader' }),
+};
+
+/** Dispatches by kind. Each kind has one handler, so the order of registration does not matter. */
+export class PeerHandlers {
+  readonly #handlers: { [K in PeerHandlerKind]?: PeerHandler<K> } = {};
+
+  on<K extends PeerHandlerKind>(kind: K, handler: PeerHandler<K>): void {
+    if (this.#handlers[kind] !== undefined) throw new Error(`the peer event "${kind}" already has a handler`);
+    (this.#handlers as Record<K, PeerHandler<K>>)[kind] = handler;
+  }
+
+  /** The handler of a kind; undefined if events of that kind are dropped. */
+  get<K extends PeerHandlerKind>(kind: K): PeerHandler<K> | undefined {
+    return this.#handlers[kind] ?? FALLBACKS[kind];
+  }
+
+  dispatchControl(from: ServerId, message: ControlMessage): void {
+    // TypeScript cannot relate a union's `case` to its `value` through the lookup.
+    (this.get(message.case) as ((from: ServerId, value: unknown) => void) | undefined)?.(from, message.value);
+  }
+}

@@ -1,0 +1,28 @@
+import type { HandshakeHooks } from '../peer/handshake.js';
+import { PeerError } from '../peer/peer-error.js';
+import type { ClusterIdentity } from './identity/cluster-identity.js';
+import type { FeatureLevels } from './levels/feature-levels.js';
+
+/**
+ * The replica's part in the peer handshake. Two servers connect only if they belong to the same
+ * cluster and their data directories are prepared for the same feature level.
+ *
+ * The arguments are functions because both components are built on the transport that calls them.
+ */
+export function handshakeHooks(identity: () => ClusterIdentity, levels: () => FeatureLevels): HandshakeHooks {
+  return {
+    localInfo: (to, isQuery) => identity().localInfo(to, isQuery),
+    onPeerInfo: (from, theirs, isOutgoing) => {
+      const refusal = identity().onPeerInfo(from, theirs, isOutgoing);
+      if (refusal !== undefined) return refusal;
+      const isEmpty = identity().localInfo(from, false).empty;
+      if (levels().onPeerInfo(from, theirs, isEmpty)) return undefined;
+      const words = `the data folder of one of the servers is prepared for level ${Math.max(theirs.levelPrepared, levels().prepared)}, and the other one prepares its own: it is tried again`;
+      return new PeerError('NOT_PREPARED', words);
+    },
+    beforeSnapshot: async (theirs) => {
+      await identity().beforeSnapshot(theirs);
+      if (theirs !== undefined) await levels().beforeSnapshot(theirs);
+    },
+  };
+}
