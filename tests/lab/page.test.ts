@@ -125,11 +125,11 @@ describe.skipIf(chromiumPath === undefined)('the lab (needs Chromium)', () => {
     await tabTo('Line between 1 and 2');
     await type('ArrowDown', 'Enter');
     await button('Line between 1 and 3, cut').waitFor();
-    await tabTo('Mistakes');
+    await tabTo('Bugs');
     expect(await page.evaluate('scrollY')).toBe(0);
     await type('Enter', 'Space', 'Enter');
     await headline('Stop! That was promised too early.');
-    expect(await page.locator(':focus').textContent()).toBe('Go on, and see what it costs');
+    expect(await page.locator(':focus').textContent()).toBe('Continue, and see the damage');
   });
 
   it('tells a screen reader the headline, each log and the tale, and stands still for less motion', async () => {
@@ -154,7 +154,7 @@ describe.skipIf(chromiumPath === undefined)('the lab (needs Chromium)', () => {
   it('shows what a mistake costs', async () => {
     await open();
     await button('Do it for me: The leader does not wait').click();
-    await button('Go on, and see what it costs').click();
+    await button('Continue, and see the damage').click();
     await page.getByRole('slider').fill('3300');
     await button('Play').click();
     await headline('They forgot G.');
@@ -164,7 +164,7 @@ describe.skipIf(chromiumPath === undefined)('the lab (needs Chromium)', () => {
 
   it('lets chance find the seed that vopr finds, and opens the link that vopr prints', async () => {
     await open('#seed=4&do=2130:bugs.ack-before-durable&at=2130');
-    await button('Let chance try').click();
+    await button('Try 1,000 random runs').click();
     await button('Watch how').click();
     const command = 'npm run vopr -- --level core --seeds 3 --bugs ack-before-durable';
     const { stdout } = spawnSync(command, { cwd: ROOT, shell: true, encoding: 'utf8' });

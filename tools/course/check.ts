@@ -44,7 +44,10 @@ export async function* check(
       return runInContext('trial()', Object.assign(context, { trial }), { timeout: trialMsMax }) as ReturnType<Trial>;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ERR_SCRIPT_EXECUTION_TIMEOUT') return breachOf(error);
-      return { rule: 'time', message: `one run did not end within ${trialMsMax / 1_000} s. Look for an endless loop` };
+      return {
+        rule: 'time',
+        message: `one run did not finish within ${trialMsMax / 1_000} s. Look for an endless loop`,
+      };
     }
   };
   for (const { claim, trials } of judges[exercise.judge](seeds)) {

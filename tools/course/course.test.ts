@@ -42,11 +42,11 @@ describe.each([1, 2, 3])('exercise %i', (number) => {
 });
 
 it.each([
-  [1, '>= world.quorum', '>= 1', /it notices/],
-  [1, '>= world.quorum', '> world.quorum', /stays silent/],
+  [1, '>= world.quorum', '>= 1', /it detects/],
+  [1, '>= world.quorum', '> world.quorum', /reports nothing/],
   [2, 'durable[quorum - 1]', 'durable.at(-1)', /three of five.*liveness/],
   [2, '[this.#ctx.durable]', '[this.#ctx.last]', /durable-on-quorum/],
-  [2, ' && !learner.guest) durable', ') durable', /a guest does not/],
+  [2, ' && !learner.guest) durable', ') durable', /a recovering member does not/],
   [2, 'learner.synced && !learner.guest) durable', '!learner.guest) durable', /not synced/],
   [2, 'if (durable.length < quorum) return;', '', /error/],
   [3, 'leaderVotes && ', '', /the candidate must/],
@@ -80,6 +80,6 @@ it('the command keeps what a learner wrote, reads it as UTF-16, and gives a page
   );
   expect(course('start', '2').stdout).toContain('as you left it');
   const { status, stdout } = course('check', '2');
-  expect([status, stdout]).toEqual([1, expect.stringContaining('liveness: a majority runs')]);
+  expect([status, stdout]).toEqual([1, expect.stringContaining('liveness: a majority is running')]);
   expect(existsSync(new URL(/Watch it: (\S+)/.exec(stdout)![1]!))).toBe(true);
 });

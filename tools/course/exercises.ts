@@ -5,7 +5,7 @@ export interface Exercise {
   readonly page: string;
   /** The planted bugs of its first half. */
   readonly bugs: string;
-  /** For one whose link does no harm. */
+  /** The hint for a student whose link does not lose a write. */
   readonly nudge: string;
   /** The source that the learner gets a copy of, from the root. */
   readonly source: string;
@@ -18,13 +18,13 @@ const EMPTY_CHECKER = [
   "import { endOf, formatZxid, type Block } from '@zkl/consensus';",
   "import { Violation, type Checker, type CoreView } from '@zkl/simulator/core';",
   `
-/** Acknowledged means durable. This function is called once for each run. */
+/** Checks that committed writes are on the disks of a quorum. Called once per run. */
 export function durableOnQuorum(world: CoreView): Checker {
   const name = 'durable-on-quorum';
   return {
     name,
     onProposed: (server, block) => {
-      // YOUR TURN: a leader has made this block.
+      // YOUR TURN: a leader has proposed this block.
     },
     onCommitted: (server, zxid) => {
       // YOUR TURN: if this commit is too early, throw new Violation(name, 'what you saw').
@@ -39,7 +39,7 @@ export const EXERCISES: readonly Exercise[] = [
     title: 'What must hold',
     page: 'docs/course/1-what-must-hold.md',
     bugs: 'disk-loses-a-flush',
-    nudge: 'A dashed letter is in memory only. The next leader must have lost its memory.',
+    nudge: 'A dashed letter is in memory only. The next leader must have lost what it had in memory.',
     source: 'packages/simulator/src/core/checkers/durable-on-quorum.ts',
     judge: 'judgeChecker',
     takeOut: () => EMPTY_CHECKER,
@@ -48,13 +48,13 @@ export const EXERCISES: readonly Exercise[] = [
     title: 'What is a majority',
     page: 'docs/course/2-what-is-a-majority.md',
     bugs: 'commit-without-quorum',
-    nudge: 'The leader must take a write that it can send to nobody. Then another must lead.',
+    nudge: 'The leader must accept a write that it cannot send to any follower. Then another server must be elected.',
     source: 'packages/consensus/src/core/leader.ts',
     judge: 'judgeCommit',
     takeOut: (source) =>
       replaceBody(source, '#advanceCommit', [
         'if (!this.serving) return;',
-        '// YOUR TURN: this leader asks no disk but its own.',
+        '// YOUR TURN: this leader checks only its own disk.',
         'this.#ctx.commitTo(this.#ctx.durable);',
       ]),
   },
@@ -62,7 +62,7 @@ export const EXERCISES: readonly Exercise[] = [
     title: 'Who should lead',
     page: 'docs/course/3-who-should-lead.md',
     bugs: 'elect-by-id+skip-history-check',
-    nudge: 'A server that returns after the vote just follows. Leave the others no majority without it.',
+    nudge: 'A server that returns after the election just follows. Make sure the others have no majority without it.',
     source: 'packages/consensus/src/core/election.ts',
     judge: 'judgeElection',
     takeOut: (source) =>
@@ -72,22 +72,25 @@ export const EXERCISES: readonly Exercise[] = [
           'return compareHistories(a, b) || a.leader - b.leader;',
         ],
         'export function compareHistories': [
-          '// YOUR TURN: all histories look the same, so the highest number wins.',
+          '// YOUR TURN: all histories compare as equal, so the highest id wins.',
           'return 0;',
         ],
         '#hasQuorum': [
           'if (this.#vote.leader === 0) return false;',
-          '// YOUR TURN: this server takes its own vote for a majority.',
+          '// YOUR TURN: this server treats its own vote as a majority.',
           'return true;',
         ],
       }).reduce((text, [name, body]) => replaceBody(text, name, body), source),
   },
 ];
 
-/** Finds a function by its name and its indentation. A patch would not outlive changes near it. */
+/**
+ * Replaces the body of a function, located by its name and indentation. A patch file would break
+ * whenever nearby code changes.
+ */
 function replaceBody(source: string, name: string, body: readonly string[]): string {
   const whole = new RegExp(`^(( *)${name}\\(.*\\{)$[^]*?^\\2\\}`, 'm');
-  if (!whole.test(source)) throw new Error(`The core has no ${name} any more: tools/course/exercises.ts must follow.`);
+  if (!whole.test(source)) throw new Error(`${name} was not found in the core: update tools/course/exercises.ts.`);
   return source.replace(whole, (_, head: string, indent: string) =>
     [head, ...body.map((line) => `${indent}  ${line}`), `${indent}}`].join('\n'),
   );

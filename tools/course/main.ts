@@ -10,8 +10,8 @@ import { check, loadJudges, withSolution, type Verdict } from './check.js';
 import { EXERCISES, type Exercise } from './exercises.js';
 
 const program = new Command('npm run course --')
-  .description('Three exercises in the real code of zkl. Begin with docs/course/README.md.')
-  .option('--folder <path>', 'where your files are', 'course-work')
+  .description('Three exercises in the real code of zkl. Start with docs/course/README.md.')
+  .option('--folder <path>', 'directory of your files', 'course-work')
   .addHelpText(
     'after',
     `\nExercises:\n${EXERCISES.map((each) => `  ${numberOf(each)}  ${each.title}: ${each.page}`).join('\n')}`,
@@ -57,7 +57,7 @@ async function start(exercise: Exercise): Promise<void> {
   console.log(`Exercise ${numberOf(exercise)}: ${title}
   Read:      ${page}
   Break it:  ${await writePage(fileOf(exercise, 'lab.html'))}#seed=4&bugs=${bugs}&rules=off&at=2130
-  Mend it:   ${file}, ${isBegun ? 'as you left it (delete it to begin anew)' : 'where it says YOUR TURN'}
+  Fix it:    ${file}, ${isBegun ? 'as you left it (delete it to start over)' : 'where it says YOUR TURN'}
   Check it:  npm run course -- check ${numberOf(exercise)}`);
 }
 
@@ -69,15 +69,16 @@ function report({ claim, objection }: Verdict): void {
 
 async function checkLink({ bugs, nudge }: Exercise, link: string): Promise<void> {
   const objection = (await loadJudges()).judgeLink(link, bugs);
-  report({ claim: 'the mistake costs a promised write', objection });
-  console.log(objection === undefined ? '\nYou broke it. Now mend it.' : `A hint: ${nudge}`);
+  report({ claim: 'the bug loses a promised write', objection });
+  console.log(objection === undefined ? '\nYou broke it. Now fix it.' : `A hint: ${nudge}`);
 }
 
 async function checkCode(exercise: Exercise): Promise<void> {
   const [file, number] = [fileOf(exercise), numberOf(exercise)];
-  if (!existsSync(file)) program.error(`There is no ${file} yet. Begin with: npm run course -- start ${number}`);
+  if (!existsSync(file)) program.error(`There is no ${file} yet. Start with: npm run course -- start ${number}`);
   const solution = decodeText(readFileSync(file));
-  // The bundler knows the learner's text by the name of the source that it replaces.
+  // Bundler errors name the source file that the solution replaces, so substitute the student's
+  // path.
   const yours = await writePage(fileOf(exercise, 'your-lab.html'), {
     plugins: [withSolution(exercise, solution)],
   }).catch((error: Error) => program.error(error.message.replaceAll(exercise.source, file)));
@@ -95,12 +96,12 @@ async function checkCode(exercise: Exercise): Promise<void> {
 
 program
   .command('start')
-  .description('make your copy of the code, without the rule')
+  .description('create your copy of the code, with the rule removed')
   .argument('<n>', 'the exercise', exerciseOf)
   .action(start);
 program
   .command('check')
-  .description('judge your code; or with a link, the run in which you broke the cluster')
+  .description('check your code, or with a link, check the run in which you broke the cluster')
   .argument('<n>', 'the exercise', exerciseOf)
   .argument('[link]', 'a link from the lab, in quotes')
   .action((exercise: Exercise, link?: string) =>

@@ -91,7 +91,7 @@ await measure('after 10,000 events, ms: a step back to the start; an action in t
 const page = await browser.newPage({ reducedMotion: 'reduce' });
 await page.goto(url);
 const began = performance.now();
-await page.getByRole('button', { name: 'Let chance try' }).click();
+await page.getByRole('button', { name: 'Try 1,000 random runs' }).click();
 await page.getByText('Nothing was forgotten.').waitFor({ timeout: 300_000 });
 console.log(
   `chance, ${((performance.now() - began) / 1_000).toFixed(1)} s: ${await page.locator('.head p').innerText()}`,

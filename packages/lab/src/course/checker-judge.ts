@@ -14,8 +14,8 @@ import { storms, type Objection, type Stage } from './trial.js';
 const RULE = 'durable-on-quorum';
 const SEEDS = [1, 2, 3, 4, 5];
 const FALSE_ALARM = `.
-That is a false alarm: these servers are correct. Exactly world.quorum servers are enough, dead ones
-count, and so does one that had the block on a disk that was destroyed since (world.formerDisks)`;
+That is a false alarm: these servers are correct. Exactly world.quorum servers are enough. Dead servers
+count, and so does a server that had the block on a disk that was later destroyed (world.formerDisks)`;
 
 /** The bugs, each with a seed in which the lab shows that it breaks the rule. */
 export const WITNESSES: Readonly<Record<string, number>> = {
@@ -36,8 +36,8 @@ const ONLY_THIS_RULE = ALL_CHECKERS.map((create): CheckerFactory => (world) => {
 
 export function judgeChecker(seeds: number): Stage[] {
   return [
-    ...Object.keys(WITNESSES).map((bug) => ({ claim: `it notices ${bug}`, trials: [() => notices(bug)] })),
-    { claim: `it stays silent in ${seeds} runs of correct servers`, trials: storms(seeds, FALSE_ALARM) },
+    ...Object.keys(WITNESSES).map((bug) => ({ claim: `it detects ${bug}`, trials: [() => notices(bug)] })),
+    { claim: `it reports nothing in ${seeds} runs of correct servers`, trials: storms(seeds, FALSE_ALARM) },
   ];
 }
 

@@ -7,14 +7,14 @@ import { storms, type Stage, type Trial } from './trial.js';
 
 export function judgeCommit(seeds: number): Stage[] {
   return [
-    { claim: 'five healthy servers keep writes', trials: [goesOn('#seed=4')] },
+    { claim: 'five healthy servers commit writes', trials: [goesOn('#seed=4')] },
     {
       claim: 'three of five are enough',
       trials: [goesOn('#seed=4&do=2100:kill.1,2100:kill.2'), goesOn('#seed=4&do=2100:freeze.1,2100:freeze.2')],
     },
     { claim: 'a follower that is not synced does not count', trials: [ignores('voter', 'is not synced')] },
-    { claim: 'a guest does not count', trials: [ignores('fresh', 'is a guest')] },
-    { claim: `all rules hold in ${seeds} runs with faults`, trials: storms(seeds) },
+    { claim: 'a recovering member does not count', trials: [ignores('fresh', 'is recovering (learner.guest)')] },
+    { claim: `all invariants hold in ${seeds} runs with faults`, trials: storms(seeds) },
   ];
 }
 
@@ -27,7 +27,7 @@ function goesOn(link: string): Trial {
     if (record.frameAt(to).promised.length > record.frameAt(from).promised.length) return undefined;
     return {
       rule: 'liveness',
-      message: 'a majority runs and has new writes on disk, but none is committed',
+      message: 'a majority is running and has new writes on disk, but none is committed',
       link: `${link}&at=${to}`,
     };
   };

@@ -42,15 +42,20 @@ const CASES: readonly Case[] = [
     ],
     does: 'vote for 5',
   },
-  { claim: 'nor does it count itself', isFresh: true, ballots: from([5, 4], BEST), does: 'vote for 5' },
-  { claim: 'a longer log beats a higher number', ballots: from([1], vote(1, 2, 6)), does: 'vote for 1' },
+  {
+    claim: 'a server that lost its disk does not count its own vote',
+    isFresh: true,
+    ballots: from([5, 4], BEST),
+    does: 'vote for 5',
+  },
+  { claim: 'a longer log beats a higher id', ballots: from([1], vote(1, 2, 6)), does: 'vote for 1' },
   { claim: 'a later epoch beats a longer log', ballots: from([1], vote(1, 3, 4)), does: 'vote for 1' },
   {
     claim: 'zxids are compared by their epoch first',
     ballots: from([1], { leader: 1, epoch: 2, zxid: { epoch: 2, counter: 1 } }),
     does: 'vote for 1',
   },
-  { claim: 'the higher number wins a tie', ballots: from([4], vote(4, 2, 5)), does: 'vote for 4' },
+  { claim: 'the higher id wins a tie', ballots: from([4], vote(4, 2, 5)), does: 'vote for 4' },
   {
     claim: 'an old vote for the same candidate does not count',
     ballots: [
@@ -62,7 +67,7 @@ const CASES: readonly Case[] = [
 ];
 
 export function judgeElection(seeds: number): Stage[] {
-  return [...CASES.map(stageOf), { claim: `all rules hold in ${seeds} runs with faults`, trials: storms(seeds) }];
+  return [...CASES.map(stageOf), { claim: `all invariants hold in ${seeds} runs with faults`, trials: storms(seeds) }];
 }
 
 function stageOf(given: Case): Stage {
@@ -70,7 +75,7 @@ function stageOf(given: Case): Stage {
   const heard = given.ballots.map(
     ([id, each, standing]) => `${id}${standing === undefined ? '' : ' (fresh)'} votes for ${describe(each)}`,
   );
-  const situation = `server ${given.isFresh ? '3 (fresh)' : describe(OWN)} hears: ${heard.join('; ') || 'nothing'}`;
+  const situation = `server ${given.isFresh ? '3 (fresh)' : describe(OWN)} receives: ${heard.join('; ') || 'nothing'}`;
   const trial = () => {
     const did = decisionOf(given);
     if (did === given.does) return undefined;

@@ -18,8 +18,8 @@ export function judgeLink(link: string, bugs: string): Objection | undefined {
     const moment = parseMoment(link);
     const switched = [`bugs.${moment.bugs}`, ...moment.actions.map(({ deed }) => deed)];
     const used = new Set(switched.filter((deed) => /^bugs\../.test(deed)));
-    if (moment.weather === 'storm') return object('chance has found this run. Find one by hand');
-    if (used.size !== 1 || !used.has(`bugs.${bugs}`)) return object(`it must have the mistake ${bugs}, and no other`);
+    if (moment.weather === 'storm') return object('this run uses random faults. Find one by hand');
+    if (used.size !== 1 || !used.has(`bugs.${bugs}`)) return object(`it must have the bug ${bugs}, and no other`);
     const last = Math.max(moment.at ?? 0, moment.actions.at(-1)?.at ?? 0);
     const { record, end, breach } = new Run({ ...moment, hasRules: false }).advance(last + GRACE_UNITS);
     const isHarmed = record.frameAt(end).lost.length > 0 || breach?.rule === 'assertion';
@@ -27,9 +27,9 @@ export function judgeLink(link: string, bugs: string): Objection | undefined {
     const leaders = record.reigns
       .filter(({ epoch }) => epoch > 0)
       .map(({ at }) => leadersOf(record.frameAt(at))[0]!.id);
-    return object(`no leader in this run lacks a promised write (who led: ${leaders.join(', then ') || 'nobody'})`);
+    return object(`no leader in this run lacks a promised write (leaders: ${leaders.join(', then ') || 'nobody'})`);
   } catch (error) {
-    if (error instanceof BadLink) return object(`${error.message}. Give the whole link, in quotes`);
+    if (error instanceof BadLink) return object(`${error.message}. Pass the whole link, in quotes`);
     throw error;
   }
 }

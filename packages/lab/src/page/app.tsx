@@ -64,7 +64,7 @@ function PlayPage({ lab, player }: PlayProps) {
               <i class="cell kept">A</i> a write
             </span>
             <span>
-              <b>✓</b> “I have it”
+              <b>✓</b> an ack
             </span>
             <span>
               <i class="cell vote">4</i> a vote
@@ -73,10 +73,10 @@ function PlayPage({ lab, player }: PlayProps) {
               <b>·</b> a heartbeat
             </span>
             <span>
-              <i class="cell arc" /> patience
+              <i class="cell arc" /> timeout
             </span>
           </p>
-          <div class="hands" role="group" aria-label="What a press on a server does">
+          <div class="hands" role="group" aria-label="What pressing a server does">
             Press a server to
             {HANDS.map((each) => (
               <button key={each.key} aria-pressed={hand === each} title={each.means} onClick={() => lab.choose(each)}>

@@ -16,7 +16,7 @@ export function Deeper({ lab, player }: PlayProps) {
   return (
     <div class="deeper">
       <section>
-        <h2>They will not forget? Build in a mistake.</h2>
+        <h2>Cannot make them forget? Add a bug.</h2>
         {MISTAKES.map((mistake) => {
           const { bugs, title, knownAs } = mistake;
           const isOn = player.frame.bugs === bugs;
@@ -38,14 +38,14 @@ export function Deeper({ lab, player }: PlayProps) {
       <section>
         <h2>This is the real code</h2>
         <p>
-          zkl is a coordination service like ZooKeeper, and agrees by the same protocol, ZAB. This page runs the
-          protocol’s production code. Network, disks and clocks are simulated, and {ALL_CHECKERS.length} rules are
-          checked all the time.
+          zkl is a coordination service like ZooKeeper, and uses the same protocol, ZAB. This page runs the protocol’s
+          production code. The network, disks and clocks are simulated, and {ALL_CHECKERS.length} rules are checked
+          continuously.
         </p>
         <p>
-          Press a line to cut it. A second press mends a line or a server. Your browser’s Back undoes. <kbd>1</kbd> to{' '}
-          <kbd>9</kbd> press a server, <kbd>k</kbd> <kbd>c</kbd> <kbd>f</kbd> choose what that does, <kbd>←</kbd>{' '}
-          <kbd>→</kbd> step, and <kbd>space</kbd> plays.
+          Press a line to cut it. Press a line or a server again to repair it. Your browser’s Back button undoes an
+          action. <kbd>1</kbd> to <kbd>9</kbd> press a server, <kbd>k</kbd> <kbd>c</kbd> <kbd>f</kbd> select the fault,{' '}
+          <kbd>←</kbd> <kbd>→</kbd> step, and <kbd>space</kbd> plays or pauses.
         </p>
         <h2>Lessons</h2>
         <ol>

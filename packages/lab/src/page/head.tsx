@@ -45,7 +45,7 @@ export function playHead(lab: Lab, player: Player): HeadProps {
   if (lab.chance !== undefined) return chanceHead(lab, lab.chance);
   const { weather, seed } = player.run.setup;
   const ahead = player.run.breach === undefined || player.isAtEnd ? '' : '. It will break a rule.';
-  const above = weather === 'storm' ? `Run ${seed}, with faults by chance${ahead}` : undefined;
+  const above = weather === 'storm' ? `Run ${seed}, with random faults${ahead}` : undefined;
   return { ...headlineOf(player), above, offers: offersOf(lab, player) };
 }
 
@@ -53,21 +53,21 @@ function offersOf(lab: Lab, player: Player): Offer[] {
   const { run, frame, at } = player;
   const { setup, breach } = run;
   const restart: Offer = ['Start over', () => lab.startOver()];
-  const time: Offer = [player.isPlaying ? 'Hold time' : 'Let time run', () => lab.togglePlay()];
-  if (frame.lost.length > 0) return [['Copy the link to this', () => void lab.copyLink()], restart];
+  const time: Offer = [player.isPlaying ? 'Stop the clock' : 'Start the clock', () => lab.togglePlay()];
+  if (frame.lost.length > 0) return [['Copy a link to this', () => void lab.copyLink()], restart];
   if (player.isAtEnd) {
     const back: Offer = ['Step back', () => lab.step(-1)];
     if (!setup.hasRules || breach === undefined || ['assertion', 'error', 'liveness'].includes(breach.rule))
       return [restart, back];
     return [
-      ['Go on, and see what it costs', () => lab.open(formatMoment({ ...setup, hasRules: false, at }), true)],
+      ['Continue, and see the damage', () => lab.open(formatMoment({ ...setup, hasRules: false, at }), true)],
       back,
     ];
   }
   if (setup.weather === 'storm' || setup.bugs !== '' || setup.actions.some((action) => action.at > at))
     return [time, restart];
   const moves = suggestMoves(player).map(({ label, deeds }): Offer => [label, () => lab.act(deeds, true)]);
-  const chance: Offer = [`Let chance try ${count(CHANCE_SEEDS)} times`, () => lab.letChanceTry(frame.bugs)];
+  const chance: Offer = [`Try ${count(CHANCE_SEEDS)} random runs`, () => lab.letChanceTry(frame.bugs)];
   const mistake = MISTAKES.find(({ bugs }) => bugs === frame.bugs);
   const offers: Offer[] =
     mistake === undefined
@@ -79,15 +79,15 @@ function offersOf(lab: Lab, player: Player): Offer[] {
 }
 
 function chanceHead(lab: Lab, { seed, faults, outcome, bugs }: NonNullable<Lab['chance']>): HeadProps {
-  const text = `${count(seed)} other ${seed === 1 ? 'cluster has' : 'clusters have'} lived through ${count(faults)} crashes, cuts, freezes and broken disks, here in your browser.`;
+  const text = `${count(seed)} other ${seed === 1 ? 'cluster has' : 'clusters have'} gone through ${count(faults)} crashes, cuts, freezes and broken disks, here in your browser.`;
   const back: Offer = ['Back to my cluster', () => lab.open(lab.player!.link, true)];
-  if (outcome === 'running') return { title: 'Chance is trying …', text, isBusy: true, offers: [back] };
+  if (outcome === 'running') return { title: 'Trying random faults …', text, isBusy: true, offers: [back] };
   if (outcome === 'held') {
-    const flaw: Offer = ['Now build in a mistake', () => lab.open(demonstrationOf(MISTAKES[0]!), true)];
+    const flaw: Offer = ['Now add a bug', () => lab.open(demonstrationOf(MISTAKES[0]!), true)];
     return { title: 'Nothing was forgotten.', text, offers: [flaw, back] };
   }
   const watch: Offer = ['Watch how', () => lab.open(stormFragment(seed, { bugs }), true)];
-  return { title: `Chance broke a rule in run ${seed}.`, text, isAlarm: true, offers: [watch, back] };
+  return { title: `Random run ${seed} broke a rule.`, text, isAlarm: true, offers: [watch, back] };
 }
 
 export function lessonHead(lab: Lab, { number, guess, player }: LessonRoute): HeadProps {
@@ -110,11 +110,11 @@ export function lessonHead(lab: Lab, { number, guess, player }: LessonRoute): He
   const next: Offer =
     number < LESSONS.length
       ? ['Next lesson', () => lab.open(`#lesson=${number + 1}`)]
-      : ['That was all. Play', () => lab.open('#', true)];
+      : ['Done. Play freely', () => lab.open('#', true)];
   const offers: Offer[] = [
     next,
-    ['Once more', () => lab.open(`#lesson=${number}`)],
-    ['Go on by hand', () => lab.open(player.link, true)],
+    ['Repeat', () => lab.open(`#lesson=${number}`)],
+    ['Continue by hand', () => lab.open(player.link, true)],
   ];
   return { above, title: `${guess === right ? 'Right' : 'No'}. ${answers[right]!}.`, text: why, offers };
 }

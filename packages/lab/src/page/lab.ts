@@ -132,7 +132,7 @@ export class Lab {
       await navigator.clipboard.writeText(location.href);
       this.#notice = 'The link to this moment is copied.';
     } catch {
-      this.#notice = 'This browser does not let the page copy. The link is in its address bar.';
+      this.#notice = 'This browser does not allow the page to copy. Copy the link from the address bar.';
     }
     this.#changed();
   }
@@ -149,7 +149,7 @@ export class Lab {
     };
     worker.onerror = () => {
       this.#endChance();
-      this.#notice = 'Chance cannot try here: the browser did not run its worker.';
+      this.#notice = 'Random runs are not available: the browser did not start the web worker.';
       this.#changed();
     };
     worker.postMessage(bugs);
@@ -170,7 +170,7 @@ export class Lab {
     } catch (error) {
       if (!(error instanceof BadLink)) throw error;
       this.#route = routeOf('');
-      this.#notice = `This link cannot be played: ${error.message}. Here is the first scene.`;
+      this.#notice = `This link cannot be played: ${error.message}. Showing the first scene instead.`;
     }
     if (plays) this.player?.play();
     this.#changed();

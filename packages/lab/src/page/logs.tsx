@@ -59,7 +59,7 @@ function Promised({ frame: { promised, lost }, after }: { readonly frame: Frame;
           key={place}
           class="cell"
           style={{ gridColumn: `${place - after + 1}` }}
-          title="Its leader was gone before it could answer."
+          title="The leader failed before it could respond."
         >
           –
         </i>

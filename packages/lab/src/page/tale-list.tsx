@@ -12,7 +12,7 @@ export function TaleList({ lab, player }: PlayProps) {
     if (shown.length === 0 || tale[index]!.kind !== 'promise' || tale[index + 1]!.kind !== 'promise') shown.push(index);
   }
   return (
-    <ol class="tale" aria-label="What happened, the newest first">
+    <ol class="tale" aria-label="What happened, newest first">
       {shown.map((index) => (
         <li key={index} class={tale[index]!.kind}>
           <button onClick={() => lab.steer(() => player.seek(tale[index]!.at))}>{tale[index]!.text}</button>

@@ -22,7 +22,7 @@ export function TimeBar({ lab, player }: PlayProps) {
         label={isPlaying ? 'Pause' : 'Play'}
         onClick={() => lab.togglePlay()}
       />
-      <IconButton icon="on" label="One event on" onClick={() => lab.step(1)} />
+      <IconButton icon="on" label="One event forward" onClick={() => lab.step(1)} />
       <Track lab={lab} player={player} />
       <select
         key={player}
@@ -37,7 +37,7 @@ export function TimeBar({ lab, player }: PlayProps) {
       </select>
       <button onClick={() => void lab.copyLink()}>Copy link</button>
       <button class="wide" onClick={() => document.querySelector<HTMLElement>('.deeper input')?.focus()}>
-        Mistakes ↓
+        Bugs ↓
       </button>
       <button class="wide" onClick={() => lab.startOver()}>
         Start over

@@ -66,7 +66,7 @@ export function parseMoment(link: string): Moment {
   };
   const weather = fields.has('storm') ? 'storm' : 'calm';
   const seed = number(weather === 'storm' ? 'storm' : 'seed', 0, Number.MAX_SAFE_INTEGER);
-  if (seed === undefined) throw new BadLink('it names no seed');
+  if (seed === undefined) throw new BadLink('it has no seed');
   const bugs = fields.get('bugs') ?? '';
   if (!DEED.test(`bugs.${bugs}`)) throw new BadLink('"bugs" takes names of planted bugs, joined by +');
   return {
@@ -84,7 +84,7 @@ export function parseMoment(link: string): Moment {
 export function wholeNumber(name: string, text: string, min: number, max: number): number {
   const value = /^\d+$/.test(text) ? Number(text) : NaN;
   if (value >= min && value <= max) return value;
-  throw new BadLink(`"${name}" takes a whole number from ${min} to ${max}`);
+  throw new BadLink(`"${name}" must be an integer from ${min} to ${max}`);
 }
 
 const DEED = /^(?:(?:kill|start|freeze|wake|part|join)\.[1-9]|(?:cut|mend)\.([1-9])-(?!\1)[1-9]|bugs\.[a-z+-]{0,300})$/;

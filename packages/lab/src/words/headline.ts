@@ -18,15 +18,15 @@ const BREACHES: Readonly<Record<string, string>> = {
   'durable-on-quorum': 'That was promised too early.',
   'leader-completeness': 'This leader lacks a promised write.',
   'one-leader-per-epoch': 'One epoch has two leaders.',
-  'prefix-consistency': 'Two servers keep different lists.',
-  'primary-order': 'A write is out of its order.',
-  'linearizable-reads': 'A read has gone back in time.',
-  'committed-never-truncated': 'A kept write is being dropped.',
-  'durable-never-shrinks': 'A disk has lost a kept write.',
+  'prefix-consistency': 'Two servers have different lists.',
+  'primary-order': 'A write is out of order.',
+  'linearizable-reads': 'A read returned stale data.',
+  'committed-never-truncated': 'A committed write is being dropped.',
+  'durable-never-shrinks': 'A disk has lost a committed write.',
   'equal-logs': 'The lists are not equal.',
-  liveness: 'All is mended, and they do not agree.',
-  assertion: 'A server refuses to go on.',
-  error: 'The code has thrown an error.',
+  liveness: 'All faults are fixed, but the servers do not agree.',
+  assertion: 'A server refuses to continue.',
+  error: 'The code threw an error.',
 };
 
 const NUMBERS = ['two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine'];
@@ -36,7 +36,7 @@ export function headlineOf(player: Player): Headline {
   if (isAtEnd && run.breach?.rule === 'assertion' && frame.lost.length > 0) return describeRefusal(frame);
   if (isAtEnd && run.breach !== undefined) return describeBreach(run.breach, run.record.writes);
   if (frame.lost.length > 0) {
-    const text = 'The clients had a promise, and the new leader knows nothing of it. That is what the mistake costs.';
+    const text = 'The clients had a promise, but the new leader knows nothing about it. That is the cost of the bug.';
     return { title: `They forgot ${nameWrites(frame.lost)}.`, text, isAlarm: true };
   }
   if (isAtEnd) return { title: 'The run is over. Nothing is lost.', text: describeKept(frame) };
@@ -44,20 +44,20 @@ export function headlineOf(player: Player): Headline {
   if (leader === undefined) return describeVacancy(frame);
   if (former !== undefined) {
     return {
-      title: 'Two servers believe that they lead.',
-      text: `Server ${former.id} has missed the election of ${leader.id}, which began epoch ${leader.epoch}. It will find no majority for a new write.`,
+      title: 'Two servers believe they are the leader.',
+      text: `Server ${former.id} missed the election of server ${leader.id}, which started epoch ${leader.epoch}. It cannot get a majority for a new write.`,
     };
   }
   if (leader.state === 'frozen') {
     return {
       title: 'The leader is frozen.',
-      text: 'The others cannot tell slow from dead. They wait until their patience, the thin arc, runs out.',
+      text: 'The others cannot tell a slow leader from a dead one. They wait until their timeout, the thin arc, runs out.',
     };
   }
   if (reachesQuorum(frame, leader)) return describeWork(player, leader);
   return {
-    title: `Server ${leader.id} leads, but too few hear it.`,
-    text: `A majority is ${majority(frame)}. It will soon notice the silence, and step down.`,
+    title: `Server ${leader.id} leads, but cannot reach a majority.`,
+    text: `A majority is ${majority(frame)}. It will soon notice that too few servers respond, and step down.`,
   };
 }
 
@@ -67,7 +67,7 @@ function describeWork({ frame, run, at }: Player, { id, epoch }: ServerView): He
   // An exercise has its mistake from the start, and the way to use it is the riddle.
   const hint = run.setup.bugs === '' ? (mistake?.hint ?? '') : 'Make them lose a promised write.';
   if (mistake !== undefined && isCalm)
-    return { title: 'Now they have a flaw. Use it.', text: `${mistake.title}. ${hint}` };
+    return { title: 'Now they have a bug. Exploit it.', text: `${mistake.title}. ${hint}` };
   if (epoch > 1) {
     return {
       title: `Server ${id} took over. Nothing is lost.`,
@@ -89,24 +89,24 @@ function describeVacancy(frame: Frame): Headline {
   if (able.length === 0) {
     return {
       title: 'No majority is left. Writes must wait.',
-      text: `It takes ${majority(frame)} to know what was promised. Fewer do not guess, and the disks keep what they have.`,
+      text: `It takes ${majority(frame)} to know what was promised. A minority does not guess, and the disks keep their data.`,
     };
   }
   const elected = able.find(({ role }) => role === 'leading');
   if (elected !== undefined) {
     return {
       title: `Server ${elected.id} is elected.`,
-      text: 'Before it takes a new write, it brings a majority to the same list as its own.',
+      text: 'Before it accepts new writes, it makes sure that a majority has the same list as it does.',
     };
   }
   if (able.every(({ serving }) => serving))
     return { title: 'The leader is gone.', text: 'The others have not noticed yet.' };
   const isById = frame.bugs.includes('elect-by-id');
   return {
-    title: 'Nobody leads. They vote.',
+    title: 'There is no leader. They vote.',
     text: isById
-      ? 'The highest number wins, whatever it has missed.'
-      : 'The server with the newest history wins. In a tie, the highest number does.',
+      ? 'The highest id wins, no matter which writes it missed.'
+      : 'The server with the most up-to-date log wins. The highest id breaks a tie.',
   };
 }
 
@@ -115,7 +115,7 @@ function describeRefusal({ servers, lost }: Frame): Headline {
   const leader = servers.find(({ role, last }) => role === 'leading' && commonLength(last, newest) < newest.place);
   return {
     title: `Stop! ${leader === undefined ? 'Their leader' : `Leader ${leader.id}`} forgot ${nameWrites(lost)}.`,
-    text: 'The cluster is broken. A follower still has what was promised, and the leader orders it to drop that. It refuses, and ends with an error.',
+    text: 'The cluster is broken. The leader orders a follower to drop promised writes. The follower refuses, and exits with an error.',
     isAlarm: true,
   };
 }
@@ -128,11 +128,11 @@ function describeBreach({ rule, message }: Breach, writes: Writes): Headline {
     })
     .replace(/commits (\w+), which is durable at \[(.*)\] only/, (_, label: string, ids: string) => {
       const disks = ids === '' ? 'no disk' : `the disk of ${ids.replaceAll(' ', ' and of ')} only`;
-      return `promises ${label}, which is on ${disks}. That is no majority`;
+      return `promises ${label}, which is on ${disks}. That is not a majority`;
     })
     .replace(
       /^asked to cut the log at (\w+).*\((\w+)\)$/,
-      'its leader orders it to drop all after $1, though all up to $2 was promised',
+      'its leader orders it to drop everything after $1, although everything up to $2 was promised',
     );
   const source = rule === 'assertion' || rule === 'error' ? '' : ` The broken rule is “${rule}”.`;
   return {
@@ -143,7 +143,7 @@ function describeBreach({ rule, message }: Breach, writes: Writes): Headline {
 }
 
 function describeKept({ promised }: Frame): string {
-  return promised.length === 0 ? 'Nothing was promised so far.' : 'Every promised write is still there.';
+  return promised.length === 0 ? 'Nothing has been promised yet.' : 'Every promised write is still there.';
 }
 
 function majority(frame: Frame): string {

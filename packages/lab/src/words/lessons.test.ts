@@ -26,23 +26,19 @@ function watch(player: Player, until?: number): Player {
 }
 
 const TRUTHS: Record<string, [asked: string[], answer: string, shown: string[]]> = {
-  'A majority': [['5 leads', 'promised ABCDE.'], 'It goes on', ['1 dead', '2 dead', '5 leads', 'promised ABCDEFGH']],
+  'A majority': [['5 leads', 'promised ABCDE.'], 'It continues', ['1 dead', '2 dead', '5 leads', 'promised ABCDEFGH']],
   'Half-way': [['promised ABCDE.', '4 follows ABCDEf'], 'It is kept', ['5 dead', '4 leads ABCDEFG']],
   Alone: [['5 leads ABCDEfgh'], 'They are dropped', ['5 follows ABCDEFI', 'promised ABCDEI']],
-  'Two halves': [['5 leads'], 'The side of the three', ['3 leads ABCDEFI', '4 votes', '5 votes', 'promised ABCDEI']],
+  'Two halves': [['5 leads'], 'The three others', ['3 leads ABCDEFI', '4 votes', '5 votes', 'promised ABCDEI']],
   'Two leaders': [
     ['Two servers believe', '5 frozen', '4 leads'],
     'Only 4 can',
     ['4 leads ABCDEFGHJL', 'promised ABCDEGFHJL.'],
   ],
   'Who should lead': [['3 dead', '4 dead', '5 dead'], 'Server 2', ['2 leads', '4 follows ABCDEFGHI']],
-  'Power cut': [
-    ['promised ABCDEF.', '5 leads ABCDEFg'],
-    'All that was promised',
-    ['Nothing is lost', '5 leads ABCDEF'],
-  ],
-  'Alone, with a mistake': [['5 leads', 'promised ABCDEFG.'], 'It is forgotten', ['They forgot G.', '4 leads ABCDEFI']],
-  'Who should lead, with a mistake': [
+  'Power cut': [['promised ABCDEF.', '5 leads ABCDEFg'], 'Everything promised', ['Nothing is lost', '5 leads ABCDEF']],
+  'Alone, with a bug': [['5 leads', 'promised ABCDEFG.'], 'It is forgotten', ['They forgot G.', '4 leads ABCDEFI']],
+  'Who should lead, with a bug': [
     ['4 dead'],
     'It tells the others to forget',
     ['4 is elected', 'Leader 4 forgot F, G, H, I.'],
@@ -62,7 +58,7 @@ it.each(MISTAKES)('$bugs stops the picture and does harm, and the same hands alo
   const moment = parseMoment(demonstrationOf(mistake));
   const { title, text } = headlineOf(watch(new Player(moment)));
   expect(title).toMatch(/^Stop!/);
-  expect(text).toMatch(/That is no majority|orders it to drop/);
+  expect(text).toMatch(/That is not a majority|orders it to drop/);
   expect(headlineOf(watch(new Player({ ...moment, hasRules: false }))).title).toMatch(/(They|Leader 4) forgot/);
   expect(headlineOf(new Player({ ...moment, actions: moment.actions.slice(1), at: 6_000 })).title).toMatch(
     /Nothing is lost/,

@@ -5,9 +5,9 @@ import type { Player } from '../run/player.js';
 import type { ServerView } from '../run/server-view.js';
 
 export const HANDS = [
-  { verb: 'kill', name: 'Kill', key: 'k', means: 'It stops. Its disk stays.' },
-  { verb: 'part', name: 'Cut off', key: 'c', means: 'It runs, and no server hears it.' },
-  { verb: 'freeze', name: 'Freeze', key: 'f', means: 'It stands still, and does not know it.' },
+  { verb: 'kill', name: 'Kill', key: 'k', means: 'The process stops. Its disk is kept.' },
+  { verb: 'part', name: 'Cut off', key: 'c', means: 'It keeps running, but cannot reach the other servers.' },
+  { verb: 'freeze', name: 'Freeze', key: 'f', means: 'It is paused, and does not notice.' },
 ] as const;
 
 export type Hand = (typeof HANDS)[number];
@@ -38,7 +38,7 @@ export function suggestMoves({ frame, run, at }: Player): Move[] {
 function mendingOf(frame: Frame, { id, state }: ServerView): Move | undefined {
   if (state === 'dead') return { label: `Bring server ${id} back`, deeds: [`start.${id}`] };
   if (state === 'frozen') return { label: `Wake server ${id}`, deeds: [`wake.${id}`] };
-  return isCutOff(frame, id) ? { label: `Connect server ${id} again`, deeds: [`join.${id}`] } : undefined;
+  return isCutOff(frame, id) ? { label: `Reconnect server ${id}`, deeds: [`join.${id}`] } : undefined;
 }
 
 function mendingOfAll(frame: Frame): Move | undefined {
@@ -46,7 +46,7 @@ function mendingOfAll(frame: Frame): Move | undefined {
   const isJoined = (id: number): boolean => moves.some(({ deeds }) => deeds.includes(`join.${id}`));
   for (const [a, b] of linesOf(frame)) {
     if (isCut(frame, a, b) && !isJoined(a) && !isJoined(b))
-      moves.push({ label: 'Mend the line', deeds: [`mend.${a}-${b}`] });
+      moves.push({ label: 'Repair the line', deeds: [`mend.${a}-${b}`] });
   }
-  return moves.length > 1 ? { label: 'Mend everything', deeds: moves.flatMap(({ deeds }) => deeds) } : moves[0];
+  return moves.length > 1 ? { label: 'Repair everything', deeds: moves.flatMap(({ deeds }) => deeds) } : moves[0];
 }

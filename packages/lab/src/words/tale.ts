@@ -14,21 +14,21 @@ type Tell = (kind: TaleLine['kind'], text: string) => void;
 
 /** The reasons of the core that need plainer words. */
 const REASONS: Readonly<Record<string, string>> = {
-  'the connection to the leader ended': 'the connection has ended',
-  'the leader is silent': 'its own is silent',
-  'the leader is silent, and another server looks for one': 'its own is silent',
-  'the quorum is silent': 'it hears too few to lead',
-  'no quorum followed in time': 'too few have followed it',
-  'the server asked to lead does not': 'its own has turned it away',
+  'the connection to the leader ended': 'the connection was closed',
+  'the leader is silent': 'its leader is not responding',
+  'the leader is silent, and another server looks for one': 'its leader is not responding',
+  'the quorum is silent': 'it cannot reach a majority',
+  'no quorum followed in time': 'too few servers followed it',
+  'the server asked to lead does not': 'the elected server is not leading',
 };
 
 export function tellChanges(before: Frame, now: Frame): TaleLine[] {
   const lines: TaleLine[] = [];
   const tell: Tell = (kind, text) => void lines.push({ at: now.at, kind, text });
-  if (now.bugs !== before.bugs) tell('major', now.bugs === '' ? 'The mistake is taken out.' : 'A mistake is built in.');
+  if (now.bugs !== before.bugs) tell('major', now.bugs === '' ? 'The bug is removed.' : 'A bug is added.');
   if (now.cuts !== before.cuts) {
     tellCuts(before, now, 'cut off', 'Cut', tell);
-    tellCuts(now, before, 'connected again', 'Mended', tell);
+    tellCuts(now, before, 'reconnected', 'Repaired', tell);
   }
   for (const view of now.servers) {
     const old = before.servers[view.id - 1]!;
@@ -57,7 +57,7 @@ function tellCuts(whole: Frame, broken: Frame, ofServer: string, ofLines: string
 function describeState(old: ServerView, { state }: ServerView): string {
   if (state === 'dead') return 'is dead';
   if (state === 'frozen') return 'is frozen, and does not know it';
-  return old.state === 'frozen' ? 'wakes up' : 'is back, with what its disk holds';
+  return old.state === 'frozen' ? 'wakes up' : 'restarts with the data on its disk';
 }
 
 function tellRole(old: ServerView, view: ServerView, tell: Tell): void {
@@ -65,9 +65,9 @@ function tellRole(old: ServerView, view: ServerView, tell: Tell): void {
   if (role !== old.role && role === 'looking')
     tell('minor', `Server ${id} looks for a leader: ${REASONS[why] ?? why}.`);
   if (vote !== old.vote && vote !== undefined && vote !== id) tell('minor', `Server ${id} votes for ${vote}.`);
-  if (role !== old.role && role === 'leading') tell('major', `Server ${id} wins the vote.`);
+  if (role !== old.role && role === 'leading') tell('major', `Server ${id} wins the election.`);
   if (old.serving || !view.serving) return;
-  if (role === 'leading') tell('major', `Server ${id} leads${epoch > 1 ? `: epoch ${epoch} begins` : ''}.`);
+  if (role === 'leading') tell('major', `Server ${id} leads${epoch > 1 ? `: epoch ${epoch} starts` : ''}.`);
   else tell('minor', `Server ${id} follows ${view.leader!}.`);
 }
 
@@ -75,6 +75,6 @@ function tellDropped(old: ServerView, view: ServerView, tell: Tell): void {
   const dropped = writesAfter(old.last, commonLength(old.last, view.last));
   if (dropped.length === 0) return;
   const names = nameWrites(dropped);
-  if (view.state === 'dead') tell('major', `Server ${view.id} loses ${names}, which its disk does not hold.`);
+  if (view.state === 'dead') tell('major', `Server ${view.id} loses ${names}, which never reached its disk.`);
   else tell('major', `Server ${view.id} drops ${names}, which its leader does not have.`);
 }
