@@ -9,9 +9,9 @@ import { EXIT_OK, explainError, formatExplanation } from './output/explain-error
 import { createStyle, type Style, wantsColors } from './output/style.js';
 
 /**
- * The whole story, unattended: five server processes, an election, writes, guesses and reads, the
- * tree, the death of the leader under load, its return. Each step is checked; the program ends with
- * 0 only if all held.
+ * The unattended demo: five server processes, an election, writes, guesses and reads, the znode
+ * tree, and a leader that is killed under load and restarted. Every step is checked, and the
+ * process exits with 0 only if all checks pass.
  */
 async function tell(narrator: Narrator, style: Style, signal: AbortSignal): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), 'zkl-demo-'));
@@ -43,7 +43,7 @@ async function main(): Promise<number> {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.once(signal, () => abort.abort(new DOMException('interrupted', 'AbortError')));
   }
-  // Even a defect must not leave servers behind: the story ends, and its clean-up runs.
+  // Abort instead of crashing on a bug, so that the cleanup runs and no servers are left behind.
   process.once('uncaughtException', (error) => abort.abort(error));
   const began = performance.now();
   try {

@@ -1,3 +1,9 @@
+/**
+ * The `zkl` command line. It parses the arguments against the table in `commands/`, then runs one
+ * command or opens the shell (`shell/`). Results and errors go through `output/`, as text or JSON,
+ * and the exit code tells scripts whether a write may have been applied.
+ */
+
 import manifest from '../package.json' with { type: 'json' };
 import { accessOf } from './commands/access.js';
 import { commandTable } from './commands/table.js';
@@ -13,7 +19,7 @@ import { runCommand } from './shell/run-invocation.js';
 import { showError } from './shell/show-error.js';
 import { runShell } from './shell/shell.js';
 
-/** What the program takes from its process. */
+/** The parts of `process` that the command line uses. */
 export interface Environment {
   readonly stdin: NodeJS.ReadStream;
   readonly stdout: NodeJS.WriteStream;
@@ -22,15 +28,15 @@ export interface Environment {
 }
 
 /**
- * The command line: runs one command, or a shell when none is named.
+ * Runs one command, or opens a shell if none is given.
  *
- * @param words - What follows the program's name.
+ * @param words - The arguments after the program name.
  * @returns The exit code.
  */
 export async function main(words: readonly string[], environment: Environment): Promise<number> {
   const { stdout, stderr, variables } = environment;
   const colors = wantsColors({ isTTY: stdout.isTTY, environment: variables });
-  // Until the options are parsed: what is wrong with them is told in the form that was asked for.
+  // Look for --json before parsing, so that usage errors are also printed as JSON.
   let output = new Output({ json: words.includes('--json'), colors, streams: { out: stdout, error: stderr } });
   try {
     await checkArguments(words);
@@ -55,7 +61,7 @@ export async function main(words: readonly string[], environment: Environment): 
   }
 }
 
-/** Opens a shell on this process's terminal, or on what is piped into it. The signal ends it. */
+/** Runs a shell on the terminal, or on piped input. Aborting the signal closes it. */
 export async function openShell(
   connection: Connection,
   output: Output,

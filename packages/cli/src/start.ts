@@ -11,12 +11,12 @@ import { Output } from './output/output.js';
 import { createStyle, wantsColors } from './output/style.js';
 
 const SIZE = 3;
-/** The first of three ports that are easy to remember; free ones are taken when these are not. */
+/** The first of three easily remembered ports. If they are taken, free ports are used instead. */
 const PORT_BASE = 7001;
 
 interface Served {
   readonly cluster: ProcessCluster;
-  /** Whether this run started it, and so has to stop it. */
+  /** Whether this process started the cluster, and must therefore stop it. */
   readonly started: boolean;
 }
 
@@ -35,17 +35,14 @@ async function serve(signal: AbortSignal): Promise<Served> {
   }
 }
 
-/** A cluster that was there before keeps its ports; a new one gets the easy ones. */
+/** An existing cluster keeps its ports, and a new one gets the default ports. */
 async function ports(): Promise<{ portBase?: number }> {
   const existing = await openProcessCluster(CLUSTER_FOLDER).catch(() => undefined);
   await existing?.close();
   return existing ? {} : { portBase: PORT_BASE };
 }
 
-/**
- * Resolves at the first signal that asks this program to end; until then nothing else keeps it
- * alive.
- */
+/** Keeps the process alive until the signal is aborted. */
 function signalled(signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const keepAlive = setInterval(() => undefined, 60_000);
@@ -91,7 +88,7 @@ async function main(): Promise<number> {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.on(signal, () => abort.abort(new DOMException('interrupted', 'AbortError')));
   }
-  // Whoever read it has closed the pipe (`npm start | head`): the servers are stopped then, too.
+  // Also stop the servers if the reader closes the pipe (`npm start | head`).
   for (const stream of [process.stdout, process.stderr]) stream.on('error', (error) => abort.abort(error));
   try {
     return await run(abort.signal);

@@ -1,10 +1,10 @@
-/** Buckets grow by this: a percentile is told up to 2 % too large. */
+/** Ratio between adjacent bucket limits, so a percentile is overestimated by at most 2%. */
 const GROWTH = 1.02;
-/** The upper end of the first bucket, in ms; the last one ends beyond an hour. */
+/** Upper limit of the first bucket, in ms. The last bucket reaches beyond one hour. */
 const FIRST_MS = 0.001;
 const BUCKETS = Math.ceil(Math.log(3_600_000 / FIRST_MS) / Math.log(GROWTH)) + 1;
 
-/** Durations, counted in buckets: its memory does not grow with their number. */
+/** A latency histogram with exponential buckets. Its memory use is constant. */
 export class Durations {
   readonly #buckets = new Float64Array(BUCKETS);
   #count = 0;
@@ -27,8 +27,8 @@ export class Durations {
   }
 
   /**
-   * What this part of them does not exceed (0.5: the median), in ms, up to 2 % too large; 0 when
-   * there are none.
+   * The latency at this quantile (0.5 is the median), in ms, overestimated by at most 2%. Returns 0
+   * if the histogram is empty.
    */
   percentileMs(part: number): number {
     const wanted = Math.ceil(part * this.#count);

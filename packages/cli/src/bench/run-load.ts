@@ -1,30 +1,35 @@
+/**
+ * The load generator behind `zkl bench`. It keeps a fixed number of requests in flight and records
+ * their latencies in constant memory.
+ */
+
 import { setTimeout as delay } from 'node:timers/promises';
 import { isZklError, type Client } from '@zkl/client-sdk';
 import { Durations } from './durations.js';
 
-/** What a load is made of. */
+/** Which requests a load sends. */
 export type LoadKind = 'writes' | 'reads' | 'mixed';
 
-/** A load on znodes that are there. */
+/** Describes a load. The znodes must already exist. */
 export interface LoadOptions {
   readonly kind: LoadKind;
-  /** They share the calls. */
+  /** The requests are spread across these clients. */
   readonly clients: readonly Client[];
-  /** Calls under way at any time, of all clients together. */
+  /** Concurrent requests, across all clients. */
   readonly inFlight: number;
-  /** What is written and read, in turns. */
+  /** The znodes to write and read, in round-robin order. */
   readonly paths: readonly string[];
   readonly value: Uint8Array;
   readonly consistency: 'linearizable' | 'local';
-  /** Of a mixed load: reads of a hundred calls. */
+  /** Percentage of reads in a mixed load. */
   readonly readsPercent: number;
   readonly warmupMs: number;
   readonly durationMs: number;
-  /** Ends it early: what was measured until then is told. */
+  /** Stops the load early. The result covers the requests completed until then. */
   readonly signal: AbortSignal;
 }
 
-/** What became of the calls of one kind, of those that ended after the warm-up. */
+/** Latencies and errors of the reads, or of the writes, that completed after the warm-up. */
 export class Operations {
   readonly durations = new Durations();
   /** Calls that failed, by the error's code. */
@@ -39,20 +44,20 @@ export class Operations {
   }
 }
 
-/** What a load has shown. */
+/** The measurements of a load. */
 export interface LoadResult {
   readonly writes: Operations;
   readonly reads: Operations;
-  /** Measured for so long. */
+  /** Duration of the measurement, excluding the warm-up. */
   readonly elapsedMs: number;
 }
 
-/** After a call that failed, so that a cluster that refuses at once is not flooded. */
+/** Pause after a failed request, to avoid flooding a cluster that rejects requests immediately. */
 const PAUSE_AFTER_ERROR_MS = 10;
 
 /**
- * Keeps calls under way, each begun when one before it has ended. Resolves when the last has ended;
- * a call that fails is counted.
+ * Runs a closed-loop load: each request starts when an earlier one completes. Failed requests are
+ * counted, not thrown. Resolves when the last request has completed.
  */
 export async function runLoad(options: LoadOptions): Promise<LoadResult> {
   const { clients, inFlight, signal } = options;
@@ -79,7 +84,7 @@ export async function runLoad(options: LoadOptions): Promise<LoadResult> {
   return { ...result, elapsedMs: Math.max(0, performance.now() - fromMs) };
 }
 
-/** Spread evenly: 90 of a hundred are not the first 90. */
+/** Whether request `number` is a read. Reads and writes are interleaved evenly. */
 function readsAt({ kind, readsPercent }: LoadOptions, number: number): boolean {
   if (kind !== 'mixed') return kind === 'reads';
   return Math.floor(((number + 1) * readsPercent) / 100) > Math.floor((number * readsPercent) / 100);
@@ -90,7 +95,9 @@ function call(options: LoadOptions, client: Client, number: number, isRead: bool
   return isRead ? client.get(path, { consistency: options.consistency }) : client.set(path, options.value);
 }
 
-/** The code of a failure; undefined after a success. @throws What is no error of a cluster. */
+/**
+ * Returns the error code of a failed request, or undefined. Rethrows errors other than ZklError.
+ */
 async function outcomeOf(running: Promise<unknown>): Promise<string | undefined> {
   try {
     await running;

@@ -1,5 +1,8 @@
 #!/usr/bin/env node
-/** Where the built `zkl` begins: with an old Node.js a command would fail halfway. */
+/**
+ * Entry point of the built `zkl`. Checks the Node.js version before loading anything else, because
+ * on an old version a command could fail halfway through.
+ */
 import process from 'node:process';
 
 if (Number.parseInt(process.versions.node, 10) < 20) {

@@ -1,8 +1,8 @@
 #!/usr/bin/env node
 import { main } from '../main.js';
 
-// A reader that has seen enough (`zkl ls / | head`) closes the pipe: that is no error. And who
-// works on in a terminal that was closed is not heard any more.
+// EPIPE means that the reader closed the pipe (`zkl ls / | head`), which is not an error. EIO means
+// that the terminal was closed: the command keeps running, and its output is discarded.
 for (const stream of [process.stdout, process.stderr]) {
   stream.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code === 'EPIPE') process.exit(0);
@@ -11,5 +11,5 @@ for (const stream of [process.stdout, process.stderr]) {
 }
 
 const { stdin, stdout, stderr, env } = process;
-// Not process.exit: what was written must reach its reader first.
+// Calling process.exit() instead could cut off output that has not been flushed yet.
 process.exitCode = await main(process.argv.slice(2), { stdin, stdout, stderr, variables: env });

@@ -5,35 +5,29 @@ import { nextLogStart } from './server-process.js';
 import { epochOf, formatZxid } from '../output/zxid.js';
 import { waitUntil } from './wait-until.js';
 
-/**
- * How a server that came back got what it had missed. Times count from the start of its process.
- */
+/** How a restarted server caught up. Times are measured from the start of its process. */
 export interface CatchUp {
   readonly id: number;
   readonly pid: number;
-  /**
-   * The last write that its own log held when it came up, 0 for an empty one; undefined when the
-   * server did not tell.
-   */
+  /** The last zxid in its log at startup: 0 for an empty log, undefined if it was not reported. */
   readonly ownLogEnd: bigint | undefined;
   /**
-   * Up to where the others had committed when it was started; undefined when none of them answered.
+   * The highest zxid that the other servers had committed at the restart; undefined if none of them
+   * was serving.
    */
   readonly target: bigint | undefined;
-  /** When it first answered, when it served, and when it had applied `target`. */
+  /** When it first responded to a status request; `caughtUpMs` is when it had applied `target`. */
   readonly answeredMs: number;
   readonly caughtUpMs: number;
   readonly status: ServerStatus;
-  /**
-   * Whether the leader sent it a snapshot of the whole state; else it got the writes themselves.
-   */
+  /** Whether the leader sent a full snapshot rather than the missing log entries. */
   readonly bySnapshot: boolean;
 }
 
 /**
- * Starts a server (stopping it first, in good order, if it runs) and waits until it has applied all
- * that the others had committed when it was started. With no others up it waits only until it
- * answers: it cannot serve without a majority.
+ * Starts a server, after stopping it gracefully if it is running, and waits until it has applied
+ * everything that the others had committed at that moment. If no other server is serving, waits
+ * only until it responds, because it cannot serve without a majority.
  */
 export async function restartAndCatchUp(
   cluster: ProcessCluster,
@@ -87,20 +81,23 @@ async function committedByOthers(cluster: ProcessCluster, id: number): Promise<b
 }
 
 /**
- * What the server wrote when it had read its log. Its status does not tell: it answers before that,
- * and soon after it holds what the leader has sent.
+ * Reads the server's last zxid at startup from its `listening` log line. The status request is
+ * unreliable for this: the server responds before it has loaded its log, and shortly afterwards the
+ * status already includes entries from the leader.
  */
 function ownLogEndOf(lines: readonly LogLine[]): bigint | undefined {
   const end = lines.find(({ event }) => event === 'listening')?.fields['lastLogged'];
   return typeof end === 'string' && /^0x[0-9a-f]+$/.test(end) ? BigInt(end) : undefined;
 }
 
-/** Of a server that logs only warnings. Before it has read its log, its status tells 0. */
+/**
+ * Fallback for a server that logs only warnings. Its status reports 0 until it has loaded its log.
+ */
 function seenLogEnd({ serving, lastLoggedZxid }: ServerStatus): bigint | undefined {
   return serving || lastLoggedZxid === 0n ? undefined : lastLoggedZxid;
 }
 
-/** What it missed and how it got that, in words; undefined when that is not known. */
+/** Describes which writes the server missed and how it received them; undefined if unknown. */
 export function describeCatchUp({ ownLogEnd, target, bySnapshot }: CatchUp): string | undefined {
   if (ownLogEnd === undefined || target === undefined) return undefined;
   const end = `its own log ends at ${formatZxid(ownLogEnd)}`;

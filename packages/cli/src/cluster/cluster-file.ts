@@ -5,14 +5,11 @@ import { decodeText } from '../input/decode-text.js';
 import { ClusterError } from './errors.js';
 import { folderIdentitySchema } from './folder-identity.js';
 
-/**
- * The folder that a local cluster lives in unless another is named, and the file in it that
- * describes the cluster.
- */
+/** The default directory of a local cluster, and the name of the file that describes it. */
 export const CLUSTER_FOLDER = '.zkl';
 export const CLUSTER_FILE = 'cluster.json';
 
-/** A local cluster has 1 to this many servers: more would only fight for the same disk. */
+/** Maximum size of a local cluster. More servers would only compete for the same disk. */
 export const CLUSTER_SIZE_MAX = 15;
 
 const processSchema = z.strictObject({ pid: z.int().positive(), startTime: z.string().min(1) });
@@ -43,31 +40,30 @@ const clusterSchema = z
   );
 
 /**
- * `cluster.json`: what is known of a local cluster, so that any later `zkl` finds it and can stop
- * it. It is rewritten whole, by rename, under `cluster.lock`.
+ * `cluster.json` describes a local cluster, so that later `zkl` processes can find and stop its
+ * servers. It is replaced atomically, by rename, while `cluster.lock` is held.
  *
- * - `format`: 1. Another number is refused.
- * - `clusterId`: the id that the servers check of each other.
- * - `configFile`: the configuration file that every server is started with, absolute; null when
- *   none.
- * - `folder`: the folder that the servers were started in, with its device and inode: in a copy of
- *   it the file names processes and addresses that belong to the original. Files of early versions
- *   have none.
- * - `tls`, `policyFile`: the files of the caller `ops` and the policy, relative to the folder; only
- *   in a cluster that has them.
- * - `members[]`: `id`, `host` and `port` (one port for clients and servers alike), `dataFolder` and
- *   `logFile` (relative to the folder of the file, so that the folder can be moved), and `process`:
- *   the process id with its start time, null when it was stopped.
+ * - `format`: 1. Any other number is rejected.
+ * - `clusterId`: the cluster id, which servers check when they connect to each other.
+ * - `configFile`: absolute path of the configuration file for all servers, or null.
+ * - `folder`: path, device and inode of the directory in which the servers were started. This
+ *   detects a copy of the directory, whose file lists the original's processes and addresses.
+ *   Absent in files written by early versions.
+ * - `tls`, `policyFile`: the certificate files of the caller `ops`, and the policy, relative to the
+ *   directory. Present only if the cluster uses them.
+ * - `members[]`: `id`, `host` and `port` (one port for clients and peers), `dataFolder` and
+ *   `logFile` (relative, so that the directory can be moved), and `process`: the process id and
+ *   start time, or null if the server was stopped.
  */
 export type ClusterFile = z.infer<typeof clusterSchema>;
 
-/** One server of the file. */
+/** One entry of `members` in `cluster.json`. */
 export type ClusterFileMember = z.infer<typeof memberSchema>;
 
 /**
- * @param folder - The folder that holds `cluster.json`.
- * @returns undefined when there is no such file.
- * @throws ClusterError CLUSTER_FILE_INVALID when it cannot be read as a cluster file.
+ * @param folder - The directory that contains `cluster.json`.
+ * @returns undefined if the file does not exist.
+ * @throws ClusterError CLUSTER_FILE_INVALID if it is not a valid cluster file.
  */
 export async function readClusterFile(folder: string): Promise<ClusterFile | undefined> {
   const path = join(folder, CLUSTER_FILE);
@@ -79,7 +75,7 @@ export async function readClusterFile(folder: string): Promise<ClusterFile | und
     if (code === 'ENOENT' || code === 'ENOTDIR') return undefined;
     throw invalid(path, (error as Error).message, error);
   }
-  // Whoever looked into it with an editor may have saved it, too.
+  // An editor may have saved the file as UTF-16, or with a byte-order mark.
   const text = decodeText(bytes);
   if (text === undefined) throw invalid(path, 'it is encoded in neither UTF-8 nor UTF-16', undefined);
   try {
@@ -89,10 +85,7 @@ export async function readClusterFile(folder: string): Promise<ClusterFile | und
   }
 }
 
-/**
- * Replaces the file whole: a reader sees the old one or the new one, also when this process is
- * killed on the way.
- */
+/** Replaces the file atomically: readers see the old or the new content, even after a crash. */
 export async function writeClusterFile(folder: string, cluster: ClusterFile): Promise<void> {
   const path = join(folder, CLUSTER_FILE);
   const temporary = `${path}.${process.pid}.tmp`;
@@ -112,9 +105,9 @@ export async function writeClusterFile(folder: string, cluster: ClusterFile): Pr
 }
 
 /**
- * Looks for `.zkl/cluster.json` in `from` and in each folder above it.
+ * Looks for `.zkl/cluster.json` in `from` and each of its parent directories.
  *
- * @returns The folder that holds the file, absolute; undefined when there is none.
+ * @returns The absolute path of the directory that contains the file, or undefined.
  */
 export async function findClusterFolder(from: string): Promise<string | undefined> {
   for (let here = resolve(from); ; here = dirname(here)) {

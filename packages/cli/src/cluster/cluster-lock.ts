@@ -9,11 +9,11 @@ const LOCK_FILE = 'cluster.lock';
 const WAIT_MS = 10_000;
 
 /**
- * Runs `work` while no other process does so for the same folder: two terminals that restart
- * servers at the same time would else each write over what the other wrote. A lock whose holder was
- * killed is taken over.
+ * Runs `work` under an inter-process lock on the cluster directory. Without it, two terminals that
+ * restart servers at the same time would overwrite each other's changes to `cluster.json`. If the
+ * lock's holder has died, the lock is taken over.
  *
- * @throws ClusterError CLUSTER_LOCKED when a living process holds it for longer than 10 s.
+ * @throws ClusterError CLUSTER_LOCKED if a running process holds the lock for more than 10 s.
  */
 export async function withClusterLock<T>(folder: string, work: () => Promise<T>): Promise<T> {
   const path = join(folder, LOCK_FILE);
@@ -46,8 +46,8 @@ async function acquire(path: string, self: ProcessIdentity): Promise<() => Promi
 }
 
 async function tryAcquire(path: string, self: ProcessIdentity): Promise<(() => Promise<void>) | undefined> {
-  // Written aside and then linked into place, which only one can do: nobody ever sees a lock that
-  // does not name its holder.
+  // Write a temporary file and hard-link it into place. Only one process can create the link, and
+  // the lock file is never visible without its holder's identity.
   const written = `${path}.${randomUUID()}`;
   await writeFile(written, JSON.stringify({ ...self, nonce: randomUUID() }));
   try {
@@ -63,9 +63,9 @@ async function tryAcquire(path: string, self: ProcessIdentity): Promise<(() => P
 }
 
 /**
- * The holder may be gone. Two processes may find that at the same time, and the slower must not
- * remove the lock that the faster has taken by then: so the file is renamed first, which only one
- * can do, and put back if it is not the one that was read.
+ * Removes the lock if its holder has died. Two processes may detect that at the same time, and the
+ * slower one must not remove a lock that the faster one has just acquired. So the file is first
+ * renamed, which is atomic, and is put back if its content differs from what was read.
  */
 async function removeIfAbandoned(path: string): Promise<void> {
   const text = await readFile(path, 'utf8').catch(() => undefined);
@@ -77,7 +77,7 @@ async function removeIfAbandoned(path: string): Promise<void> {
     await rename(path, aside);
     if ((await readFile(aside, 'utf8')) !== text) await link(aside, path);
   } catch {
-    // Another process was faster: the next look tells.
+    // Another process got there first. The next attempt will see the result.
   } finally {
     await rm(aside, { force: true });
   }

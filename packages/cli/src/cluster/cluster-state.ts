@@ -6,26 +6,23 @@ import { ClusterError } from './errors.js';
 import { identifyFolder, isSameFolder } from './folder-identity.js';
 import { isRunning } from './process-identity.js';
 
-/** The folder that another one is a copy of, as far as its cluster file tells. */
+/** The original cluster that a directory was copied from, according to its cluster file. */
 export interface Origin {
   readonly path: string;
-  /** Those of its servers that the copied file names and that run. */
+  /** Process ids from the copied file that are still running. They belong to the original. */
   readonly pids: readonly number[];
 }
 
 /**
- * A cluster file as it holds for the folder that it was found in: a copy names no processes, for
- * none of them is its own.
+ * A cluster file, adjusted for the directory in which it was found. In a copy, all processes are
+ * cleared, because they belong to the original.
  */
 interface FoundCluster {
   readonly file: ClusterFile;
   readonly origin: Origin | undefined;
 }
 
-/**
- * The cluster file as an object with a lifetime: it remembers what was read last, and changes it
- * under the lock.
- */
+/** Caches the content of `cluster.json`, and updates the file under the cluster lock. */
 export class ClusterState {
   /** Absolute. */
   readonly folder: string;
@@ -42,8 +39,8 @@ export class ClusterState {
   }
 
   /**
-   * Writes the file that `make` answers with; `make` is given the one that is there, and runs under
-   * the lock. The cluster is this folder's from then on.
+   * Calls `make` under the lock with the existing file, if any, and writes the result. The file is
+   * stamped with this directory's identity, so a copy becomes an independent cluster.
    */
   static async create(
     folder: string,
@@ -59,12 +56,14 @@ export class ClusterState {
     });
   }
 
-  /** As it was read or written last. */
+  /** The content that was last read or written. */
   get file(): ClusterFile {
     return this.#found.file;
   }
 
-  /** What this folder is a copy of, as it was found last; undefined when the cluster is its own. */
+  /**
+   * The original that this directory is a copy of, as of the last read; undefined if not a copy.
+   */
   get origin(): Origin | undefined {
     return this.#found.origin;
   }
@@ -76,8 +75,8 @@ export class ClusterState {
   }
 
   /**
-   * Replaces some members, by their ids, under the lock. `change` is given the file as it is then.
-   * A copy's file stays as it is.
+   * Replaces members by id, under the lock. `change` receives the freshly read file. In a copied
+   * directory the file is left unchanged.
    */
   async update(change: (file: ClusterFile) => Promise<readonly ClusterFileMember[]>): Promise<void> {
     await withClusterLock(this.folder, async () => {
@@ -90,10 +89,7 @@ export class ClusterState {
     });
   }
 
-  /**
-   * @throws ClusterError CLUSTER_COPIED when the servers that the file names belong to another
-   *   folder.
-   */
+  /** @throws ClusterError CLUSTER_COPIED if this directory is a copy of another cluster. */
   requireOwn(): void {
     if (!this.origin) return;
     throw new ClusterError(
@@ -112,15 +108,15 @@ export class ClusterState {
   }
 }
 
-/** The members whose processes run, whatever the file says of the others. */
+/** The members whose recorded process is still running. */
 export async function runningMembers(file: ClusterFile): Promise<ClusterFileMember[]> {
   const running = await Promise.all(file.members.map(async ({ process }) => process !== null && isRunning(process)));
   return file.members.filter((_, index) => running[index]);
 }
 
 /**
- * Reads the file and looks whether it was written in this very folder. One that does not tell is
- * taken for the folder's own.
+ * Reads the cluster file, and checks whether it was written in this directory or copied here. A
+ * file without a directory identity is assumed not to be a copy.
  */
 async function findCluster(folder: string): Promise<FoundCluster | undefined> {
   const file = await readClusterFile(folder);

@@ -6,14 +6,16 @@ import { CertificateError, ensureAuthority, ensureCertificate } from '@zkl/serve
 import type { ClusterFile } from './cluster-file.js';
 import { ClusterError } from './errors.js';
 
-/** What a client of a local cluster needs: the authority, and the certificate of `ops`. */
+/**
+ * The files that a client of a local cluster needs: the CA, and the certificate and key of `ops`.
+ */
 export interface ClusterTls {
   readonly caFile: string;
   readonly certFile: string;
   readonly keyFile: string;
 }
 
-/** Paths are relative to the cluster's folder, so that it can be moved. */
+/** Paths are relative to the cluster directory, so that the directory can be moved. */
 export const TLS_FOLDER = 'tls';
 const CLIENT_FILES: ClusterTls = { caFile: 'tls/ca.pem', certFile: 'tls/ops.pem', keyFile: 'tls/ops.key' };
 const SECRET_FILE = 'tls/peer.secret';
@@ -30,10 +32,10 @@ cluster:
 `;
 
 /**
- * Makes the certificates and the secret that the cluster lacks, renews those that are old, and
- * answers with the file that notes them.
+ * Creates missing certificates and the peer secret, renews old certificates, and returns the
+ * cluster file with their paths added.
  *
- * @throws ClusterError INVALID_OPTION when they cannot be made.
+ * @throws ClusterError INVALID_OPTION if the certificates cannot be created.
  */
 export async function withTls(folder: string, cluster: ClusterFile, wantsPolicy: boolean): Promise<ClusterFile> {
   await ensureCertificates(resolve(folder, TLS_FOLDER), cluster).catch((cause: unknown) => {
@@ -41,20 +43,20 @@ export async function withTls(folder: string, cluster: ClusterFile, wantsPolicy:
       ? new ClusterError('INVALID_OPTION', cause.message, cause.hint, { cause })
       : cause;
   });
-  // Without it any user of this machine could pose as a server, whatever the policy says.
+  // Without a peer secret, any user of this machine could pose as a server and bypass the policy.
   await writeIfMissing(resolve(folder, SECRET_FILE), `${randomBytes(32).toString('hex')}\n`, 0o600);
   if (!wantsPolicy) return { ...cluster, tls: CLIENT_FILES };
   await writeIfMissing(resolve(folder, POLICY_FILE), FIRST_POLICY, 0o644);
   return { ...cluster, tls: CLIENT_FILES, policyFile: POLICY_FILE };
 }
 
-/** The files of `ops`, absolute; undefined for a cluster in clear text. */
+/** Absolute paths of the TLS files for `ops`; undefined if the cluster does not use TLS. */
 export function clientTlsOf(folder: string, { tls }: ClusterFile): ClusterTls | undefined {
   const at = (file: string): string => resolve(folder, file);
   return tls && { caFile: at(tls.caFile), certFile: at(tls.certFile), keyFile: at(tls.keyFile) };
 }
 
-/** The flags of `zkl-server` that give one member its files. */
+/** The `zkl-server` flags for one member's certificate, peer secret and policy. */
 export function tlsArgs(folder: string, { tls, policyFile }: ClusterFile, id: number): string[] {
   if (tls === undefined) return [];
   const own = resolve(folder, TLS_FOLDER, `server-${id}`);
@@ -66,7 +68,7 @@ export function tlsArgs(folder: string, { tls, policyFile }: ClusterFile, id: nu
   ];
 }
 
-/** The files that `withTls` makes. Others in their folder are somebody's own. */
+/** The files that `withTls` creates. Any other file in the directory belongs to the user. */
 export function tlsFilesOf(folder: string, { tls, policyFile, members }: ClusterFile): string[] {
   if (tls === undefined) return [];
   const pairs = ['ca', 'ops', ...members.map(({ id }) => `server-${id}`)].map((name) => `${TLS_FOLDER}/${name}`);

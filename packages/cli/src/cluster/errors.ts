@@ -1,4 +1,4 @@
-/** What can go wrong with the processes of a local cluster. Stable: programs may compare them. */
+/** Error codes for managing a local cluster. They are stable, so applications may compare them. */
 export type ClusterErrorCode =
   | 'NO_CLUSTER'
   | 'CLUSTER_RUNNING'

@@ -13,10 +13,12 @@ const meanings: Readonly<Record<number, string>> = {
   4: 'its data is corrupt and no other server could repair it',
 };
 
-/** Lines of the log that go into the message. */
+/** How many log lines an error message quotes. */
 const LINES_SHOWN = 3;
 
-/** Says why a server ended: its exit code in words, and the last of what it logged as an error. */
+/**
+ * Explains why a server exited: the meaning of its exit code, and the last errors that it logged.
+ */
 export async function describeExit(
   id: number,
   end: ProcessEnd,
@@ -38,8 +40,8 @@ export async function describeExit(
 }
 
 /**
- * Says how far each server has come that was waited for in vain: its role, and the last warning
- * that it logged.
+ * Builds the error for a startup timeout. It lists each server that is not serving, with its role
+ * and the last warning that it logged.
  */
 export async function describeWait(
   statuses: readonly MemberStatus[],
@@ -66,8 +68,8 @@ export async function describeWait(
 }
 
 /**
- * What the server said of its end in plain text, else what it logged as an error, else the last of
- * all.
+ * Picks the log lines that best explain an exit: plain-text errors if there are any, otherwise
+ * entries at error level, otherwise all lines.
  */
 function reasonsIn(lines: readonly LogLine[]): string[] {
   const spoken = lines.filter(({ level, text }) => level === undefined && /^zkl-server: |^\w*Error\b/.test(text));

@@ -5,9 +5,9 @@ import { createClient, isZklError } from '@zkl/client-sdk';
 import type { ClusterMember } from './members.js';
 import type { ProcessCluster } from './process-cluster.js';
 
-/** One moment of a change of leader; `atMs` counts from the kill. */
+/** One event of a failover. `atMs` is the time since the kill. */
 export type FailoverEvent =
-  /** The signal was sent: the process is gone without a warning to anyone. */
+  /** SIGKILL was sent to the leader. */
   | {
       readonly kind: 'killed';
       readonly atMs: number;
@@ -15,17 +15,17 @@ export type FailoverEvent =
       readonly pid: number;
       readonly epoch: number;
     }
-  /** The system closed its connections, and so everyone who talked to it knows. */
+  /** The kernel closed the leader's connections, so its followers and clients have noticed. */
   | { readonly kind: 'connectionLost'; readonly atMs: number }
-  /** Another server leads, with a majority behind it. */
+  /** A majority has elected another server, which is serving. */
   | { readonly kind: 'elected'; readonly atMs: number; readonly server: number; readonly epoch: number }
   /**
-   * A client's write, sent when the leader was killed and retried since, was acknowledged by the
-   * next leader and ordered in its epoch.
+   * The new leader acknowledged, in its own epoch, a write that a client sent at the time of the
+   * kill and has retried since.
    */
   | { readonly kind: 'firstWrite'; readonly atMs: number; readonly zxid: bigint };
 
-/** A change of leader, when it is over. */
+/** The result of a completed failover. */
 export interface Failover {
   readonly killed: number;
   readonly elected: number;
@@ -33,9 +33,9 @@ export interface Failover {
   readonly events: readonly FailoverEvent[];
 }
 
-/** How a change of leader is watched. */
+/** Options of {@link killLeader}. */
 export interface FailoverOptions {
-  /** Told each moment as it is seen. */
+  /** Called for each event as soon as it is observed. */
   readonly onEvent?: ((event: FailoverEvent) => void) | undefined;
   /** Default 30,000. */
   readonly timeoutMs?: number | undefined;
@@ -43,19 +43,19 @@ export interface FailoverOptions {
 }
 
 /**
- * Kills the leader's process (SIGKILL) and watches the others until one of them leads and a write
- * was acknowledged. The write is the deletion of a znode that does not exist: it is ordered and
- * logged like any other, and changes nothing.
+ * Kills the leader with SIGKILL, and waits until another server is leader and has acknowledged a
+ * write. The probe write deletes a znode that does not exist, so it goes through the log like any
+ * other write but changes nothing.
  *
- * @throws ClusterError NO_LEADER when none leads before, or none in time after; ZklError when no
- *   write was acknowledged in time.
+ * @throws ClusterError NO_LEADER if there is no leader to kill, or none is elected in time;
+ *   ZklError if no write is acknowledged in time.
  */
 export async function killLeader(cluster: ProcessCluster, options: FailoverOptions = {}): Promise<Failover> {
   const { timeoutMs = 30_000, signal } = options;
   const leader = await cluster.leader({ signal, timeoutMs: 5_000 });
   const epochBefore = (await cluster.status()).find(({ id }) => id === leader.id)?.status?.epoch ?? 0;
   await using client = createClient({ endpoints: cluster.endpoints, tls: cluster.tls, timeoutMs });
-  // Connected before, as a client in the middle of its work is.
+  // Connect before the kill, to measure what an already connected client would experience.
   await client.connect({ signal });
   const connection = await holdConnection(leader);
   const events: FailoverEvent[] = [];
@@ -75,13 +75,13 @@ export async function killLeader(cluster: ProcessCluster, options: FailoverOptio
     zxid,
     atMs: (writtenAtMs = sinceKill()),
   }));
-  // It may fail while the election is waited for: that is told below, when its turn comes.
+  // The write may fail during the election. Avoid an unhandled rejection: it is awaited below.
   written.catch(() => undefined);
   try {
     await Promise.all([gone, lost]);
     const next = await cluster.leader({ except: leader.id, timeoutMs, signal });
-    // The election is looked for every few milliseconds, and a write that was acknowledged by then
-    // is a better witness.
+    // The leader is detected by polling. If the write was acknowledged before the poll saw the new
+    // leader, the time of the write is the more accurate one.
     const seenAtMs = Math.min(sinceKill(), writtenAtMs);
     const elected = {
       kind: 'elected',
@@ -103,8 +103,9 @@ async function epochOf(cluster: ProcessCluster, id: number): Promise<number> {
 }
 
 /**
- * A write may reach the old leader before the signal does: then it is the old epoch's, retried or
- * not, and tells nothing of the next leader.
+ * Writes until a write lands in an epoch after `epoch`. The first write may reach the old leader
+ * before the signal does. It then has a zxid of the old epoch, even if it was retried, and proves
+ * nothing about the new leader.
  */
 async function writeInLaterEpoch(
   client: ReturnType<typeof createClient>,
@@ -119,8 +120,8 @@ async function writeInLaterEpoch(
 }
 
 /**
- * A write that changes nothing, acknowledged by its refusal: the zxid in it tells that it went
- * through the log.
+ * Sends a write that changes nothing, and returns its zxid. The write fails with NO_NODE, and the
+ * zxid in that error proves that it went through the log.
  */
 async function writeNothing(
   client: ReturnType<typeof createClient>,
@@ -135,7 +136,7 @@ async function writeNothing(
   }
 }
 
-/** Opens a connection and keeps it, to see the moment at which the system closes it. */
+/** Opens an idle connection to the server, to observe when the kernel closes it. */
 async function holdConnection({ address }: ClusterMember): Promise<{ readonly lost: Promise<void>; close(): void }> {
   const at = address.lastIndexOf(':');
   const socket = connect({ host: address.slice(0, at).replace(/^\[|\]$/g, ''), port: Number(address.slice(at + 1)) });
@@ -143,7 +144,7 @@ async function holdConnection({ address }: ClusterMember): Promise<{ readonly lo
   const lost = new Promise<void>((resolve) => {
     socket.once('close', () => resolve());
   });
-  // A reset is how a killed process says farewell.
+  // ECONNRESET is expected when the process is killed.
   socket.on('error', () => undefined);
   socket.resume();
   return { lost, close: () => socket.destroy() };

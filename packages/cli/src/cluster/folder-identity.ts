@@ -7,9 +7,9 @@ const number = z.string().regex(/^\d{1,20}$/);
 export const folderIdentitySchema = z.strictObject({ path: z.string().min(1), device: number, inode: number });
 
 /**
- * Which folder a cluster was started in. Device and inode stay when the folder is moved, and are
- * others in a copy. The path is for messages, and for a folder whose numbers have changed while no
- * server ran.
+ * Identifies the directory in which a cluster was started. The device and inode survive a move, but
+ * differ in a copy. The path is used in messages, and to recognize a directory whose device or
+ * inode changed while no server was running.
  */
 export type FolderIdentity = z.infer<typeof folderIdentitySchema>;
 
@@ -24,9 +24,9 @@ export function isSameFolder(a: FolderIdentity, b: FolderIdentity): boolean {
 }
 
 /**
- * Whether a folder in which nothing runs may well be the same, though device or inode differ: a
- * backup that was put back in its place, a machine that numbers its disks anew at each start, a
- * network file system that does so with its files.
+ * Whether two identities probably refer to the same directory although the device or inode differs.
+ * That happens when a backup is restored in place, when a machine renumbers its disks at boot, or
+ * when a network file system renumbers its files. Use this only when no server is running.
  */
 export function isSamePlace(a: FolderIdentity, b: FolderIdentity): boolean {
   return a.path === b.path || a.inode === b.inode;

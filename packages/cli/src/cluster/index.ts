@@ -1,3 +1,8 @@
+/**
+ * Manages a cluster of `zkl-server` processes on this machine, for `zkl cluster` and for tests. The
+ * servers outlive the process that started them, so `cluster.json` records their addresses and
+ * process ids, and any later process can find, inspect and stop them.
+ */
 export { CLUSTER_FILE, CLUSTER_FOLDER, CLUSTER_SIZE_MAX, findClusterFolder } from './cluster-file.js';
 export type { Origin } from './cluster-state.js';
 export type { ClusterTls } from './cluster-tls.js';

@@ -3,24 +3,22 @@ import type { ClusterFileMember } from './cluster-file.js';
 import { addressOf } from './members.js';
 import { isRunning } from './process-identity.js';
 
-/** What is known of one server: its process, and what it tells of itself. */
+/** The state of one server's process, and the status that the server reports. */
 export interface MemberStatus {
   readonly id: number;
   readonly address: string;
   readonly pid: number | undefined;
-  /**
-   * `stopped`: it was stopped, or never started. `dead`: its process is gone and nobody stopped it.
-   */
+  /** `stopped`: stopped on purpose, or never started. `dead`: the process exited unexpectedly. */
   readonly process: 'running' | 'stopped' | 'dead';
-  /** What the server says; undefined when it does not answer. */
+  /** Undefined if the server does not respond. */
   readonly status: ServerStatus | undefined;
-  /** Why there is no status, where its process runs. */
+  /** Why the status request failed, if the process is running. */
   readonly error: string | undefined;
 }
 
 /**
- * Asks one server, and looks at its process. Never throws: a server that does not answer is a fact
- * to report.
+ * Checks one server's process and requests its status. Never throws: a failure is part of the
+ * result.
  */
 export async function readMemberStatus(
   client: Client,
@@ -43,20 +41,14 @@ export async function readMemberStatus(
   }
 }
 
-/**
- * The digests of several servers, held against each other at the latest zxid for which all of them
- * tell one.
- */
+/** The state digests of several servers, compared at the latest zxid that all of them report. */
 export interface DigestComparison {
   readonly zxid: bigint;
   readonly equal: boolean;
   readonly digests: ReadonlyMap<number, string>;
 }
 
-/**
- * @returns undefined when there is no zxid at which all of them tell a digest, or none of them
- *   answers.
- */
+/** @returns undefined if `statuses` is empty, or the servers report no digest for a common zxid. */
 export function compareDigests(statuses: readonly ServerStatus[]): DigestComparison | undefined {
   const known = statuses.map(
     (status) =>
@@ -70,8 +62,8 @@ export function compareDigests(statuses: readonly ServerStatus[]): DigestCompari
 }
 
 /**
- * How far a server's state is behind the furthest of all: a number of writes within one epoch, or
- * `epochs` when it still is in an earlier one.
+ * How far a server's applied state lags behind the highest committed zxid: a number of writes if
+ * both are in the same epoch, otherwise a number of epochs.
  */
 export function lagOf(
   status: ServerStatus,

@@ -2,7 +2,7 @@ import { join, resolve } from 'node:path';
 import type { ClusterFile, ClusterFileMember } from './cluster-file.js';
 import { tlsArgs } from './cluster-tls.js';
 
-/** One server of a local cluster, as it stands in the cluster file. */
+/** One server of a local cluster, as recorded in the cluster file. */
 export interface ClusterMember {
   readonly id: number;
   /** `host:port`: for clients and for the other servers. */
@@ -12,8 +12,8 @@ export interface ClusterMember {
   /** Absolute; the server's log, one JSON object a line. */
   readonly logFile: string;
   /**
-   * The process that was started last; undefined when it was stopped, or ended by this module. It
-   * may have died since.
+   * The most recently started process, which may have died since. Undefined if the server was
+   * stopped or killed through this module.
    */
   readonly pid: number | undefined;
 }
@@ -44,9 +44,9 @@ export function newMembers(host: string, ports: readonly number[]): ClusterFileM
 /**
  * The flags of `zkl-server` for one member.
  *
- * @param isNew - No server of this cluster has any data yet. All of them may vote then with their
- *   empty folders, whichever comes up first; later an empty folder is one that was lost, and its
- *   server must not vote before it has caught up.
+ * @param isNew - True if no server of this cluster has data yet. Every server may then vote with an
+ *   empty data directory, in whatever order they start. Later, an empty directory means lost data,
+ *   and that server must not vote until it has caught up.
  */
 export function serverArgs(folder: string, cluster: ClusterFile, member: ClusterFileMember, isNew: boolean): string[] {
   const members = cluster.members.map((other) => `${other.id}=${addressOf(other)}`).join(',');
@@ -63,9 +63,9 @@ export function serverArgs(folder: string, cluster: ClusterFile, member: Cluster
 }
 
 /**
- * The environment of a server: this process's, without the `ZKL_` variables. They are the settings
- * of whoever sits at this terminal, and a cluster that was started twice must be the same cluster
- * twice; `--config` is the way to configure it.
+ * The environment for a server: that of this process, without the `ZKL_` variables. Those are the
+ * user's terminal settings, and would make the cluster behave differently depending on who starts
+ * it. Use `--config` to configure the servers.
  */
 export function serverEnvironment(extra: Readonly<Record<string, string>> = {}): NodeJS.ProcessEnv {
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('ZKL_'));

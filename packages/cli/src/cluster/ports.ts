@@ -2,9 +2,8 @@ import { createServer, type Server } from 'node:net';
 import { ClusterError } from './errors.js';
 
 /**
- * Below the range from which systems give out the near ends of outgoing connections (32,768 and up
- * on Linux, 49,152 on others): a server that is killed and started again must find its port free,
- * and not taken by some connection in the meantime.
+ * Ports are chosen below the ephemeral range (from 32,768 on Linux, 49,152 elsewhere). Otherwise an
+ * outgoing connection could take a server's port between a kill and the restart.
  */
 const PORT_MIN = 15_000;
 const PORT_MAX = 32_000;
@@ -18,12 +17,12 @@ export async function isPortFree(host: string, port: number): Promise<boolean> {
 }
 
 /**
- * `count` different ports that were free when asked. They are chosen at random, so that clusters
- * started at the same time seldom choose the same; another process may still take one before it is
+ * Finds `count` distinct ports that are currently free. They are chosen at random, so that clusters
+ * starting at the same time rarely collide. Another process may still take a port before it is
  * used.
  *
- * @param except - None of these.
- * @throws ClusterError NO_FREE_PORT when too few are found.
+ * @param except - Ports to avoid.
+ * @throws ClusterError NO_FREE_PORT if too few are found.
  */
 export async function findFreePorts(host: string, count: number, except: readonly number[] = []): Promise<number[]> {
   const held = new Map<number, Server>();

@@ -15,14 +15,11 @@ import { isRunning, signalProcess } from './process-identity.js';
 import { endProcess, endOf, nextLogStart, spawnServer, waitUntilGone, type SpawnedServer } from './server-process.js';
 import { waitUntil } from './wait-until.js';
 
-/**
- * How long one status call may take. It is answered without a quorum: a server that needs longer is
- * not well.
- */
+/** Timeout of one status request. It needs no quorum, so a slower server is unhealthy. */
 const STATUS_TIMEOUT_MS = 1_000;
 const STOP_GRACE_MS = 10_000;
 
-/** How long to wait, and how to give up earlier. */
+/** A timeout and an abort signal for operations that wait. */
 export interface WaitingOptions {
   /** Default 30,000. */
   readonly timeoutMs?: number | undefined;
@@ -31,28 +28,30 @@ export interface WaitingOptions {
 
 /** Options of {@link ProcessCluster.stop}. */
 export interface StopOptions {
-  /** Ends the processes at once (SIGKILL), with no chance to hand over. Default: false. */
+  /** Kill the processes immediately (SIGKILL), without a leadership handover. Default: false. */
   readonly force?: boolean | undefined;
-  /** How long a server may take to stop before it is ended by force. Default 10,000. */
+  /** How long a server may take to shut down before it is killed. Default 10,000. */
   readonly graceMs?: number | undefined;
 }
 
-/** Flags of `zkl-server` for all servers, or made for each of them when it is started. */
+/**
+ * Extra `zkl-server` flags: one list for all servers, or a function called at each server's start.
+ */
 export type ServerArgs = readonly string[] | ((member: ClusterMember) => readonly string[]);
 
 interface Started {
   readonly spawned: SpawnedServer;
-  /** The log's size at the start: what stands before it belongs to an earlier run. */
+  /** Size of the log file at the start. Earlier content belongs to previous runs. */
   readonly logStart: number;
 }
 
 /**
- * A cluster of real server processes on this machine. They live on without this object and without
- * this process: any later one opens the same cluster by its folder. Safe to use from several
- * processes at the same time.
+ * A cluster of real server processes on this machine. The servers outlive this object and this
+ * process, and any other process can open the cluster by its directory. It is safe to use from
+ * several processes at the same time.
  *
- * Disposing of it stops the servers by force if {@link startProcessCluster} made it, and lets go of
- * them if {@link openProcessCluster} did.
+ * Disposing of the object kills the servers if it came from {@link startProcessCluster}, and leaves
+ * them running if it came from {@link openProcessCluster}.
  */
 export class ProcessCluster implements AsyncDisposable {
   readonly #state: ClusterState;
@@ -86,16 +85,16 @@ export class ProcessCluster implements AsyncDisposable {
   }
 
   /**
-   * What this folder is a copy of: `pids` are the original's servers that run. A copy commands none
-   * of them, and its own have to be started all together, with {@link startProcessCluster}.
-   * undefined when it is no copy.
+   * The original cluster if this directory is a copy, otherwise undefined. `pids` are the
+   * original's running servers, which a copy never controls. The copy's own servers must first be
+   * started together, with {@link startProcessCluster}.
    */
   get origin(): Origin | undefined {
     return this.#state.origin;
   }
 
   /**
-   * @throws ClusterError CLUSTER_COPIED when this folder is a copy: then its addresses are those of
+   * @throws ClusterError CLUSTER_COPIED if this directory is a copy, whose addresses still point to
    *   the original's servers.
    */
   requireOwn(): void {
@@ -103,8 +102,8 @@ export class ProcessCluster implements AsyncDisposable {
   }
 
   /**
-   * Whether certainly nobody is there: no process that is known runs, and on no port somebody else
-   * listens, such as a server that was started by hand.
+   * Whether the cluster is certainly down: no recorded process is running, and nothing else (such
+   * as a manually started server) is listening on its ports.
    */
   async isDown(): Promise<boolean> {
     const file = await this.#state.refresh();
@@ -117,7 +116,7 @@ export class ProcessCluster implements AsyncDisposable {
     return this.#state.file.clusterId;
   }
 
-  /** The servers in the order of their ids, with the processes that this object knows of. */
+  /** The servers, sorted by id, with their process ids as of the last read of the cluster file. */
   get members(): readonly ClusterMember[] {
     return this.#state.file.members.map((member) => toMember(this.folder, member));
   }
@@ -132,12 +131,12 @@ export class ProcessCluster implements AsyncDisposable {
     return this.#state.file.members.map(addressOf);
   }
 
-  /** For `createClient({ tls })`, as the caller `ops`; undefined for a cluster in clear text. */
+  /** For `createClient({ tls })`, as the caller `ops`; undefined if the cluster has no TLS. */
   get tls(): ClusterTls | undefined {
     return clientTlsOf(this.folder, this.#state.file);
   }
 
-  /** For `createClient`. It names the authority, and no credentials. */
+  /** For `createClient`. With TLS it includes the CA file, but no credentials. */
   get connectionString(): string {
     const servers = this.endpoints.join(',');
     if (this.tls === undefined) return `zkl://${servers}`;
@@ -150,10 +149,9 @@ export class ProcessCluster implements AsyncDisposable {
   }
 
   /**
-   * Starts the processes of these servers (default: all that do not run), without waiting until
-   * they serve.
+   * Starts these servers (default: all that are not running), without waiting until they serve.
    *
-   * @throws ClusterError SERVER_RUNNING when one that is named runs already, UNKNOWN_SERVER,
+   * @throws ClusterError SERVER_RUNNING if a listed server is already running, UNKNOWN_SERVER,
    *   CLUSTER_COPIED.
    */
   async spawn(ids?: readonly number[]): Promise<void> {
@@ -179,13 +177,13 @@ export class ProcessCluster implements AsyncDisposable {
   }
 
   /**
-   * Waits until these servers (default: all) answer and serve.
+   * Waits until these servers (default: all) are serving.
    *
    * @throws ClusterError SERVER_EXITED, PORT_IN_USE, DEADLINE_EXCEEDED.
    */
   async serving(ids?: readonly number[], options: WaitingOptions = {}): Promise<MemberStatus[]> {
     const wanted = ids ?? this.members.map(({ id }) => id);
-    // As they are now: another process may start them meanwhile.
+    // Look the members up on every poll, because another process may restart them meanwhile.
     const ask = (): Promise<MemberStatus[]> => Promise.all(wanted.map((id) => this.#statusOf(this.#state.member(id))));
     const look = async (): Promise<MemberStatus[] | undefined> => {
       for (const id of wanted) await this.checkAlive(id);
@@ -207,9 +205,9 @@ export class ProcessCluster implements AsyncDisposable {
   }
 
   /**
-   * Sends a signal to a server's process, by default SIGKILL: no warning, no clean-up. Resolves
-   * once the process is gone if the signal ends processes (SIGKILL, SIGTERM, SIGINT,
-   * SIGQUIT), else at once (SIGSTOP, SIGCONT).
+   * Sends a signal to a server's process (default: SIGKILL). For a terminating signal (SIGKILL,
+   * SIGTERM, SIGINT, SIGQUIT) it resolves once the process has exited, and for others (SIGSTOP,
+   * SIGCONT) immediately.
    *
    * @throws ClusterError SERVER_NOT_RUNNING, UNKNOWN_SERVER.
    */
@@ -227,8 +225,8 @@ export class ProcessCluster implements AsyncDisposable {
   }
 
   /**
-   * Starts a server again on the data that it has; one that runs is stopped first, in good order.
-   * Resolves when it serves: it has synchronised with the leader then.
+   * Restarts a server with its existing data, stopping it gracefully first if it is running.
+   * Resolves when it is serving, which implies that it has synchronized with the leader.
    */
   async restart(id: number, options: WaitingOptions = {}): Promise<MemberStatus> {
     await this.#state.refresh();
@@ -240,8 +238,8 @@ export class ProcessCluster implements AsyncDisposable {
   }
 
   /**
-   * All servers, asked at the same time, in the order of their ids. Never fails for a server that
-   * is down.
+   * The status of all servers, queried in parallel and sorted by id. A server that is down does not
+   * cause an error.
    */
   async status(): Promise<MemberStatus[]> {
     const { members } = await this.#state.refresh();
@@ -249,10 +247,10 @@ export class ProcessCluster implements AsyncDisposable {
   }
 
   /**
-   * The server that leads and serves, with the highest epoch if (during a change) two say so. Waits
-   * for one.
+   * Waits for a serving leader and returns it. If two servers claim to lead during a failover, the
+   * one with the higher epoch is returned.
    *
-   * @param options.except - Not this one: for waiting until another leads after it was killed.
+   * @param options.except - A server to ignore, such as a leader that was just killed.
    * @throws ClusterError NO_LEADER after `timeoutMs` (default 30,000).
    */
   async leader(options: WaitingOptions & { readonly except?: number | undefined } = {}): Promise<ClusterMember> {
@@ -279,8 +277,8 @@ export class ProcessCluster implements AsyncDisposable {
   }
 
   /**
-   * Stops every server that runs, all at the same time. Resolves when their processes are gone. The
-   * data stays.
+   * Stops all running servers in parallel, and keeps their data. Resolves with their ids once the
+   * processes have exited.
    */
   async stop(options: StopOptions = {}): Promise<readonly number[]> {
     const running = await runningMembers(await this.#state.refresh());
@@ -295,8 +293,8 @@ export class ProcessCluster implements AsyncDisposable {
   }
 
   /**
-   * Stops every server and removes data, logs, certificates and the cluster file; the folder too if
-   * nothing else is in it.
+   * Stops all servers, and removes their data, logs and certificates and the cluster file. Also
+   * removes the cluster directory if it is then empty.
    */
   async destroy(): Promise<void> {
     await this.stop({ force: true });
@@ -309,7 +307,7 @@ export class ProcessCluster implements AsyncDisposable {
     await this.close();
   }
 
-  /** Lets go of the cluster: the servers run on. */
+  /** Closes this object's client. The servers keep running. */
   async close(): Promise<void> {
     const client = this.#client;
     this.#client = undefined;
@@ -325,8 +323,7 @@ export class ProcessCluster implements AsyncDisposable {
   }
 
   /**
-   * @throws ClusterError SERVER_EXITED or PORT_IN_USE, with the reason, when the server's process
-   *   is gone.
+   * @throws ClusterError SERVER_EXITED or PORT_IN_USE, with the reason, if the server has exited.
    */
   async checkAlive(id: number): Promise<void> {
     await this.#state.refresh();
@@ -337,7 +334,9 @@ export class ProcessCluster implements AsyncDisposable {
     throw await describeExit(id, end, join(this.folder, logFile), started?.logStart ?? 0);
   }
 
-  /** How a server that this object started has ended; undefined while it runs. */
+  /**
+   * The exit code or signal of a server that this object started; undefined while it is running.
+   */
   async end(id: number): Promise<ProcessEnd | undefined> {
     await this.#state.refresh();
     const { process } = this.#state.member(id);
@@ -356,8 +355,8 @@ export class ProcessCluster implements AsyncDisposable {
   }
 
   /**
-   * Notes that these servers do not run; one that another process has started in the meantime stays
-   * as it is.
+   * Marks these servers as stopped in the cluster file, unless another process has restarted them
+   * in the meantime.
    */
   async #forget(ids: readonly number[]): Promise<void> {
     await this.#state.update(async (file) => {

@@ -5,36 +5,32 @@ import { promisify } from 'node:util';
 const run = promisify(execFile);
 
 /**
- * One run of a process. A process id alone is reused by the system, and a file that remembers only
- * the id would one day have a stranger killed; id and start time together are never the same again.
+ * Identifies a process uniquely. The operating system reuses process ids, so a stored id alone
+ * could lead to killing an unrelated process. The id and start time together never repeat.
  */
 export interface ProcessIdentity {
   readonly pid: number;
-  /** When it started, in the system's own notation. Only ever compared. */
+  /** The start time in a platform-specific format. It is only compared for equality. */
   readonly startTime: string;
 }
 
-/**
- * The process that has this id at present; undefined when there is none, or only what is left of
- * one (a zombie).
- */
+/** Identifies the process that currently has this id; undefined if there is none, or a zombie. */
 export async function identifyProcess(pid: number): Promise<ProcessIdentity | undefined> {
   const startTime = await startTimeReader()(pid);
   return startTime === undefined ? undefined : { pid, startTime };
 }
 
 /**
- * Whether that very process still runs: an id that was given to another process since does not
- * count.
+ * Whether this exact process is still running. Another process that reuses its id does not count.
  */
 export async function isRunning(process: ProcessIdentity): Promise<boolean> {
   return (await identifyProcess(process.pid))?.startTime === process.startTime;
 }
 
 /**
- * Sends a signal to that very process, and to no other that has its id by now.
+ * Sends a signal to this exact process, never to another one that reuses its id.
  *
- * @returns false when it does not run any more.
+ * @returns false if the process has exited.
  */
 export async function signalProcess(target: ProcessIdentity, signal: NodeJS.Signals): Promise<boolean> {
   if (!(await isRunning(target))) return false;
@@ -54,8 +50,8 @@ function startTimeReader(): StartTimeReader {
 }
 
 /**
- * Clock ticks from the boot to the start; the boot's own id goes with it, for the ticks begin anew
- * with every boot.
+ * The start time in clock ticks since boot, prefixed with the boot id because ticks restart at
+ * every boot.
  */
 async function linuxStartTime(pid: number): Promise<string | undefined> {
   try {
@@ -72,8 +68,8 @@ async function linuxStartTime(pid: number): Promise<string | undefined> {
 }
 
 /**
- * Reads `/proc/<pid>/stat`. The second field, the program's name, may itself hold blanks and
- * brackets: counting starts behind its last bracket. Exported for its test.
+ * Parses `/proc/<pid>/stat`. The second field, the executable's name, may contain spaces and
+ * parentheses, so fields are counted from the last `)`. Exported for its test.
  */
 export function parseLinuxStat(stat: string, bootId: string): string | undefined {
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
@@ -90,7 +86,7 @@ async function posixStartTime(pid: number): Promise<string | undefined> {
     const [state = '', ...start] = stdout.trim().split(/\s+/);
     return state === '' || state.startsWith('Z') ? undefined : start.join(' ');
   } catch {
-    // ps ends with 1 when there is no such process.
+    // ps exits with 1 if there is no such process.
     return undefined;
   }
 }

@@ -3,11 +3,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 
 /** One line of a server's log. */
 export interface LogLine {
-  /** As it stands in the file. */
+  /** The raw line. */
   readonly text: string;
-  /**
-   * pino's number: 30 info, 40 warn, 50 error, 60 fatal; undefined when the line is no JSON object.
-   */
+  /** The pino level: 30 info, 40 warn, 50 error, 60 fatal. Undefined if the line is not JSON. */
   readonly level: number | undefined;
   readonly event: string | undefined;
   readonly message: string | undefined;
@@ -15,14 +13,13 @@ export interface LogLine {
   readonly fields: Readonly<Record<string, unknown>>;
 }
 
-/** Bytes that are read from the end of a log at most. */
+/** At most this many bytes are read from the end of a log file. */
 const TAIL_BYTES_MAX = 4 * 1024 * 1024;
 
 /**
- * The last `count` lines of a log; all within its last 4 MiB. A log that is not there has none.
+ * Reads the last `count` lines of a log file, within its last 4 MiB. A missing file has no lines.
  *
- * @param fromByte - Leaves out what stands before this position: the size of the file at an earlier
- *   moment.
+ * @param fromByte - Skips the content before this offset, typically an earlier size of the file.
  */
 export async function readLogTail(path: string, count: number, fromByte = 0): Promise<LogLine[]> {
   const file = await open(path, 'r').catch(() => undefined);
@@ -45,12 +42,12 @@ export async function readLogTail(path: string, count: number, fromByte = 0): Pr
   }
 }
 
-/** How often a log is looked at for what was appended. */
+/** Polling interval for new log output. */
 const FOLLOW_INTERVAL_MS = 200;
 
 /**
- * What is appended to a log after `fromByte`, as it comes, until the signal is aborted; it ends
- * then, and does not throw.
+ * Yields the bytes appended to a log file after `fromByte`, like `tail -f`. Returns without
+ * throwing when the signal is aborted.
  */
 export async function* followLog(
   path: string,
@@ -71,7 +68,7 @@ export async function* followLog(
   }
 }
 
-/** Takes one line apart. A line that is no JSON object has its text and nothing else. */
+/** Parses one log line. If it is not a JSON object, only `text` is set. */
 export function parseLogLine(text: string): LogLine {
   const fields = parseObject(text);
   const { level, event, msg } = fields;

@@ -8,21 +8,18 @@ import { identifyProcess, isRunning, signalProcess, type ProcessIdentity } from 
 import { findServerProgram, type ServerProgram } from './server-program.js';
 import { waitUntil } from './wait-until.js';
 
-/**
- * A log file that has grown beyond this is set aside (as `.1`) when its server is started the next
- * time.
- */
+/** A log file larger than this is renamed to `<name>.1` the next time its server starts. */
 const LOG_BYTES_MAX = 16 * 1024 * 1024;
 
-/** How long after a process is gone its exit code may still be under way. */
+/** How long to wait for the `exit` event after a process has disappeared. */
 const END_KNOWN_WITHIN_MS = 2_000;
 
 /** A server that was just started. */
 export interface SpawnedServer {
   readonly identity: ProcessIdentity;
   /**
-   * Resolves when its end is known, which is a moment after the process is gone; it does not keep
-   * this process alive.
+   * Resolves with the exit status, shortly after the process exits. It does not keep the current
+   * process alive.
    */
   readonly ended: Promise<ProcessEnd>;
 }
@@ -38,10 +35,10 @@ export interface SpawnOptions {
 }
 
 /**
- * Starts a server as a process of its own: it lives on when this process ends, and a Ctrl-C in this
- * terminal does not reach it.
+ * Starts a server as a detached process. It outlives the current process, and does not receive this
+ * terminal's Ctrl-C.
  *
- * @throws ClusterError SERVER_EXITED when it ended before it could be identified.
+ * @throws ClusterError SERVER_EXITED if it exited before its start time could be read.
  */
 export async function spawnServer(options: SpawnOptions): Promise<SpawnedServer> {
   await setLargeLogAside(options.logFile);
@@ -76,8 +73,8 @@ function ownProgram(file: string): ServerProgram {
 }
 
 /**
- * How a server ended; without an answer when another process started it, or when the system does
- * not tell in time.
+ * The exit status of a server. Code and signal are both null if another process started the server,
+ * or if the `exit` event does not arrive in time.
  */
 export async function endOf(spawned: SpawnedServer | undefined): Promise<ProcessEnd> {
   const unknown: ProcessEnd = { code: null, signal: null };
@@ -102,8 +99,8 @@ export async function waitUntilGone(identity: ProcessIdentity, what: string, tim
 }
 
 /**
- * Asks the process to end; ends it by force when it has not within `graceMs`. Resolves once it is
- * gone.
+ * Sends SIGTERM, then SIGKILL if the process is still running after `graceMs`. Resolves once it has
+ * exited.
  */
 export async function endProcess(identity: ProcessIdentity, what: string, graceMs: number): Promise<void> {
   if (graceMs > 0 && (await signalProcess(identity, 'SIGTERM'))) {
@@ -118,8 +115,8 @@ export async function endProcess(identity: ProcessIdentity, what: string, graceM
 }
 
 /**
- * Where in its log a server will write first that is started next: at the front when the log is set
- * aside then.
+ * The offset in the log file at which the next server run will start writing: the current size, or
+ * 0 if the file is large enough to be rotated first.
  */
 export async function nextLogStart(path: string): Promise<number> {
   const size = await sizeOf(path);

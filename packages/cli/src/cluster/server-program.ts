@@ -3,17 +3,21 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
-/** What to run, and with which first arguments, to get a `zkl-server`. */
+/** The executable and leading arguments that start a `zkl-server`. */
 export interface ServerProgram {
   readonly command: string;
   readonly args: readonly string[];
 }
 
 /**
- * Finds the server's program: the JavaScript file that `ZKL_SERVER_PROGRAM` names; else this
- * Node.js with `zkl-server` of the installed @zkl/server; in the repository, where this module
- * itself runs from its TypeScript source, with the server's source, so that nothing needs to be
- * built first. No further process stands between: the process id is the server's own.
+ * Finds the server program, in this order:
+ *
+ * 1. The JavaScript file in `ZKL_SERVER_PROGRAM`.
+ * 2. The server's TypeScript source, if this module also runs from source, so that the repository
+ *    needs no build.
+ * 3. The `zkl-server` of the installed `@zkl/server` package.
+ *
+ * It is run directly by the current Node.js, without a wrapper, so the child's pid is the server's.
  */
 export function findServerProgram(): ServerProgram {
   const named = process.env['ZKL_SERVER_PROGRAM'];

@@ -10,57 +10,56 @@ import { newMembers } from './members.js';
 import { findFreePorts, isPortFree } from './ports.js';
 import { ProcessCluster, type ServerArgs, type WaitingOptions } from './process-cluster.js';
 
-/** What {@link startProcessCluster} is told. */
+/** Options of {@link startProcessCluster}. */
 export interface ProcessClusterOptions extends WaitingOptions {
-  /** Servers: 1 to 15. Default: those that the folder holds already, else 3. */
+  /** Number of servers, 1 to 15. Default: the size of the cluster in the directory, or else 3. */
   readonly size?: number | undefined;
-  /** Where data, logs and `cluster.json` are kept; made if it is not there. */
+  /** The directory for data, logs and `cluster.json`. It is created if necessary. */
   readonly folder: string;
-  /** What the servers listen on. Default `127.0.0.1`. */
+  /** The address that the servers listen on. Default `127.0.0.1`. */
   readonly host?: string | undefined;
   /**
-   * Server 1 gets this port, server 2 the next. Default: free ones, or those that the cluster had
-   * before.
+   * Port of server 1; the others use the next ports. Default: the cluster's previous ports, or else
+   * any free ports.
    */
   readonly portBase?: number | undefined;
-  /**
-   * A configuration file for every server, on top of which come its id, members and data folder.
-   */
+  /** A configuration file for all servers. The id, members and data directory override it. */
   readonly configFile?: string | undefined;
   /**
-   * The servers require TLS, with certificates that are made in the folder: see
-   * {@link ProcessCluster.tls}. A cluster that has TLS keeps it. Default: false.
+   * Require TLS, with certificates generated in the directory: see {@link ProcessCluster.tls}. Once
+   * enabled, TLS stays enabled on later starts. Default: false.
    */
   readonly tls?: boolean | undefined;
-  /** With `tls`: the servers follow `policy.yaml` in the folder, which is made if it is missing. */
+  /** With `tls`: enforce `policy.yaml` in the directory, and create that file if it is missing. */
   readonly policy?: boolean | undefined;
   /**
-   * Environment variables for the servers. This process's own go to them too, but for those that
-   * begin with `ZKL_`.
+   * Extra environment variables for the servers. They also inherit this process's variables, except
+   * those that start with `ZKL_`.
    */
   readonly environment?: Readonly<Record<string, string>> | undefined;
   /**
-   * More flags of `zkl-server`: the same for every server, or those of one. A flag given twice
-   * counts as it was given last. They hold for starts through this object only.
+   * Extra `zkl-server` flags, for all servers or per server. If a flag appears twice, the last one
+   * wins. They apply only to servers started through the returned object.
    */
   readonly serverArgs?: ServerArgs | undefined;
   /**
-   * A JavaScript file that this Node.js runs in place of the installed `zkl-server`: a build of
-   * one's own. For starts through this object only.
+   * A JavaScript file to run instead of the installed `zkl-server`, such as a custom build. It
+   * applies only to servers started through the returned object.
    */
   readonly serverProgram?: string | undefined;
 }
 
 /**
- * Another program may take a free port before the server has it: then others are chosen, this often
- * at most.
+ * Another process may take a free port before the server binds it. The start is then retried with
+ * other ports, up to this many attempts in total.
  */
 const PORT_ATTEMPTS_MAX = 3;
 
 /**
- * Starts a cluster of server processes and waits until all of them serve (default: 60 s at most). A
- * folder that holds a stopped cluster gets that one started again, with its data; a copy of another
- * cluster's folder becomes a cluster of its own. When the start fails, what was started is stopped.
+ * Starts a cluster of server processes, and waits until all of them are serving (default timeout:
+ * 60 s). If the directory contains a stopped cluster, that cluster is restarted with its data. A
+ * copy of another cluster's directory becomes an independent cluster. If the start fails, the
+ * servers that were started are stopped.
  *
  * @throws ClusterError CLUSTER_RUNNING, SIZE_MISMATCH, PORT_IN_USE, NO_FREE_PORT, SERVER_EXITED,
  *   DEADLINE_EXCEEDED, CLUSTER_FILE_INVALID, INVALID_OPTION.
@@ -136,7 +135,7 @@ async function plan(
       'Use it, stop it with `zkl cluster stop`, or choose another --data-dir.',
     );
   }
-  // What a start that failed has left: a file, and no data that a change could lose.
+  // A failed start leaves a cluster file but no data, so it is safe to start over with new options.
   if (!existing.members.some(({ dataFolder }) => existsSync(join(options.folder, dataFolder))))
     return newCluster(options, configFile);
   if (options.size !== undefined && options.size !== existing.members.length) {
@@ -167,8 +166,8 @@ async function newCluster(options: ProcessClusterOptions, configFile: string | n
 }
 
 /**
- * A cluster that is started again keeps its addresses, but for ports that somebody else has by now:
- * a server is its id.
+ * A restarted cluster keeps its ports, except those that another process has taken. Changing a port
+ * is safe, because servers are identified by id and not by address.
  */
 async function settlePorts(
   options: ProcessClusterOptions,
@@ -191,9 +190,9 @@ async function settlePorts(
 }
 
 /**
- * The data of a copy names the same cluster as the original's, so no port may ever lead from the
- * servers of the one to those of the other: all of them are new. Unless it is no copy after all,
- * which takes that nothing of the original runs.
+ * Gives a copied cluster entirely new ports. Its data has the same cluster identity as the
+ * original's, so their servers must never connect to each other. The old ports are kept only if the
+ * directory appears to be the original after all, and none of the original's servers is running.
  */
 async function settleCopiedPorts(
   options: ProcessClusterOptions,

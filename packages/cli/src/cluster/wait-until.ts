@@ -1,22 +1,22 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { ClusterError } from './errors.js';
 
-/** How long, and how often, to look. */
+/** Options of {@link waitUntil}. */
 export interface WaitOptions {
-  /** What is waited for, to complete "timed out waiting for ...". */
+  /** Completes the error message "timed out waiting for ...". */
   readonly what: string;
   readonly timeoutMs: number;
-  /** The pause between two looks. Default 20. */
+  /** The polling interval. Default 20. */
   readonly intervalMs?: number | undefined;
-  /** What to do when it does not come true in time. */
+  /** The hint of the timeout error. */
   readonly hint?: string | undefined;
-  /** Ends the wait with the signal's reason. */
+  /** Aborts the wait, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * Looks again and again until `look` gives something else than undefined, and resolves with that.
- * What `look` throws ends the wait.
+ * Polls `look` until it returns a value other than undefined, and resolves with that value. Rejects
+ * if `look` throws.
  *
  * @throws ClusterError DEADLINE_EXCEEDED after `timeoutMs`.
  */

@@ -1,14 +1,17 @@
 import type { NodeClientOptions, TlsOptions } from '@zkl/client-sdk';
 import { UsageError } from '../output/explain-error.js';
 
-/** How the command checks servers, and shows who it is. */
+/** How the command verifies servers, and how it authenticates to them. */
 export interface Access extends TlsOptions {
   readonly tokenFile?: string | undefined;
   readonly token?: string | undefined;
   readonly clearText?: boolean | undefined;
 }
 
-/** The files that a flag or a variable names. A token is no flag: every user sees those in `ps`. */
+/**
+ * Files that can be given by flag or environment variable. There is no flag for the bearer token
+ * itself, because other users can see flags in `ps`.
+ */
 export const ACCESS_FILES = [
   {
     key: 'caFile',
@@ -38,7 +41,7 @@ export const ACCESS_FILES = [
 
 const QUERY_NAMES = [...ACCESS_FILES.map(({ key }) => key), 'serverName', 'clearText'];
 
-/** Reads what stands behind the `?` of a connection string. @throws UsageError */
+/** Parses the query part of a connection string. @throws UsageError */
 export function accessOfQuery(query: string): Access {
   const values = Object.fromEntries(new URLSearchParams(query));
   const unknown = Object.keys(values).find((name) => !QUERY_NAMES.includes(name));
@@ -52,7 +55,9 @@ export function accessOfQuery(query: string): Access {
   return { ...values, clearText: clearText === 'true' };
 }
 
-/** A flag counts first, then the connection string, then a variable that is not empty. */
+/**
+ * Merges the settings. Precedence: flags, the connection string, non-empty environment variables.
+ */
 export function accessOf(flags: Access, query: Access, variables: NodeJS.ProcessEnv): Access {
   const variable = (name: string): string | undefined => variables[name]?.trim() || undefined;
   const files: Access = Object.fromEntries(
@@ -62,9 +67,10 @@ export function accessOf(flags: Access, query: Access, variables: NodeJS.Process
 }
 
 /**
- * The options of a client.
+ * Builds the TLS and credential options for a client.
  *
- * @param local - The files of a local cluster. Its certificate is for those who show nothing else.
+ * @param local - The TLS files of a local cluster. Its client certificate is used only if the user
+ *   gave neither a token nor a certificate.
  * @throws UsageError
  */
 export function clientAccess(access: Access = {}, local?: TlsOptions): Pick<NodeClientOptions, 'tls' | 'credentials'> {

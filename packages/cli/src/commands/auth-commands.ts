@@ -6,7 +6,7 @@ import { newToken } from '../secrets/new-token.js';
 import type { CommandSpec } from './command.js';
 import { callOptions, type Context } from './context.js';
 
-/** The commands about callers. */
+/** The authentication commands. */
 export const authCommands: readonly CommandSpec[] = [
   {
     name: 'whoami',
@@ -77,7 +77,7 @@ async function makeToken(
   }
   const file = options['out'] as string | undefined;
   const { token, hash } = newToken();
-  // YAML would read these names as something else than text.
+  // Quote names that YAML would parse as a number, boolean or null.
   const key = /^(?:\d.*|true|false|null)$/i.test(caller) ? `"${caller}"` : caller;
   const line = `${key}: { token: "${hash}" }`;
   if (file !== undefined) await writeSecret(file, token);

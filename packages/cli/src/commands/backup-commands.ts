@@ -9,11 +9,11 @@ import { callOptions, type Context } from './context.js';
 import { duration, integerIn } from './option-parsers.js';
 
 const YEAR_MS = 365 * 86_400_000;
-/** Above the largest block that the options of a server allow. */
+/** Larger than the largest log block that any server configuration allows. */
 const LOG_MESSAGE_BYTES_MAX = 128 << 20;
 const parseKeep = integerIn('--keep', 1, 1_000_000);
 
-/** The commands that make and check backups. Their code is loaded when one of them runs. */
+/** The backup commands. Their implementation is imported lazily, when one of them runs. */
 export const backupCommands: readonly CommandSpec[] = [
   {
     name: 'backup save',
@@ -100,14 +100,17 @@ async function save(context: Context, target: string, given: { fresh?: boolean; 
   }
 }
 
-/** The program ends with 0 when the reader of its output goes away. Half a backup must not. */
+/**
+ * `zkl` normally exits with 0 when the reader closes its standard output. While `work` is running,
+ * this turns such an exit into a failure, because the backup is incomplete.
+ */
 async function failingAtExit<T>(work: Promise<T>): Promise<T> {
   const onExit = (): void => {
     process.stderr.write('The backup written to standard output is incomplete.\n');
     process.exitCode ||= EXIT_FAILED;
   };
   process.once('exit', onExit);
-  // After a failure it stays: the closed pipe may end the program before the error is shown.
+  // On failure the handler stays installed: EPIPE may exit the process before the error is shown.
   const result = await work;
   process.off('exit', onExit);
   return result;

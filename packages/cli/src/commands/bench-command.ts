@@ -18,7 +18,7 @@ interface BenchOptions {
   readonly consistency?: 'linearizable' | 'local';
 }
 
-/** Puts load on a cluster and tells what it bears. */
+/** `bench`: measures throughput and latency. */
 export const benchCommand: CommandSpec = {
   name: 'bench',
   args: '[kind]',
@@ -108,7 +108,7 @@ async function bench(
   const { inFlight = 64, seconds = 10, warmupSeconds = 2, valueBytes = 256, znodes = 1_000 } = options;
   const [first] = clients as [Client];
   const value = new Uint8Array(valueBytes).fill(122);
-  // Nothing of its own is given up with the signal: it has to know what to remove.
+  // Setup ignores the abort signal: cleanup needs the path of the znode that gets created.
   const { path: folder } = await first.create('/zkl-bench-', null, { sequential: true });
   try {
     const paths = Array.from({ length: znodes }, (_, index) => `${folder}/${index}`);

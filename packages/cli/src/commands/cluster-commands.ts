@@ -96,7 +96,7 @@ export const clusterCommands: readonly CommandSpec[] = [
   },
 ];
 
-/** Whoever looks for servers in a copy is told where they are. */
+/** If the directory is a copy, tells the user which cluster owns the running servers. */
 function noteOrigin({ output }: Context, { origin }: ProcessCluster): void {
   if (!origin) return;
   const servers =
@@ -121,7 +121,7 @@ async function start(
     policy: options.tls === true,
     signal,
   });
-  // The servers are meant to outlive this: let go of them, and do not stop them.
+  // The servers must outlive this command, so use close(). Disposing would stop them.
   try {
     await connection.reset();
     await showStarted(context, cluster, performance.now() - began);
@@ -145,7 +145,7 @@ async function logs(
   await using cluster = await connection.cluster();
   const { logFile } = cluster.member(serverId(wanted));
   const end = await sizeOf(logFile);
-  // The log's lines are JSON objects already: they go out as they are, with --json and without.
+  // Log lines are already JSON, so they are printed unchanged, with or without --json.
   for (const { text } of await readLogTail(logFile, (options.lines as number | undefined) ?? 40))
     output.raw(`${text}\n`);
   if (options.follow === true) for await (const bytes of followLog(logFile, end, signal)) output.raw(bytes);

@@ -9,7 +9,7 @@ import type { CommandSpec } from './command.js';
 import type { Context } from './context.js';
 import { serverId } from './option-parsers.js';
 
-/** The commands that hurt a local cluster, and heal it. */
+/** The commands that kill and restart servers of a local cluster. */
 export const clusterFaultCommands: readonly CommandSpec[] = [
   {
     name: 'cluster kill-leader',
@@ -71,7 +71,7 @@ export const clusterFaultCommands: readonly CommandSpec[] = [
   },
 ];
 
-/** A server by its id, or by what it does. */
+/** Resolves a server id, `leader` or `follower` to an id. */
 async function findServer(cluster: ProcessCluster, wanted: string): Promise<number> {
   if (wanted === 'leader') return (await cluster.leader({ timeoutMs: 5_000 })).id;
   if (wanted !== 'follower') return serverId(wanted);
@@ -80,7 +80,7 @@ async function findServer(cluster: ProcessCluster, wanted: string): Promise<numb
   throw new CommandError('NO_FOLLOWER', 'no server is currently a follower', 'See `cluster status`.');
 }
 
-/** One after the other, for each to be seen; all of them serve when it is done. */
+/** Restarts the servers one at a time, to show each catch-up. Resolves when all are serving. */
 async function restartAll(context: Context, cluster: ProcessCluster): Promise<void> {
   const { output, signal } = context;
   const down = (await cluster.status()).filter(({ process }) => process !== 'running').map(({ id }) => id);
@@ -109,7 +109,7 @@ function jsonZxid(zxid: bigint): JsonObject {
   return { zxid: hexZxid(zxid), epoch: epochOf(zxid), counter: counterOf(zxid) };
 }
 
-/** What one moment of a change of leader was, in words. */
+/** Describes one failover event for the timeline. */
 export function describeEvent(event: FailoverEvent, style: Style): string {
   switch (event.kind) {
     case 'killed':

@@ -5,13 +5,13 @@ export interface OptionSpec {
   /** Such as `--size <n>`. */
   readonly flags: string;
   readonly summary: string;
-  /** Turns the text into the value that `run` gets. @throws UsageError */
+  /** Converts the argument to the value that `run` receives. @throws UsageError */
   readonly parse?: (text: string) => unknown;
 }
 
 /**
- * One command. The table of these is the only place that knows the commands: the shell, one-shot use, help and completion are all
- * made from it.
+ * Defines one command. The shell, one-shot use, help and completion are all generated from the
+ * table of these definitions.
  */
 export interface CommandSpec {
   /** One word, or two: `cluster kill-leader`. */
@@ -20,20 +20,23 @@ export interface CommandSpec {
   readonly args?: string;
   /** One line. */
   readonly summary: string;
-  /** What happens in the cluster when it is called: a paragraph for whoever learns. */
+  /** A paragraph for the help that explains what the command does in the cluster. */
   readonly teaches?: string;
-  /** Whole lines, as they are typed in the shell. */
+  /** Complete command lines, as typed in the shell. */
   readonly examples?: readonly string[];
   readonly options?: readonly OptionSpec[];
-  /** Where it exists. Default: everywhere. */
+  /** Restricts the command to the shell. Default: available everywhere. */
   readonly only?: 'shell';
-  /** What its first argument names: completion asks the cluster for it. */
+  /** The type of the first argument, for tab completion. */
   readonly completes?: 'path' | 'server' | 'command';
-  /** Whether it changes something in the cluster: an error then tells whether that happened. Default: false. */
+  /**
+   * Whether it writes to the cluster. Errors then say whether the write took effect. Default:
+   * false.
+   */
   readonly isWrite?: boolean;
-  /** Whether what looks like an option and is none of its own is an argument: it has a grammar of its own. Default: false. */
+  /** Treat unknown options as arguments, for a command with its own grammar. Default: false. */
   readonly takesAnyWord?: boolean;
-  /** Resolves when it is done: with nothing for exit code 0, or with the exit code. */
+  /** Resolves with the exit code, or with nothing for 0. */
   readonly run: (
     context: Context,
     args: readonly string[],

@@ -13,7 +13,7 @@ import type { Interruptions } from './interruptions.js';
 export interface Settings {
   /** Addresses of servers; undefined: those of the local cluster. */
   readonly endpoints?: readonly string[] | undefined;
-  /** The folder of the local cluster; undefined: the nearest. */
+  /** Directory of the local cluster; undefined: the nearest `.zkl`. */
   readonly folder?: string | undefined;
   /** Talk to this server only. */
   readonly server?: number | undefined;
@@ -22,25 +22,25 @@ export interface Settings {
   readonly access?: Access | undefined;
 }
 
-/** What the shell lends to the commands that speak of the shell. */
+/** The shell's state, for commands that inspect or control the shell. */
 export interface ShellControl {
-  /** Lines of earlier shells and this one, oldest first. */
+  /** The command history, including that of earlier shells, oldest first. */
   readonly lines: readonly string[];
-  /** Both ends are a terminal. */
+  /** Whether both input and output are a terminal. */
   readonly isInteractive: boolean;
   exit(): void;
-  /** What goes on behind the prompt. */
+  /** The background jobs. */
   readonly jobs: Jobs;
-  /** The server that the shell talks to, for its prompt; undefined: whichever serves best. */
+  /** The server that the shell is pinned to, shown in the prompt; undefined: the client chooses. */
   pinned: number | undefined;
 }
 
-/** The connection to a cluster: made when it is first needed, kept for as long as the program runs. */
+/** The connection to a cluster. It is opened on first use, and kept until the process exits. */
 export class Connection implements AsyncDisposable {
   readonly settings: Settings;
-  /** The connection that has the session. */
+  /** For a connection from `toServer`: the parent connection, which owns the session. */
   readonly #owner: Connection | undefined;
-  /** For lines that name a server of their own. */
+  /** Connections for shell commands that pass `--server`. */
   readonly #toServers = new Map<number, Connection>();
   #client: Client | undefined;
   #session: Session | undefined;
@@ -51,7 +51,10 @@ export class Connection implements AsyncDisposable {
     this.#owner = owner;
   }
 
-  /** The same, but that reads and writes go to one server only. It lasts as long as this one, for a watch may go on with it. */
+  /**
+   * Returns a connection that sends requests to one server only. It stays open as long as this
+   * connection, because a background watch may still be using it.
+   */
   toServer(server: number): Connection {
     const existing = this.#toServers.get(server);
     if (existing) return existing;
@@ -60,13 +63,15 @@ export class Connection implements AsyncDisposable {
     return made;
   }
 
-  /** @throws UsageError when nothing tells where the servers are. */
+  /** @throws UsageError if there are no endpoints and no local cluster. */
   async client(): Promise<Client> {
     this.#client ??= await this.another();
     return this.#client;
   }
 
-  /** A client of its own, with its own connection; whoever asked for it closes it. @throws UsageError as `client` does. */
+  /**
+   * Creates a separate client, which the caller must close. @throws UsageError as `client` does.
+   */
   async another(options: Pick<NodeClientOptions, 'messageBytesMax'> = {}): Promise<Client> {
     const { server, timeoutMs } = this.settings;
     const target = await this.#target();
@@ -74,15 +79,16 @@ export class Connection implements AsyncDisposable {
     return createClient({ ...target, ...options, server, timeoutMs });
   }
 
-  /** The session that is open, or was; undefined when none ever was. */
+  /** The current or most recent session; undefined if none was ever opened. */
   get lastSession(): Session | undefined {
     return this.#owner ? this.#owner.lastSession : this.#session;
   }
 
   /**
-   * The session of this program: opened when it is first needed, and again when it is over.
+   * Returns the process's session. Opens one on first use, and again after it has closed or
+   * expired.
    *
-   * @param timeoutMs - Asked for when one is opened. Default: the client's.
+   * @param timeoutMs - The session timeout to request for a new session. Default: the client's.
    */
   async session(timeoutMs?: number): Promise<Session> {
     if (this.#owner) return this.#owner.session(timeoutMs);
@@ -93,7 +99,7 @@ export class Connection implements AsyncDisposable {
     return this.#session;
   }
 
-  /** Ends the session, and with it what it owns. @returns Whether one was open. */
+  /** Closes the session, which removes its ephemeral znodes. @returns Whether one was open. */
   async closeSession(): Promise<boolean> {
     if (this.#owner) return this.#owner.closeSession();
     const session = this.#session;
@@ -108,13 +114,16 @@ export class Connection implements AsyncDisposable {
     return openProcessCluster(await this.folder());
   }
 
-  /** The folder of the local cluster: the one that was named, else the nearest above the working directory, else `.zkl` in it. */
+  /**
+   * The directory of the local cluster: `--data-dir` if given, otherwise the nearest `.zkl` in the
+   * working directory or its parents, otherwise `./.zkl`.
+   */
   async folder(): Promise<string> {
     this.#folder ??= this.settings.folder ?? (await findClusterFolder(process.cwd()));
     return this.#folder ?? CLUSTER_FOLDER;
   }
 
-  /** The next call connects anew: the cluster's addresses may have changed. */
+  /** Closes the connection, so that the next request looks up the cluster's addresses again. */
   async reset(): Promise<void> {
     if (!this.#owner) await this.closeSession();
     await Promise.all([...this.#toServers.values()].map((connection) => connection.reset()));
@@ -128,7 +137,7 @@ export class Connection implements AsyncDisposable {
     await this.reset();
   }
 
-  /** Where the servers are, and how they are reached. */
+  /** The client options for reaching the cluster: endpoints, TLS and credentials. */
   async #target(): Promise<NodeClientOptions> {
     const { endpoints, access } = this.settings;
     if (endpoints) return { endpoints, ...clientAccess(access) };
@@ -143,7 +152,7 @@ export class Connection implements AsyncDisposable {
     }
     await using cluster = await openProcessCluster(folder);
     cluster.requireOwn();
-    // A client would look for them until its deadline.
+    // Fail fast. A client would keep trying to connect until its timeout.
     if (await cluster.isDown()) {
       const what = `no server of the cluster in ${cluster.folder} is running`;
       throw new CommandError(
@@ -156,10 +165,15 @@ export class Connection implements AsyncDisposable {
   }
 }
 
-/** How long the members are asked for before a server that may not exist is waited for. */
+/** Timeout for fetching the member list to validate `--server`. */
 const MEMBERS_TIMEOUT_MS = 2_000;
 
-/** A client waits for its server, which may be down. For one that is no member it would wait in vain. @throws UsageError */
+/**
+ * Checks that `server` is a member. A pinned client waits for its server, which is right if the
+ * server is down but pointless if it does not exist.
+ *
+ * @throws UsageError
+ */
 async function requireMember(target: NodeClientOptions, server: number, timeoutMs: number): Promise<void> {
   await using client = createClient({ ...target, timeoutMs: Math.min(timeoutMs, MEMBERS_TIMEOUT_MS) });
   const known = await client.cluster.members().catch(() => undefined);
@@ -168,25 +182,25 @@ async function requireMember(target: NodeClientOptions, server: number, timeoutM
   throw new UsageError(`there is no server ${server} in this cluster`, `Its servers are ${ids}.`);
 }
 
-/** Whether a session has ended, for good. */
+/** Whether a session has expired or been closed. Both states are final. */
 export function isOver({ state }: Session): boolean {
   return state === 'expired' || state === 'closed';
 }
 
-/** What a command works with. */
+/** The environment in which a command runs. */
 export interface Context {
   readonly connection: Connection;
   readonly output: Output;
   /** Aborted by Ctrl-C. */
   readonly signal: AbortSignal;
-  /** The deadline of each call, where the line names one of its own. */
+  /** The request timeout, if this command line has its own `--timeout`. */
   readonly timeoutMs?: number | undefined;
-  /** What asks the program to end; undefined in a shell, which hears of Ctrl-C by itself. */
+  /** The process's termination signals; undefined in the shell, which handles Ctrl-C itself. */
   readonly interruptions?: Interruptions | undefined;
   readonly shell?: ShellControl | undefined;
 }
 
-/** What every call of a command is told. */
+/** The options that a command passes to every client call. */
 export function callOptions({ signal, timeoutMs }: Context): CallOptions {
   return { signal, timeoutMs };
 }
@@ -203,7 +217,7 @@ export async function timed<T>(call: () => Promise<T>): Promise<Timed<T>> {
   return { result, elapsedMs: performance.now() - start };
 }
 
-/** Writes an answer with its facts: a headline, further lines, and the line of facts below. */
+/** Prints a command's result: `lines`, followed by a line with the zxid, leader and latency. */
 export async function answer(
   context: Context,
   facts: Facts,
@@ -215,10 +229,13 @@ export async function answer(
   output.answer({ ...object, ...jsonFacts(all) }, () => [...lines(), formatFacts(all, output.style)].join('\n'));
 }
 
-/** How long an answer that is there already waits for what goes with it. */
+/** How long printing a finished result may be delayed to look up the leader. */
 const LEADER_TIMEOUT_MS = 1_000;
 
-/** Not every result tells who leads and who answered: the leader is asked for then, and a client that is pinned knows who answers. */
+/**
+ * Fills in the leader and the responding server if the result lacks them. The leader is requested
+ * from the cluster, and the responding server is known if the client is pinned.
+ */
 async function complete({ connection, shell, signal }: Context, facts: Facts): Promise<Facts> {
   const server = facts.server ?? (shell ? shell.pinned : connection.settings.server);
   if (facts.leader !== undefined) return { ...facts, server };

@@ -1,7 +1,7 @@
 import type { CreateOptions } from '@zkl/client-sdk';
 import { UsageError } from '../output/explain-error.js';
 
-/** What the options of a creation are called where they are typed. `ttl` is in milliseconds. */
+/** The parsed flags of `create`. `ttl` is in milliseconds. */
 export interface CreateFlags {
   readonly ephemeral?: unknown;
   readonly sequential?: unknown;
@@ -9,7 +9,7 @@ export interface CreateFlags {
   readonly ttl?: unknown;
 }
 
-/** What kind of znode the options ask for, as the client is told it. @throws UsageError when they do not go together. */
+/** Converts the flags to the client's create options. @throws UsageError if they conflict. */
 export function createMode(flags: CreateFlags): Pick<CreateOptions, 'mode' | 'sequential' | 'ttlMs'> {
   const kinds = [flags.ephemeral && '--ephemeral', flags.container && '--container', flags.ttl && '--ttl'].filter(
     Boolean,

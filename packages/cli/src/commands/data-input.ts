@@ -3,19 +3,20 @@ import { UsageError } from '../output/explain-error.js';
 import type { OptionSpec } from './command.js';
 import type { Context } from './context.js';
 
-/** What commands take that store data. */
+/** The `--from-file` option of commands that store data. */
 export const fromFile: OptionSpec = {
   flags: '--from-file <file>',
   summary: 'read the data from a file, byte for byte; - is standard input',
 };
 
-/** More than any cluster takes as one value: what is longer is not read to its end. */
+/** Larger than any cluster's value limit. Reading stops here, to limit memory use. */
 const DATA_BYTES_MAX = 64 * 1024 * 1024;
 
 /**
- * The data that a command is to store: the word on its line, or what stands in a file, as it is. undefined when there is neither.
+ * Returns the data for a write: the argument, or the unmodified content of `--from-file`. Returns
+ * undefined if neither was given.
  *
- * @throws UsageError when there are both, or too much.
+ * @throws UsageError if both were given, or the file is too large.
  */
 export async function readData(
   context: Context,

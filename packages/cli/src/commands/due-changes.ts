@@ -1,7 +1,9 @@
 import type { Watch, WatchStep } from '@zkl/client-sdk';
 import { type DueRun, DueRuns } from './due-run.js';
 
-/** Gathers what a watch tells, also while nobody waits for it. */
+/**
+ * Consumes a watch in the background, also while the user's command runs, and batches its changes.
+ */
 export class DueChanges {
   readonly #due: DueRuns;
   readonly #signal: AbortSignal;
@@ -11,7 +13,7 @@ export class DueChanges {
   #ended: { readonly error?: unknown } | undefined;
   #onDue: (() => void) | undefined;
 
-  /** @param signal - The one that ends the watch. */
+  /** @param signal - The signal that stops the watch. */
   constructor(watch: Watch, path: string, signal: AbortSignal) {
     this.#due = new DueRuns(path);
     this.#signal = signal;
@@ -19,15 +21,17 @@ export class DueChanges {
     void this.#gather();
   }
 
-  /** Called when another run is due, at once if one is. */
+  /**
+   * Sets a listener for when another run becomes due. It is called immediately if one already is.
+   */
   set onDue(listener: (() => void) | undefined) {
     this.#onDue = listener;
     if (this.#due.isDue) listener?.();
   }
 
   /**
-   * The next run, as soon as one is due; undefined when the watch was stopped. What else ends the
-   * watch is thrown.
+   * Waits until a run is due and returns it. Returns undefined if the watch was stopped, and throws
+   * if the watch failed.
    */
   async next(): Promise<DueRun | undefined> {
     for (;;) {
@@ -43,7 +47,7 @@ export class DueChanges {
     }
   }
 
-  /** Ends the watch. */
+  /** Stops the watch. */
   end(): void {
     this.#hasLeft = true;
     void this.#steps.return?.();
@@ -56,7 +60,7 @@ export class DueChanges {
         this.#due.add(step);
         this.#tell();
         if (this.#due.isDue) this.#onDue?.();
-        // What comes now waits with the watch, which has bounds of its own.
+        // Backpressure: further events stay in the watch's own buffer, which has its own limit.
         while (this.#due.isFull && !this.#hasLeft) await this.#told();
       }
       this.#ended = {};

@@ -1,29 +1,26 @@
 import type { ResetEvent, Stat, WatchEvent, WatchStep } from '@zkl/client-sdk';
 
-/** Paths that wait for the next run, at most: with more, changes wait where they are. */
+/** Maximum number of paths batched for the next run. At this limit, reading the watch pauses. */
 const PATHS_MAX = 100_000;
 
-/** What a command is told when it is run for changes. */
+/** The input for one run of the command in `zkl watch <path> -- <command>`. */
 export interface DueRun {
   /**
-   * The last thing that happened: it is the first run, a type of change, or the state came in place
-   * of changes.
+   * The most recent event: `start` for the first run, `reset` if the watch sent the full state
+   * instead of changes, or else the type of the last change.
    */
   readonly reason: 'start' | 'reset' | 'created' | 'set' | 'deleted';
-  /** Up to where in the order of all writes this tells. */
+  /** The zxid up to which this run covers the changes. */
   readonly zxid: bigint;
   /** Changes since the last run. */
   readonly changes: number;
-  /** What was changed since then, or is there now where that is not known; each path once. */
+  /** The paths changed since the last run, without duplicates. After a reset: all current paths. */
   readonly paths: readonly string[];
-  /** Of the watched znode, where that is watched alone; undefined when there is none. */
+  /** The state of the watched znode, used for the scope `node`; undefined if it does not exist. */
   readonly node: { readonly stat: Stat | undefined; readonly data: Uint8Array | null } | undefined;
 }
 
-/**
- * Gathers what changes until the command can be run again: however much that is, it leads to one
- * run.
- */
+/** Coalesces any number of changes into a single pending run of the user's command. */
 export class DueRuns {
   readonly #path: string;
   readonly #paths = new Set<string>();
@@ -31,7 +28,7 @@ export class DueRuns {
   #changes = 0;
   #node: DueRun['node'];
 
-  /** @param path - What is watched. */
+  /** @param path - The watched path. */
   constructor(path: string) {
     this.#path = path;
   }
@@ -60,7 +57,7 @@ export class DueRuns {
     }
   }
 
-  /** What the next run is told; undefined when none is due. */
+  /** Returns and clears the pending run; undefined if there is none. */
   take(): DueRun | undefined {
     if (this.#due === undefined) return undefined;
     const run = { ...this.#due, changes: this.#changes, paths: [...this.#paths], node: this.#node };

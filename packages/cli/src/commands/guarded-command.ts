@@ -1,9 +1,9 @@
 import { spawn, spawnSync, type ChildProcess, type SpawnOptions } from 'node:child_process';
 
 /**
- * Ends a process with all that it has started, and then its group if it has one of its own ($2).
- * Each is stopped first, so that it starts nothing meanwhile. Linux tells the children of a process
- * in a file, other systems by a program.
+ * A shell script that kills process $1 with all its descendants, and then its process group if $2
+ * is `group`. Each process is stopped first, so that it cannot fork in the meantime. Children are
+ * listed through /proc on Linux, and with pgrep elsewhere.
  */
 const END = `end() {
   kill -s STOP "$1"
@@ -13,21 +13,21 @@ const END = `end() {
 end "$1"
 [ "$2" = group ] && kill -s KILL -- "-$1"`;
 
-/** Waits for a line, and ends the command if the one who was to write it has ended before. */
+/** Waits for a line on stdin. If the pipe closes first, `zkl` has died, so it kills the command. */
 const GUARD = `read -r _ && exit
 ${END}`;
 
 /**
- * A command that ends with this program, however that ends: also by SIGKILL, which no program hears
- * of. For that a small process waits beside it, in a session of its own, at the other end of a
- * pipe.
+ * A child process that never outlives `zkl`, even if `zkl` is killed with SIGKILL, which it cannot
+ * handle. A small guard process in its own process session reads from a pipe that `zkl` holds open,
+ * and kills the child if that pipe closes.
  */
 export class GuardedCommand {
   readonly child: ChildProcess;
   readonly #hasGroup: boolean;
   readonly #guard: ChildProcess | undefined;
 
-  /** @param options - `detached`: the command has a process group of its own. */
+  /** @param options - With `detached`, the command gets its own process group. */
   constructor(name: string, args: readonly string[], options: SpawnOptions) {
     this.child = spawn(name, args, options);
     this.#hasGroup = options.detached === true;
@@ -37,7 +37,7 @@ export class GuardedCommand {
       stdio: ['pipe', 'ignore', 'ignore'],
       detached: true,
     });
-    // Where there is no shell, nobody outlives this program.
+    // Without /bin/sh there is no guard, and only the `exit` handler kills the command.
     this.#guard.on('error', () => undefined);
     this.#guard.stdin?.on('error', () => undefined);
     this.#guard.unref();
@@ -51,15 +51,15 @@ export class GuardedCommand {
     try {
       process.kill(this.#hasGroup ? -pid : pid, name);
     } catch {
-      // It has just ended.
+      // The process has just exited.
     }
   }
 
-  /** Ends it at once, with all that it has started. */
+  /** Kills the command and all its descendants immediately. */
   readonly end = (): void => {
     const { pid } = this.child;
     if (pid === undefined || this.#hasEnded) return;
-    // From now on it does nothing more, however long the rest takes.
+    // Stop it first, so that it does no further work while its descendants are being killed.
     this.kill('SIGSTOP');
     if (process.platform !== 'win32') spawnSync('/bin/sh', ['-c', END, 'sh', ...this.#words(pid)], { stdio: 'ignore' });
     this.kill('SIGKILL');

@@ -4,16 +4,16 @@ import type { Context } from './context.js';
 import type { GuardedCommand } from './guarded-command.js';
 import { runUserCommand } from './user-command.js';
 
-/** The variable in which a command finds its fencing token, as a decimal number. */
+/** The environment variable that passes the fencing token to a command, as a decimal number. */
 export const FENCING_TOKEN_VARIABLE = 'ZKL_FENCING_TOKEN';
 
 /**
- * Runs a command while something is held. When that is lost the command is killed at once, with all
- * that it has started: it must not meet the next holder. What asks this program to end (Ctrl-C,
- * `kill`, a closed terminal) goes to the command, which ends when it likes; until then it is held.
- * The command does not outlive this program, however that ends.
+ * Runs a command while holding a lock or leadership. If that is lost, the command and its
+ * descendants are killed immediately, so that they never run alongside the next holder. Termination
+ * signals (Ctrl-C, `kill`, a closed terminal) are forwarded to the command, and the lock is held
+ * until the command exits. The command never outlives this process.
  *
- * @returns The command's exit code, 128 and the signal's number when a signal ended it.
+ * @returns The command's exit code, or 128 plus the signal number if a signal terminated it.
  * @throws CommandError `HOLD_LOST`, `COMMAND_NOT_STARTED`.
  */
 export async function runHeld(

@@ -3,7 +3,7 @@ import type { Style } from '../output/style.js';
 import { wrap } from '../output/wrap.js';
 import type { CommandSpec } from './command.js';
 
-/** Makes `help` for a table; it stands in that table itself. */
+/** Creates the `help` command. `table` is a function because the table contains `help` itself. */
 export function helpCommand(table: () => readonly CommandSpec[]): CommandSpec {
   return {
     name: 'help',
@@ -34,7 +34,7 @@ export function usageOf({ name, args }: CommandSpec): string {
 /** Text is easiest to read when its lines are not longer than this. */
 const WIDTH_MAX = 78;
 
-/** All that is known of one command, for people, on a terminal that is so wide. */
+/** Formats the full help of one command for a terminal of the given width. */
 export function explain(spec: CommandSpec, style: Style, columns = WIDTH_MAX): string {
   const width = Math.min(columns, WIDTH_MAX);
   const paragraphs = [`${style.strong(usageOf(spec))}\n${wrap(spec.summary, width, '  ')}`];
@@ -58,7 +58,10 @@ function list(commands: readonly CommandSpec[], style: Style, columns = Infinity
   return [inTwoColumns(lines, style, columns), style.quiet(wrap(hint, columns))].join('\n');
 }
 
-/** Words at least, beside which their meaning still stands: on a terminal that is narrower it stands below. */
+/**
+ * Minimum width of the description column. On a narrower terminal, descriptions go on their own
+ * line.
+ */
 const MEANING_WIDTH_MIN = 30;
 
 function inTwoColumns(

@@ -11,7 +11,7 @@ import { readOptions, toReadOptions } from './register-commands.js';
 
 type Options = Readonly<Record<string, unknown>>;
 
-/** `history`: what a znode held before; or the lines that were typed last. */
+/** `history`: earlier values of a znode, or recent shell commands. */
 export const historyCommand: CommandSpec = {
   name: 'history',
   args: '[path]',

@@ -1,12 +1,12 @@
 import { EXIT_INTERRUPTED } from '../output/explain-error.js';
 
-/** What asks a program to end: Ctrl-C, `kill`, a terminal that is closed, Ctrl-\. */
+/** The termination signals: Ctrl-C, `kill`, a closed terminal, and Ctrl-\. */
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const satisfies readonly NodeJS.Signals[];
 
 /**
- * The signals that ask this program to end. The first one asks the command under way to end in
- * order, and its answer then tells what became of a write; a second one ends the program. While a
- * command of the user's runs, that one gets them.
+ * Handles termination signals. The first one aborts the current command gracefully, so that it can
+ * still report whether its write was applied. A second one exits the process. While a user's
+ * command is running, signals are forwarded to that command.
  */
 export class Interruptions implements Disposable {
   readonly #abort = new AbortController();
@@ -16,12 +16,12 @@ export class Interruptions implements Disposable {
     for (const name of SIGNALS) process.on(name, this.#onSignal);
   }
 
-  /** Aborted by the first of them. */
+  /** Aborted by the first termination signal. */
   get signal(): AbortSignal {
     return this.#abort.signal;
   }
 
-  /** Hands each signal on. A second Ctrl-C still ends the program. Returns how to stop that. */
+  /** Forwards signals until the returned function is called. A second Ctrl-C still exits. */
   relayTo(relay: (name: NodeJS.Signals) => void): () => void {
     this.#relay = relay;
     return () => {
@@ -35,7 +35,8 @@ export class Interruptions implements Disposable {
 
   readonly #onSignal = (name: NodeJS.Signals): void => {
     const isFirst = !this.#abort.signal.aborted;
-    // A closed terminal is told by the system and by its shell: that is one wish.
+    // Closing a terminal sends SIGHUP twice (kernel and shell), so it never counts as a second
+    // signal.
     if (!isFirst && name !== 'SIGHUP' && (this.#relay === undefined || name === 'SIGINT'))
       process.exit(EXIT_INTERRUPTED);
     this.#relay?.(name);

@@ -5,7 +5,7 @@ import { integerIn } from './option-parsers.js';
 
 const jobId = integerIn('a job', 1, Number.MAX_SAFE_INTEGER);
 
-/** The commands about what goes on behind the prompt. */
+/** The commands that manage the shell's background jobs. */
 export const jobCommands: readonly CommandSpec[] = [
   {
     name: 'jobs',

@@ -12,7 +12,7 @@ import type { CommandSpec } from './command.js';
 import { callOptions, type Context } from './context.js';
 import { integerIn } from './option-parsers.js';
 
-/** The commands about what all servers of the cluster go by. */
+/** The commands for cluster-wide settings: the feature level and the limits. */
 export const levelCommands: readonly CommandSpec[] = [
   {
     name: 'level',
@@ -86,7 +86,7 @@ async function level(
   context.output.answer(object, () => describeLevel(found).join('\n'));
 }
 
-/** Only the leader knows when the cluster rises; another server may have answered. */
+/** Only the leader knows when the level will be raised, so ask it if a follower responded. */
 async function asLeaderTells(context: Context, told: ClusterLevel): Promise<ClusterLevel> {
   const { level: now, levelMax, plan, risesInMs, leaderId } = told;
   if (now >= levelMax || plan !== 'wait' || risesInMs !== undefined || leaderId === undefined) return told;
@@ -94,13 +94,14 @@ async function asLeaderTells(context: Context, told: ClusterLevel): Promise<Clus
     const { cluster } = await context.connection.toServer(leaderId).client();
     return await cluster.level(callOptions(context));
   } catch {
-    // What is known without it is an answer, too.
+    // The follower's response is still useful without the time.
     return told;
   }
 }
 
 /**
- * Release 0.1 does not know these calls, and a client takes that for an answer that is not zkl's.
+ * Release 0.1 lacks these RPCs, and the client reports its response as a PROTOCOL error. Replaces
+ * that with an error that tells the user to upgrade.
  */
 async function orTooOld<T>(cluster: Client['cluster'], call: CallOptions, ask: () => Promise<T>): Promise<T> {
   try {
@@ -120,7 +121,7 @@ async function orTooOld<T>(cluster: Client['cluster'], call: CallOptions, ask: (
   }
 }
 
-/** The level in words: what it is, what comes next, and who keeps it back. */
+/** Describes the feature level, when it will be raised, and which servers prevent that. */
 export function describeLevel({ level: now, levelMax, plan, members, risesInMs }: ClusterLevel): readonly string[] {
   const highest = members.some((member) => member.levelMax > now)
     ? 'that this cluster needs'

@@ -28,7 +28,7 @@ export const listCommand: CommandSpec = {
 
 type Options = Readonly<Record<string, unknown>>;
 
-/** Page after page, each written as it comes: a million children do not wait in memory. */
+/** Prints each page as it arrives, so that a million children need not fit in memory. */
 async function listChildren(context: Context, path: string, options: Options): Promise<void> {
   const client = await context.connection.client();
   const read = toReadOptions(options);
@@ -52,7 +52,7 @@ async function listChildren(context: Context, path: string, options: Options): P
   }
 }
 
-/** Memory goes with the depth, not with the number: of each ancestor one page waits. */
+/** Walks depth-first. It holds one page per ancestor, so memory use depends only on the depth. */
 async function listSubtree(context: Context, path: string, options: Options): Promise<void> {
   const client = await context.connection.client();
   const read = toReadOptions(options);
@@ -67,7 +67,9 @@ async function listSubtree(context: Context, path: string, options: Options): Pr
   return summarize(context, facts, object, countOf(listed, 'znode', 'znodes'));
 }
 
-/** Behind the last name. A pipe gets the names and nothing else: it counts lines, and takes each for a name. */
+/**
+ * Prints the count after the names, except into a pipe, where scripts treat every line as a name.
+ */
 async function summarize(context: Context, facts: Facts, object: JsonObject, count: string): Promise<void> {
   const { output } = context;
   if (output.json || output.isTerminal) await answer(context, facts, object, () => [output.style.quiet(count)]);
@@ -82,7 +84,7 @@ async function* descendants(client: Client, path: string, options: Walk): AsyncG
     try {
       yield* descendants(client, child.path, options);
     } catch (error) {
-      // Deleted since its parent's page was read: then nothing is below it.
+      // The child was deleted after its parent was listed, so it has no descendants.
       if (!isZklError(error, 'NO_NODE')) throw error;
     }
   }

@@ -13,7 +13,7 @@ import { aborted, sessionTimeoutOption, useSession } from './own-session.js';
 
 type Options = Readonly<Record<string, unknown>>;
 
-/** `lock`: hold a lock while a command runs, or until it is given back. */
+/** `lock`: holds a lock while a command runs, or until the user releases it. */
 export const lockCommand: CommandSpec = {
   name: 'lock',
   args: '<path> [command...]',
@@ -61,7 +61,7 @@ async function acquire(context: Context, path: string, options: Options): Promis
   const lock = new ReadWriteLock(await useSession(context, options), path);
   const call = { signal: context.signal, timeoutMs: options.wait as number | undefined };
   try {
-    // A writer also waits for, and is waited for by, those that take the path as a plain lock.
+    // The write lock and a plain `Lock` on the same path also exclude each other.
     return await (options.shared === true ? lock.acquireRead(call) : lock.acquireWrite(call));
   } catch (error) {
     if (!(error instanceof DOMException) || error.name !== 'TimeoutError') throw error;
@@ -73,7 +73,7 @@ async function acquire(context: Context, path: string, options: Options): Promis
   }
 }
 
-/** In a shell it is held behind the prompt. */
+/** Holds the lock as a background job in the shell, and until Ctrl-C otherwise. */
 async function hold(context: Context, path: string, holding: Holding): Promise<number> {
   const { output, shell, signal } = context;
   if (shell) {
@@ -94,7 +94,7 @@ async function untilLost(path: string, holding: Holding, stopped: AbortSignal): 
   if (isLost && !stopped.aborted) throw new CommandError('HOLD_LOST', `the lock ${path} was lost`, 'Acquire it again.');
 }
 
-/** Tells that something is held, and with which token. */
+/** Reports that the lock or leadership was acquired, with its fencing token. */
 export function showHolding(
   output: Output,
   command: 'lock' | 'elect',

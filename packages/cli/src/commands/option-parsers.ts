@@ -1,6 +1,6 @@
 import { UsageError } from '../output/explain-error.js';
 
-/** A whole number in `min .. max`. @throws UsageError */
+/** Returns a parser for an integer in `min .. max`. The parser throws UsageError. */
 export function integerIn(name: string, min: number, max: number): (text: string) => number {
   return (text) => {
     const value = Number(text);
@@ -36,7 +36,10 @@ export function zxid(text: string): bigint {
 
 const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
-/** A length of time in milliseconds, as people write it: `500ms`, `1.5s`, `10m`, `2h`, `7d`; at most `maxMs`. @throws UsageError */
+/**
+ * Returns a parser that converts a duration (`500ms`, `1.5s`, `10m`, `2h`, `7d`) to milliseconds,
+ * up to `maxMs`. The parser throws UsageError.
+ */
 export function duration(name: string, maxMs: number): (text: string) => number {
   return (text) => {
     const [, number, unit = ''] = /^(\d{1,15}(?:\.\d{1,3})?)(ms|s|m|h|d)$/.exec(text) ?? [];
@@ -47,12 +50,14 @@ export function duration(name: string, maxMs: number): (text: string) => number 
   };
 }
 
-/** How long a session may be asked to outlive silence: what the client takes. The server grants less. */
+/** Parses a session timeout, up to the client's maximum. The server may grant a shorter one. */
 export const sessionTimeout = duration('--session-timeout', 86_400_000);
 
 /**
- * `host:port,host:port`, also as the `zkl://` or `zkls://` of programs; or `zkl+srv://name`. The
- * client checks each. What stands behind a `?` is left out. @throws UsageError
+ * Parses `host:port,host:port`, a `zkl://` or `zkls://` connection string, or `zkl+srv://name`.
+ * Ignores the query part. The client validates the individual addresses.
+ *
+ * @throws UsageError
  */
 export function endpoints(text: string): string[] {
   const [servers = ''] = text.split('?');

@@ -5,7 +5,7 @@ import type { CommandSpec } from './command.js';
 import type { Context } from './context.js';
 import { sessionTimeoutOption, useSession } from './own-session.js';
 
-/** `session`: the shell's own. */
+/** `session`: shows, opens or closes the shell's session. */
 export const ownSessionCommand: CommandSpec = {
   name: 'session',
   args: '[action]',

@@ -5,19 +5,22 @@ import type { OptionSpec } from './command.js';
 import { type Context, isOver } from './context.js';
 import { sessionTimeout } from './option-parsers.js';
 
-/** What commands take that may open the session. */
+/** The `--session-timeout` option of commands that may open a session. */
 export const sessionTimeoutOption: OptionSpec = {
   flags: '--session-timeout <duration>',
   summary: 'session timeout, if a new session is opened (default: 10s)',
   parse: sessionTimeout,
 };
 
-/** The program's session, opened if none is; a shell's user is told so. */
+/**
+ * Returns the process's session, opening one if necessary. An interactive shell reports a new one.
+ */
 export async function useSession(context: Context, options: Readonly<Record<string, unknown>>): Promise<Session> {
   const { connection, output, shell, signal } = context;
   const before = connection.lastSession;
   const opening = connection.session(options.sessionTimeout as number | undefined);
-  // Without a majority it takes until the deadline. One that is opened after all is closed with the connection.
+  // Without a quorum, opening blocks until the timeout, so let Ctrl-C interrupt the wait. If the
+  // session opens later anyway, it is closed with the connection.
   const settled = new AbortController();
   const session = await Promise.race([opening, rejected(signal, settled.signal)]).finally(() => settled.abort());
   if (shell?.isInteractive && session !== before) {
@@ -29,9 +32,10 @@ export async function useSession(context: Context, options: Readonly<Record<stri
 }
 
 /**
- * In a shell the session goes on behind the prompt. Elsewhere what it owns would go when the command ends: so this waits until Ctrl-C.
+ * Outside the shell, waits until Ctrl-C, because exiting would close the session and remove its
+ * ephemeral znodes. In the shell it returns immediately, since the session stays open.
  *
- * @throws ZklError the reason why the session is over, if that comes first.
+ * @throws ZklError if the session expires first.
  */
 export async function keepUntilInterrupted(context: Context, session: Session, what: string): Promise<void> {
   const { output, shell, signal } = context;
@@ -42,7 +46,7 @@ export async function keepUntilInterrupted(context: Context, session: Session, w
   if (!signal.aborted) session.signal.throwIfAborted();
 }
 
-/** Rejects with the signal's reason once it is aborted; forgets it when nobody waits any more. */
+/** Rejects with the reason of `signal` when it is aborted. Aborting `done` removes the listener. */
 function rejected(signal: AbortSignal, done: AbortSignal): Promise<never> {
   return new Promise((_, reject) => {
     if (signal.aborted) reject(signal.reason as Error);

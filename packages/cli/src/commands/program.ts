@@ -6,9 +6,9 @@ import type { CommandSpec } from './command.js';
 import { explain } from './help-command.js';
 import * as parsers from './option-parsers.js';
 
-/** A line, or a command line, taken apart: what to run, and how. */
+/** A parsed command line. */
 export interface Invocation {
-  /** undefined: none was named. */
+  /** Undefined if no command was given. */
   readonly spec: CommandSpec | undefined;
   readonly args: readonly string[];
   readonly options: Readonly<Record<string, unknown>>;
@@ -17,7 +17,7 @@ export interface Invocation {
 }
 
 export interface GlobalOptions extends Access {
-  /** What a connection string in `--endpoints` names. */
+  /** The options from the query part of a connection string in `--endpoints`. */
   readonly query?: Access;
   readonly json?: boolean;
   readonly endpoints?: readonly string[];
@@ -26,7 +26,7 @@ export interface GlobalOptions extends Access {
   readonly timeout?: number;
 }
 
-/** What was asked for is printed, and there is nothing to run: help, or the version. */
+/** The text for `--help` or `--version`. There is no command to run. */
 export interface Printed {
   readonly printed: string;
 }
@@ -35,14 +35,16 @@ export interface ParseOptions {
   readonly where: 'shell' | 'oneShot';
   readonly version: string;
   readonly colors: boolean;
-  /** Whether words without a command are no error: they ask for a shell. Default: in one-shot use. */
+  /**
+   * Whether a missing command opens the shell instead of being an error. Default: in one-shot use.
+   */
   readonly shellByDefault?: boolean;
 }
 
 /**
- * Parses words by the command table.
+ * Parses a command line against the command table.
  *
- * @throws UsageError for an unknown command or option, and for arguments that are missing or too many.
+ * @throws UsageError for an unknown command or option, or the wrong number of arguments.
  */
 export function parseInvocation(
   table: readonly CommandSpec[],
@@ -53,7 +55,7 @@ export function parseInvocation(
   let chosen: Pick<Invocation, 'spec' | 'args' | 'options'> = { spec: undefined, args: [], options: {} };
   const program = createProgram(options).configureOutput({
     writeOut: (text) => (printed += text),
-    // An error is shown once, by the caller, in the form of all errors.
+    // The caller prints errors, in the same format as all other errors.
     writeErr: () => undefined,
   });
   const groups = new Map<string, Command>();
@@ -70,13 +72,14 @@ export function parseInvocation(
     if (error.code === 'commander.help') throw incomplete(table, words);
     throw new UsageError(error.message.replace(/^error: /, '').replace(/\n/g, ' '), hint);
   }
-  // Only one-shot use gets here with a word that is no command: without its default the program knows how to name the nearest.
+  // In one-shot use, the default action swallows an unknown command. Parse again without that
+  // action, so that commander reports the error and suggests a similar command.
   if (!chosen.spec && program.args.length > 0)
     return parseInvocation(table, program.args, { ...options, shellByDefault: false });
   return { ...chosen, globals: program.opts<GlobalOptions>() };
 }
 
-/** The first word of commands that have two, and nothing behind it. */
+/** The error for a command group, such as `cluster`, without a subcommand. */
 function incomplete(table: readonly CommandSpec[], words: readonly string[]): UsageError {
   const first = words.find((word) => table.some(({ name }) => name.startsWith(`${word} `))) ?? '';
   const next = table.flatMap(({ name }) => (name.startsWith(`${first} `) ? name.slice(first.length + 1) : []));
@@ -131,7 +134,7 @@ function groupOf(program: Command, groups: Map<string, Command>, name: string): 
   return group;
 }
 
-/** A variable that is set and empty names no servers, as one that is not set. An empty `--endpoints` is a mistake. */
+/** An empty ZKL_ENDPOINTS counts as unset, but an empty `--endpoints` is an error. */
 function endpointsOption(program: Command): Option {
   const summary =
     'servers, as host:port,host:port, zkls://... or zkl+srv://name (default: those of the nearest local cluster)';

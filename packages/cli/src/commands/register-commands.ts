@@ -5,7 +5,7 @@ import type { CommandSpec, OptionSpec } from './command.js';
 import { answer, callOptions, timed } from './context.js';
 import * as parsers from './option-parsers.js';
 
-/** What every read takes. */
+/** The options of every command that reads. */
 export const readOptions: readonly OptionSpec[] = [
   {
     flags: '--consistency <kind>',
@@ -23,7 +23,7 @@ export function toReadOptions(options: Readonly<Record<string, unknown>>): Requi
   };
 }
 
-/** The lab's commands: one replicated value that is written, guessed and read. */
+/** The commands for the register: a single replicated value to write, guess and read. */
 export const registerCommands: readonly CommandSpec[] = [
   {
     name: 'write',
@@ -103,7 +103,7 @@ export const registerCommands: readonly CommandSpec[] = [
   },
 ];
 
-/** Who answered and who leads, as far as the result tells. */
+/** Extracts the zxid, the responding server and the leader from a result. */
 export function attribution(result: {
   readonly zxid: bigint;
   readonly serverId?: number;

@@ -78,7 +78,7 @@ async function status(context: Context): Promise<void> {
   });
   const errors = reports.flatMap((report) => (report.kind === 'failed' ? report.error : []));
   const failures = errors.length === reports.length ? errors : [];
-  // A table would show servers as down that only do not tell this caller.
+  // If every server rejected this client, throw that error: a table would show them all as down.
   const refusal = failures.find(({ code }) =>
     ['NO_AUTH', 'CREDENTIALS_REFUSED', 'TLS_FAILED', 'BAD_ARGUMENTS'].includes(code),
   );
@@ -87,7 +87,7 @@ async function status(context: Context): Promise<void> {
   if (failures[0]) throw failures[0];
 }
 
-/** Writes the servers: a table for people, one object for each for programs. */
+/** Prints the servers as a table, or with `--json` as one object per server. */
 export function showRows(output: Context['output'], command: string, rows: readonly ServerRow[]): void {
   if (!output.json) return output.answer({}, () => formatCluster(rows, output.style, output.columns));
   for (const row of rows) output.answer({ command, ...jsonServer(row, rows) }, () => '');

@@ -5,25 +5,26 @@ import type { Output } from '../output/output.js';
 import { JOBS_MAX } from '../shell/jobs.js';
 import type { Context } from './context.js';
 
-/** What a watch of the command line is told. */
+/** The parameters of a watch started from the command line. */
 export interface WatchRequest {
   readonly path: string;
   readonly scope: NonNullable<WatchOptions['scope']>;
   readonly from: bigint | undefined;
   readonly data: boolean;
-  /** Ends after this many changes. */
+  /** Stop after this many changes. */
   readonly count: number | undefined;
 }
 
 /**
- * What goes on with a watch, until there was enough or the signal is aborted. It calls `onReady`
- * once the watch stands.
+ * Consumes a watch until its `count` is reached or the signal is aborted. It must call `onReady`
+ * once the watch is established.
  */
 export type WatchWork<T> = (client: Client, output: Output, signal: AbortSignal, onReady: () => void) => Promise<T>;
 
 /**
- * Works with a watch: in a shell behind the prompt, elsewhere in front. Resolves once that is over;
- * in a shell once the watch stands, so that no change by a later line is missed.
+ * Runs `work` in the foreground and resolves when it finishes. In the shell, runs it as a
+ * background job instead, and resolves once the watch is established, so that the watch cannot miss
+ * a change made by the next command.
  */
 export async function workWithWatch<T>(context: Context, title: string, work: WatchWork<T>): Promise<T | undefined> {
   const { connection, output, shell, signal } = context;
@@ -42,7 +43,7 @@ export async function workWithWatch<T>(context: Context, title: string, work: Wa
     try {
       await work(client, aside, stopped, onReady);
     } catch (error) {
-      // Until it stands, its failure is the answer to the line that began it.
+      // Until the watch is established, a failure belongs to the command that started the job.
       if (isStanding) throw error;
       failure = error;
     } finally {
@@ -61,7 +62,7 @@ export async function workWithWatch<T>(context: Context, title: string, work: Wa
 
 const ENDS_A_WATCH: ReadonlySet<string> = new Set(['TOO_MANY_WATCHES', 'CREDENTIALS_REFUSED', 'TLS_FAILED']);
 
-/** Waits for as long as it takes, and says for what. */
+/** Waits without a timeout until the watch is established, and tells the user about any delay. */
 export async function untilStanding(watch: Watch, path: string, output: Output): Promise<void> {
   for (let isTold = false; ; isTold = true) {
     try {
@@ -69,7 +70,7 @@ export async function untilStanding(watch: Watch, path: string, output: Output):
       if (isTold) output.note(output.style.quiet(`watching ${showName(path)}`));
       return;
     } catch (error) {
-      // Anything else has ended the watch.
+      // These errors have terminated the watch, so waiting longer would not help.
       if (!isZklError(error) || !error.retryable || ENDS_A_WATCH.has(error.code)) throw error;
       if (!isTold)
         output.note(output.style.warn(`The watch is not established yet: waiting for a server. ${error.message}`));

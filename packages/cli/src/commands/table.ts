@@ -20,7 +20,10 @@ import { transactionCommand } from './transaction/transaction-command.js';
 import { treeCommands } from './tree-commands.js';
 import { watchCommand } from './watch-commands.js';
 
-/** All commands, in the order in which `help` lists them. */
+/**
+ * All commands, in the order in which `help` lists them. The argument parser, the help, tab
+ * completion and the reference page are all generated from this table.
+ */
 export const commandTable: readonly CommandSpec[] = [
   ...registerCommands,
   listCommand,

@@ -69,7 +69,8 @@ export const treeCommands: readonly CommandSpec[] = [
     run: async (context, [path = ''], options) => {
       const client = await context.connection.client();
       const read = toReadOptions(options);
-      // One child's page brings the stat without the data, and who answered.
+      // Listing one child returns the stat and the responding server, without transferring the
+      // data.
       const call = () => client.listChildren(path, { ...read, pageSize: 1, ...callOptions(context) });
       const { result, elapsedMs } = await timed(call);
       const facts = { ...attribution(result), version: result.stat.version, consistency: read.consistency, elapsedMs };

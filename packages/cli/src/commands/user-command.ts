@@ -6,46 +6,46 @@ import { CommandError } from '../output/explain-error.js';
 import type { Interruptions } from './interruptions.js';
 import { GuardedCommand } from './guarded-command.js';
 
-/** A terminal sends these to all that run in its foreground. */
+/** A terminal sends these signals to its whole foreground process group. */
 const BY_TERMINAL: ReadonlySet<string> = new Set(['SIGINT', 'SIGQUIT']);
 
-/** How long what a command in a shell has written last is waited for, in milliseconds. */
+/** How long the shell waits for a command's remaining output after it exits, in milliseconds. */
 const LAST_OUTPUT_MS = 200;
 
-/** How a command of the user's is run. */
+/** Options of {@link runUserCommand}. */
 export interface UserCommandOptions {
   readonly output: Output;
-  /** Asks the command to end where no `interruptions` do. */
+  /** Sends SIGINT to the command when aborted. Used if `interruptions` is not given. */
   readonly signal: AbortSignal;
-  /** What asks this program to end goes to the command. */
+  /** The termination signals to forward to the command. */
   readonly interruptions?: Interruptions | undefined;
   readonly isInShell: boolean;
-  /** Added to this program's own variables; those that are undefined are taken away. */
+  /** Added to this process's environment. A variable set to undefined is removed. */
   readonly variables: Readonly<Record<string, string | undefined>>;
-  /** What stands on its input stream. Default: this program's own; nothing in a shell. */
+  /** The command's standard input. Default: inherited, or empty in the shell. */
   readonly input?: Uint8Array | string | undefined;
-  /** Is given the command once it is started. */
+  /** Called once the command has been spawned. */
   readonly onStart?: (command: GuardedCommand) => void;
 }
 
-/** How a command ended. */
+/** The exit status of a command. */
 export interface CommandEnd {
-  /** Its exit code; 128 and the signal's number when a signal ended it. */
+  /** The exit code, or 128 plus the signal number if a signal terminated it. */
   readonly code: number;
   readonly by: NodeJS.Signals | undefined;
 }
 
 /**
- * Runs a command of the user's to its end. Its words reach it as they are: no shell reads them.
- * What asks this program to end (Ctrl-C, `kill`, a closed terminal) goes to the command, which ends
- * when it likes. The command does not outlive this program, however that ends.
+ * Runs a user's command until it exits. The arguments are passed directly, without a shell.
+ * Termination signals (Ctrl-C, `kill`, a closed terminal) are forwarded, and the command decides
+ * when to exit. It never outlives this process.
  *
  * @throws CommandError `COMMAND_NOT_STARTED`
  */
 export async function runUserCommand(words: readonly string[], options: UserCommandOptions): Promise<CommandEnd> {
   const { interruptions, signal, isInShell } = options;
-  // With a group of its own whatever it starts can be reached with it. But a group in the
-  // background may not read from the terminal.
+  // A separate process group lets signals reach the command's descendants too. But a background
+  // group cannot read from the terminal, so a command that inherits the terminal stays in ours.
   const hasGroup = isInShell || !process.stdin.isTTY;
   const command = start(words, options, hasGroup);
   const relay = (name: NodeJS.Signals): void => {
@@ -61,7 +61,7 @@ export async function runUserCommand(words: readonly string[], options: UserComm
     options.onStart?.(command);
     if (signal.aborted) onInterrupt();
     const [code, by] = await ended;
-    // What it left behind may keep its output open.
+    // A descendant may keep the output pipe open, so limit the wait for `close`.
     if (command.child.stdout) await Promise.race([closed, delay(LAST_OUTPUT_MS)]);
     return { code: code ?? 128 + (by ? constants.signals[by] : 0), by: by ?? undefined };
   } catch (error) {
@@ -78,7 +78,8 @@ function start(
   hasGroup: boolean,
 ): GuardedCommand {
   const [name = '', ...args] = words;
-  // The shell reads its lines itself; and with --json its own answers are all that stands on the output stream.
+  // The zkl shell needs stdin for its own commands. With --json, stdout is reserved for JSON, so
+  // the command's output goes to stderr.
   const own = isInShell ? 'ignore' : 'inherit';
   const isAside = isInShell && input !== undefined && !output.json;
   try {
@@ -92,7 +93,7 @@ function start(
       detached: hasGroup,
     });
     const { stdin, stdout, stderr } = command.child;
-    // It need not read what it is given.
+    // Ignore EPIPE: the command does not have to read its input.
     stdin?.on('error', () => undefined);
     stdin?.end(input);
     for (const stream of [stdout, stderr]) stream?.on('data', (chunk: Uint8Array) => output.raw(chunk));

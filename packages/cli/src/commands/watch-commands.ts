@@ -73,8 +73,8 @@ export const watchCommand: CommandSpec = {
 };
 
 /**
- * Prints changes until there were enough, or until it is stopped: in a shell behind the prompt,
- * elsewhere by Ctrl-C.
+ * Prints changes until `count` is reached or the watch is stopped, by `stop` in the shell or by
+ * Ctrl-C otherwise.
  */
 export async function showChanges(context: Context, title: string, request: WatchRequest): Promise<void> {
   await workWithWatch(context, title, (client, output, signal, onReady) =>
@@ -91,7 +91,7 @@ async function follow(
 ): Promise<void> {
   const watch = client.watch(path, { scope: wanted, from, data, signal });
   try {
-    // What is consumed goes on while no server is there.
+    // Create the iterator first: a watch that has a consumer keeps retrying while no server is up.
     const events = watch[Symbol.asyncIterator]();
     await untilStanding(watch, path, output);
     onReady();
@@ -101,7 +101,7 @@ async function follow(
       if ((seen += 1) === count) return;
     }
   } catch (error) {
-    // To be stopped is how a watch ends.
+    // Being stopped is the normal way for a watch to finish.
     if (!signal.aborted) throw error;
   }
 }
@@ -110,7 +110,7 @@ function showEvent(output: Output, event: WatchEvent, withData: boolean): void {
   output.answer(jsonEvent(event, withData), () => formatEvent(event, withData, output.style));
 }
 
-/** A change in one line; a reset in one line for it and one for each znode. */
+/** Formats a change as one line, and a reset as a heading plus one line per znode. */
 function formatEvent(event: WatchEvent, withData: boolean, style: Style): string {
   const value = (data: Uint8Array | null | undefined): string => (withData ? `  ${style.value(showValue(data))}` : '');
   if (event.type === 'reset') {

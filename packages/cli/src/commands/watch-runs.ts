@@ -10,26 +10,25 @@ import type { GuardedCommand } from './guarded-command.js';
 import { untilStanding, type WatchRequest } from './standing-watch.js';
 import { type CommandEnd, runUserCommand } from './user-command.js';
 
-/** A longer value fits in no variable of Linux. */
+/** Size limit for ZKL_VALUE, because Linux limits the size of an environment variable. */
 const VARIABLE_BYTES_MAX = 100_000;
 
-/** How long a command that is to be run anew has to end by itself, in milliseconds. */
+/** With `--restart`: how long a command has to exit after SIGTERM, in milliseconds. */
 const STOP_MS = 10_000;
 
-/** What is run for changes, and how. */
+/** A watch, and the command to run on its changes. */
 export interface RunRequest extends WatchRequest {
   readonly words: readonly string[];
-  /** A run that goes on is ended when something changes. */
+  /** On a change, terminate a run that is still in progress. */
   readonly restart: boolean;
 }
 
 /**
- * Runs a command at first and whenever something has changed: never twice at a time, and once for
- * all that changes meanwhile.
+ * Runs a command once at the start and again after changes. Runs never overlap, and all changes
+ * during a run lead to a single further run.
  *
- * @returns The exit code: that of the last run when there were enough changes; 0 when it was
- * stopped.
- * @throws CommandError `COMMAND_NOT_STARTED`, and whatever ends a watch.
+ * @returns The exit code of the last run if `count` was reached, or 0 if the watch was stopped.
+ * @throws CommandError `COMMAND_NOT_STARTED`, or the error that terminated the watch.
  */
 export async function runOnChanges(
   { interruptions, shell }: Context,
@@ -41,11 +40,11 @@ export async function runOnChanges(
 ): Promise<number> {
   const { path, scope, from, count = Infinity } = request;
   const isNode = scope === 'node';
-  // Without a place to go on from, the present state comes first: that is the first run.
+  // Without `from`, request the current state first. That snapshot triggers the first run.
   const watch = client.watch(path, { scope, from, snapshot: from === undefined, data: isNode, stat: isNode, signal });
   const changes = new DueChanges(watch, path, signal);
   const ready = untilStanding(watch, path, output).then(onReady);
-  // What ends the watch also ends the changes.
+  // If the watch fails, `changes.next()` throws the same error.
   ready.catch(() => undefined);
   let [seen, code] = [0, EXIT_OK];
   try {
@@ -76,7 +75,7 @@ export async function runOnChanges(
     }
     return signal.aborted ? EXIT_OK : code;
   } catch (error) {
-    // To be stopped is how a watch ends.
+    // Being stopped is the normal way for a watch to finish.
     if (!signal.aborted) throw error;
     return EXIT_OK;
   } finally {
@@ -84,7 +83,7 @@ export async function runOnChanges(
   }
 }
 
-/** What a command finds in its environment. */
+/** The environment variables for one run. */
 function variablesOf({ path, scope }: RunRequest, { reason, zxid, node }: DueRun): Record<string, string | undefined> {
   const data = node?.data ?? undefined;
   const text = data === undefined || data.length > VARIABLE_BYTES_MAX || data.includes(0) ? undefined : asText(data);
@@ -92,7 +91,7 @@ function variablesOf({ path, scope }: RunRequest, { reason, zxid, node }: DueRun
     ZKL_PATH: path,
     ZKL_EVENT: reason,
     ZKL_ZXID: hexZxid(zxid),
-    // What stands there may be this program's own, from a command around it.
+    // Undefined removes a value that this process may have inherited from an outer `zkl watch`.
     ZKL_VALUE: scope === 'node' ? text : undefined,
     ZKL_VERSION: scope === 'node' && node?.stat ? String(node.stat.version) : undefined,
   };

@@ -1,11 +1,11 @@
 import type { Style } from '../output/style.js';
 
-/** A step of the demonstration was not as it must be. */
+/** A check of the demo failed. */
 export class CheckFailed extends Error {
   override readonly name = 'CheckFailed';
 }
 
-/** Tells the story: numbered steps in plain words, and below each what was checked. */
+/** Prints the demo's numbered steps, each followed by its checks. */
 export class Narrator {
   readonly #write: (text: string) => void;
   readonly #style: Style;
@@ -18,24 +18,24 @@ export class Narrator {
     this.#write = write;
   }
 
-  /** How many checks have held so far. */
+  /** The number of checks that have passed. */
   get checks(): number {
     return this.#checks;
   }
 
-  /** Begins a step. */
+  /** Prints the heading of the next step. */
   step(title: string, words: string): void {
     this.#step += 1;
     const at = `${((performance.now() - this.#start) / 1000).toFixed(1)} s`;
     this.#write(`\n${this.#style.strong(`${this.#step}. ${title}`)}  ${this.#style.quiet(at)}\n   ${words}\n`);
   }
 
-  /** Shows something as it is. */
+  /** Prints text, indented under the current step. */
   show(text: string): void {
     this.#write(`${text.replace(/^/gm, '   ')}\n`);
   }
 
-  /** Says what must be true, and ends the demonstration when it is not. @throws CheckFailed */
+  /** Prints a claim, and stops the demo if it is false. @throws CheckFailed */
   check(claim: string, holds: boolean, found?: string | number): void {
     if (!holds) {
       this.#write(`   ${this.#style.bad('FAILED')} ${claim}\n`);

@@ -12,7 +12,7 @@ import { epochOf, formatZxid } from '../output/zxid.js';
 import type { Narrator } from './narrator.js';
 import { audit, WriteLoad } from './write-load.js';
 
-/** What each part of the story works with. */
+/** The context that the steps of the demo share. */
 export interface Scene {
   readonly cluster: ProcessCluster;
   readonly client: Client;

@@ -1,7 +1,7 @@
 import type { Client } from '@zkl/client-sdk';
 import { waitUntil } from '../cluster/wait-until.js';
 
-/** Writers at work at the same time. */
+/** Number of concurrent writers. */
 const WRITERS = 16;
 
 /** One write that the cluster has acknowledged. */
@@ -12,8 +12,8 @@ export interface Acknowledged {
 }
 
 /**
- * A steady load: 16 writers, each creating one sequential znode after the other, with a payload
- * that no other has. What was acknowledged is remembered, so that it can be looked for afterwards.
+ * A steady load of 16 writers. Each creates sequential znodes one at a time, with unique payloads.
+ * Acknowledged writes are recorded, so that `audit` can verify them afterwards.
  */
 export class WriteLoad {
   readonly #client: Client;
@@ -35,9 +35,9 @@ export class WriteLoad {
   }
 
   /**
-   * Waits until `count` more writes than now were acknowledged.
+   * Waits until `count` further writes have been acknowledged.
    *
-   * @throws What a writer failed with.
+   * @throws The error of a writer that failed.
    */
   async more(count: number, signal: AbortSignal): Promise<void> {
     const target = this.#acknowledged.length + count;
@@ -48,7 +48,7 @@ export class WriteLoad {
     await waitUntil(look, { what: `${count} more writes`, timeoutMs: 30_000, intervalMs: 5, signal });
   }
 
-  /** Lets every writer finish the write that it has begun. @throws What a writer failed with. */
+  /** Stops the writers after their current writes. @throws The error of a writer that failed. */
   async finish(): Promise<readonly Acknowledged[]> {
     this.#stop.abort();
     await this.#writers;
@@ -79,10 +79,12 @@ export class WriteLoad {
   }
 }
 
-/** What became of acknowledged writes: each must be there, once, at the path that was told. */
+/**
+ * The result of checking that each acknowledged write exists exactly once, at the returned path.
+ */
 export interface Audit {
   readonly lost: readonly Acknowledged[];
-  /** Payloads that stand in more than one znode. */
+  /** Payloads that appear in more than one znode. */
   readonly doubled: readonly string[];
   readonly found: number;
 }

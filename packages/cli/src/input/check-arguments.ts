@@ -2,12 +2,12 @@ import { readFile } from 'node:fs/promises';
 import { UsageError } from '../output/explain-error.js';
 import { decoderOf } from './decode-text.js';
 
-/** Where Linux keeps what a program was started with. */
+/** On Linux, this file has the raw bytes of the process's arguments. */
 const OWN_COMMAND_LINE = '/proc/self/cmdline';
 
 /**
- * Node.js takes arguments for UTF-8, and puts a mark in place of what is none: another value would
- * be stored than the one that was given.
+ * Rejects arguments that are not valid UTF-8. Node.js replaces invalid bytes with U+FFFD, so a
+ * write would silently store different data than the user passed.
  *
  * @throws UsageError
  */

@@ -1,23 +1,20 @@
 import { TextDecoder } from 'node:util';
 
-/** How a text file can be saved. */
+/** The supported encodings of text files. */
 export type Encoding = 'utf-8' | 'utf-16le' | 'utf-16be';
 
-/**
- * What the first bytes of a text tell: its encoding, and the bytes of the byte-order mark that
- * belong to no line.
- */
+/** The encoding of a text, and the length of its byte-order mark. */
 export interface Beginning {
   readonly encoding: Encoding;
   readonly markBytes: number;
 }
 
-/** What a beginning needs at least to be told from others. */
+/** The number of bytes needed to detect the encoding. */
 export const BEGINNING_BYTES = 3;
 
 /**
- * Looks at how a text begins. Without a mark a zero beside the first character tells UTF-16: our
- * texts begin with plain letters, and hold no zeros.
+ * Detects the encoding from the first bytes. Without a byte-order mark, a zero byte in the first
+ * character indicates UTF-16, because our inputs start with ASCII and contain no NUL.
  */
 export function beginningOf(bytes: Uint8Array): Beginning {
   const [a, b, c] = bytes;
@@ -29,10 +26,7 @@ export function beginningOf(bytes: Uint8Array): Beginning {
   return { encoding: 'utf-8', markBytes: 0 };
 }
 
-/**
- * Makes text of bytes, and leaves a mark that stands further behind in it. It throws a TypeError
- * for bytes that are none in that encoding.
- */
+/** A strict decoder: it keeps byte-order marks, and throws a TypeError for invalid bytes. */
 export function decoderOf(encoding: Encoding): TextDecoder {
   return new TextDecoder(encoding, { fatal: true, ignoreBOM: true });
 }

@@ -2,23 +2,23 @@ import { TextDecoder } from 'node:util';
 import { UsageError } from '../output/explain-error.js';
 import { BEGINNING_BYTES, beginningOf, decoderOf, type Encoding } from './decode-text.js';
 
-/** One line of a text, without what ends it. */
+/** One line of text, without its line terminator. */
 export interface TextLine {
   /** From 1. */
   readonly number: number;
-  /** undefined when its bytes are no text. */
+  /** Undefined if the bytes are not valid in the detected encoding. */
   readonly text: string | undefined;
 }
 
 const LINE_FEED = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
-/** One for all lines: to make one costs more than most lines hold. */
+/** Shared by all lines, because creating a decoder costs more than decoding a typical line. */
 const LINE_DECODER = decoderOf('utf-8');
 
 /**
- * The lines of a file or pipe, each as soon as it has come: in UTF-8, or in UTF-16 as Windows saves
- * it, with a byte-order mark or without. A line ends with LF, CRLF or CR, and with nothing else:
- * what else breaks lines may stand in a value.
+ * Yields the lines of a file or pipe as they arrive. Accepts UTF-8, and UTF-16 as saved by Windows
+ * tools, with or without a byte-order mark. Only LF, CRLF and CR end a line, because other Unicode
+ * line separators may be part of a value.
  */
 export async function* textLines(input: AsyncIterable<Uint8Array | string>): AsyncGenerator<TextLine, void> {
   const splitter = new LineSplitter();
@@ -31,7 +31,7 @@ export async function* textLines(input: AsyncIterable<Uint8Array | string>): Asy
       continue;
     }
     first = Buffer.concat([first, bytes]);
-    // Whoever types one letter and Enter is not kept waiting for a third byte.
+    // Do not wait for a third byte if the user has typed one letter and Enter.
     if (first.length < BEGINNING_BYTES && first.at(-1) !== LINE_FEED) continue;
     begun = true;
     yield* splitter.begin(first);
@@ -40,7 +40,7 @@ export async function* textLines(input: AsyncIterable<Uint8Array | string>): Asy
   yield* splitter.end();
 }
 
-/** The text of a line. @throws UsageError when it is none. */
+/** Returns the text of a line. @throws UsageError if it could not be decoded. */
 export function requireText({ number, text }: TextLine): string {
   if (text !== undefined) return text;
   throw new UsageError(
@@ -59,7 +59,7 @@ class LineSplitter {
   begin(bytes: Buffer): TextLine[] {
     const { encoding, markBytes } = beginningOf(bytes);
     this.#encoding = encoding;
-    // A broken character is found when its line is decoded.
+    // This decoder is lenient. Invalid characters are detected per line, in #line.
     if (encoding !== 'utf-8') this.#toText = new TextDecoder(encoding, { ignoreBOM: true });
     return this.add(bytes.subarray(markBytes));
   }
@@ -93,9 +93,9 @@ class LineSplitter {
   #line(bytes: Uint8Array): TextLine {
     this.#number += 1;
     try {
-      // Files that were put together bring their marks along.
+      // Concatenated files can have a byte-order mark at the start of any line.
       const text = LINE_DECODER.decode(bytes).replace(/^\ufeff/, '');
-      // What is no UTF-16 has become this character, which nobody types.
+      // The lenient UTF-16 decoder has replaced invalid input with U+FFFD.
       return { number: this.#number, text: this.#encoding !== 'utf-8' && text.includes('\ufffd') ? undefined : text };
     } catch {
       return { number: this.#number, text: undefined };

@@ -9,13 +9,13 @@ export function asText(bytes: Uint8Array): string | undefined {
   }
 }
 
-/** Bytes of a value that are shown at most, when they are no text. */
+/** Maximum number of bytes shown for a binary value. */
 const HEX_BYTES_MAX = 64;
 
 /**
- * A value for people: text in double quotes, with what a terminal would obey (control characters,
- * and marks that change the direction of writing) written as escapes; else its bytes in
- * hexadecimal. A missing value is `null`.
+ * Formats a value for display. Text is put in double quotes, with control characters and
+ * bidirectional marks escaped so that the terminal does not interpret them. Binary data is shown in
+ * hexadecimal, and a missing value as `null`.
  */
 export function showValue(bytes: Uint8Array | null | undefined): string {
   if (!bytes) return 'null';
@@ -25,17 +25,17 @@ export function showValue(bytes: Uint8Array | null | undefined): string {
   return `${bytes.length} bytes 0x${hex}${bytes.length > HEX_BYTES_MAX ? '...' : ''}`;
 }
 
-/** The same for a name or path, which stands without quotes. */
+/** Escapes control characters in a name or path, without adding quotes. */
 export function showName(name: string): string {
   return escapeControls(name);
 }
 
-/** The same for a text of several lines, such as a message that names what a user has written. */
+/** Escapes control characters except newlines, for messages that may quote user input. */
 export function showLines(text: string): string {
   return text.split('\n').map(escapeControls).join('\n');
 }
 
-/** A value for programs: `value` when it is text (null when there is none), else `valueBase64`. */
+/** A value for JSON output: `value` for text or null, and `valueBase64` for binary data. */
 export function jsonValue(bytes: Uint8Array | null | undefined): { value: string | null } | { valueBase64: string } {
   if (!bytes) return { value: null };
   const text = asText(bytes);

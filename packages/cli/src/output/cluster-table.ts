@@ -11,15 +11,15 @@ import { counterOf, epochOf, formatZxid, hexZxid } from './zxid.js';
 
 const head = ['id', 'address', 'pid', 'role', 'epoch', 'logged', 'committed', 'applied', 'digest', 'lag'];
 
-/** What a narrow terminal does without, in this order. */
+/** The columns to drop on a narrow terminal, in this order. */
 const optional = ['committed', 'logged', 'pid', 'digest', 'address', 'epoch', 'applied'];
 
 /**
- * A table of the servers, and below it what follows from it: who leads, whether a majority serves,
- * whether the copies are equal. Servers whose data are of different histories are no cluster: each
- * group has a table of its own.
+ * Formats the table of servers, and a summary: the leader, whether there is a quorum, and whether
+ * the states are equal. Servers with different cluster UUIDs are separate clusters, and get
+ * separate tables.
  *
- * @param columns - How wide it may be; undefined: as wide as it gets.
+ * @param columns - The maximum width; undefined: unlimited.
  */
 export function formatCluster(rows: readonly ServerRow[], style: Style, columns?: number): string {
   const groups = groupByHistory(rows);
@@ -30,7 +30,7 @@ export function formatCluster(rows: readonly ServerRow[], style: Style, columns?
     style.bad(wrap(first, columns ?? Infinity)),
     ...restoreNote(groups).map((note) => wrap(note, columns ?? Infinity)),
     ...groups.map((group) => {
-      // As many as one of them knows, itself among them.
+      // The size of this cluster according to its first server: that server's peers, plus itself.
       const members = (group.rows[0]?.status?.peers.length ?? 0) + 1;
       const name = style.strong(wrap(nameOf(group), columns ?? Infinity));
       return `\n${name}\n${formatGroup(group.rows, members, style, columns)}`;
@@ -80,7 +80,7 @@ function tableOf(
   );
 }
 
-/** The same for programs: one object for each server. */
+/** The JSON form of one row of the table. */
 export function jsonServer(row: ServerRow, rows: readonly ServerRow[]): JsonObject {
   const { id, address, pid, status, absence } = row;
   if (!status) return { id, address, pid, role: 'down', serving: false, reason: absence };
@@ -149,10 +149,10 @@ function lag(status: ServerStatus, all: readonly ServerStatus[]): string {
   return behind.writes === 0 ? '-' : `${behind.writes} ${behind.writes === 1 ? 'write' : 'writes'}`;
 }
 
-/** Each line with how it is shown. */
+/** The summary lines below the table, each with its style. */
 function summary(members: number, statuses: readonly ServerStatus[]): [text: string, how: keyof Style][] {
   const leader = statuses.find(({ role, serving }) => role === 'leading' && serving);
-  // Through a tunnel only one server answers.
+  // The leader may be unreachable from here, for example through a tunnel to one follower.
   const follower = statuses.find(
     ({ serving, leaderId }) => serving && leaderId !== 0 && statuses.every(({ serverId }) => serverId !== leaderId),
   );

@@ -6,8 +6,8 @@ import type { Style } from './style.js';
 import { formatZxid, hexZxid } from './zxid.js';
 
 /**
- * What the program ends with. 3 is of its own because a script must not simply repeat a write that
- * may have happened.
+ * Exit codes. An unknown outcome has its own code, 3, because a script must not blindly retry a
+ * write that may have been applied.
  */
 export const EXIT_OK = 0;
 export const EXIT_FAILED = 1;
@@ -15,10 +15,7 @@ export const EXIT_USAGE = 2;
 export const EXIT_UNKNOWN = 3;
 export const EXIT_INTERRUPTED = 130;
 
-/**
- * A command was called in a way that it cannot be. `message` says what is wrong, `hint` how to call
- * it.
- */
+/** A command was invoked incorrectly. `message` says what is wrong, and `hint` how to fix it. */
 export class UsageError extends Error {
   override readonly name = 'UsageError';
   readonly hint: string;
@@ -29,9 +26,7 @@ export class UsageError extends Error {
   }
 }
 
-/**
- * A command could not do what it was asked for, by no fault of the cluster and none of the words.
- */
+/** A command failed for a reason other than a usage error or an error from the cluster. */
 export class CommandError extends Error {
   override readonly name = 'CommandError';
   readonly code: string;
@@ -44,14 +39,11 @@ export class CommandError extends Error {
   }
 }
 
-/**
- * An error in the three things that people ask: what happened, did my write take effect, and what
- * now.
- */
+/** An error for the user: what happened, whether the write took effect, and what to do next. */
 export interface Explanation {
   readonly code: string;
   readonly happened: string;
-  /** undefined where the command wrote nothing. */
+  /** Whether the write took effect; undefined if the command does not write. */
   readonly effect: string | undefined;
   readonly hint: string | undefined;
   readonly exitCode: number;
@@ -68,11 +60,11 @@ export function explainError(error: unknown, isWrite: boolean): Explanation {
   if (isAbort(error)) return plain('INTERRUPTED', 'interrupted', undefined, EXIT_INTERRUPTED);
   const { code, message } =
     error instanceof Error ? (error as NodeJS.ErrnoException) : { code: undefined, message: String(error) };
-  // An error that nobody foresaw may have come after the write was sent.
+  // An unexpected error may have occurred after the write was sent, so the outcome is unknown.
   return plain(code ?? 'INTERNAL', message, undefined, code === undefined && isWrite ? EXIT_UNKNOWN : EXIT_FAILED);
 }
 
-/** Codes of errors that the words of a command are to blame for. */
+/** Error codes that are caused by the user's arguments. */
 const wrongUsage: ReadonlySet<string> = new Set(['BAD_ARGUMENTS', 'UNKNOWN_SERVER', 'INVALID_OPTION']);
 
 export function formatExplanation(explanation: Explanation, style: Style): string {
@@ -119,7 +111,7 @@ function exitCodeOf({ code, outcome }: ZklError, isWrite: boolean): number {
   return wrongUsage.has(code) ? EXIT_USAGE : EXIT_FAILED;
 }
 
-/** The message begins with the code, which stands before it already. */
+/** Strips the code from the start of the message, because it is printed separately. */
 function happenedOf({ code, message }: ZklError): string {
   return message.startsWith(`${code}: `) ? message.slice(code.length + 2) : message;
 }

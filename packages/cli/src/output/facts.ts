@@ -2,11 +2,11 @@ import type { JsonObject } from './output.js';
 import type { Style } from './style.js';
 import { counterOf, epochOf, formatZxid, hexZxid } from './zxid.js';
 
-/** What every answer tells beside itself, as far as it is known: it is what the service teaches. */
+/** Metadata that is printed with every result, to show how the cluster handled the request. */
 export interface Facts {
   /**
-   * Of a write: where it stands in the order of all writes. Of a read: up to where the server that
-   * answered had applied.
+   * For a write: its position in the order of all writes. For a read: the last write that the
+   * responding server had applied.
    */
   readonly zxid?: bigint | undefined;
   readonly version?: number | undefined;
@@ -19,8 +19,9 @@ export interface Facts {
 }
 
 /**
- * One line for people: `version 3 · zxid 0x100000002 (1:2) · leader 2 · answered by server 2 · 1.3
- * ms`.
+ * Formats the metadata as one line, such as:
+ *
+ *     version 3 · zxid 0x100000002 (1:2) · leader 2 · answered by server 2 · 1.3 ms
  */
 export function formatFacts(facts: Facts, style: Style): string {
   const parts: string[] = [];
@@ -36,7 +37,7 @@ export function formatFacts(facts: Facts, style: Style): string {
   return parts.join(style.quiet(' · '));
 }
 
-/** The same for programs. */
+/** The metadata as JSON fields. */
 export function jsonFacts(facts: Facts): JsonObject {
   const { zxid } = facts;
   return {

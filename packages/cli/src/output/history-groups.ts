@@ -1,16 +1,16 @@
 import type { ServerRow } from './server-row.js';
 
-/** Servers that have data of one history. */
+/** Servers that have the same cluster UUID. */
 export interface HistoryGroup {
-  /** Undefined when none of them names one. */
+  /** The cluster UUID; undefined if none of the servers reports one. */
   readonly history: string | undefined;
   readonly clusterId: string;
   readonly rows: ServerRow[];
 }
 
 /**
- * Puts the servers that answer into groups, the largest first. Those that name no history, as
- * release 0.1 does, go with the others of their cluster when there is only one such history.
+ * Groups the responding servers by cluster UUID, largest group first. A server that reports no
+ * UUID, as in release 0.1, joins the group with the same cluster id if there is exactly one.
  */
 export function groupByHistory(rows: readonly ServerRow[]): readonly HistoryGroup[] {
   const answered = rows.flatMap((row) => (row.status === undefined ? [] : [{ row, ...row.status }]));

@@ -1,19 +1,21 @@
 import { createStyle, type Style } from './style.js';
 
-/** What can stand in an answer for programs. zxids stand as `0x...`: JSON's numbers end at 2^53. */
+/**
+ * A value in JSON output. zxids are `0x...` strings, because JSON numbers are exact only to 2^53.
+ */
 export type JsonValue =
   string | number | boolean | null | readonly JsonValue[] | { readonly [key: string]: JsonValue | undefined };
 export type JsonObject = Readonly<Record<string, JsonValue | undefined>>;
 
-/** Where an answer goes. */
+/** The streams for results and for errors. */
 export interface OutputStreams {
   readonly out: NodeJS.WritableStream;
   readonly error: NodeJS.WritableStream;
 }
 
 /**
- * The one place where answers are written: for people as text, or with `--json` for programs, one
- * object a line and nothing else on the output stream.
+ * All output of commands goes through this class. It prints text, or with `--json` one object per
+ * line, and then writes nothing else to standard output.
  */
 export class Output {
   readonly json: boolean;
@@ -30,52 +32,52 @@ export class Output {
     this.#streams = options.streams;
   }
 
-  /** The same output in the other form. */
+  /** Returns an output to the same streams, in JSON or text mode. */
   withJson(json: boolean, colors: boolean): Output {
     return json === this.json ? this : new Output({ json, colors, streams: this.#streams });
   }
 
-  /** The same output to other streams. */
+  /** Returns an output in the same mode, to other streams. */
   to(streams: OutputStreams): Output {
     return new Output({ json: this.json, colors: this.colors, streams });
   }
 
-  /** Writes one answer, in the form that is wanted; the text is only made when it is. */
+  /** Prints one result. `text` is called only in text mode. */
   answer(object: JsonObject, text: () => string): void {
     this.#streams.out.write(this.json ? `${JSON.stringify({ ok: true, ...object })}\n` : `${text()}\n`);
   }
 
   /**
-   * Writes an error: for people on the error stream; with `--json` on the output stream, as an
-   * answer with `"ok": false`.
+   * Prints an error: as text to standard error, or with `--json` to standard output as an object
+   * with `"ok": false`.
    */
   error(object: JsonObject, text: () => string): void {
     if (this.json) this.#streams.out.write(`${JSON.stringify({ ok: false, ...object })}\n`);
     else this.#streams.error.write(`${text()}\n`);
   }
 
-  /** Says something by the way, to people only: what is going on, or a hint. */
+  /** Prints a progress message or hint to standard error. Suppressed with `--json`. */
   note(text: string): void {
     if (!this.json) this.#streams.error.write(`${text}\n`);
   }
 
-  /** Whether people read the answers as they come; else they go to a file or another program. */
+  /** Whether results go to a terminal, rather than to a file or pipe. */
   get isTerminal(): boolean {
     return (this.#streams.out as Partial<NodeJS.WriteStream>).isTTY === true;
   }
 
-  /** How wide the terminal is; undefined when that is not known, or the answers go elsewhere. */
+  /** The width of the terminal; undefined if it is unknown, or the output is not a terminal. */
   get columns(): number | undefined {
     return (this.#streams.out as Partial<NodeJS.WriteStream>).columns || undefined;
   }
 
-  /** Writes text or bytes as they are, in both forms. */
+  /** Writes text or bytes unchanged, in either mode. */
   raw(data: Uint8Array | string): void {
     this.#streams.out.write(data);
     if (data.length > 0) this.#isInLine = data.at(-1) !== '\n' && data.at(-1) !== 10;
   }
 
-  /** Ends the line that `raw` has left open: a prompt would wipe it. */
+  /** Terminates a partial line left by `raw`, which the next prompt would otherwise overwrite. */
   endLine(): void {
     if (this.#isInLine) this.raw('\n');
   }

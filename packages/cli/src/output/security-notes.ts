@@ -6,7 +6,10 @@ type Note = [text: string, how: keyof Style];
 
 const EXPIRY_WARNING_MS = 14 * 86_400_000;
 
-/** What is open in a cluster, which is as open as its most open server. */
+/**
+ * Security notes for `status`. Every server is checked, because the weakest one exposes the
+ * cluster.
+ */
 export function securityNotes(servers: readonly Server[]): Note[] {
   const stale = reloadNotes(servers);
   const policy = policyNotes(servers).filter(([, how]) => how !== 'good' || stale.length === 0);
@@ -72,7 +75,7 @@ function tlsNotes(servers: readonly Server[]): Note[] {
   return notes;
 }
 
-/** One note for all servers of which it is true. Those of earlier releases tell nothing. */
+/** One note that lists all servers matching `isTrue`. Older releases report no security status. */
 function about(
   servers: readonly Server[],
   how: keyof Style,

@@ -1,12 +1,12 @@
 import type { ServerStatus } from '@zkl/client-sdk';
 
-/** One server as a row: what its process and it itself tell. */
+/** One row of the status table: a server's process and its reported status. */
 export interface ServerRow {
-  /** undefined when no server ever told who is at this address. */
+  /** Undefined if no server has reported which id belongs to this address. */
   readonly id: number | undefined;
   readonly address: string;
   readonly pid?: number | undefined;
   readonly status: ServerStatus | undefined;
-  /** Why there is no status: `stopped`, `dead`, or what the attempt to ask it ended with. */
+  /** Why there is no status: `stopped`, `dead`, or the error of the status request. */
   readonly absence: string | undefined;
 }

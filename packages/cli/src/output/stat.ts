@@ -7,14 +7,14 @@ export function countOf(number: number, one: string, many: string): string {
   return `${number} ${number === 1 ? one : many}`;
 }
 
-/** What is known of a znode, in one line. */
+/** A one-line summary of a znode's stat. */
 export function briefStat(stat: Stat): string {
   const modified = new Date(stat.mtime).toISOString();
   const owner = stat.ephemeralOwner === 0n ? '' : ` · ephemeral, of session ${hexZxid(stat.ephemeralOwner)}`;
   return `${countOf(stat.dataLength, 'byte', 'bytes')} · ${countOf(stat.numChildren, 'child', 'children')} · written at zxid ${formatZxid(stat.mzxid)}, ${modified}${owner}`;
 }
 
-/** What stands behind a name in a list. */
+/** The summary that `ls --stat` prints after each name. */
 export function listStat(stat: Stat): string {
   const owner = stat.ephemeralOwner === 0n ? '' : ' · ephemeral';
   return `version ${stat.version} · ${countOf(stat.dataLength, 'byte', 'bytes')} · ${countOf(stat.numChildren, 'child', 'children')} · mzxid ${formatZxid(stat.mzxid)}${owner}`;

@@ -1,22 +1,19 @@
 import pc from 'picocolors';
 
-/**
- * The colours of the output, by what they mean. Each leaves its text as it is when there are to be
- * no colours.
- */
+/** The output colours, named by meaning. With colours disabled, each returns its text unchanged. */
 export interface Style {
   readonly good: (text: string) => string;
   readonly bad: (text: string) => string;
   readonly strong: (text: string) => string;
-  /** For what explains: labels, times. */
+  /** For secondary text, such as labels and times. */
   readonly quiet: (text: string) => string;
-  /** For what a command answers: values, names. */
+  /** For a command's result, such as values and names. */
   readonly value: (text: string) => string;
   readonly warn: (text: string) => string;
   readonly plain: (text: string) => string;
 }
 
-/** What decides about colours. */
+/** The inputs that determine whether colours are used. */
 export interface ColorConditions {
   /** Node leaves it undefined on a pipe. */
   readonly isTTY: boolean | undefined;

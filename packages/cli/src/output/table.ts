@@ -2,11 +2,11 @@ import { stripVTControlCharacters } from 'node:util';
 import Table from 'cli-table3';
 import type { Style } from './style.js';
 
-/** How a table is made to fit. */
+/** How to fit a table into the terminal. */
 export interface TableRoom {
-  /** How wide it may be; undefined: as wide as it gets. */
+  /** The maximum width; undefined: unlimited. */
   readonly columns: number | undefined;
-  /** Heads of the columns that may be left out, those that are missed least first. */
+  /** Headings of the columns that may be dropped, least important first. */
   readonly optional: readonly string[];
 }
 
@@ -46,7 +46,7 @@ function draw(
   borders: boolean,
 ): string {
   const pick = (cells: readonly string[]): string[] => cells.filter((_, column) => kept.includes(head[column] ?? ''));
-  // Its own colours are switched off: they would also be there without a terminal.
+  // Disable the library's own colours, which it would emit even without a terminal.
   const plain = { head: [], border: [], compact: true };
   const table = borders
     ? new Table({ head: pick(head).map(style.strong), style: plain })

@@ -1,6 +1,6 @@
 /**
- * Breaks a text at its blanks so that no line is wider; a word that is wider stands alone. Every
- * line begins with the indent, the first one too.
+ * Wraps text at spaces to `width`. A longer word gets its own line. Every line, including the
+ * first, starts with `indent`.
  */
 export function wrap(text: string, width: number, indent = ''): string {
   const lines: string[] = [];

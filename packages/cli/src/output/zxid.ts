@@ -1,4 +1,4 @@
-/** The epoch of a zxid: which leader's reign it belongs to. */
+/** The epoch of a zxid, which identifies the leader's term. */
 export function epochOf(zxid: bigint): number {
   return Number(zxid >> 32n);
 }
@@ -8,7 +8,7 @@ export function counterOf(zxid: bigint): number {
   return Number(zxid & 0xffff_ffffn);
 }
 
-/** As the field writes it: `0x100000002`. */
+/** Formats a zxid as ZooKeeper does: `0x100000002`. */
 export function hexZxid(zxid: bigint): string {
   return `0x${zxid.toString(16)}`;
 }

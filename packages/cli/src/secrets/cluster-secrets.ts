@@ -1,4 +1,4 @@
-/** One folder with all secrets of a cluster. The files in `deploy/` know the names in it. */
+/** Creates the directory of secrets for `zkl cert cluster`. `deploy/` relies on its file names. */
 import { randomBytes } from 'node:crypto';
 import { existsSync, realpathSync } from 'node:fs';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
@@ -14,7 +14,7 @@ import { UsageError } from '../output/explain-error.js';
 import { newToken } from './new-token.js';
 
 export interface ClusterSecretsOptions {
-  /** All that is in it may go to the servers. */
+  /** The output directory. Everything in it is safe to copy to the servers. */
   readonly folder: string;
   readonly authorityFolder: string;
   /** The host names and addresses of all servers. */
@@ -27,7 +27,7 @@ const SERVER = { use: 'server', fileName: 'server' } as const;
 const SERVER_FILES = ['server.pem', 'server.key'];
 
 /**
- * Writes all files, or none. It never replaces one: a running cluster may depend on it.
+ * Writes all files, or none. Never overwrites a file, because a running cluster may depend on it.
  *
  * @returns The names of the files.
  * @throws UsageError, CertificateError
@@ -82,7 +82,8 @@ export async function renewClusterCertificate(options: ClusterSecretsOptions): P
   const authority = authorityFilesIn(authorityFolder);
   const hint = "Specify the directory of this cluster's ca.key with --authority.";
   if (!existsSync(authority.keyFile)) throw new UsageError(`there is no ${authority.keyFile} to sign with`, hint);
-  // Servers would take a certificate of another authority, and then refuse each other.
+  // Servers would load a certificate signed by another CA, and then reject each other's
+  // connections.
   const trusted = new Set((await describeCertificates(caFile)).map(({ fingerprint }) => fingerprint));
   if (!(await describeCertificates(authority.certFile)).every(({ fingerprint }) => trusted.has(fingerprint)))
     throw new UsageError(
@@ -103,7 +104,7 @@ function checkKeyIsElsewhere({ folder, authorityFolder }: ClusterSecretsOptions)
   );
 }
 
-/** Follows links, also when the end of the path is not there yet. */
+/** Resolves symbolic links, even if the last components of the path do not exist yet. */
 function realPath(path: string): string {
   if (existsSync(path)) return realpathSync(path);
   return dirname(path) === path ? path : join(realPath(dirname(path)), basename(path));

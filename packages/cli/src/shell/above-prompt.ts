@@ -2,15 +2,14 @@ import { Writable } from 'node:stream';
 import { clearScreenDown, cursorTo, moveCursor, type Interface } from 'node:readline';
 import type { Interface as PromisesInterface } from 'node:readline/promises';
 
-/** A line editor, as far as it is needed to draw its line again. */
+/** The part of a readline interface that is needed to redraw its line. */
 export type LineEditor = Pick<Interface | PromisesInterface, 'getCursorPos' | 'prompt'>;
 
 /**
- * What is written here while a line is being typed appears above it: the line and its prompt are
- * wiped, the text is written, and both are drawn again below, with the cursor where it was. At
- * other times the text is just written.
- *
- * Text that does not end with a newline gets one: the prompt begins a line of its own.
+ * A stream for background output. While the user is typing, it erases the prompt and the input,
+ * writes the text, and redraws them below it with the cursor in the same position. It adds a
+ * missing final newline, so that the prompt starts on its own line. At other times it passes text
+ * through.
  */
 export class AbovePrompt extends Writable {
   readonly #screen: NodeJS.WritableStream;
@@ -27,7 +26,7 @@ export class AbovePrompt extends Writable {
     const editor = this.#editor();
     if (editor === undefined) this.#screen.write(chunk);
     else {
-      // A long line fills several rows: the cursor stands in one of them.
+      // A long input wraps over several rows, so move up to the first of them.
       moveCursor(this.#screen, 0, -editor.getCursorPos().rows);
       cursorTo(this.#screen, 0);
       clearScreenDown(this.#screen);
@@ -41,8 +40,8 @@ export class AbovePrompt extends Writable {
 }
 
 /**
- * The editor goes up by the rows of the line that it drew last before it draws again. That line is
- * gone, and the cursor is at its start.
+ * Before redrawing, readline moves the cursor up by the number of rows that it drew last. Those
+ * rows have been erased and the cursor is already at their start, so reset that count.
  */
 export function forgetRows(editor: LineEditor): void {
   (editor as { prevRows?: number }).prevRows = 0;

@@ -2,19 +2,16 @@ import type { Client } from '@zkl/client-sdk';
 import type { CommandSpec } from '../commands/command.js';
 import { quoteWord, splitWords, type Word } from './split-words.js';
 
-/**
- * Names that are offered at most, and how long the cluster is asked for them: a Tab must not hang.
- */
+/** Limits on the number of completions and on the request time, so that Tab never hangs. */
 const NAMES_MAX = 200;
 const ASK_TIMEOUT_MS = 1_000;
 
-/** What readline is told: the candidates, and the end of the line that they replace. */
+/** The result for readline: the candidates, and the suffix of the line that they replace. */
 export type Completion = [candidates: string[], replaced: string];
 
 /**
- * Completes the last word of a line: names of commands from the table, options of the command, and
- * what its first argument names, as the cluster has it at present. A cluster that does not answer
- * has nothing to offer.
+ * Completes the last word of a line: a command name, an option, or a path or server id fetched from
+ * the cluster. If the cluster does not respond, no paths or ids are offered.
  */
 export async function complete(
   table: readonly CommandSpec[],
@@ -73,8 +70,8 @@ async function pathsWith(prefix: string, client: () => Promise<Client>): Promise
   const start = prefix.slice(slash + 1);
   const options = { consistency: 'local', timeoutMs: ASK_TIMEOUT_MS } as const;
   const found = await ask(client, async (connected) => {
-    // In the order of names, those that begin with the prefix follow right behind the name that is
-    // the prefix itself.
+    // Children are sorted by name, so those that start with the prefix directly follow the prefix.
+    // `startAfter` excludes the prefix itself, which is looked up separately.
     const page = { ...options, pageSize: NAMES_MAX, startAfter: start === '' ? undefined : start, withStat: true };
     const [itself, behind] = await Promise.all([
       start === '' ? undefined : connected.exists(prefix, options),

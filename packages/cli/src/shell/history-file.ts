@@ -4,27 +4,24 @@ import { join } from 'node:path';
 import { TextDecoder } from 'node:util';
 import { decodeText } from '../input/decode-text.js';
 
-/** The newest lines that the file keeps, and the longest line that it takes, in characters. */
+/** The number of lines that the history file keeps, and the maximum length of a line. */
 export const HISTORY_LINES_MAX = 1_000;
 export const HISTORY_LINE_CHARACTERS_MAX = 4_096;
 
-/**
- * Where the shell keeps the lines that were typed: `ZKL_HISTORY`, or `.zkl_history` in the home
- * folder.
- */
+/** The path of the shell's history file: `ZKL_HISTORY`, or else `~/.zkl_history`. */
 export function historyPath(environment: NodeJS.ProcessEnv): string {
   return environment.ZKL_HISTORY ?? join(homedir(), '.zkl_history');
 }
 
 /**
- * The lines, oldest first. A file that is missing or cannot be read is an empty one: a shell must
- * open without it.
+ * Reads the lines, oldest first. A missing or unreadable file counts as empty, so that the shell
+ * can still start.
  */
 export async function loadHistory(path: string): Promise<string[]> {
   try {
     const bytes = await readFile(path);
-    // An editor may have saved it in a code page. It is written again with each line, and must not
-    // lose what stands in it.
+    // An editor may have saved the file in a legacy encoding. Decode it anyway: the file is
+    // rewritten after every command, so treating it as empty would erase the history.
     const text = decodeText(bytes) ?? new TextDecoder('windows-1252').decode(bytes);
     return text
       .split(/\r\n?|\n/)
@@ -36,10 +33,10 @@ export async function loadHistory(path: string): Promise<string[]> {
 }
 
 /**
- * Adds lines to the file as it is now: another shell may have added its own since. Keeps the newest
- * 1,000. The file is readable by its owner alone, for values stand in it.
+ * Appends lines and keeps the newest 1,000. Rereads the file first, because another shell may have
+ * added lines. Only the owner can read the file, because commands can contain sensitive values.
  *
- * @returns false when it could not be written; it never throws.
+ * @returns false if the file could not be written. Never throws.
  */
 export async function appendHistory(path: string, lines: readonly string[]): Promise<boolean> {
   const added = lines.filter(

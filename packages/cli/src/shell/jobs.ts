@@ -1,19 +1,19 @@
 import type { Output } from '../output/output.js';
 import { showError } from './show-error.js';
 
-/** Jobs of one shell at the same time. */
+/** Maximum number of concurrent jobs in one shell. */
 export const JOBS_MAX = 100;
 
-/** What goes on behind the prompt: a watch, a lock that is held. */
+/** A background job: a watch, or a held lock. */
 export interface Job {
   readonly id: number;
-  /** The line that began it. */
+  /** The command line that started the job. */
   readonly title: string;
 }
 
 /**
- * What runs as a job: until its work is done, or until the signal is aborted. Its output does not
- * break the line that is being typed.
+ * The body of a job. It runs until it is done or the signal is aborted. Writing to `output` does
+ * not disturb the line that the user is typing.
  */
 export type JobWork = (output: Output, signal: AbortSignal) => Promise<void>;
 
@@ -22,18 +22,18 @@ interface RunningJob extends Job {
   readonly ended: Promise<void>;
 }
 
-/** The jobs of one shell. They end with it. */
+/** The background jobs of one shell. They are stopped when the shell exits. */
 export class Jobs {
   readonly #output: () => Output;
   readonly #running = new Map<number, RunningJob>();
   #lastId = 0;
 
-  /** @param output - Makes the output of a job: one that writes above the prompt. */
+  /** @param output - Returns the output for a job, which writes above the prompt. */
   constructor(output: () => Output) {
     this.#output = output;
   }
 
-  /** In the order in which they were begun. */
+  /** The running jobs, oldest first. */
   list(): Job[] {
     return [...this.#running.values()].map(({ id, title }) => ({ id, title }));
   }
@@ -42,7 +42,7 @@ export class Jobs {
     return this.#running.size >= JOBS_MAX;
   }
 
-  /** Begins a job. An error that ends it is shown as that of a command is. */
+  /** Starts a job. If it fails, the error is printed like that of a command. */
   start(title: string, output: Output, work: JobWork): Job {
     const id = (this.#lastId += 1);
     const abort = new AbortController();
@@ -53,7 +53,9 @@ export class Jobs {
     return { id, title };
   }
 
-  /** Ends one job, or all, and resolves when they have ended. @returns Those that it ended. */
+  /**
+   * Stops one job, or all of them, and waits until they have finished. @returns The stopped jobs.
+   */
   async stop(id?: number): Promise<Job[]> {
     const stopped = [...this.#running.values()].filter((job) => id === undefined || job.id === id);
     for (const { abort } of stopped) abort.abort(new DOMException('stopped', 'AbortError'));
@@ -65,7 +67,7 @@ export class Jobs {
     try {
       await work(output, signal);
     } catch (error) {
-      // Whoever stopped it knows that it ended.
+      // An error caused by stopping the job is expected, so it is not shown.
       if (!signal.aborted) showError(output, error, { command: title, isWrite: false });
     }
   }

@@ -1,15 +1,15 @@
 import { type Client, isZklError } from '@zkl/client-sdk';
 
-/** A server that is alive says how it is within this time, also without a quorum. */
+/** A running server responds to a status request within this time, even without a quorum. */
 const ANSWER_TIMEOUT_MS = 2_000;
-/** A connection that broke a moment ago may be found out by the first question. */
+/** Try twice, because the first request may only discover that its connection has just broken. */
 const QUESTIONS = 2;
 
 /**
- * Whether the server with this id answers. Ctrl-C ends the question with yes: the command that
- * follows tells of it.
+ * Whether the server with this id responds. On Ctrl-C it returns true, and leaves it to the command
+ * that follows to report the interruption.
  *
- * @throws ZklError BAD_ARGUMENTS when there is no such server.
+ * @throws ZklError BAD_ARGUMENTS if there is no such server.
  */
 export async function isUp(client: Client, serverId: number, signal: AbortSignal): Promise<boolean> {
   for (let asked = 0; asked < QUESTIONS; asked += 1) {

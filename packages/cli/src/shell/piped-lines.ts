@@ -1,9 +1,6 @@
 import { type TextLine, textLines } from '../input/text-lines.js';
 
-/**
- * The lines of a file or pipe. They are read as they are asked for: a long file does not wait in
- * memory.
- */
+/** Reads the lines of a file or pipe on demand, so that a long file is never fully in memory. */
 export class PipedLines {
   readonly #input: NodeJS.ReadableStream;
   readonly #lines: AsyncGenerator<TextLine, void>;

@@ -15,7 +15,7 @@ import { showError } from './show-error.js';
 import { splitWords } from './split-words.js';
 import { TypedLines } from './typed-lines.js';
 
-/** What a shell works with. */
+/** Options of {@link runShell}. */
 export interface ShellOptions {
   readonly table: readonly CommandSpec[];
   readonly connection: Connection;
@@ -23,26 +23,29 @@ export interface ShellOptions {
   readonly version: string;
   readonly input: NodeJS.ReadableStream;
   readonly screen: NodeJS.WritableStream;
-  /** Both ends are a terminal: there is a prompt, editing, completion and a history file. */
+  /**
+   * Whether input and output are a terminal. Enables the prompt, editing, completion and history.
+   */
   readonly interactive: boolean;
   readonly colors: boolean;
   readonly historyFile: string;
-  /** Ends the command under way, and the shell. */
+  /** Aborts the current command and closes the shell. */
   readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * Reads lines and runs each, one after the other, until `exit` or the end of the input. Ctrl-C ends
- * the command under way, or clears the line. Without a terminal it is silent but for the answers.
+ * The `zkl` shell. It runs one line at a time until `exit` or the end of the input, and keeps a
+ * connection, a session and background jobs between commands. Ctrl-C aborts the current command or
+ * clears the line. Without a terminal it prints only the results.
  *
- * @returns 0; without a terminal, so that a script can tell: 3 when it is unknown of any line
- *   whether its write was applied, else 130 when one was interrupted, else 1 when one failed.
+ * @returns 0 for an interactive shell. Otherwise 3 if the outcome of any write is unknown, else 130
+ *   if any command was interrupted, else 1 if any failed, else 0.
  */
 export async function runShell(options: ShellOptions): Promise<number> {
   return new Shell(options, options.interactive ? await loadHistory(options.historyFile) : []).run();
 }
 
-/** Exit codes of lines, the gravest first. */
+/** The exit codes of commands, most severe first. */
 const gravest = [EXIT_UNKNOWN, EXIT_INTERRUPTED, EXIT_FAILED];
 
 class Shell {
@@ -91,7 +94,7 @@ class Shell {
   async #runTyped(typed: TypedLines): Promise<void> {
     while (!this.#leaving) {
       const line = await typed.next(this.#promptText());
-      // Ctrl-D leaves the cursor behind the prompt.
+      // Ctrl-D leaves the cursor after the prompt, so finish that line.
       if (line === undefined) return void this.#options.screen.write('\n');
       await this.#runLine(line);
     }
@@ -146,7 +149,7 @@ class Shell {
   async #runInvocation({ spec, args, options, globals }: Invocation, output: Output, signal: AbortSignal) {
     if (!spec) throw new UsageError('there is no command on this line', 'See `help`.');
     const isOfCluster = spec.name.startsWith('cluster ');
-    // `connect` chooses the shell's own server.
+    // `connect` pins the whole shell, so it ignores a per-command `--server`.
     const server = spec.name === 'connect' ? undefined : globals.server;
     if (server === undefined && !isOfCluster && spec.name !== 'connect') await this.#leaveDeadServer(output, signal);
     const connection = server === undefined ? this.#options.connection : this.#options.connection.toServer(server);
@@ -156,20 +159,20 @@ class Shell {
     return code;
   }
 
-  /** Whoever sits at a shell that is connected to one server wants to go on when that is dead. */
+  /** Unpins the shell if its pinned server is down, so that the user can continue working. */
   async #leaveDeadServer(output: Output, signal: AbortSignal): Promise<void> {
     const id = this.#pinned;
     if (id === undefined) return;
     const client = await this.#options.connection.client();
     if (await isUp(client, id, signal)) return;
     this.#pinned = undefined;
-    // Whether another one answers is told by the next command.
+    // If no other server responds either, the next command reports that.
     await client.connect({ serverId: null, signal, timeoutMs: 1_000 }).catch(() => undefined);
     if (output.json) output.answer({ command: 'connect', pinned: null, down: id }, () => '');
     else output.note(`server ${id} is down: switching to another server; \`connect ${id}\` switches back`);
   }
 
-  /** @param server - The one that the line names, if it does. */
+  /** @param server - The `--server` of this command line, if it has one. */
   #control(server: number | undefined): ShellControl {
     // eslint-disable-next-line @typescript-eslint/no-this-alias -- the accessors below have a `this` of their own
     const shell = this;
@@ -189,7 +192,7 @@ class Shell {
     };
   }
 
-  /** At once, not at the end: a terminal that is closed must not take the lines with it. */
+  /** Saves each line immediately, so that the history survives if the terminal is closed. */
   async #remember(line: string): Promise<void> {
     this.#lines.push(line);
     if (this.#lines.length > HISTORY_LINES_MAX) this.#lines.shift();

@@ -1,21 +1,22 @@
-/** One word of a line: what it means, and where its raw text begins in the line. */
+/** One word of a line: its unquoted text, and the offset of its raw text in the line. */
 export interface Word {
   readonly text: string;
   readonly start: number;
 }
 
-/** A line taken apart. `open` tells that it ended inside a quotation or behind a lone backslash. */
+/** A tokenized line. `open` is set if the line ends inside quotes or with a lone backslash. */
 export interface SplitLine {
   readonly words: readonly Word[];
   readonly open: "'" | '"' | '\\' | undefined;
-  /** Whether the line ends with a blank, so that what is typed next begins a new word. */
+  /** Whether the line ends with whitespace, so that the next character starts a new word. */
   readonly endsBetweenWords: boolean;
 }
 
 /**
- * Splits a line into words as a POSIX shell does, without its expansions: blanks separate; '...' is
- * literal; in "..." a backslash keeps `"` and `\` and makes `\n`, `\t`; elsewhere a backslash makes
- * the next character literal. `""` is an empty word. A word that begins with `#` begins a comment.
+ * Splits a line into words like a POSIX shell, but without expansions. Whitespace separates words,
+ * and '...' is literal. Inside "...", the escapes are `\"`, `\\`, `\n` and `\t`. Outside quotes, a
+ * backslash makes the next character literal. `""` is an empty word, and a word that starts with
+ * `#` starts a comment.
  */
 export function splitWords(line: string): SplitLine {
   const words: Word[] = [];
@@ -30,7 +31,7 @@ export function splitWords(line: string): SplitLine {
   }
 }
 
-/** Writes a word so that `splitWords` reads it back as it is. */
+/** Quotes a word so that `splitWords` returns it unchanged. */
 export function quoteWord(word: string): string {
   if (/^[^\s'"\\#][^\s'"\\]*$/u.test(word)) return word;
   if (!word.includes("'")) return `'${word}'`;

@@ -4,21 +4,21 @@ import { forgetRows, type LineEditor } from './above-prompt.js';
 import type { Completion } from './complete.js';
 import { HISTORY_LINES_MAX } from './history-file.js';
 
-/** What lines are typed on. */
+/** Options of {@link TypedLines}. */
 export interface TerminalOptions {
   readonly input: NodeJS.ReadableStream;
   readonly screen: NodeJS.WritableStream;
   /** Earlier lines, oldest first. */
   readonly history: readonly string[];
   readonly complete: (line: string) => Promise<Completion>;
-  /** Ctrl-C while no line is asked for. */
+  /** Called on Ctrl-C while a command is running, rather than at the prompt. */
   readonly onInterrupt: () => void;
 }
 
 /**
- * The lines that somebody types at a terminal, with editing, completion and history. What is typed
- * while no line is asked for is kept and not shown, or it would stand among the answers: it appears
- * behind the next prompt, lines that were finished one by one.
+ * Reads lines from a terminal, with editing, completion and history. Input typed while a command is
+ * running is buffered and not echoed, so that it does not mix with the command's output. It appears
+ * at the following prompts, one line per prompt.
  */
 export class TypedLines {
   readonly #screen: NodeJS.WritableStream;
@@ -57,14 +57,14 @@ export class TypedLines {
     });
   }
 
-  /** The line editor while a line is asked for, else undefined. */
+  /** The line editor while it is prompting, otherwise undefined. */
   get editor(): LineEditor | undefined {
     return this.#waiting && this.#editor;
   }
 
   /**
-   * Asks for a line; undefined when there will be none: after Ctrl-D, or `close`. The cursor has to
-   * be at the start of a row.
+   * Prompts for a line. Resolves with undefined after Ctrl-D or `close`. The cursor must be at the
+   * start of a row.
    */
   next(prompt: string): Promise<string | undefined> {
     const typed = this.#ahead.shift();
@@ -93,7 +93,7 @@ export class TypedLines {
     resolve?.(line);
   }
 
-  /** Forgets what stands on the line, as shells do at Ctrl-C. */
+  /** Discards the current input, as shells do on Ctrl-C. */
   #clear(): void {
     this.#echo.isOn = false;
     this.#editor.write(null as unknown as string, { ctrl: true, name: 'e' });
@@ -105,7 +105,7 @@ export class TypedLines {
   }
 }
 
-/** The screen as the line editor sees it: it takes what is written only while it is on. */
+/** The line editor's output stream. It forwards to the screen only while `isOn` is true. */
 class Echo extends Writable {
   readonly isTTY = true;
   isOn = false;

@@ -1,15 +1,17 @@
 import { UsageError } from '../../output/explain-error.js';
 
-/** The options of a statement: each one's name as it is typed, and whether a value follows it. */
+/** The options that a statement accepts, by long flag, and whether each takes a value. */
 export type StatementOptions = Readonly<Record<string, { readonly takesValue: boolean }>>;
 
-/** One statement of a transaction's text, taken apart. */
+/** One parsed statement of a transaction. */
 export interface Statement {
-  /** What it was, for messages. */
+  /** The original text, for messages. */
   readonly text: string;
   readonly keyword: string;
   readonly args: readonly string[];
-  /** By the long name, without its dashes; `true` for those that take no value. */
+  /**
+   * Keyed by long name without the dashes. The value is `true` for an option that takes no value.
+   */
   readonly options: Readonly<Record<string, string | true>>;
 }
 
@@ -21,10 +23,11 @@ const shortNames: Readonly<Record<string, string>> = {
 };
 
 /**
- * Takes the words of a statement apart. Only what the statement knows is an option, and what begins with two dashes and is not known is
- * an error: so `-5` and `-x` are data. Behind `--` everything is an argument.
+ * Splits a statement into arguments and options. An unknown word with two leading dashes is an
+ * error, but one with a single dash is an argument, so `-5` and `-x` can be data. Everything after
+ * `--` is an argument.
  *
- * @throws UsageError for an unknown option, a value that is missing, and too few or too many arguments.
+ * @throws UsageError for an unknown option, a missing value, or the wrong number of arguments.
  */
 export function readStatement(
   words: readonly string[],

@@ -13,10 +13,10 @@ import { keepUntilInterrupted, sessionTimeoutOption, useSession } from '../own-s
 import { attribution } from '../register-commands.js';
 import { readArguments, readLines, type TransactionLine, transactionUsage } from './transaction-text.js';
 
-/** Lines that standard input may hold: more than any transaction may. */
+/** Maximum number of lines read from standard input. No valid transaction is this long. */
 const LINES_MAX = 10_000;
 
-/** `txn`: several writes as one. */
+/** `txn`: applies several writes atomically. */
 export const transactionCommand: CommandSpec = {
   name: 'txn',
   args: '[statement...]',

@@ -5,7 +5,7 @@ import { createMode } from '../create-mode.js';
 import { duration, integerIn, zxid } from '../option-parsers.js';
 import { readStatement, type Statement, type StatementOptions } from './statement.js';
 
-/** What a transaction can be told: the calls of the client's builder that its text is made of. */
+/** The methods of the client's transaction builder that statements are translated to. */
 export interface TransactionSink {
   when(path: string, condition: Condition): unknown;
   otherwise(): unknown;
@@ -19,12 +19,12 @@ export interface TransactionSink {
   exists(path: string): unknown;
 }
 
-/** One line of a transaction, understood: what it tells the builder. */
+/** One validated statement. `tell` adds it to a transaction builder. */
 export interface TransactionLine {
   readonly text: string;
-  /** A step of a branch, a comparison before all steps, or the word that begins the other branch. */
+  /** A comparison (before all steps), a step of a branch, or the `else` between the branches. */
   readonly kind: 'compare' | 'step' | 'else';
-  /** It makes an ephemeral znode: the transaction needs a session. */
+  /** Whether it creates an ephemeral znode, in which case the transaction needs a session. */
   readonly isEphemeral: boolean;
   readonly tell: (sink: TransactionSink) => void;
 }
@@ -97,12 +97,12 @@ const grammars: Readonly<Record<string, Grammar>> = {
   exists: onPath('exists', (path) => (sink) => sink.exists(path)),
 };
 
-/** The keywords of a transaction's text with how each is written, for help. */
+/** The usage of each statement, for the help. */
 export const transactionUsage: readonly string[] = Object.values(grammars).map(({ usage }) => usage);
 
 /**
- * Reads a transaction from the arguments of `txn`. When the first of them has a blank in it each is one statement; else they are words, and
- * a word `;` ends a statement.
+ * Parses the arguments of `txn`. If the first argument contains whitespace, each argument is one
+ * statement. Otherwise the arguments are single words, and `;` separates statements.
  *
  * @throws UsageError
  */
@@ -116,7 +116,7 @@ export function readArguments(args: readonly string[]): TransactionLine[] {
   return inOrder(statements.filter((words) => words.length > 0).map(readWords));
 }
 
-/** Reads a transaction from lines, one statement each; empty ones and those that begin with `#` are passed over. @throws UsageError */
+/** Parses one statement per line, skipping empty lines and `#` comments. @throws UsageError */
 export function readLines(lines: Iterable<string>): TransactionLine[] {
   const statements: TransactionLine[] = [];
   for (const line of lines) {
@@ -148,7 +148,10 @@ function readWords(words: readonly string[]): TransactionLine {
   };
 }
 
-/** Comparisons decide about all steps: one that stands behind a step would read as if it saw that step. */
+/**
+ * Checks the order of the statements. Comparisons are evaluated before all steps, so one written
+ * after a step is rejected: it would wrongly appear to see that step's effect.
+ */
 function inOrder(lines: TransactionLine[]): TransactionLine[] {
   const firstOther = lines.findIndex(({ kind }) => kind !== 'compare');
   const late = lines.find(({ kind }, index) => kind === 'compare' && firstOther >= 0 && index > firstOther);
