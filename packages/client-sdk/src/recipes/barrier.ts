@@ -17,7 +17,10 @@ import type { WatchEvent } from '../api/watch.js';
 
 export type { AcquireOptions } from './holding.js';
 
-/** A barrier at a path whose parent must exist. For its guarantees see docs/recipes.md. */
+/**
+ * A barrier at a path whose parent must exist. The header of `recipes/barrier.ts` lists its
+ * guarantees.
+ */
 export class Barrier {
   readonly path: string;
   readonly #calls: Calls;

@@ -23,8 +23,8 @@ const integers: Codec<bigint> = {
 };
 
 /**
- * An integer of any size, initially 0, at a path whose parent must exist. For its guarantees see
- * docs/recipes.md.
+ * An integer of any size, initially 0, at a path whose parent must exist. The header of
+ * `recipes/counter.ts` lists its guarantees.
  */
 export class Counter {
   readonly #node: TypedNode<bigint>;
@@ -51,7 +51,8 @@ export class Counter {
 }
 
 /**
- * A value of any type, at a path whose parent must exist. For its guarantees see docs/recipes.md.
+ * A value of any type, at a path whose parent must exist. The header of `recipes/counter.ts` lists
+ * its guarantees.
  */
 export class AtomicValue<T> {
   readonly #node: TypedNode<T>;

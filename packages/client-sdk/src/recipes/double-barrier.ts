@@ -18,7 +18,7 @@ import { limitOf, reasonOf, untilAborted, untilEvent } from './until-aborted.js'
 
 export type { AcquireOptions } from './holding.js';
 
-/** A double barrier at a path. For its guarantees see docs/recipes.md. */
+/** A double barrier at a path. The header of `recipes/double-barrier.ts` lists its guarantees. */
 export class DoubleBarrier {
   readonly path: string;
   readonly size: number;

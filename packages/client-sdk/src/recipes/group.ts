@@ -31,7 +31,7 @@ export interface GroupView extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-/** A group at a path. For its guarantees see docs/recipes.md. */
+/** A group at a path. The header of `recipes/group.ts` lists its guarantees. */
 export class Group {
   readonly path: string;
   readonly #calls: Calls;

@@ -56,7 +56,7 @@ export interface LeaderTermsOptions extends LeaderElectionOptions {
 
 /**
  * An election at a path, on behalf of one session. To resign, release the {@link Holding} that
- * `lead` resolves with. For the guarantees see docs/recipes.md.
+ * `lead` resolves with. The header of `recipes/leader-election.ts` lists its guarantees.
  *
  * @example
  * ```ts

@@ -36,8 +36,8 @@ export interface LockOptions {
 }
 
 /**
- * A distributed lock at a path, held on behalf of a session. For its guarantees see
- * docs/recipes.md.
+ * A distributed lock at a path, held on behalf of a session. The header of `recipes/lock.ts` lists
+ * its guarantees.
  *
  * @example
  * ```ts

@@ -24,7 +24,7 @@ export interface MultiHolding extends AsyncDisposable {
   release(): Promise<void>;
 }
 
-/** Locks on several paths. For the guarantees see docs/recipes.md. */
+/** Locks on several paths. The header of `recipes/multi-lock.ts` lists its guarantees. */
 export class MultiLock {
   readonly paths: readonly string[];
   readonly #session: Session;

@@ -19,8 +19,8 @@ import { ensureFolder, PATIENTLY, type OwnZnode } from './own-znode.js';
 import { untilAborted } from './until-aborted.js';
 
 /**
- * An ephemeral znode that is recreated after its session expires. For its guarantees see
- * docs/recipes.md.
+ * An ephemeral znode that is recreated after its session expires. The header of
+ * `recipes/persistent-ephemeral.ts` lists its guarantees.
  */
 export class PersistentEphemeral implements AsyncDisposable {
   readonly path: string;

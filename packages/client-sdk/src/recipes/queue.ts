@@ -54,7 +54,7 @@ export async function enqueue(calls: Calls, path: string, data: DataInput): Prom
   }
 }
 
-/** A work queue at a path. For its guarantees see docs/recipes.md. */
+/** A work queue at a path. The header of `recipes/queue.ts` lists its guarantees. */
 export class Queue {
   readonly path: string;
   readonly #session: Session;

@@ -17,7 +17,7 @@ export type { AcquireOptions, Holding } from './holding.js';
 const READ = 'read-';
 const WRITE = 'write-';
 
-/** A read-write lock at a path. For its guarantees see docs/recipes.md. */
+/** A read-write lock at a path. The header of `recipes/read-write-lock.ts` lists its guarantees. */
 export class ReadWriteLock {
   readonly path: string;
   readonly #session: Session;

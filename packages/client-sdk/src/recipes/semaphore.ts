@@ -19,7 +19,7 @@ import { limitOf, reasonOf, untilAborted } from './until-aborted.js';
 
 export type { AcquireOptions, Holding } from './holding.js';
 
-/** A counting semaphore at a path. For its guarantees see docs/recipes.md. */
+/** A counting semaphore at a path. The header of `recipes/semaphore.ts` lists its guarantees. */
 export class Semaphore {
   readonly path: string;
   readonly permits: number;

@@ -35,7 +35,8 @@ export interface ServiceView<T> extends AsyncDisposable {
 }
 
 /**
- * A directory of the services under a path. For its guarantees see docs/recipes.md.
+ * A directory of the services under a path. The header of `recipes/service-discovery.ts` lists its
+ * guarantees.
  *
  * @example
  * ```ts
