@@ -9,7 +9,7 @@ interface Row {
   readonly name: string;
 }
 
-/** The rows that name a test: `| what holds | file: name of the test |`. */
+/** The rows that name a test: `| guarantee | file: name of the test |`. */
 function rows(): Row[] {
   return readFileSync(DOCUMENT, 'utf8')
     .split('\n')
@@ -19,10 +19,10 @@ function rows(): Row[] {
     .filter((row) => row !== undefined);
 }
 
-describe('the document of what zkl means', () => {
+describe('the semantics page', () => {
   it('names a test in every row', () => {
     const lines = readFileSync(DOCUMENT, 'utf8').split('\n');
-    const bodies = lines.filter((line) => line.startsWith('| ') && !/^\| (?:what holds|-+)/.test(line));
+    const bodies = lines.filter((line) => line.startsWith('| ') && !/^\| (?:guarantee|-+)/.test(line));
     expect(rows()).toHaveLength(bodies.length);
     expect(bodies.length).toBeGreaterThan(50);
   });

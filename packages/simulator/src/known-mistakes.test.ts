@@ -5,11 +5,11 @@ import { PLANTED_NODE_BUGS } from './node/planted-bugs.js';
 import { PLANTED_BUGS } from './core/planted-bugs.js';
 
 const stories = new URL('../../consensus/testdata/', import.meta.url);
-const testing = readFileSync(new URL('../../../docs/internals/simulator.md', import.meta.url), 'utf8');
-const invariants = readFileSync(new URL('../../../docs/internals/invariants.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../../docs/internals/planted-bugs.md', import.meta.url), 'utf8');
+const [bugTables, knownTable] = page.split('## Known bugs in ZooKeeper');
 const planted = new Set([...PLANTED_BUGS, ...PLANTED_NODE_BUGS].flatMap(({ switches }) => switches));
 
-/** The rows of the table that zkl was written by: none may get lost. */
+/** The ZooKeeper bugs that guided the design. None may be dropped from the list. */
 const ROWS = [2845, 3911, 4643, 4685, 4394, 4925, 3104, 4712, 2355, 4882, 4846, 1419, 4708].map(
   (number) => `ZOOKEEPER-${number}`,
 );
@@ -27,9 +27,9 @@ describe('every mistake that was made before', () => {
       expect(switches.length > 0 || noSwitch !== undefined).toBe(true);
       for (const story of told) expect(existsSync(new URL(`${story}.txt`, stories)), story).toBe(true);
       for (const name of switches) expect(planted, name).toContain(name);
-      for (const name of switches) expect(testing, name).toContain(`\`${name}\``);
+      for (const name of switches) expect(bugTables, name).toContain(`\`${name}\``);
       const number = /\d+$/.exec(knownAs[0]!)?.[0] ?? knownAs[0]!;
-      expect(invariants, knownAs[0]).toContain(number);
+      expect(knownTable, knownAs[0]).toContain(number);
     },
   );
 });
