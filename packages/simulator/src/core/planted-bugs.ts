@@ -117,7 +117,10 @@ const SNAPSHOTS_IN_A_ROW: Partial<Settings> = {
   },
 };
 
-/** Every row of the table of mistakes that applies to core, log and driver, and the rules of our own. docs/testing.md tells what each switch does. */
+/**
+ * The bugs that the core level must detect: ZooKeeper's known bugs in protocol, log and driver, and
+ * violations of zkl's own rules. docs/internals/planted-bugs.md describes each.
+ */
 export const PLANTED_BUGS: readonly PlantedBug<Settings>[] = [
   bug('vote-with-committed', 1, 500, 'ZOOKEEPER-2845'),
   bug('ack-before-durable', 1, 200, 'ZOOKEEPER-3911'),

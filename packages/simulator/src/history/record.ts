@@ -1,6 +1,7 @@
 /**
  * A history: what clients saw of a cluster, one record an event. It is what `checkHistory` judges, from a simulated run as well as from one of real processes.
- * As a file it is JSON lines, one record a line, in any order; docs/testing.md describes it field by field.
+ * As a file it is JSON lines, one record per line, in any order. docs/internals/simulator.md
+ * describes each field.
  */
 export type HistoryRecord = Call | WatchRecord | SessionRecord | HoldRecord | DigestRecord;
 

@@ -26,7 +26,10 @@ function only(...kinds: (keyof NodeFaultWeights)[]): NodeFaultWeights {
 const SLOW_WRITES = { readUnits: 1, writeUnits: 100, spreadUnits: 50, stallRate: 0 };
 const BUSY = { clients: 4, thinkTime: 10, valueBytes: 8, turnDelayMax: 1 };
 
-/** Bugs of storage, driver, edge and client, each with the seeds within which the simulation of nodes must notice it. docs/testing.md tells what each does. */
+/**
+ * The bugs in storage, driver, request handling and client that the node level must detect, each
+ * within a number of seeds. docs/internals/planted-bugs.md describes each.
+ */
 export const PLANTED_NODE_BUGS: readonly PlantedBug<NodeSettings>[] = [
   bug('store-acknowledges-before-sync', 30, 'ZOOKEEPER-3911'),
   bug('store-drops-hard-state', 20),

@@ -10,7 +10,7 @@ export interface NetworkSettings {
   /** How long until an end notices that its connection ended: up to this. */
   readonly noticeMax: number;
   readonly reconnectMax: number;
-  /** Beyond what the transport may do; see `harsh` in docs/testing.md. */
+  /** Beyond what the transport may do; see `harsh` in docs/internals/simulator.md. */
   readonly dropRate: number;
   readonly duplicateRate: number;
   readonly reorderRate: number;

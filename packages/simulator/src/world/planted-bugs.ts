@@ -81,7 +81,10 @@ const HOLDING: Partial<WorldSettings> = {
   clients: 3,
 };
 
-/** Each with the seeds within which the simulation of the world must notice it. docs/testing.md tells what each does. */
+/**
+ * The bugs that the world level must detect, each within a number of seeds.
+ * docs/internals/planted-bugs.md describes each.
+ */
 export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
   bug('watch-resume-skips', 20, ['watches-are-slices'], { ...WATCHING, faults: only('clientBreaks'), faultEvery: 800 }),
   // With small bounds the events that it keeps back hold up everything, and that is noticed first.
