@@ -26,3 +26,23 @@ export const layers = {
  * but of other pure packages.
  */
 export const pureFolders = ['packages/wire/src', 'packages/state-machine/src', 'packages/consensus/src/core'];
+
+/**
+ * The directories of `packages/server/src`, from the bottom up; `.` stands for the files directly
+ * in it. A file may import from its own layer and from earlier ones. `npm run tidy` checks this.
+ */
+export const serverLayers = [
+  'base',
+  'options',
+  'security',
+  'peer',
+  'replica',
+  'backup',
+  'coordination',
+  'api',
+  'metrics',
+  '.',
+  'reference',
+  'testing',
+  'bin',
+];

@@ -5,6 +5,7 @@ import { circleFindings } from './import-circles.js';
 import { dependenciesOutsideLayers, escapingImports, undeclaredImports } from './import-rules.js';
 import { missingOptionalDependencies, resolvedAddresses, type Lock } from './lock-rules.js';
 import { findWorkspaces, readRepository, type Finding } from './repository.js';
+import { importsAgainstLayers } from './server-layers.js';
 import { textRules } from './text-rules.js';
 import { newWideLines, wideLines, wideLinesFile } from './wrapping.js';
 
@@ -26,6 +27,7 @@ const findings: Finding[] = [
     ...textRules.flatMap((rule) => rule(file)),
     ...undeclaredImports(file, workspaces),
     ...escapingImports(file, workspaces),
+    ...importsAgainstLayers(file),
   ]),
   ...newWideLines(files, known),
   ...brokenLinks(files, existsSync),

@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import type { ForwardReply } from './forward-reply.js';
 import type { PeerLimits } from './peer-limits.js';
-import { TestCluster, until, type RecordedEvents } from './test-cluster.js';
+import { TestCluster, until, type RecordedEvents } from '../testing/peer-cluster.js';
 
 const clusters: TestCluster[] = [];
 

@@ -5,7 +5,7 @@ import { FrameCursor } from './frame-cursor.js';
 import { FrameSocket } from './frame-socket.js';
 import { decodeMessage, encodeMessage } from './message-codec.js';
 import type { PeerError } from './peer-error.js';
-import { until } from './test-cluster.js';
+import { until } from '../testing/peer-cluster.js';
 
 const closers: (() => void)[] = [];
 

@@ -3,7 +3,7 @@ import type { SnapshotReader } from '@zkl/consensus';
 import { afterEach, describe, expect, it } from 'vitest';
 import { PeerError } from './peer-error.js';
 import type { PeerLimits } from './peer-limits.js';
-import { TestCluster, until, type RecordedEvents } from './test-cluster.js';
+import { TestCluster, until, type RecordedEvents } from '../testing/peer-cluster.js';
 import { TestProxy } from './test-proxy.js';
 
 const closers: (() => void | Promise<void>)[] = [];

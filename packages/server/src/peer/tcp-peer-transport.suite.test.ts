@@ -1,5 +1,5 @@
 import { peerTransportSuite } from '@zkl/consensus/testing';
-import { TestCluster } from './test-cluster.js';
+import { TestCluster } from '../testing/peer-cluster.js';
 
 peerTransportSuite('TcpPeerTransport', async (ids) => {
   const cluster = await TestCluster.open(ids);

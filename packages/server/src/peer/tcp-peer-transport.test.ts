@@ -13,7 +13,7 @@ import { PEER_PROTOCOL_VERSIONS } from './handshake.js';
 import { encodeMessage } from './message-codec.js';
 import { PeerError } from './peer-error.js';
 import { resolvePeerLimits, type PeerLimits } from './peer-limits.js';
-import { RecordedEvents, TestCluster, until } from './test-cluster.js';
+import { RecordedEvents, TestCluster, until } from '../testing/peer-cluster.js';
 import { TestProxy } from './test-proxy.js';
 
 const closers: (() => void | Promise<void>)[] = [];
@@ -64,7 +64,7 @@ function append(payloadBytes: number): Message {
 describe('a loss', () => {
   it('is noticed at once when a process is killed', async () => {
     const cluster = await open([1]);
-    const script = fileURLToPath(new URL('./test-peer-process.ts', import.meta.url));
+    const script = fileURLToPath(new URL('../testing/peer-process.ts', import.meta.url));
     const own = `1:${cluster.get(1).port.address.port}`;
     const child = spawn(process.execPath, ['--import', 'tsx', '-C', '@zkl/source', script, '2', '0', own], {
       stdio: ['ignore', 'pipe', 'inherit'],
@@ -333,5 +333,20 @@ describe('a running transport', () => {
     await cluster.get(2).transport.start(events);
     await until(() => cluster.get(2).transport.lastError(1)?.code === 'STOPPING');
     expect(events.log).toEqual([]);
+  });
+});
+
+describe('a new member list', () => {
+  it('disconnects a removed member and dials an added one, and leaves the others connected', async () => {
+    const cluster = await open([1, 2, 3]);
+    const events = (await cluster.start()).get(1)!;
+    const { transport } = cluster.get(1);
+    events.log.length = 0;
+    transport.setMembers(new Map([...cluster.members].filter(([id]) => id !== 3)));
+    expect(transport.isConnected(3)).toBe(false);
+    transport.setMembers(cluster.members);
+    await until(() => transport.isConnected(3));
+    expect(events.log.slice(0, 2)).toEqual(['lost 3', 'up 3']);
+    expect(events.log).not.toContain('lost 2');
   });
 });

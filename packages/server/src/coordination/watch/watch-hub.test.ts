@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { until } from '../../peer/test-cluster.js';
+import { until } from '../../testing/peer-cluster.js';
 import { RecordingSink, TestTree, turns } from './test-tree.js';
 import type { Watcher } from './watcher.js';
 

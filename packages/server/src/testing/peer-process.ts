@@ -1,4 +1,4 @@
-import { TestCluster } from './test-cluster.js';
+import { TestCluster } from './peer-cluster.js';
 
 /**
  * A server that is a process of its own, for tests that kill one: the arguments are its id, its port (0 for any), and the other members as `id:port`. It

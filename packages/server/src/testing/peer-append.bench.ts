@@ -1,11 +1,11 @@
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { Block, Message } from '@zkl/consensus';
-import { TestCluster, until } from './test-cluster.js';
+import { TestCluster, until } from './peer-cluster.js';
 
 /**
  * How fast appends of 100 writes of 300 bytes go from one process to another and are acknowledged, at most 256 under way at a time.
- * `node --import tsx -C @zkl/source packages/server/src/peer/append.bench.ts [seconds]`
+ * `node --import tsx -C @zkl/source packages/server/src/testing/peer-append.bench.ts [seconds]`
  */
 const WINDOW = 256;
 const PAYLOAD_BYTES = 100 * 304;

@@ -2,12 +2,12 @@ import type { Socket } from 'node:net';
 import type { Message, PeerEvents, ServerId, Zxid } from '@zkl/consensus';
 import { silentLogger, type LogFields, type Logger } from '../base/logger.js';
 import { listenOnePort, type OnePort } from '../api/port/one-port.js';
-import { PEER_MAGIC } from './peer-magic.js';
-import { FRAME_LENGTH_BYTES } from './frame.js';
-import { FrameCursor } from './frame-cursor.js';
-import { decodeHello, decodeHelloVersions } from './handshake-codec.js';
-import type { PeerLimits } from './peer-limits.js';
-import { TcpPeerTransport, type TcpPeerTransportOptions } from './tcp-peer-transport.js';
+import { PEER_MAGIC } from '../peer/peer-magic.js';
+import { FRAME_LENGTH_BYTES } from '../peer/frame.js';
+import { FrameCursor } from '../peer/frame-cursor.js';
+import { decodeHello, decodeHelloVersions } from '../peer/handshake-codec.js';
+import type { PeerLimits } from '../peer/peer-limits.js';
+import { TcpPeerTransport, type TcpPeerTransportOptions } from '../peer/tcp-peer-transport.js';
 
 /** Parts for this package's own tests: servers that are nothing but a port and a peer transport. Not part of the package. */
 export interface TestPeer {

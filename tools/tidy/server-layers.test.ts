@@ -1,0 +1,31 @@
+import { expect, it } from 'vitest';
+import { importsAgainstLayers } from './server-layers.js';
+
+const findings = (path: string, specifier: string) =>
+  importsAgainstLayers({
+    path: `packages/server/src/${path}`,
+    text: `import type { A } from '${specifier}';\n`,
+  }).map(({ message }) => message);
+
+it.each([
+  ['api/http/a.ts', '../rpc/b.js'],
+  ['api/http/a.ts', '../../base/b.js'],
+  ['a.ts', './metrics/b.js'],
+  ['bin/a.ts', '../b.js'],
+  ['base/a.ts', 'node:fs'],
+  ['base/a.test.ts', '../api/b.js'],
+])('lets %s import %s', (path, specifier) => {
+  expect(findings(path, specifier)).toEqual([]);
+});
+
+it.each([
+  ['peer/a.ts', '../replica/b.js'],
+  ['api/http/a.ts', '../../b.js'],
+  ['a.ts', './bin/b.js'],
+])('reports that %s imports %s', (path, specifier) => {
+  expect(findings(path, specifier)).toEqual([`imports ${specifier} from a higher layer: see tools/layers.mjs`]);
+});
+
+it('reports a directory that has no place in the order', () => {
+  expect(findings('misc/a.ts', 'node:fs')).toEqual(['misc/ is not a layer: see tools/layers.mjs']);
+});
