@@ -13,7 +13,7 @@ const run = (...args: string[]) =>
 it('checks and explains the policy of the manual as the manual says', async () => {
   await using cleanup = new Cleanup();
   const file = await fileWith(cleanup, EXAMPLE);
-  expect(run('policy', 'check', file).stdout).toMatch(/^the policy can be used/);
+  expect(run('policy', 'check', file).stdout).toMatch(/^the policy is valid/);
   const { status, stdout } = run('policy', 'explain', file, '--caller', 'billing', '--path', '/payments/eu');
   expect(status).toBe(0);
   expect(PAGE).toContain(`--path /payments/eu\n${stdout}\`\`\``);

@@ -63,7 +63,7 @@ it('serves no calls, and answers a probe among many idle connections', async () 
 
 it('names the option when its address is malformed or taken', async () => {
   await using cleanup = new Cleanup();
-  await expect(startServer(cleanup, { adminAddress: '7070' })).rejects.toThrow(/adminAddress.*no address/);
+  await expect(startServer(cleanup, { adminAddress: '7070' })).rejects.toThrow(/adminAddress.*not an address/);
   const { 1: adminAddress } = await membersOf(1);
   await startServer(cleanup, { adminAddress });
   await expect(startServer(cleanup, { adminAddress })).rejects.toThrow(/adminAddress.*in use/);

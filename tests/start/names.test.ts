@@ -34,12 +34,12 @@ it('waits for its name and then for its interface, and tells probes so', async (
   await using cleanup = new Cleanup();
   const network = await OwnNetwork.make(cleanup, NODE_ARGS[0]!);
   const server = network.start(1, '--members', '1=zkl-1.zkl.test:7001');
-  await says(server, 'leads to no address');
+  await says(server, 'does not resolve');
   expect(await probe(network, '/livez')).toBe('200\nok\n');
   expect(await probe(network, '/readyz')).toMatch(/^503\n.*waits for its address.*zkl-1/);
   expect((await server.event('not_ready'))['msg']).toContain('waits for its address');
   network.name(1, 11);
-  await says(server, 'is no address of this machine');
+  await says(server, 'is not an address of this machine');
   await network.address('add', 11);
   expect(await server.event('serving')).toMatchObject({ address: '10.77.0.11:7001' });
   expect(await probe(network, '/readyz')).toBe('200\nok\n');

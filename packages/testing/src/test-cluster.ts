@@ -29,7 +29,8 @@ export interface TestClusterOptions {
    * Options for all servers, except those that the cluster sets itself (ids, members, data
    * directories, ports). The default timeouts are shorter than a standalone server's.
    */
-  readonly server?: Omit<CreateServerOptions, 'serverId' | 'members' | 'dataFolder' | 'host' | 'port'> | undefined;
+  readonly server?:
+    Omit<CreateServerOptions, 'serverId' | 'members' | 'dataDir' | 'dataFolder' | 'host' | 'port'> | undefined;
   /**
    * Overrides of a server's dependencies other than disk, network and clock.
    *

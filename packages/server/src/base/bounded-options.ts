@@ -1,23 +1,26 @@
-/** One number that can be set: its default and the least and the greatest value allowed, both included. */
+/** The default and the inclusive range of a numeric option. */
 export interface BoundedOption {
   readonly default: number;
   readonly min: number;
   readonly max: number;
 }
 
-/** Thrown for an option that is no whole number in its range. `option` names it. */
+/** Thrown when an option is not an integer within its range. `option` is the option's name. */
 export class OptionRangeError extends RangeError {
   override readonly name = 'OptionRangeError';
   readonly code = 'OPTION_OUT_OF_RANGE';
   readonly option: string;
 
   constructor(option: string, value: unknown, range: BoundedOption) {
-    super(`${option} is ${String(value)}, but must be a whole number from ${range.min} to ${range.max}`);
+    super(`${option} is ${String(value)}, but must be an integer from ${range.min} to ${range.max}`);
     this.option = option;
   }
 }
 
-/** Fills in the defaults and checks the ranges. Throws an `OptionRangeError`. Keys that the table does not know are ignored. */
+/**
+ * Fills in the defaults and checks the ranges. Throws an `OptionRangeError`. Keys that are not in
+ * `table` are ignored.
+ */
 export function resolveBounded<K extends string>(
   prefix: string,
   table: Readonly<Record<K, BoundedOption>>,

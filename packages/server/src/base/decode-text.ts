@@ -3,9 +3,9 @@ import { isUtf8 } from 'node:buffer';
 const LINE_FEED = 0x0a;
 
 /**
- * The text of a file, however it was saved: UTF-8 with or without a byte order mark, or UTF-16 with
- * one; any kind of line ends. Throws an Error that says what it is when it is anything else: a text
- * that was guessed could be another text.
+ * Decodes a text file saved as UTF-8 (with or without a byte order mark) or as UTF-16 (with one),
+ * and normalizes line endings to `\n`. Throws for any other encoding, because a wrong guess could
+ * silently change the content.
  */
 export function decodeText(bytes: Uint8Array): string {
   return decodeBytes(bytes).replaceAll(/\r\n?/g, '\n');
@@ -16,11 +16,13 @@ function decodeBytes(bytes: Uint8Array): string {
   if (first === 0xff && second === 0xfe) return decodeUtf16(bytes, 'utf-16le');
   if (first === 0xfe && second === 0xff) return decodeUtf16(bytes, 'utf-16be');
   if (bytes.includes(0)) {
-    throw new Error('it is no UTF-8 text: it holds zero bytes, as UTF-16 without its mark does; save it as UTF-8');
+    throw new Error(
+      'the file is not UTF-8 text: it contains zero bytes, like UTF-16 without a byte order mark; save it as UTF-8',
+    );
   }
   if (isUtf8(bytes)) return new TextDecoder().decode(bytes);
   const line = lineThatIsNotUtf8(bytes);
-  throw new Error(`line ${line} is not UTF-8, but perhaps of a Windows code page: save the file as UTF-8`);
+  throw new Error(`line ${line} is not UTF-8 (it may use a Windows code page): save the file as UTF-8`);
 }
 
 function decodeUtf16(bytes: Uint8Array, encoding: 'utf-16le' | 'utf-16be'): string {
@@ -28,14 +30,14 @@ function decodeUtf16(bytes: Uint8Array, encoding: 'utf-16le' | 'utf-16be'): stri
     const text = new TextDecoder(encoding, { fatal: true }).decode(bytes);
     if (!text.includes('\0')) return text;
   } catch {
-    // Half a character: said below.
+    // Invalid UTF-16: fall through to the error below.
   }
-  throw new Error('it begins as a text in UTF-16 does, and goes on otherwise: save it as UTF-8');
+  throw new Error('the file starts with a UTF-16 byte order mark but is not valid UTF-16 text: save it as UTF-8');
 }
 
 /**
- * Counted from 1. A line feed is no part of a longer character in UTF-8, so lines can be judged one
- * by one.
+ * Returns the 1-based number of the first line that is not valid UTF-8. Lines can be checked
+ * separately, because the line feed byte never occurs inside a multi-byte character.
  */
 function lineThatIsNotUtf8(bytes: Uint8Array): number {
   for (let line = 1, from = 0; ; line++) {

@@ -1,11 +1,14 @@
-/** A promise that is settled from outside. */
+/** A promise together with the functions that resolve and reject it. */
 export interface Deferred<T> {
   readonly promise: Promise<T>;
   readonly resolve: (value: T) => void;
   readonly reject: (reason: Error) => void;
 }
 
-/** As Promise.withResolvers, which Node 20 has not. A rejection that nobody waits for is not reported as unhandled. */
+/**
+ * Like `Promise.withResolvers`, which Node.js 20 lacks. A rejection that is never awaited is not
+ * reported as unhandled.
+ */
 export function deferred<T>(): Deferred<T> {
   let resolve: (value: T) => void = () => undefined;
   let reject: (reason: Error) => void = () => undefined;

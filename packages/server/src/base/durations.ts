@@ -3,19 +3,21 @@ import type { Metric, Registry } from 'prom-client';
 
 interface Series {
   readonly labels: Readonly<Record<string, string>>;
-  /** By bucket, not summed up; the last one has no bound. */
+  /** Observations per bucket, not cumulative. The last bucket is `+Inf`. */
   readonly counts: Float64Array;
   sum: number;
 }
 
 /**
- * A histogram of times, with one label at most. That of prom-client checks and hashes its labels
- * at each observation, which is too slow for the path of a write.
+ * A Prometheus histogram of durations, with at most one label. It replaces prom-client's histogram,
+ * which validates and hashes the labels on every observation and is too slow for the write path.
  */
 export class Durations {
   readonly name: string;
   readonly help: string;
-  /** Who else is told of each observation. It must not throw. */
+  /**
+   * Optional listener for each observation, used to forward it to OpenTelemetry. Must not throw.
+   */
   onObserved: ((seconds: number, labels: Series['labels']) => void) | undefined;
   readonly #label: string | undefined;
   readonly #series = new Map<string, Series>();
@@ -27,7 +29,11 @@ export class Durations {
     if (label === undefined) this.#add('');
   }
 
-  /** @param labelValue - One of a fixed set, and never text of a client. */
+  /**
+   * Records one duration.
+   * @param labelValue - Must come from a fixed set, never from client input: each value creates a
+   *   time series.
+   */
   observe(durationMs: number, labelValue = ''): void {
     const seconds = durationMs / 1000;
     const series = this.#series.get(labelValue) ?? this.#add(labelValue);
@@ -41,7 +47,7 @@ export class Durations {
   addTo(registry: Registry): void {
     const head = { name: this.name, help: this.help, type: 'histogram' };
     const get = () => ({ ...head, values: [...this.#series.values()].flatMap((one) => this.#samples(one)) });
-    // A registry asks no more of a metric than this.
+    // A prom-client registry uses only these members of a metric, so the cast is safe.
     registry.registerMetric({ ...head, get } as unknown as Metric);
   }
 

@@ -1,25 +1,31 @@
 import type { Zxid } from '@zkl/consensus';
 import { ERROR_CODES, type ErrorCode, type ErrorOutcome } from '@zkl/state-machine';
 
-/** Why a request has no answer: data, made once it failed. The edge of each protocol turns it into its own kind of error. */
+/**
+ * A protocol-independent description of why a request failed. Each protocol handler converts it to
+ * its own error format.
+ */
 export interface Failure {
   readonly code: ErrorCode;
-  /** `unknown` only for writes. */
+  /** Whether the request may have taken effect. Only a write can be `unknown`. */
   readonly outcome: ErrorOutcome;
-  /** The same request, unchanged, may succeed later, and sending it again can do no harm. */
+  /** True if the unchanged request may succeed later and is safe to retry. */
   readonly retryable: boolean;
-  /** What is special about this case, in a sentence; undefined when the code says all. Holds no path and no client data. */
+  /**
+   * A sentence about this particular failure, or undefined if the code says enough. Contains no
+   * path and no client data.
+   */
   readonly message?: string | undefined;
-  /** What to do, where this case knows better than its code. */
+  /** Advice for the client, which overrides the default hint of the error code. */
   readonly hint?: string | undefined;
   readonly path?: string | undefined;
-  /** Where a failed write was ordered in the log. */
+  /** The zxid of a write that was logged but failed when it was applied. */
   readonly zxid?: Zxid | undefined;
-  /** Of OTHER_HISTORY: the one that is served here. */
+  /** For OTHER_HISTORY: the cluster UUID of this server. */
   readonly history?: Uint8Array | undefined;
 }
 
-/** A failure of which it is certain that it changed nothing, and never will. */
+/** Creates a failure for a request that definitely had no effect and never will. */
 export function rejected(
   code: ErrorCode,
   details: Pick<Failure, 'path' | 'history' | 'hint'> & { message?: string; zxid?: Zxid } = {},
@@ -30,19 +36,25 @@ export function rejected(
 const PATH_SHOWN_MAX = 256;
 
 /**
- * A path that is not allowed, as an error names it: it may be as long as the message, and the error
- * must not be.
+ * Truncates an invalid path for use in an error. The path may be as large as the whole request, and
+ * the error must stay small.
  */
 export function shownPath(path: string): string {
   return path.length > PATH_SHOWN_MAX ? `${path.slice(0, PATH_SHOWN_MAX)}...` : path;
 }
 
-/** A read that gave up waiting: reads change nothing, so trying again does no harm. */
+/**
+ * Creates the failure for a read that timed out. Reads have no side effects, so it is always
+ * retryable.
+ */
 export function readTimedOut(code: ErrorCode, message: string): Failure {
   return { code, outcome: 'rejected', retryable: true, message };
 }
 
-/** A write that may have been applied, or may yet be. With a write id a retry settles it; without one a retry may apply it twice. */
+/**
+ * Creates the failure for a write that may have been applied or may still be. It is retryable only
+ * with a write id, which lets the server deduplicate the retry.
+ */
 export function outcomeUnknown(code: ErrorCode, hasWriteId: boolean, message: string): Failure {
   return { code, outcome: 'unknown', retryable: hasWriteId, message };
 }

@@ -2,19 +2,22 @@ import pino from 'pino';
 import { prettyStream } from './pretty-stream.js';
 
 /**
- * What goes with a log line: `event` names it, once and for all; the rest are its facts. Never a
- * secret, never a client's data.
+ * The structured fields of a log line. `event` is a stable name for the kind of line. Fields must
+ * never contain secrets or client data.
  */
 export interface LogFields {
   readonly event: string;
-  /** The line has a severity of that name, and readers of JSON keep the last one. */
+  /**
+   * Forbidden, because pino writes the severity as `level`, and JSON parsers keep only the last of
+   * two equal keys.
+   */
   readonly level?: never;
   readonly [field: string]: unknown;
 }
 
 /**
- * Where a server's log lines go. A pino logger is one; an embedder may hand in its own. One line an
- * event, named by `event`; the message is the same in words.
+ * The logger interface of a server. A pino logger satisfies it, and an application that embeds the
+ * server can pass its own. Each line has an `event` field for tools and a message for humans.
  */
 export interface Logger {
   debug(fields: LogFields, message?: string): void;
@@ -22,7 +25,10 @@ export interface Logger {
   warn(fields: LogFields, message?: string): void;
   error(fields: LogFields, message?: string): void;
   fatal(fields: LogFields, message?: string): void;
-  /** A logger that adds `bindings` to each of its lines. The audit log asks for its own level. */
+  /**
+   * Returns a logger that adds `bindings` to every line. The audit log passes `options` to get a
+   * log level of its own.
+   */
   child(bindings: Readonly<Record<string, unknown>>, options?: { readonly level: LogLevel }): Logger;
 }
 
@@ -33,24 +39,24 @@ export const LOG_FORMATS = ['auto', 'json', 'pretty'] as const;
 export type LogFormat = (typeof LOG_FORMATS)[number];
 
 /**
- * A logger, and what a program does before it exits: lines are written behind, so that a slow
- * terminal or pipe never stops the event loop.
+ * A logger that writes asynchronously, so that a slow terminal or pipe never blocks the event loop.
+ * Call `flush` before the process exits.
  */
 export interface ProcessLogger {
   readonly logger: Logger;
-  /** Writes out what is buffered, at once. */
+  /** Writes all buffered lines synchronously. */
   flush(): void;
 }
 
 /**
- * Lines that wait for a slow reader of the log, in bytes. Beyond it lines are dropped: a log must
- * not eat the server's memory.
+ * Maximum size of the log lines buffered for a slow reader. Further lines are dropped, so that
+ * logging cannot exhaust the server's memory.
  */
 const LOG_BUFFERED_BYTES_MAX = 16 * 1024 * 1024;
 
 /**
- * The logger of a server that is a process of its own: to standard output, as JSON, or for people
- * (`pretty`; `auto` chooses that on a terminal).
+ * Creates a logger that writes to standard output, either as JSON or as human-readable lines
+ * (`pretty`). `auto` selects `pretty` on a terminal.
  */
 export function createProcessLogger(options: { level: LogLevel; format: LogFormat }): ProcessLogger {
   const pretty = options.format === 'pretty' || (options.format === 'auto' && process.stdout.isTTY);
@@ -61,7 +67,7 @@ export function createProcessLogger(options: { level: LogLevel; format: LogForma
     serializers: { error: pino.stdSerializers.err },
   };
   const destination = pino.destination({ dest: 1, sync: false, maxLength: LOG_BUFFERED_BYTES_MAX });
-  // The reader of the log went away: that is no reason to stop serving.
+  // Ignore write errors such as EPIPE: the server keeps serving if the reader of its log exits.
   destination.on('error', () => undefined);
   const logger = pino(
     settings,
@@ -73,7 +79,8 @@ export function createProcessLogger(options: { level: LogLevel; format: LogForma
       try {
         destination.flushSync();
       } catch {
-        // Not open yet, or its reader is gone: there is nobody to tell.
+        // Standard output is not open yet or already closed, so the error cannot be reported
+        // anywhere.
       }
     },
   };
@@ -81,7 +88,7 @@ export function createProcessLogger(options: { level: LogLevel; format: LogForma
 
 const nothing = (): void => undefined;
 
-/** Says nothing. */
+/** A logger that discards everything. */
 export const silentLogger: Logger = {
   debug: nothing,
   info: nothing,

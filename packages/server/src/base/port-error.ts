@@ -1,10 +1,14 @@
 /**
- * Why a port cannot be listened on. `PORT_IN_USE`: another process has it. `ADDRESS_NOT_AVAILABLE`: the host is no address of this machine, or is
- * no name that resolves. `PERMISSION_DENIED`: this user may not (ports below 1,024). `LISTEN_FAILED`: anything else, see `cause`.
+ * Why the server cannot listen on a port.
+ *
+ * - `PORT_IN_USE`: another process listens on it.
+ * - `ADDRESS_NOT_AVAILABLE`: the host is not an address of this machine, or does not resolve.
+ * - `PERMISSION_DENIED`: the user lacks the privilege, as for ports below 1,024.
+ * - `LISTEN_FAILED`: any other reason; see `cause`.
  */
 export type PortErrorCode = 'PORT_IN_USE' | 'ADDRESS_NOT_AVAILABLE' | 'PERMISSION_DENIED' | 'LISTEN_FAILED';
 
-/** The port could not be opened. Nothing is left behind. */
+/** Thrown when the server cannot listen on its port. No socket is left open. */
 export class PortError extends Error {
   override readonly name = 'PortError';
   readonly code: PortErrorCode;
@@ -15,7 +19,7 @@ export class PortError extends Error {
   }
 }
 
-/** The typed error for what `listen` failed with. */
+/** Converts an error from `listen` to a PortError whose message says what to do. */
 export function portErrorOf(error: NodeJS.ErrnoException, host: string, port: number): PortError {
   const where = `${host}:${port}`;
   switch (error.code) {
@@ -28,14 +32,14 @@ export function portErrorOf(error: NodeJS.ErrnoException, host: string, port: nu
     case 'EAI_FAIL':
       return new PortError(
         'ADDRESS_NOT_AVAILABLE',
-        `the name ${host} leads to no address (${error.code}): check the host to listen on, and the name server`,
+        `the host name ${host} does not resolve (${error.code}): check the host to listen on, and DNS`,
         { cause: error },
       );
     case 'EADDRNOTAVAIL':
     case 'EINVAL':
       return new PortError(
         'ADDRESS_NOT_AVAILABLE',
-        `${where} is no address of this machine: check the host to listen on`,
+        `${where} is not an address of this machine: check the host to listen on`,
         {
           cause: error,
         },

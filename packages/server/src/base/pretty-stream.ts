@@ -13,15 +13,15 @@ interface LogLine {
 const COLOURS: Readonly<Record<string, string>> = { fatal: '35', error: '31', warn: '33', info: '32', debug: '34' };
 
 /**
- * Log lines for people: `12:00:00.000 info  listening  127.0.0.1:7001 serverId=1`. Takes pino's
- * JSON lines. Colours on a terminal, unless NO_COLOR is set.
+ * A pino destination that turns JSON lines into human-readable ones, such as `12:00:00.000 info
+ * listening 127.0.0.1:7001 serverId=1`. Uses colours on a terminal unless NO_COLOR is set.
  */
 export function prettyStream(write: (line: string) => void, terminal: boolean): { write(line: string): void } {
   const colours = terminal && process.env['NO_COLOR'] === undefined;
   return { write: (line) => write(prettyLine(line, colours)) };
 }
 
-/** One JSON line as one line for people; a line that is not JSON is left as it is. */
+/** Formats one JSON log line for humans. A line that is not JSON is returned unchanged. */
 export function prettyLine(line: string, colours: boolean): string {
   let parsed: LogLine;
   try {

@@ -1,10 +1,16 @@
 import type { RefusalReason } from '@zkl/consensus';
 import type { Result } from '@zkl/state-machine';
 
-/** Why a write was not proposed: the node's reasons, and the leader's own. */
+/**
+ * Why a write was not proposed: either the consensus node refused it, or it failed the leader's
+ * check of the memory limit or the feature level.
+ */
 export type ProposalRefusal = RefusalReason | 'memoryFull' | 'levelTooLow';
 
-/** What became of a proposal: see ConsensusNode.propose. */
+/**
+ * The outcome of proposing a write. `unknown` means that it may still be committed. See
+ * `ConsensusNode.propose`.
+ */
 export type ProposalReply =
   | { readonly kind: 'applied'; readonly result: Result }
   | { readonly kind: 'refused'; readonly reason: ProposalRefusal }

@@ -3,13 +3,13 @@ import { readFile, stat } from 'node:fs/promises';
 import { ServerError } from './server-error.js';
 import { decodeText } from './decode-text.js';
 
-/** Certificates, keys and policies are much smaller. */
+/** Size limit of a certificate, key or policy file. Real ones are far smaller. */
 const FILE_BYTES_MAX = 4 * 1024 * 1024;
 
 /**
- * The text of the file that an option names.
+ * Reads the text file `file`, which was configured by the option named `option`.
  *
- * @throws {@link ServerError} `CONFIGURATION`, with option, file and cause.
+ * @throws {@link ServerError} `CONFIGURATION`, naming the option, the file and the cause.
  */
 export function readTextFileSync(option: string, file: string): string {
   try {
@@ -20,7 +20,9 @@ export function readTextFileSync(option: string, file: string): string {
   }
 }
 
-/** As `readTextFileSync`, for a running server: a slow disk must not hold up its event loop. */
+/**
+ * Like `readTextFileSync`, but asynchronous, so that a slow disk does not block a running server.
+ */
 export async function readTextFile(option: string, file: string): Promise<string> {
   try {
     checkFile(await stat(file));
@@ -30,10 +32,13 @@ export async function readTextFile(option: string, file: string): Promise<string
   }
 }
 
-/** A pipe or a device may never end, and cannot be read a second time. */
+/**
+ * Accepts only regular files of limited size. A pipe or device may never reach EOF, and cannot be
+ * reloaded.
+ */
 function checkFile(stats: Stats): void {
-  if (!stats.isFile()) throw new Error(stats.isDirectory() ? 'it is a folder' : 'it is no regular file');
-  if (stats.size > FILE_BYTES_MAX) throw new Error(`it has more than ${FILE_BYTES_MAX} bytes`);
+  if (!stats.isFile()) throw new Error(stats.isDirectory() ? 'it is a directory' : 'it is not a regular file');
+  if (stats.size > FILE_BYTES_MAX) throw new Error(`it is larger than ${FILE_BYTES_MAX} bytes`);
 }
 
 function unreadable(option: string, file: string, cause: unknown): ServerError {

@@ -1,29 +1,35 @@
-/** Why a server did not start, or its run ended. Stable names. */
+/**
+ * The errors that prevent a server from starting or force it to stop. Supervisors and embedding
+ * applications must be able to distinguish bad configuration from a failing disk, so each error has
+ * a stable code and an exit code. Like everything in `base/` (logging, request failures, file
+ * reloading), this is shared by all layers of the server and imports none of them.
+ */
+/** Why a server failed to start or stopped running. These codes are stable. */
 export type ServerErrorCode =
   /** An option is missing, unknown or out of range; or options contradict each other. */
   | 'CONFIGURATION'
   | 'PORT_IN_USE'
   | 'ADDRESS_NOT_AVAILABLE'
-  /** A live process holds the data folder. */
+  /** Another running process has locked the data directory. */
   | 'DATA_FOLDER_IN_USE'
   /**
-   * The data folder is of another server or another cluster, or of a format that this version
+   * The data directory belongs to another server or cluster, or has a format that this version
    * cannot read.
    */
   | 'DATA_FOLDER_FOREIGN'
-  /** The data folder cannot be created, read or written. */
+  /** The data directory cannot be created, read or written. */
   | 'DATA_FOLDER_UNUSABLE'
-  /** Writing or syncing the log failed, or reading it did: nothing more can be promised. */
+  /** Reading, writing or syncing the log failed, so the server cannot guarantee durability. */
   | 'DISK'
   /**
-   * Data that may have been acknowledged is unreadable, and there is no other server that could
-   * have it.
+   * Data that may have been acknowledged is unreadable, and there is no other server to recover it
+   * from.
    */
   | 'DAMAGE'
-  /** Anything else: a defect. */
+  /** Any other error. This indicates a bug in zkl. */
   | 'INTERNAL';
 
-/** What the process exits with. 0 is a stop in good order. */
+/** The process exit code for each error code. A graceful shutdown exits with 0. */
 export const EXIT_CODES = {
   CONFIGURATION: 2,
   PORT_IN_USE: 2,
@@ -37,8 +43,8 @@ export const EXIT_CODES = {
 } as const satisfies Record<ServerErrorCode, number>;
 
 /**
- * Why a server did not start, or its run ended. The message says what happened and what to do, and
- * names no secret.
+ * The error with which a server fails to start or stops running. The message says what happened and
+ * what to do, and never contains a secret.
  */
 export class ServerError extends Error {
   readonly code: ServerErrorCode;
@@ -49,7 +55,7 @@ export class ServerError extends Error {
     this.code = code;
   }
 
-  /** What a process that ends for this reason exits with. */
+  /** The exit code of `zkl-server` for this error. */
   get exitCode(): number {
     return EXIT_CODES[this.code];
   }

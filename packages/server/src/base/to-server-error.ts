@@ -22,7 +22,7 @@ const LOG_STORE_CODES: Readonly<Partial<Record<LogStoreErrorCode, ServerErrorCod
   FOLDER_NOT_WRITABLE: 'DATA_FOLDER_UNUSABLE',
 };
 
-/** Whatever made a server fail, under one of its own codes. */
+/** Converts any error that made a server fail to a ServerError with the matching code. */
 export function toServerError(error: unknown): ServerError {
   if (error instanceof ServerError) return error;
   if (error instanceof OtherLimitsError)
@@ -32,25 +32,31 @@ export function toServerError(error: unknown): ServerError {
   return new ServerError(codeOf(error), message, { cause: error });
 }
 
-/** In the words of the options: the values of both are what an operator needs. */
+/**
+ * Lists each limit that differs from the one the data was written with, by option name and with
+ * both values.
+ */
 function limitsProblem({ made, own }: OtherLimitsError): string {
   const keys = (Object.keys(own) as (keyof typeof own)[]).filter((key) => made[key] !== own[key]);
   const lines = keys.map(
     (key) =>
-      `limits.${key} = ${own[key]}: the data of this cluster were written with ${made[key]}, and all of its servers need the same value`,
+      `limits.${key} = ${own[key]}: the data of this cluster was written with ${made[key]}, and all of its servers need the same value`,
   );
   return lines.join('\n');
 }
 
 function lossProblem({ kept, committed }: CommittedLost): string {
   return (
-    `the others have lost writes: this server holds what was committed up to ${formatZxid(committed)}, and the leader has that only up to ` +
-    `${formatZxid(kept)}. An older copy of a data folder was put back on one of them, or an empty one. Keep the data folder of this ` +
-    'server, since it alone may hold these writes. To go on without them, start it with an empty one'
+    `the other servers have lost writes: this server has committed writes up to ${formatZxid(committed)}, but the leader has them only up to ` +
+    `${formatZxid(kept)}. The data directory of another server was emptied or replaced with an older copy. Keep the data directory of this ` +
+    'server, which may be the only copy of these writes. To continue without them, start this server with an empty data directory'
   );
 }
 
-/** Files that options name have errors of their own, so this one holds data. */
+/**
+ * Detects EACCES on a file. Errors for configured files (certificates, policy) are already
+ * ServerErrors, so the file must be in the data directory.
+ */
 function isDeniedFile(error: unknown): boolean {
   return error instanceof Error && 'path' in error && 'code' in error && error.code === 'EACCES';
 }

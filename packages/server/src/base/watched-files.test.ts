@@ -44,5 +44,5 @@ it('keeps the value while a file is broken or gone, and says each reason once', 
 
 it('refuses a folder', () => {
   const { folder, files } = watchNumber();
-  expect(() => files.watch({ what: 'other', files: { folder }, parse: () => 0 })).toThrow('it is a folder');
+  expect(() => files.watch({ what: 'other', files: { folder }, parse: () => 0 })).toThrow('it is a directory');
 });

@@ -4,33 +4,39 @@ import { ServerError } from './server-error.js';
 import type { Logger } from './logger.js';
 import { readTextFile, readTextFileSync } from './read-text-file.js';
 
-/** How often the files are read, in milliseconds. */
+/** Interval at which the files are checked for changes. */
 const RELOAD_MS = 10_000;
 
-/** New content counts when it is the same after this pause: half a file may be valid too. */
+/**
+ * Changed content is used only if it is still the same after this pause, because a half-written
+ * file may parse successfully.
+ */
 const SETTLE_MS = 50;
 const SETTLE_TRIES_MAX = 10;
 
-/** Paths or texts by the name of their option; undefined for an option that is not set. */
+/** File paths or file contents, by option name. Undefined for an option that is not set. */
 type ByOption = Readonly<Record<string, string | undefined>>;
 
-/** Files that count together, such as a certificate and its key. */
+/** Files that must be reloaded together, such as a certificate and its key. */
 export interface FileGroup<Files extends ByOption, Value> {
-  /** Its name in events and metrics, such as `tls`. */
+  /** The name of the group in log events and metrics, such as `tls`. */
   readonly what: string;
   readonly files: Files;
-  /** Makes the value of the files' texts. Throws an error that names the file and its mistake. */
+  /** Parses the contents of the files. Throws an error that names the file and the problem. */
   readonly parse: (texts: Files) => Value;
-  /** Takes its place at a reload, for files that would hold up the event loop. */
+  /**
+   * Used instead of `parse` on a reload, for files so large that parsing must yield to the event
+   * loop.
+   */
   readonly parseInTurns?: (texts: Files) => Promise<Value>;
-  /** Is told of each value but the first, when it is in force. */
+  /** Called after a reload has replaced the value. Not called for the initial value. */
   readonly onChange?: (value: Value, before: Value) => void;
 }
 
-/** What the files of a group held when they could last be used. */
+/** The most recent valid value parsed from a group of files. */
 export interface Watched<Value> {
   readonly value: Value;
-  /** The files are read no more. */
+  /** Stops reloading the files. */
   stop(): void;
 }
 
@@ -44,14 +50,15 @@ interface Entry {
   readonly what: string;
   readonly files: ByOption;
   readonly take: (texts: ByOption) => Promise<void>;
-  /** Those that are in force. */
+  /** The file contents from which the current value was parsed. */
   texts: ByOption;
   failure: string | undefined;
 }
 
 /**
- * The files that a server reads again while it runs. It compares their content and not their dates,
- * since Kubernetes swaps links. Files that cannot be used change nothing.
+ * Reloads certificates, secrets and the policy while the server runs. It compares file contents,
+ * not modification times, because Kubernetes updates mounted files by swapping symlinks. If the new
+ * content is invalid, the previous value stays in effect.
  */
 export class WatchedFiles {
   readonly #logger: Logger;
@@ -59,7 +66,7 @@ export class WatchedFiles {
   readonly #entries = new Set<Entry>();
   #timer: NodeJS.Timeout | undefined;
   #last: Promise<void> = Promise.resolve();
-  /** The reload that has not begun yet. All who ask meanwhile share it. */
+  /** A queued reload that has not started yet. Concurrent `reload` calls share it. */
   #next: Promise<void> | undefined;
 
   constructor(logger: Logger, everyMs = RELOAD_MS) {
@@ -72,9 +79,9 @@ export class WatchedFiles {
   }
 
   /**
-   * Reads the files now, and again from now on.
+   * Loads the files synchronously and registers them for periodic reloading.
    *
-   * @throws {@link ServerError} `CONFIGURATION` when they cannot be used now.
+   * @throws {@link ServerError} `CONFIGURATION` if the files are unreadable or invalid.
    */
   watch<Files extends ByOption, Value>(group: FileGroup<Files, Value>): Watched<Value> {
     const { what, files, parse, parseInTurns = parse, onChange } = group;
@@ -93,7 +100,7 @@ export class WatchedFiles {
     return watched;
   }
 
-  /** Reads all files. Resolves when what has changed is in force, and never rejects. */
+  /** Reloads all files. Resolves once the changes are in effect. Never rejects. */
   reload(): Promise<void> {
     this.#next ??= this.#last.then(async () => {
       this.#next = undefined;
@@ -117,12 +124,15 @@ export class WatchedFiles {
       else if (entry.failure === undefined) return;
       entry.texts = texts;
       entry.failure = undefined;
-      this.#logger.info({ event: 'reloaded', what }, `${what}: what the files hold now is in force`);
+      this.#logger.info({ event: 'reloaded', what }, `${what}: reloaded the files, and their content is in effect`);
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
       if (reason === entry.failure || !this.#entries.has(entry)) return;
       entry.failure = reason;
-      this.#logger.error({ event: 'reload_failed', what, reason }, `${reason}. What was read before stays in force`);
+      this.#logger.error(
+        { event: 'reload_failed', what, reason },
+        `${reason}. The previously loaded content stays in effect`,
+      );
     }
   }
 }
@@ -136,7 +146,7 @@ async function readSettled({ files, texts: inForce }: Entry): Promise<ByOption> 
     before = texts;
     await sleep(SETTLE_MS);
   }
-  throw new Error(`${Object.keys(before).join(', ')}: the content does not stop changing`);
+  throw new Error(`${Object.keys(before).join(', ')}: the file kept changing while it was read`);
 }
 
 function named(files: ByOption): [option: string, file: string][] {

@@ -8,12 +8,15 @@ import { watchSecrets } from '../peer/peer-security.js';
 import { checkTls } from '../security/tls/check-tls.js';
 import { addOptionFlags, loadProcessOptions } from './option-flags.js';
 
-/** `zkl-server config print` and `config check`: what the server would run with, without running it. */
+/**
+ * Adds `zkl-server config print` and `config check`, which show and validate the options without
+ * starting a server.
+ */
 export function addConfigCommands(program: Command): void {
-  const config = program.command('config').description('look at the options, without running');
+  const config = program.command('config').description('show or validate the options without starting a server');
   addOptionFlags(config.command('print'))
-    .description('print the options in force, as YAML; secrets are masked')
-    .option('--json', 'as JSON, with where each came from')
+    .description('print the effective options as YAML, with secrets masked')
+    .option('--json', 'print JSON, including the source of each option')
     .action((flags: { json?: boolean }, command: Command) => {
       const { options, origins } = loadProcessOptions(command);
       const printable = printableOptions(options);
@@ -22,15 +25,16 @@ export function addConfigCommands(program: Command): void {
       else console.log(stringify(JSON.parse(JSON.stringify(printable))).trimEnd());
     });
   addOptionFlags(config.command('check'))
-    .description('check the options; exits with 2 and says what is wrong when they cannot be used')
+    .description('validate the options; if they are invalid, print the problems and exit with 2')
     .action((_flags: unknown, command: Command) => {
       const { options } = loadProcessOptions(command);
-      // It reads all files as a start does.
+      // Load the certificates, secrets and policy as a server does at startup, to find errors in
+      // them too.
       const files = new WatchedFiles(silentLogger);
       const warning = checkTls(options, files);
       if (warning !== undefined) console.error(`warning: ${warning}`);
       if (options.peerSecretFile !== undefined) watchSecrets(options.peerSecretFile, files);
       new AccessControl(options, silentLogger, files).stop();
-      console.log('the options can be used');
+      console.log('the options are valid');
     });
 }

@@ -1,9 +1,13 @@
 import { CommanderError } from 'commander';
 import { toServerError } from '../base/to-server-error.js';
 
-/** Ends the process for a reason, which goes to standard error: `zkl-server: CODE: what happened and what to do`. */
+/**
+ * Prints the error to standard error as `zkl-server: CODE: message`, and exits with the exit code
+ * for that error.
+ */
 export function exitWith(error: unknown): never {
-  // Commander has said it already; asking for help or the version is no error.
+  // Commander has already printed its own error. It also throws for `--help` and `--version`, with
+  // exit code 0.
   if (error instanceof CommanderError) process.exit(error.exitCode === 0 ? 0 : 2);
   const reason = toServerError(error);
   const lines = reason.message.split('\n').map((line) => `zkl-server: ${reason.code}: ${line}`);

@@ -1,4 +1,7 @@
-/** Rows as lines with aligned columns; the first row is the head. The last column is not padded. */
+/**
+ * Formats rows as lines with aligned columns. The first row is the header. The last column is not
+ * padded.
+ */
 export function formatTable(rows: readonly (readonly string[])[]): string[] {
   const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => (row[column] ?? '').length)));
   const line = (row: readonly string[]): string =>

@@ -7,14 +7,17 @@ import { formatTable } from './format-table.js';
 import { inspectFollowFolder } from './inspect-follow.js';
 import { recordPrinter } from './inspect-records.js';
 
-/** `zkl-server inspect <folder>`: what is in a data folder. Changes nothing; exits with 4 when something is damaged. */
+/**
+ * Adds `zkl-server inspect <directory>`, which prints the contents of a data directory without
+ * modifying it. Exits with 4 if the data is damaged.
+ */
 export function addInspectCommand(program: Command): void {
   program
     .command('inspect')
-    .description('print what is in a data folder: identity, epochs, log, snapshots, damage; changes nothing')
-    .argument('<folder>', 'the data folder of a server, which should be stopped; or a folder of "zkl backup follow"')
-    .option('--json', 'as JSON')
-    .option('--records', 'before that, every write in the log: with --json one JSON object on a line each')
+    .description('print the identity, epochs, log, snapshots and any damage of a data directory; read-only')
+    .argument('<directory>', 'the data directory of a stopped server, or a directory written by "zkl backup follow"')
+    .option('--json', 'print JSON')
+    .option('--records', 'first print every write in the log; with --json, one JSON object per line')
     .action(async (folder: string, flags: { json?: boolean; records?: boolean }) => {
       if (await isFollowFolder(folder)) return inspectFollowFolder(folder, flags);
       const inspection = await inspectFolder(folder, flags.records === true ? recordPrinter(flags.json === true) : {});
@@ -25,7 +28,7 @@ export function addInspectCommand(program: Command): void {
     });
 }
 
-/** With records, all of the output is lines of JSON. */
+/** With `--records` the output is JSON Lines, so the summary must fit on one line too. */
 function indentOf({ records }: { readonly records?: boolean }): number {
   return records === true ? 0 : 2;
 }
@@ -34,7 +37,7 @@ function isDamaged({ faults, notedDamage }: FolderInspection): boolean {
   return faults.length > 0 || notedDamage !== undefined;
 }
 
-/** Zxids as people write them. */
+/** Converts the inspection to plain JSON, with zxids as hexadecimal strings. */
 function toJson(inspection: FolderInspection): unknown {
   return JSON.parse(
     JSON.stringify({ ...inspection, damaged: isDamaged(inspection) }, (_key, value: unknown) =>
@@ -53,10 +56,10 @@ function describe(inspection: FolderInspection): string {
   const epochs =
     hardState === undefined ? 'none' : `accepted ${hardState.acceptedEpoch}, current ${hardState.currentEpoch}`;
   return [
-    `folder     ${inspection.folder}`,
+    `directory  ${inspection.folder}`,
     `identity   ${owner}`,
     `epochs     ${epochs}`,
-    `history    after ${formatZxid(firstZxid)}, up to ${formatZxid(lastZxid)}; committed at least ${formatZxid(committedZxid)}`,
+    `zxids      after ${formatZxid(firstZxid)}, up to ${formatZxid(lastZxid)}; committed at least ${formatZxid(committedZxid)}`,
     '',
     ...section('log', segmentRows(inspection.segments)),
     ...section('snapshots', snapshotRows(inspection.snapshots)),
@@ -103,7 +106,7 @@ function snapshotRows(snapshots: readonly InspectedSnapshot[]): string[][] {
 }
 
 function damageLines({ faults, notedDamage }: FolderInspection): string[] {
-  const noted = notedDamage === undefined ? [] : [`noted at an earlier start: ${notedDamage}`];
+  const noted = notedDamage === undefined ? [] : [`recorded at an earlier start: ${notedDamage}`];
   const lines = [...noted, ...faults];
   return lines.length === 0 ? ['damage: none'] : ['damage:', ...lines.map((line) => `  ${line}`)];
 }

@@ -6,7 +6,10 @@ import { decodeLog } from '../backup/log-file.js';
 import { restoreError } from '../backup/restore/restore-checks.js';
 import { recordPrinter } from './inspect-records.js';
 
-/** `zkl-server inspect` of a folder of `zkl backup follow`: its writes, and then its files. */
+/**
+ * Implements `zkl-server inspect` for a directory written by `zkl backup follow`: prints the writes
+ * (with `--records`), then the files.
+ */
 export async function inspectFollowFolder(folder: string, { json = false, records = false }): Promise<void> {
   const printer = recordPrinter(json);
   const onBlock = (block: Block): boolean => {
@@ -24,6 +27,6 @@ export async function inspectFollowFolder(folder: string, { json = false, record
     if (json) console.log(JSON.stringify({ folder, files }));
     else for (const { kind, path, lastZxid } of files) console.log(`${kind} up to ${lastZxid}: ${path}`);
   } catch (error) {
-    throw restoreError(error, 'The rest of the folder was not read');
+    throw restoreError(error, 'The rest of the directory was not read');
   }
 }

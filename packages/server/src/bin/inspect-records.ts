@@ -2,29 +2,36 @@ import { formatZxid, type Block, type Zxid } from '@zkl/consensus';
 import type { InspectOptions } from '@zkl/log-store';
 import { decodeCommand, type Command, type DecodedCommand } from '@zkl/state-machine';
 
-/** One write of the log, as it is printed. Data are counted, not shown: they may be secret, and large. */
+/**
+ * One logged write, as `inspect --records` prints it. Only the size of a value is shown, because
+ * values may be secret or large.
+ */
 interface WriteRecord {
   readonly zxid: string;
-  /** The leader's clock when it was proposed. */
+  /** The leader's wall-clock time when it proposed the write. */
   readonly time: string;
   readonly leader: number;
-  /** The kind of command, `malformed`, or `nothing`: a leader's empty block, which has no time. */
+  /**
+   * The command kind, `malformed` if it cannot be decoded, or `nothing` for a leader's empty block,
+   * which has no timestamp.
+   */
   readonly kind: string;
   readonly path?: string;
-  /** Null for null data. */
+  /** Size of the value in bytes, or null if the value is null. */
   readonly dataBytes?: number | null;
   readonly clientId?: string;
   readonly requestId?: number;
 }
 
-/** Prints every write of the log as it is read, and where the log was cut back. */
+/** Returns callbacks that print each write, and each truncation of the log, as the log is read. */
 export function recordPrinter(asJson: boolean): Pick<InspectOptions, 'onBlock' | 'onTruncate'> {
   const print = (record: object, line: string): void => console.log(asJson ? JSON.stringify(record) : line);
   return {
     onBlock: (block) => {
       for (const record of recordsOf(block)) print(record, lineOf(record));
     },
-    onTruncate: (to) => print({ truncatedTo: formatZxid(to) }, `-- cut back: what was after ${formatZxid(to)} is void`),
+    onTruncate: (to) =>
+      print({ truncatedTo: formatZxid(to) }, `-- truncated: the writes after ${formatZxid(to)} were discarded`),
   };
 }
 

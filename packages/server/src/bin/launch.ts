@@ -1,7 +1,8 @@
 #!/usr/bin/env node
 /**
- * Where the built `zkl-server` begins. An old Node.js fails while it links the modules, before any
- * of them runs. So this file looks first for the newest function that they import.
+ * Entry point of the built `zkl-server`. An unsupported Node.js version would fail with an obscure
+ * error while linking the modules, before any code runs. So this file first checks for the newest
+ * Node.js API that the server uses, and only then imports the server.
  */
 import zlib from 'node:zlib';
 

@@ -11,9 +11,9 @@ const PLACEHOLDERS = {
   members: '<members>',
 } as const satisfies Record<OptionDescription['kind'], string>;
 
-/** Adds every option of a server as a flag, and `--config`. */
+/** Adds `--config` and one flag for each server option. */
 export function addOptionFlags(command: Command): Command {
-  command.option('-c, --config <file>', 'a YAML or JSON file with options; ZKL_CONFIG');
+  command.option('-c, --config <file>', 'YAML or JSON configuration file. ZKL_CONFIG');
   for (const option of describeOptions()) {
     const help = `${option.doc} Allowed: ${option.allowed}. Default: ${option.fallback}. ${option.environment}`;
     command.addOption(new Option(`${option.flag} ${PLACEHOLDERS[option.kind]}`, help));
@@ -21,7 +21,10 @@ export function addOptionFlags(command: Command): Command {
   return command;
 }
 
-/** The options of this process, from its flags, its environment and the file that they name. Throws OptionError. */
+/**
+ * Loads the options from the command's flags, the environment and the configuration file. Throws an
+ * OptionError.
+ */
 export function loadProcessOptions(command: Command): LoadedOptions {
   const given = command.opts<Record<string, string | boolean | undefined>>();
   const flags = new Map<string, string | boolean>();
@@ -33,7 +36,10 @@ export function loadProcessOptions(command: Command): LoadedOptions {
   return loadOptions({ flags, environment: process.env, file: typeof config === 'string' ? config : undefined });
 }
 
-/** `--metrics` alone is true, `--metrics false` is a text until its kind is known. */
+/**
+ * Commander gives `true` for a bare `--metrics`, but a string for `--metrics false`. Lowercase that
+ * string, which `loadOptions` converts to a boolean.
+ */
 function flagValue(option: OptionDescription, value: string | boolean): string | boolean {
   return option.kind === 'boolean' && typeof value === 'string' ? value.toLowerCase() : value;
 }

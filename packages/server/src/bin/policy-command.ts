@@ -7,23 +7,26 @@ import type { Policy } from '../security/auth/policy.js';
 import { ServerError } from '../base/server-error.js';
 import { readTextFileSync } from '../base/read-text-file.js';
 
-/** `zkl-server policy check` and `policy explain`: what a policy file means, without a server. */
+/**
+ * Adds `zkl-server policy check` and `policy explain`, which evaluate a policy file without a
+ * server.
+ */
 export function addPolicyCommands(program: Command): void {
-  const commands = program.command('policy').description('look at a policy file, without running');
+  const commands = program.command('policy').description('validate or explain a policy file without starting a server');
   commands
     .command('check <file>')
-    .description('find mistakes; exits with 2 and names their lines when the policy cannot be used')
+    .description('validate a policy; if it is invalid, print the errors with line numbers and exit with 2')
     .action((file: string) => {
       const policy = readPolicy(file);
       const { digest, callers, groups, grants, cluster } = policy.content;
       for (const doubt of doubtsOf(policy)) console.log(`note: ${doubt}`);
       const counts = `callers: ${callers.size}, groups: ${groups.size}, grants: ${grants.length + cluster.length}`;
-      console.log(`the policy can be used (digest: ${digest}, ${counts})`);
+      console.log(`the policy is valid (digest: ${digest}, ${counts})`);
     });
   commands
     .command('explain <file>')
-    .description('tell what a caller may do at a path, and which lines allow it')
-    .option('--caller <name>', 'a caller of the policy', ANYONE)
+    .description('show the rights of a caller at a path, and the policy lines that grant them')
+    .option('--caller <name>', 'a caller defined in the policy', ANYONE)
     .option('--path <path>', 'the path of a znode', '/')
     .action((file: string, { caller, path }: { caller: string; path: string }) => {
       const policy = readPolicy(file);
@@ -31,17 +34,17 @@ export function addPolicyCommands(program: Command): void {
       if (!names.includes(caller)) {
         throw new ServerError(
           'CONFIGURATION',
-          `--caller ${caller}: ${file} has no such caller, but ${names.join(', ')}`,
+          `--caller ${caller}: ${file} has no such caller; it defines ${names.join(', ')}`,
         );
       }
       if (!isValidPath(path, false)) {
         throw new ServerError(
           'CONFIGURATION',
-          `--path ${path}: a path starts with a slash, and has no empty, . or .. part`,
+          `--path ${path}: a path must start with a slash, and must not have an empty, "." or ".." segment`,
         );
       }
       console.log(explain(policy, caller, path).join('\n'));
-      if (!policy.content.enforce) console.log('With "enforce: false" nothing is refused yet.');
+      if (!policy.content.enforce) console.log('The policy has "enforce: false", so no call is rejected yet.');
     });
 }
 

@@ -13,21 +13,28 @@ interface Flags {
   readonly json?: boolean;
 }
 
-/** `zkl-server restore`: steps go to standard error, and the report to standard output. */
+/**
+ * Adds `zkl-server restore`. Progress goes to standard error, and the final report to standard
+ * output.
+ */
 export function addRestoreCommand(program: Command): void {
   const command = program
     .command('restore')
-    .description("make this server's data folder from a backup, or from the folder of a server that survived")
-    .argument('<source>', 'a backup file, a folder of them, a folder of "zkl backup follow", or a data folder')
+    .description("create this server's data directory from a backup, or from the data directory of a surviving server")
+    .argument(
+      '<source>',
+      'a backup file, a directory of backups, a directory written by "zkl backup follow", or a data directory',
+    )
     .option('--until <time|zxid>', 'the last write to keep: 2026-03-14T09:30:00Z, or 0x100000002')
     .option('--after-epoch <number>', 'the latest epoch of the old cluster, if it was restored before', wholeNumber)
-    .option('--no-wait', 'do not wait for old sessions to run out: only when all clients have stopped')
-    .option('--copy', 'make a second cluster beside the original')
+    .option('--no-wait', 'do not wait for the old sessions to expire; safe only if all clients have stopped')
+    .option('--copy', 'create an independent second cluster instead of replacing the original')
     .option('--json', 'print the report as JSON');
   addOptionFlags(command).action(async (from: string, { until, afterEpoch, wait, copy, json }: Flags) => {
     const { options, unknownVariables } = loadProcessOptions(command);
     for (const variable of unknownVariables) console.error(`warning: ${variable} in the environment is not an option`);
-    // Process 1 of a container ignores signals that it does not handle. A restore may end anywhere.
+    // As PID 1 in a container, the process would ignore signals that have no handler. A restore is
+    // safe to interrupt at any point.
     for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, interrupt);
     const report = await restore(options, { from, until, afterEpoch, wait, copy, onProgress: console.error });
     const nextSteps = nextStepsOf(report, options);
@@ -37,7 +44,7 @@ export function addRestoreCommand(program: Command): void {
 }
 
 function interrupt(): never {
-  console.error('zkl-server: the restore was interrupted. No data are lost: run it again');
+  console.error('zkl-server: the restore was interrupted. No data was lost: run it again');
   process.exit(1);
 }
 
@@ -63,8 +70,8 @@ function describe(report: RestoreReport, nextSteps: readonly string[]): string {
     `  committed       up to ${hex(source.committedZxid)}${rest}`,
     `  znodes          ${report.znodes}`,
     `  sessions ended  ${report.sessionsEnded}`,
-    `  history         ${report.history}${parentHistory === undefined ? '' : `, after ${parentHistory}`}`,
-    `  epoch           ${report.epoch} (note it: a later restore may need it as --after-epoch)`,
+    `  cluster UUID    ${report.history}${parentHistory === undefined ? '' : `, replaces ${parentHistory}`}`,
+    `  epoch           ${report.epoch} (write it down: a later restore may need it as --after-epoch)`,
     ...report.warnings.map((warning) => `\nwarning: ${warning.replaceAll('. ', '.\n  ')}`),
     '\nNext steps:',
     ...nextSteps.map((step, at) => `  ${at + 1}. ${step}`),
@@ -75,10 +82,10 @@ function nextStepsOf({ oldDataFolder }: RestoreReport, options: ServerOptions): 
   const ids = idsOf(options).filter((id) => id !== options.serverId);
   const others = `server${ids.length === 1 ? '' : 's'} ${ids.join(', ')}`;
   return [
-    ids.length > 0 && `On ${others}: move the data folder away, if there is one. Do not restore there.`,
-    `Start server ${options.serverId} with the options that this command had.`,
+    ids.length > 0 && `On ${others}: move the data directory away, if there is one. Do not restore there.`,
+    `Start server ${options.serverId} with the same options as this command.`,
     ids.length > 0 && `Start ${others} with --initial-cluster-state existing (ZKL_INITIAL_CLUSTER_STATE=existing).`,
-    'See in "zkl status" that every server serves. Then save a backup.',
-    oldDataFolder !== undefined && `Remove the old data when you need them no more: ${oldDataFolder}`,
+    'Check with "zkl status" that every server is serving. Then save a backup.',
+    oldDataFolder !== undefined && `Remove the old data when you no longer need it: ${oldDataFolder}`,
   ].filter((step) => step !== false);
 }

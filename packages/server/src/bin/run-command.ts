@@ -7,17 +7,17 @@ import { exitWith } from './exit.js';
 import { addOptionFlags, loadProcessOptions } from './option-flags.js';
 import { loadTelemetry } from './telemetry-module.js';
 
-/** What a second signal exits with. */
+/** Exit code when a second signal interrupts the graceful shutdown. */
 const EXIT_FORCED = 1;
 
-/** `zkl-server run`, which is also what `zkl-server` alone does. */
+/** Adds `zkl-server run`, the default command. */
 export function addRunCommand(program: Command): void {
   addOptionFlags(program.command('run', { isDefault: true }))
     .description('run the server (the default)')
     .action((_flags: unknown, command: Command) => run(loadProcessOptions(command)));
 }
 
-/** Runs until a signal or a failure ends it; then the process ends. */
+/** Runs the server until a signal or a fatal error stops it, and then exits the process. */
 async function run({ options, unknownVariables, emptyFile }: LoadedOptions): Promise<void> {
   const log = createProcessLogger({ level: options.logLevel, format: options.logFormat });
   for (const variable of unknownVariables) {
@@ -27,7 +27,10 @@ async function run({ options, unknownVariables, emptyFile }: LoadedOptions): Pro
     );
   }
   if (emptyFile !== undefined) {
-    log.logger.warn({ event: 'config_empty', file: emptyFile }, `${emptyFile} holds no option: the defaults count`);
+    log.logger.warn(
+      { event: 'config_empty', file: emptyFile },
+      `the configuration file ${emptyFile} contains no options: using the defaults`,
+    );
   }
   const exit = (code: number): never => {
     log.flush();
@@ -40,7 +43,8 @@ async function run({ options, unknownVariables, emptyFile }: LoadedOptions): Pro
   onSignals(
     log,
     async () => {
-      // While the log is read there is nothing to stop: recovery may be cut off at any point.
+      // During log recovery there is no server to stop yet. Exiting is safe, because recovery can
+      // be interrupted at any point.
       stopping = server?.stop() ?? stop?.();
       await stopping;
       await telemetry?.shutdown();
@@ -50,7 +54,7 @@ async function run({ options, unknownVariables, emptyFile }: LoadedOptions): Pro
   );
   onHangUp(log, () => void server?.reload());
   process.on('uncaughtException', (error) => {
-    log.logger.fatal({ event: 'defect', error }, 'an error that nobody expected: the process ends');
+    log.logger.fatal({ event: 'defect', error }, 'uncaught exception: the process exits');
     exit(1);
   });
   try {
@@ -64,7 +68,8 @@ async function run({ options, unknownVariables, emptyFile }: LoadedOptions): Pro
     log.flush();
     exitWith(error);
   }
-  // Nothing may be acknowledged after a failed sync, and a process that has ended acknowledges nothing: no waiting for a tidy stop.
+  // Exit immediately, without a graceful shutdown: after a failed fsync the server must not
+  // acknowledge any more writes.
   void server.failed.then((reason) => {
     log.flush();
     exitWith(reason);
@@ -72,24 +77,25 @@ async function run({ options, unknownVariables, emptyFile }: LoadedOptions): Pro
 }
 
 /**
- * SIGHUP reloads the files. On a terminal it says that the terminal is gone, and ends the process.
+ * Reloads certificates, secrets and the policy on SIGHUP. On a terminal, SIGHUP means that the
+ * terminal was closed, so it keeps its default action and terminates the process.
  */
 function onHangUp(log: ProcessLogger, reload: () => void): void {
   if ([0, 1, 2].some((descriptor) => isatty(descriptor))) return;
   process.on('SIGHUP', () => {
-    log.logger.info({ event: 'reloading' }, 'SIGHUP: reads its files again');
+    log.logger.info({ event: 'reloading' }, 'received SIGHUP: reloading certificates, secrets and policy');
     reload();
   });
 }
 
-/** The first signal stops in good order, the second at once. */
+/** The first SIGTERM or SIGINT starts a graceful shutdown. A second signal exits immediately. */
 function onSignals(log: ProcessLogger, stop: () => Promise<void>, force: () => void): void {
   let signals = 0;
   const onSignal = (signal: NodeJS.Signals): void => {
     signals += 1;
     log.logger.info(
       { event: 'signal', signal, forced: signals > 1 },
-      signals > 1 ? 'a second signal: ends at once' : 'a signal to stop',
+      signals > 1 ? 'received a second signal: exiting immediately' : 'received a signal: shutting down gracefully',
     );
     if (signals > 1) force();
     else void stop();

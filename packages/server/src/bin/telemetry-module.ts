@@ -4,29 +4,32 @@ import { telemetryProblem, type Telemetry } from '@zkl/wire';
 import { ServerError } from '../base/server-error.js';
 import type { Logger } from '../base/logger.js';
 
-/** How long a collector that is away may hold up the end of the process. */
+/** How long an unreachable OpenTelemetry collector may delay the exit of the process. */
 const SHUTDOWN_MS = 2_000;
 
 type Exports = Telemetry & { readonly shutdown?: () => unknown };
 
-/** What the option `telemetryModule` gives. */
+/** The exports of the module that the `telemetryModule` option names. */
 export interface LoadedTelemetry extends Telemetry {
-  /** Lets the module send what it still has. Never rejects. */
+  /** Calls the module's `shutdown` to flush buffered spans and metrics. Never rejects. */
   readonly shutdown: () => Promise<void>;
 }
 
-/** Runs the module in which the operator sets OpenTelemetry up. Throws CONFIGURATION. */
+/**
+ * Imports the operator's module that sets up OpenTelemetry. Throws a CONFIGURATION error if it
+ * cannot be loaded or has the wrong exports.
+ */
 export async function loadTelemetry(file: string | undefined, logger: Logger): Promise<LoadedTelemetry | undefined> {
   if (file === undefined) return undefined;
   const refuse = (problem: string): never => {
     throw new ServerError('CONFIGURATION', `telemetryModule ${file}: ${problem}`);
   };
   const loaded = (await import(pathToFileURL(file).href).catch((error: unknown) =>
-    refuse(`it cannot be loaded: ${String(error)}`),
+    refuse(`the module cannot be loaded: ${String(error)}`),
   )) as Exports & { readonly default?: Exports };
-  // The exports of a CommonJS module come as its default.
+  // The exports of a CommonJS module appear under `default`.
   const { tracer, meter, paths, shutdown } = { ...loaded.default, ...loaded };
-  if (tracer === undefined && meter === undefined) refuse('it exports neither tracer nor meter');
+  if (tracer === undefined && meter === undefined) refuse('the module exports neither tracer nor meter');
   const problem = telemetryProblem({ tracer, meter, paths });
   if (problem !== undefined) refuse(problem);
   return { tracer, meter, paths, shutdown: () => flush(shutdown, logger) };

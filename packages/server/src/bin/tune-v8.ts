@@ -1,31 +1,31 @@
 import { setFlagsFromString } from 'node:v8';
 
-/** Flags of V8 with their values. */
+/** V8 flags and their values. */
 type Flags = Readonly<Record<string, number>>;
 
 /**
- * How much the old generation, and what buffers grow beside it, may grow before it is collected
- * again. A server keeps its data outside V8's heap, so its heap is small, about 25 MiB, and V8's
- * own bound was reached by the buffers of a quarter of a second's messages: it collected four times
- * a second, and found nothing. Every write in between waited.
- * docs/internals/decisions/0009-runtime-settings.md has the figures.
+ * Lets the old generation, and the buffers that V8 counts with it, grow further between major
+ * garbage collections. The server keeps its data off the V8 heap, so the heap is small (about 25
+ * MiB). With V8's default, network buffers trigger four major collections per second, which free
+ * little and pause all writes. See docs/internals/decisions/0009-runtime-settings.md for
+ * measurements.
  */
 const COLLECT_LATER: Flags = { '--heap-growing-percent': 150 };
 
 /**
- * How long a function runs before V8 looks whether it is worth compiling. A call runs through a
- * thousand small functions, none of them often: with V8's own figures a server that has just
- * started, as after every upgrade and every crash, spends a quarter of its processor time in code
- * that is not compiled yet, for many seconds.
+ * Makes V8 optimize functions sooner. A request passes through about a thousand small functions,
+ * none of them hot. With V8's defaults, a freshly started server spends a quarter of its CPU time
+ * in unoptimized code for many seconds.
  *
- * Up to version 11 it is counted in bytecode (V8's own figure is 67,584), later in calls (3,000).
+ * Up to V8 11 the threshold is measured in executed bytecode (default 67,584), and later in calls
+ * (default 3,000).
  */
 const COMPILE_SOONER_BY_BYTECODE: Flags = { '--interrupt-budget': 20_000 };
 const COMPILE_SOONER_BY_CALLS: Flags = { '--invocation-count-for-turbofan': 900 };
 
 /**
- * By V8's major version: those of Node.js 20, 22, 24 and 26. V8 prints an error for a flag that it
- * does not know, so one that is not listed is left alone.
+ * Flags by V8 major version, for Node.js 20, 22, 24 and 26. Other versions get no flags, because V8
+ * prints an error for an unknown flag.
  */
 const FLAGS: Readonly<Record<string, Flags>> = {
   11: { ...COLLECT_LATER, ...COMPILE_SOONER_BY_BYTECODE },
@@ -34,12 +34,15 @@ const FLAGS: Readonly<Record<string, Flags>> = {
   14: { ...COLLECT_LATER, ...COMPILE_SOONER_BY_CALLS },
 };
 
-/** What this process is told. */
+/** Returns the flags to set for the V8 version `v8`. */
 export function flagsFor(v8: string): Flags {
   return FLAGS[v8.split('.', 1)[0] ?? ''] ?? {};
 }
 
-/** For a process that is a server and nothing else; whoever gave Node.js one of the flags keeps what they gave. */
+/**
+ * Sets the V8 flags, except those that the user passed to Node.js. The flags affect the whole
+ * process, so only `zkl-server` calls this, never an embedded server.
+ */
 export function tuneV8(given: readonly string[] = process.execArgv): void {
   const names = new Set(given.map((argument) => argument.replaceAll('_', '-').split('=')[0]));
   for (const [flag, value] of Object.entries(flagsFor(process.versions.v8))) {

@@ -1,4 +1,9 @@
 #!/usr/bin/env node
+/**
+ * The `zkl-server` program. The server itself is a library that never exits or handles signals.
+ * This directory adds what a standalone process needs: flags, signal handling and exit codes, and
+ * the offline commands `inspect`, `restore`, `config` and `policy`.
+ */
 import { Command } from 'commander';
 import { VERSION } from '../base/version.js';
 import { tuneV8 } from './tune-v8.js';
@@ -12,7 +17,7 @@ import { exitWith } from './exit.js';
 tuneV8();
 
 const program = new Command('zkl-server')
-  .description('A server of zkl, a distributed coordination service.')
+  .description('The server of zkl, a distributed coordination service.')
   .version(VERSION)
   .showHelpAfterError('(zkl-server run --help lists the options)')
   .exitOverride();

@@ -2,23 +2,27 @@ import { Counter, Gauge, type Registry } from 'prom-client';
 import type { PolicyStatus } from '../security/auth/policy-status.js';
 import type { RefusalCount } from '../security/auth/refusals.js';
 
-/** What the metrics of the policy are read from. */
+/** The state from which the authorization metrics are read. */
 export interface AuthMetricsSource {
   readonly status: PolicyStatus;
   readonly refusals: { readonly counts: readonly RefusalCount[] };
 }
 
 const COUNTERS = [
-  ['refused', 'zkl_auth_refused_total', 'Calls and operations that the policy refused, by caller and error code.'],
-  ['wouldRefuse', 'zkl_auth_would_refuse_total', 'Checks that failed under `enforce: false`, and refused nothing.'],
+  ['refused', 'zkl_auth_refused_total', 'Calls and operations that the policy rejected, by caller and error code.'],
+  [
+    'wouldRefuse',
+    'zkl_auth_would_refuse_total',
+    'Authorization checks that failed but were allowed because of `enforce: false`.',
+  ],
 ] as const;
 
-/** Adds the metrics of the policy. */
+/** Registers the metrics for the access policy and for rejected calls. */
 export function addAuthMetrics(registry: Registry, source: AuthMetricsSource): void {
   const registers = [registry];
   new Gauge({
     name: 'zkl_auth_open_to_everybody',
-    help: '1 while this server listens beyond loopback, and enforces no policy or has no secret between servers: anyone who reaches it may do everything.',
+    help: '1 while this server listens on a non-loopback address without an enforced policy or without a peer secret, so that anyone who can reach it has full access.',
     registers,
     collect() {
       this.set(Number(source.status.openToEverybody));
@@ -26,7 +30,7 @@ export function addAuthMetrics(registry: Registry, source: AuthMetricsSource): v
   });
   new Gauge({
     name: 'zkl_auth_policy_enforced',
-    help: '1 while a policy is enforced. The label tells the digest of the policy, and is empty without one.',
+    help: '1 while a policy is enforced. The label contains the digest of the policy, and is empty if there is no policy.',
     labelNames: ['digest'],
     registers,
     collect() {
@@ -42,7 +46,8 @@ export function addAuthMetrics(registry: Registry, source: AuthMetricsSource): v
       registers,
       collect() {
         this.reset();
-        // So that a sum is 0, and not absent, while nothing was refused.
+        // Always export one series, so that `sum()` gives 0 instead of no data before the first
+        // rejection.
         this.inc({ caller: 'anyone', code: 'NO_AUTH' }, 0);
         for (const count of source.refusals.counts) this.inc({ caller: count.caller, code: count.code }, count[field]);
       },

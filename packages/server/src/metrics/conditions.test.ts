@@ -98,7 +98,9 @@ it('does not say of a server that it was not reached when it answers as another 
   const { conditions, messages } = watch(undefined, [{ id: 3, why: 'it belongs to cluster "b"' }]);
   conditions.onStatus({ ...WELL, caughtUp: false });
   vi.advanceTimersByTime(10_000);
-  expect(messages[0]).toMatch(/not reached: server 2; server 3 answers, and makes no connection: it belongs to/);
+  expect(messages[0]).toMatch(
+    /cannot reach server 2; server 3 is reachable, but the peer connection fails: it belongs to/,
+  );
 });
 
 it('tells of refused connections at once, and then how many there were each minute', () => {

@@ -3,35 +3,43 @@ import type { ConnectionRefusal } from '../api/port/one-port.js';
 import type { Logger } from '../base/logger.js';
 
 /**
- * A disk at its brim has room for a moment now and then: it counts as full until it had room for so
- * long.
+ * A nearly full disk alternates between full and not full. To avoid flooding the log, it is
+ * reported as recovered only after it has had free space for this long.
  */
 const ROOM_LASTS_MS = 5_000;
-/** An election takes less; without a quorum for so long, somebody has to look. */
+/**
+ * How long a server may be without a quorum before it logs a warning. A normal election is much
+ * shorter.
+ */
 const APART_MS = 10_000;
-/** What happens all the time is told once in so long, with how often it was. */
+/** Rejected connections are logged at most once per this interval, with a count. */
 const AGAIN_MS = 60_000;
 
 const WITHOUT_ROOM: ReadonlySet<ConnectionRefusal> = new Set(['too-many-connections', 'too-many-from-address']);
 
-/** What the lines name. */
+/** The logger, and the sources of the details in the log messages. */
 export interface ConditionsOptions {
   readonly logger: Logger;
   readonly dataFolder: string;
-  /** Other servers that cannot be reached at this moment. */
+  /** Returns the ids of the peers that are currently unreachable. */
   readonly unreachable: () => readonly number[];
-  /** Those that answer, and have no connection with this one: which, and why. */
+  /**
+   * Returns the peers that are reachable but with which the handshake fails, each with the reason.
+   */
   readonly refusing: () => readonly { readonly id: number; readonly why: string }[];
-  /** Why those that can be reached elect nobody, when they never have since this server started. */
+  /**
+   * Explains why the reachable servers cannot elect a leader. Used only if this server has not
+   * served since it started.
+   */
   readonly withoutVotes: () => string | undefined;
 }
 
 type Watched = Pick<NodeStatus, 'caughtUp' | 'standing' | 'writesRefused' | 'snapshotsRefused' | 'lookingBecause'>;
 
 /**
- * States of a server that somebody has to know of, because it does not get out of them by itself,
- * or not soon. Each has a line when it begins, which says what to do, and one when it ends; however
- * often it comes and goes meanwhile.
+ * Logs the conditions that need an operator because the server will not recover from them soon by
+ * itself: a full disk, a lost quorum, an exhausted connection limit. A condition is logged once
+ * when it starts and once when it ends, even if it flaps in between.
  */
 export class Conditions {
   readonly #options: ConditionsOptions;
@@ -49,7 +57,7 @@ export class Conditions {
     this.#options = options;
   }
 
-  /** To be told of each change of the node's status. */
+  /** Must be called whenever the status of the consensus node changes. */
   onStatus(status: Watched): void {
     if (this.#isOver) return;
     const before = this.#status;
@@ -60,7 +68,7 @@ export class Conditions {
     if (status.snapshotsRefused !== undefined && before?.snapshotsRefused === undefined) {
       logger.warn(
         { event: 'snapshot_without_room', dataFolder },
-        `the disk of ${dataFolder} has no room for a snapshot, so the log grows until it is full: free some space`,
+        `the disk of ${dataFolder} has no space for a snapshot, so the log cannot be purged and will fill the disk: free some space`,
       );
     }
     if (before?.standing === 'damaged' && status.standing !== 'damaged') {
@@ -68,7 +76,10 @@ export class Conditions {
     }
   }
 
-  /** A connection was closed unserved. */
+  /**
+   * Must be called when a connection is rejected. Logs only rejections caused by a connection
+   * limit.
+   */
   onRefused(reason: ConnectionRefusal): void {
     if (this.#isOver || !WITHOUT_ROOM.has(reason)) return;
     this.#refused += 1;
@@ -82,7 +93,7 @@ export class Conditions {
     }, AGAIN_MS).unref();
   }
 
-  /** Nothing is told any more. */
+  /** Cancels the timers and stops logging. */
   stop(): void {
     this.#isOver = true;
     clearTimeout(this.#roomTimer);
@@ -99,13 +110,16 @@ export class Conditions {
       const { logger, dataFolder } = this.#options;
       logger.error(
         { event: 'disk_full', dataFolder },
-        `the disk of ${dataFolder} is full: this server takes no writes, and reads go on; free some space, and it goes on by itself`,
+        `the disk of ${dataFolder} is full: this server rejects writes but still serves reads; free some space, and writes resume automatically`,
       );
     } else if (this.#isFull) {
       this.#roomTimer ??= setTimeout(() => {
         this.#roomTimer = undefined;
         this.#isFull = false;
-        this.#options.logger.info({ event: 'disk_has_room' }, 'the disk has room again: this server takes writes');
+        this.#options.logger.info(
+          { event: 'disk_has_room' },
+          'the disk has free space again: this server accepts writes',
+        );
       }, ROOM_LASTS_MS).unref();
     }
   }
@@ -126,25 +140,27 @@ export class Conditions {
     const { logger, unreachable, refusing, withoutVotes } = this.#options;
     const refused = refusing();
     const missing = unreachable().filter((id) => refused.every((other) => other.id !== id));
-    const others = refused.map(({ id, why: words }) => `; server ${id} answers, and makes no connection: ${words}`);
+    const others = refused.map(
+      ({ id, why: reason }) => `; server ${id} is reachable, but the peer connection fails: ${reason}`,
+    );
     const why =
       missing.length === 0 && refused.length > 0
-        ? 'every other server answers'
+        ? 'every other server responds'
         : missing.length === 0
           ? `every other server can be reached (${this.#status?.lookingBecause ?? ''})`
-          : `not reached: ${missing.length === 1 ? 'server' : 'servers'} ${missing.join(', ')}`;
+          : `cannot reach ${missing.length === 1 ? 'server' : 'servers'} ${missing.join(', ')}`;
     const votes = this.#hasServed ? undefined : withoutVotes();
     logger.warn(
       { event: 'still_not_serving', unreachable: missing },
-      `serves nobody for ${APART_MS / 1_000} s now; ${why}${others.join('')}${votes === undefined ? '' : `; ${votes}`}`,
+      `this server has not been serving clients for ${APART_MS / 1_000} s; ${why}${others.join('')}${votes === undefined ? '' : `; ${votes}`}`,
     );
   }
 
   #tellRefused(reason: ConnectionRefusal): void {
-    const bound = reason === 'too-many-connections' ? 'limits.connectionsMax' : 'limits.connectionsPerAddressMax';
+    const limit = reason === 'too-many-connections' ? 'limits.connectionsMax' : 'limits.connectionsPerAddressMax';
     this.#options.logger.warn(
       { event: 'connections_refused', reason, count: this.#refused },
-      `refuses connections: there are as many as ${bound} allows`,
+      `rejecting new connections: the limit ${limit} is reached`,
     );
     this.#refused = 0;
   }

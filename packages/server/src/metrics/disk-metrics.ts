@@ -1,25 +1,31 @@
 import { statfs } from 'node:fs/promises';
 import { Gauge, type Registry } from 'prom-client';
 
-/** The room on a file system. */
+/** The free space and the total size of a file system. */
 export interface DiskRoom {
   readonly freeBytes: number;
   readonly sizeBytes: number;
 }
 
-/** How long a scrape waits for the disk. The other metrics matter most when it hangs. */
+/**
+ * How long a scrape waits for `statfs`. If the disk hangs, the other metrics must still be
+ * delivered.
+ */
 const WAIT_MS = 1_000;
 
-/** Free is what a process without privileges may use. */
+/**
+ * Measures the file system that contains `folder`. Free space excludes the blocks reserved for
+ * root.
+ */
 export async function roomOf(folder: string): Promise<DiskRoom> {
   const { bavail, blocks, bsize } = await statfs(folder);
   return { freeBytes: bavail * bsize, sizeBytes: blocks * bsize };
 }
 
-/** Adds the metrics of the disk. They have no value while the disk gives no answer. */
+/** Registers the disk space metrics. They have no value if `statfs` fails or times out. */
 export function addDiskMetrics(registry: Registry, ask: () => Promise<DiskRoom>): void {
   let asking: Promise<DiskRoom | undefined> | undefined;
-  // One question at a time: each that hangs keeps a thread that the log needs.
+  // Run one `statfs` at a time: each hanging call occupies a libuv thread that log writes need.
   const room = (): Promise<DiskRoom | undefined> =>
     (asking ??= new Promise((resolve) => {
       const timer = setTimeout(() => resolve(undefined), WAIT_MS);
@@ -42,6 +48,6 @@ export function addDiskMetrics(registry: Registry, ask: () => Promise<DiskRoom>)
       },
     });
   };
-  gauge('zkl_disk_free_bytes', 'Free room on the file system of the data folder.', 'freeBytes');
-  gauge('zkl_disk_size_bytes', 'Size of the file system of the data folder.', 'sizeBytes');
+  gauge('zkl_disk_free_bytes', 'Free space on the file system of the data directory.', 'freeBytes');
+  gauge('zkl_disk_size_bytes', 'Size of the file system of the data directory.', 'sizeBytes');
 }

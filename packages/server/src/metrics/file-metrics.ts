@@ -1,11 +1,11 @@
 import { Gauge, type Registry } from 'prom-client';
 import type { ReloadState } from '../base/watched-files.js';
 
-/** Adds the metric of the files that are read again. */
+/** Registers the metric that reports failed reloads of certificates, secrets and the policy. */
 export function addFileMetrics(registry: Registry, reloads: () => readonly ReloadState[]): void {
   new Gauge({
     name: 'zkl_reload_failed',
-    help: '1 while changed files cannot be used, and what was read before stays in force. The event reload_failed says why.',
+    help: '1 while changed files are invalid or unreadable, and the previously loaded content stays in effect. The log event reload_failed gives the reason.',
     labelNames: ['what'],
     registers: [registry],
     collect() {

@@ -4,14 +4,17 @@ import type { Propose } from '../coordination/session/session-endings.js';
 import { Durations } from '../base/durations.js';
 import { OperationCounts } from '../coordination/stream/operation-counts.js';
 
-/** What is counted and timed as it happens. All other metrics are read when somebody asks. */
+/**
+ * The counters and histograms that are updated as events happen. All other metrics are computed at
+ * scrape time.
+ */
 export class Measures {
   readonly operations = new OperationCounts();
-  readonly requests = new Durations('zkl_request_duration_seconds', 'How long unary calls took, by method.', 'method');
-  readonly syncs = new Durations('zkl_log_sync_seconds', 'How long it took to write a batch to the log and sync it.');
+  readonly requests = new Durations('zkl_request_duration_seconds', 'Duration of unary calls, by method.', 'method');
+  readonly syncs = new Durations('zkl_log_sync_seconds', 'Time to write a batch to the log and fsync it.');
   readonly commits = new Durations(
     'zkl_commit_seconds',
-    'On the leader: from the proposal of a write until a quorum has it and it is applied. One write at a time is timed.',
+    'Commit latency on the leader, from proposing a write until it is on a quorum and applied. Sampled: one write is timed at a time.',
   );
   readonly #refused: Record<ConnectionRefusal, number> = {
     'too-many-connections': 0,
@@ -31,7 +34,10 @@ export class Measures {
     this.#refused[reason] += 1;
   }
 
-  /** `propose`, timed. Writes that are under way together share their blocks, so one is enough. */
+  /**
+   * Wraps `propose` to measure commit latency. Only one write is timed at a time: concurrent writes
+   * are committed in the same blocks, so it is representative.
+   */
   timingCommits(propose: Propose): Propose {
     let isTiming = false;
     const timed = (done: Parameters<Propose>[1]): Parameters<Propose>[1] => {
@@ -51,7 +57,7 @@ export class Measures {
     const refused = this.#refused;
     new Counter({
       name: 'zkl_operations_total',
-      help: 'Operations on session streams that ended, by kind and code. One without an answer has the code that ended its stream, or CANCELLED when the client left.',
+      help: 'Completed operations on session streams, by kind and code. An operation that got no response is counted under the code that closed its stream, or CANCELLED if the client disconnected.',
       labelNames: ['kind', 'code'],
       registers: [registry],
       collect() {
@@ -62,7 +68,7 @@ export class Measures {
     for (const histogram of this.histograms) histogram.addTo(registry);
     new Counter({
       name: 'zkl_connections_refused_total',
-      help: `Connections that were closed unserved, by reason: ${Object.keys(refused).join(', ')}.`,
+      help: `Connections that were closed without being served, by reason: ${Object.keys(refused).join(', ')}.`,
       labelNames: ['reason'],
       registers: [registry],
       collect() {

@@ -3,8 +3,8 @@ import { Counter, Gauge, type Registry } from 'prom-client';
 import type { Durations } from '../base/durations.js';
 
 /**
- * Gives all metrics to a meter of OpenTelemetry. They keep their names and labels, so that one set
- * of alerts fits both ways. Returns what ends that.
+ * Exports all Prometheus metrics through an OpenTelemetry meter. Names and labels are unchanged, so
+ * the same alerts work with both. Returns a function that stops the export.
  */
 export function bridgeToMeter(
   meter: TelemetryMeter,
@@ -27,8 +27,9 @@ export function bridgeToMeter(
 }
 
 /**
- * An exporter collects once a minute, and at its shutdown, when the server has stopped. So the end
- * takes a last reading, which waits for the next collection and keeps nothing of the server alive.
+ * Reports the counters and gauges whenever the meter collects. The exporter's final collection
+ * happens after the server has stopped, so the returned stop function saves a last reading for it
+ * and drops all references to the server.
  */
 function observe(
   meter: TelemetryMeter,

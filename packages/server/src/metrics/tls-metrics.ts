@@ -1,11 +1,11 @@
 import { Counter, Gauge, type Registry } from 'prom-client';
 import type { TlsStatus } from '../security/tls/tls-status.js';
 
-/** Adds the metrics of certificates, and of clients that speak clear text. */
+/** Registers the metrics for certificate expiry and for plaintext client connections. */
 export function addTlsMetrics(registry: Registry, status: () => TlsStatus | undefined): void {
   new Gauge({
     name: 'zkl_certificate_expiry_timestamp_seconds',
-    help: 'When the certificate of this server expires (of="server"), and the first one in tls.caFile (of="authority").',
+    help: 'Unix time at which the certificate of this server expires (of="server"), and at which the first CA in tls.caFile to expire does (of="authority").',
     labelNames: ['of'],
     registers: [registry],
     collect() {
@@ -15,7 +15,7 @@ export function addTlsMetrics(registry: Registry, status: () => TlsStatus | unde
   });
   new Counter({
     name: 'zkl_clear_text_connections_total',
-    help: 'Connections of clients that were served without TLS.',
+    help: 'Client connections that were served without TLS.',
     registers: [registry],
     collect() {
       this.reset();

@@ -2,23 +2,23 @@ import { z } from 'zod';
 import { optionsSchema } from './define-options.js';
 import { optionMeta, type OptionKind } from './option-kinds.js';
 
-/** One option as people meet it. */
+/** Describes one option for the help text, the reference page and error messages. */
 export interface OptionDescription {
-  /** In a file and in code: `limits.valueBytesMax`. */
+  /** The name in a configuration file and in code, such as `limits.valueBytesMax`. */
   readonly key: string;
-  /** `--limits-value-bytes-max` */
+  /** The command-line flag, such as `--limits-value-bytes-max`. */
   readonly flag: string;
-  /** `ZKL_LIMITS_VALUE_BYTES_MAX` */
+  /** The environment variable, such as `ZKL_LIMITS_VALUE_BYTES_MAX`. */
   readonly environment: string;
   readonly kind: OptionKind;
   readonly allowed: string;
-  /** The default, in words. */
+  /** The default value, as text for display. */
   readonly fallback: string;
   readonly doc: string;
   readonly secret: boolean;
 }
 
-/** All options, in the schema's order. */
+/** Describes all options, in the order of the schema. An alias has an entry of its own. */
 export function describeOptions(): readonly OptionDescription[] {
   return describeShape(optionsSchema.shape, '');
 }
@@ -35,7 +35,7 @@ function describeShape(shape: Readonly<Record<string, z.core.$ZodType>>, prefix:
 
 function describe(key: string, schema: z.core.$ZodType): OptionDescription {
   const meta = optionMeta.get(schema);
-  if (meta === undefined) throw new Error(`the option ${key} is not described`);
+  if (meta === undefined) throw new Error(`the option ${key} has no description in the schema`);
   const words = key.replaceAll('.', '-').replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
   return {
     key,

@@ -6,9 +6,9 @@ it.each([
   [{}, []],
   [{ peerSecret: 'correct-horse-battery', dataFolder: './a b' }, []],
   [{ peerSecret: 'correct-horse-battery\n' }, ['peerSecret: the secret ends with a line break']],
-  [{ peerSecret: ' correct-horse-battery' }, ['peerSecret: the secret begins with white space']],
+  [{ peerSecret: ' correct-horse-battery' }, ['peerSecret: the secret starts with whitespace']],
   [{ dataFolder: './data\r' }, ['dataFolder: the name "./data\\r" ends with a line break']],
-  [{ dataFolder: '~/zkl' }, ['dataFolder: "~" is a folder of that name here']],
+  [{ dataFolder: '~/zkl' }, ['dataFolder: only a shell expands "~" to the home directory']],
 ])('tells what looks like a slip in %j, and no secret', (given, expected) => {
   const told = doubtfulOptions(resolveOptions(given)).map(({ key, doubt }) => `${key}: ${doubt}`);
   expect(told).toEqual(expected.map((text) => expect.stringContaining(text) as string));

@@ -1,9 +1,12 @@
 import { describeOptions, type OptionDescription } from './describe-options.js';
 
-/** The variables of a process. */
+/** Environment variables, as in `process.env`. */
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** ZKL_CONFIG names the file; the others are the command line's. */
+/**
+ * `ZKL_` variables that are not server options: ZKL_CONFIG names the configuration file, and the
+ * rest belong to the `zkl` CLI.
+ */
 const OTHER_VARIABLES: readonly string[] = [
   'ZKL_CONFIG',
   'ZKL_ENDPOINTS',
@@ -17,27 +20,27 @@ const OTHER_VARIABLES: readonly string[] = [
 ];
 
 /**
- * What Kubernetes sets in each pod for each Service, here for one whose name begins with `zkl`, and
- * what links of containers set: ZKL_PORT=tcp://10.96.3.7:7001, ZKL_SERVICE_HOST, and their like.
+ * Variables that Kubernetes (and Docker links) inject for a Service whose name starts with `zkl`,
+ * such as ZKL_SERVICE_HOST and ZKL_PORT=tcp://10.96.3.7:7001. They must not be read as options.
  */
 const OF_A_SERVICE = /^ZKL_(?:\w+_)?(?:SERVICE_HOST|SERVICE_PORT(?:_\w+)?|PORT_\d+_(?:TCP|UDP|SCTP)(?:_\w+)?)$/;
 const ADDRESS_OF_A_SERVICE = /^(?:tcp|udp|sctp):\/\//;
 
 /**
- * The text that a variable gives for an option. Undefined for none: it is not set, or empty, or
- * Kubernetes' own.
+ * Returns the value of an option's environment variable, or undefined if the variable is unset,
+ * empty, or was injected by Kubernetes for a Service.
  */
 export function optionVariable(option: OptionDescription, environment: Environment): string | undefined {
   const value = environment[option.environment];
   if (value === undefined || isOfAService(option.environment, value)) return undefined;
-  // Compose files and templates set what they have no value for to nothing. An empty list is a
-  // value.
+  // Compose files and templates set a variable to the empty string when they have no value for it,
+  // so empty means unset. For a list option, it means the empty list.
   return value.trim() === '' && option.kind !== 'list' ? undefined : value;
 }
 
 /**
- * A misspelt flag or key is refused. A variable cannot be: whoever starts the process may set some
- * for others.
+ * Returns the `ZKL_` variables that match no option, so that the server can warn about them. Unlike
+ * an unknown flag, such a variable is not an error: it may be meant for another program.
  */
 export function unknownVariables(environment: Environment): string[] {
   const known = new Set([...describeOptions().map((option) => option.environment), ...OTHER_VARIABLES]);

@@ -109,9 +109,9 @@ describe('loadOptions', () => {
     [
       'no-break.yaml',
       'port: 1\nclusterId:\u00a0a\n',
-      /^[^\n]*at line 2, column 1; line 2 holds a no-break space.*place$/,
+      /^[^\n]*at line 2, column 1; line 2 contains a no-break space.*plain space$/,
     ],
-    ['list.yaml', '- 1\n- 2\n', /does not hold a map of options/],
+    ['list.yaml', '- 1\n- 2\n', /does not contain a map of options/],
     ['unknown.yaml', 'prot: 1\n', /prot \(from .*unknown\.yaml\): there is no such option/],
     ['group.yaml', 'limits:\n  prot: 1\n', /limits\.prot \(from .*group\.yaml\): there is no such option/],
     ['limits.yaml', 'limits: 7\n', /limits = 7/],
@@ -122,7 +122,7 @@ describe('loadOptions', () => {
     ],
     ['null.yaml', 'dataFolder:\n', /dataFolder = null \(from .*null\.yaml\): not allowed; allowed: a path/],
     ['code-page.yaml', Buffer.from('port: 1\ndataFolder: M\xfcnchen\n', 'latin1'), /line 2 is not UTF-8/],
-    ['utf16-without-mark.yaml', Buffer.from('port: 1\n', 'utf16le'), /UTF-16 without its mark/],
+    ['utf16-without-mark.yaml', Buffer.from('port: 1\n', 'utf16le'), /UTF-16 without a byte order mark/],
     ['proto.json', '{"__proto__": {"port": 1}}', /__proto__.*there is no such option/],
   ])('says what is wrong with %s', (name, content, expected) => {
     expect(() => loadOptions({ ...none, file: fileOf(name, content) })).toThrowError(expected);

@@ -1,3 +1,4 @@
+import { checkAliases, resolvedKey } from './aliases.js';
 import type { ServerOptionsInput } from './define-options.js';
 import { describeOptions } from './describe-options.js';
 import { optionVariable, unknownVariables, type Environment } from './environment.js';
@@ -6,26 +7,30 @@ import { readOptionsFile } from './options-file.js';
 import { resolveOptions, type OptionOrigins, type ServerOptions } from './resolve-options.js';
 
 /**
- * Where options are read from. The first that names a key wins: flags, environment, file, default.
+ * The sources of options. A flag overrides an environment variable, which overrides the file, which
+ * overrides the default. This also holds when the sources use different aliases of an option.
  */
 export interface OptionSources {
-  /** Flags by key: `{ 'limits.valueBytesMax': '1024' }`. */
+  /** Flag values by option key, such as `'limits.valueBytesMax' => '1024'`. */
   readonly flags: ReadonlyMap<string, string | boolean>;
   readonly environment: Environment;
-  /** A YAML or JSON file; ZKL_CONFIG when undefined. */
+  /** Path of a YAML or JSON configuration file. If undefined, ZKL_CONFIG is used. */
   readonly file: string | undefined;
 }
 
-/** Options, and where each that was given came from. */
+/** The resolved options, and the source of each option that was set explicitly. */
 export interface LoadedOptions {
   readonly options: ServerOptions;
   readonly origins: OptionOrigins;
   /**
-   * Variables of the environment that look like options and are none: misspelt, or another
-   * program's.
+   * Environment variables that start with `ZKL_` but match no option: either misspelled or meant
+   * for another program.
    */
   readonly unknownVariables: readonly string[];
-  /** The file that was named and gives nothing, as one that a failed script has left. */
+  /**
+   * Path of the configuration file if it contains no options, for example because the script that
+   * generates it failed.
+   */
   readonly emptyFile: string | undefined;
 }
 
@@ -35,31 +40,50 @@ interface Given {
 }
 
 /**
- * Reads, merges and checks the options of a process. Throws OptionError, which names key, value,
- * allowed values and origin.
+ * Reads, merges and validates the options from flags, environment and file. Throws an OptionError
+ * that names the key, the value, the allowed values and the source of each invalid option.
  */
 export function loadOptions(sources: OptionSources): LoadedOptions {
   const { environment, flags } = sources;
   const file = sources.file ?? (environment['ZKL_CONFIG'] || undefined);
   const entries = file === undefined ? [] : readOptionsFile(file);
-  const given = new Map<string, Given>(entries.map(([key, value]) => [key, { value, origin: file ?? '' }]));
+  const fromFile = new Map<string, Given>(entries.map(([key, value]) => [key, { value, origin: file ?? '' }]));
+  const fromEnvironment = new Map<string, Given>();
+  const fromFlags = new Map<string, Given>();
   for (const option of describeOptions()) {
     const variable = optionVariable(option, environment);
     const flag = flags.get(option.key);
-    if (flag !== undefined) given.set(option.key, { value: fromText(option, flag), origin: option.flag });
-    else if (variable !== undefined)
-      given.set(option.key, { value: fromText(option, variable), origin: option.environment });
+    if (flag !== undefined) fromFlags.set(option.key, { value: fromText(option, flag), origin: option.flag });
+    if (variable !== undefined)
+      fromEnvironment.set(option.key, { value: fromText(option, variable), origin: option.environment });
   }
-  const origins = new Map([...given].map(([key, { origin }]) => [key, origin]));
+  const given = mergeSources([fromFile, fromEnvironment, fromFlags]);
   return {
-    options: resolveOptions(nest(given), origins),
-    origins,
+    options: resolveOptions(nest(given), originsOf(given)),
+    origins: new Map([...given].map(([key, { origin }]) => [resolvedKey(key), origin])),
     unknownVariables: unknownVariables(environment),
     emptyFile: entries.length === 0 ? file : undefined,
   };
 }
 
-/** `limits.valueBytesMax` becomes `{ limits: { valueBytesMax } }`. */
+/** A later source overrides an earlier one, whichever name of an option each of them uses. */
+function mergeSources(sources: readonly ReadonlyMap<string, Given>[]): Map<string, Given> {
+  const merged = new Map<string, [string, Given]>();
+  for (const source of sources) {
+    checkAliases(Object.fromEntries([...source].map(([key, { value }]) => [key, value])), originsOf(source));
+    for (const entry of source) merged.set(resolvedKey(entry[0]), entry);
+  }
+  return new Map(merged.values());
+}
+
+function originsOf(given: ReadonlyMap<string, Given>): OptionOrigins {
+  return new Map([...given].map(([key, { origin }]) => [key, origin]));
+}
+
+/**
+ * Turns dotted keys into nested objects: `limits.valueBytesMax` becomes `{ limits: { valueBytesMax
+ * } }`.
+ */
 function nest(given: ReadonlyMap<string, Given>): ServerOptionsInput {
   const root = Object.create(null) as Record<string, unknown>;
   for (const [key, { value }] of given) {
@@ -68,8 +92,8 @@ function nest(given: ReadonlyMap<string, Given>): ServerOptionsInput {
       root[key] = value;
       continue;
     }
-    // No prototype, so that no name means anything but itself. What a file gives in place of a
-    // group is left for the schema to name.
+    // Groups have no prototype, so that a key such as `__proto__` is an ordinary key. If the file
+    // has a scalar in place of a group (`limits: 5`), it is kept for the schema to report.
     const group: unknown = (root[key.slice(0, at)] ??= Object.create(null));
     if (typeof group === 'object' && group !== null) {
       (group as Record<string, unknown>)[key.slice(at + 1)] = value;

@@ -1,33 +1,33 @@
 import { SERVER_ID_MAX, type ServerId } from '@zkl/consensus';
 
-/** Where a server is reached by other servers and by clients. */
+/** The address at which peers and clients reach a server. */
 export interface MemberAddress {
-  /** A name or an address; IPv6 without its brackets. */
+  /** A host name or an IP address. An IPv6 address has no brackets. */
   readonly host: string;
-  /** 1 .. 65,535; 0 (any free port) only in a cluster of one. */
+  /** 1 .. 65,535, or 0 (any free port) in a single-server cluster. */
   readonly port: number;
 }
 
-/** The servers of a cluster by their ids. */
+/** The addresses of a cluster's servers, by server id. */
 export type Members = ReadonlyMap<ServerId, MemberAddress>;
 
 /**
- * Servers in one cluster. ZAB needs a majority for each write: more servers than this only make it
- * slower.
+ * Maximum number of servers in a cluster. Every write needs a majority, so more servers would only
+ * make writes slower.
  */
 export const MEMBERS_MAX = 31;
 
 /**
- * Reads members from `1=host:port,2=host:port`, from an object or a Map of id to `host:port`, or
- * from a list of `id=host:port`. Throws an Error that says what is wrong: an id twice, an address
- * twice, a malformed id or address, too many.
+ * Parses members from `1=host:port,2=host:port`, from an object or Map of id to `host:port`, or
+ * from an array of `id=host:port`. Throws an Error for a duplicate or malformed id or address, and
+ * for too many members.
  */
 export function parseMembers(value: unknown): Members {
   const members = new Map<ServerId, MemberAddress>();
   const owners = new Map<string, ServerId>();
   for (const [key, address] of entriesOf(value)) {
     const id = parseServerId(key);
-    if (members.has(id)) throw new Error(`server ${id} is named twice`);
+    if (members.has(id)) throw new Error(`server ${id} is listed twice`);
     const parsed = parseAddress(address);
     const name = formatAddress(parsed);
     const owner = owners.get(name);
@@ -35,14 +35,15 @@ export function parseMembers(value: unknown): Members {
     members.set(id, parsed);
     owners.set(name, id);
   }
-  if (members.size === 0) throw new Error('it names no server');
-  if (members.size > MEMBERS_MAX) throw new Error(`it names ${members.size} servers, and ${MEMBERS_MAX} is the most`);
+  if (members.size === 0) throw new Error('the member list is empty');
+  if (members.size > MEMBERS_MAX)
+    throw new Error(`the member list has ${members.size} servers, but the maximum is ${MEMBERS_MAX}`);
   return new Map([...members].sort(([a], [b]) => a - b));
 }
 
 function entriesOf(value: unknown): readonly (readonly [unknown, unknown])[] {
   if (typeof value === 'string') {
-    // A comma too many, as lists that were put together have it.
+    // Ignore empty entries: generated lists often have a trailing comma.
     return value
       .split(',')
       .filter((entry) => entry.trim() !== '')
@@ -51,7 +52,7 @@ function entriesOf(value: unknown): readonly (readonly [unknown, unknown])[] {
   if (Array.isArray(value)) return value.map((entry) => splitEntry(typeof entry === 'string' ? entry : ''));
   if (value instanceof Map) return [...value];
   if (typeof value === 'object' && value !== null) return Object.entries(value);
-  throw new Error('it is neither a text like 1=host:port,2=host:port nor a map of id to host:port');
+  throw new Error('expected a string like 1=host:port,2=host:port, or a map of id to host:port');
 }
 
 function splitEntry(text: string): readonly [string, string] {
@@ -63,13 +64,14 @@ function splitEntry(text: string): readonly [string, string] {
 function parseServerId(value: unknown): ServerId {
   const text = String(value);
   const id = /^[1-9]\d{0,4}$/.test(text) ? Number(text) : 0;
-  if (id < 1 || id > SERVER_ID_MAX) throw new Error(`"${text}" is no server id: a whole number, 1 .. ${SERVER_ID_MAX}`);
+  if (id < 1 || id > SERVER_ID_MAX)
+    throw new Error(`"${text}" is not a server id: expected an integer, 1 .. ${SERVER_ID_MAX}`);
   return id;
 }
 
 /**
- * Reads `host:port`, `[::1]:port`, or an object of host and port. Throws an Error that says what is
- * wrong.
+ * Parses `host:port`, `[::1]:port`, or an object with `host` and `port`. Throws an Error if the
+ * address is malformed.
  */
 export function parseAddress(value: unknown): MemberAddress {
   if (typeof value === 'object' && value !== null && 'host' in value && 'port' in value) {
@@ -80,12 +82,14 @@ export function parseAddress(value: unknown): MemberAddress {
   const port = Number(match?.[3] ?? Number.NaN);
   const host = match?.[1] ?? match?.[2];
   if (host === undefined || !(port <= 65_535)) {
-    throw new Error(`"${String(value)}" is no address: host:port, the port 0 .. 65535, IPv6 in brackets`);
+    throw new Error(
+      `"${String(value)}" is not an address: expected host:port, with a port of 0 .. 65535 and an IPv6 host in brackets`,
+    );
   }
   return { host, port };
 }
 
-/** `host:port`, with IPv6 in brackets. */
+/** Formats an address as `host:port`, with an IPv6 host in brackets. */
 export function formatAddress(address: MemberAddress): string {
   return address.host.includes(':') ? `[${address.host}]:${address.port}` : `${address.host}:${address.port}`;
 }

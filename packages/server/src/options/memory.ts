@@ -3,23 +3,23 @@ import { totalmem } from 'node:os';
 const MIB = 1024 * 1024;
 
 /**
- * What a server needs beside its data: Node.js, the history of changes, requests and blocks under
- * way.
+ * Memory that a server needs in addition to its data: the Node.js runtime, the change history, and
+ * requests and log blocks in flight.
  */
 const OWN_BYTES = 200 * MIB;
 /**
- * Of the rest: data that were freed and are not given back yet, and what a snapshot holds while it
- * is taken.
+ * The share of the remaining memory that data may use. The rest is headroom for freed memory that
+ * is not yet returned to the OS, and for old values that a snapshot in progress retains.
  */
 const DATA_SHARE = 0.7;
 const DATA_BYTES_MIN = 16 * MIB;
 
-/** How long a look at the control group is good for: it may be changed while a server runs. */
+/** How long the memory limit is cached. The cgroup limit can change while the server runs. */
 const LOOK_MS = 10_000;
 
 /**
- * The data that fit into the memory that this process may use: the default of
- * `limits.dataBytesMax`.
+ * Returns a function that computes the default of `limits.dataBytesMax` from the memory available
+ * to this process.
  */
 export function dataBytesByMemory(): () => number {
   let looked: { readonly atMs: number; readonly dataBytes: number } | undefined;
@@ -32,7 +32,7 @@ export function dataBytesByMemory(): () => number {
   };
 }
 
-/** The machine's memory, or what the control group (v1 or v2) of this process is given of it. */
+/** The memory of the machine, or the cgroup (v1 or v2) limit of this process if that is lower. */
 function memoryBytes(): number {
   const constrained = process.constrainedMemory();
   return constrained > 0 ? Math.min(constrained, totalmem()) : totalmem();

@@ -4,41 +4,54 @@ import type { ServerOptions } from './resolve-options.js';
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-/** What every server takes in one write, however small its values are to be: a transaction of many of them. */
+/**
+ * The write size that a server accepts even if `valueBytesMax` is small, because a transaction may
+ * contain many small values.
+ */
 const WRITE_BYTES = 4 * MIB;
-/** Room for what a write holds beside one value: path, ids, names of fields. */
+/** Allowance for the parts of a write other than its value: path, ids and field names. */
 const OVERHEAD_BYTES = 64 * KIB;
-/** What clients pack into a message before a write of any size. */
+/**
+ * Clients batch up to this many bytes into a message before they append one more write, which may
+ * have the maximum size.
+ */
 const PACKED_BYTES = 128 * KIB;
 
 type Limits = Pick<ServerOptions['limits'], 'valueBytesMax' | 'pendingBytesMax' | 'requestBytesInFlightMax'>;
 
 /**
- * Bytes of the largest write, as it goes to the log: a whole transaction. More than 4 MiB only where a value may have more: a follower reads one write at a time, and
- * hears nothing else of its leader meanwhile. Every bound behind it (the leader's pending writes, frames between servers, a segment of the log) has room for it.
+ * Maximum encoded size of one write (a whole transaction) in the log. It exceeds 4 MiB only if a
+ * single value may, because a follower receives nothing else from the leader, not even heartbeats,
+ * while it reads a write. All downstream limits (the leader's pending writes, peer frames, log
+ * segments) fit a write of this size.
  */
 export function writeBytesMax({ valueBytesMax, pendingBytesMax, requestBytesInFlightMax }: Limits): number {
   const wanted = Math.max(WRITE_BYTES, valueBytesMax + OVERHEAD_BYTES);
   return Math.min(wanted, pendingBytesMax, requestBytesInFlightMax - OVERHEAD_BYTES - PACKED_BYTES);
 }
 
-/** Bytes of the largest message that is read: the largest write as base64, for JSON, and what was packed before it. */
+/**
+ * Maximum size of a client message: the largest write, base64-encoded as in JSON, plus the
+ * operations batched before it.
+ */
 export function messageBytesMax(limits: Limits): number {
   const bytes = Math.ceil((writeBytesMax(limits) * 4) / 3) + OVERHEAD_BYTES + PACKED_BYTES;
   return Math.min(bytes, limits.requestBytesInFlightMax);
 }
 
-/** What the caller of a write that is larger is told. */
+/** The error message for a write that exceeds `writeBytesMax`. */
 export function tooLargeWords(bytes: number, bytesMax: number): string {
-  return `The write has ${bytes} bytes, and the limit is ${bytesMax}: a transaction may be parted.`;
+  return `The write has ${bytes} bytes, and the limit is ${bytesMax}. Use smaller values, or split the transaction.`;
 }
 
-/** What a change of a znode takes in the history beside its value, which is there three times. */
+/**
+ * Overhead of one entry in the change history, in addition to three copies of the znode's value.
+ */
 const CHANGE_BYTES = 8 * KIB;
 
 /**
- * What a server with these options needs to have room for values of this size, in the words of the
- * options; undefined when it has.
+ * Lists the options that must be raised before this server can handle values of `valueBytes`, as
+ * text such as `limits.pendingBytesMax = 2097152`. Returns undefined if the limits suffice.
  */
 export function missingRoom(valueBytes: number, limits: ServerOptions['limits']): string | undefined {
   if (valueBytesPossible(limits) >= valueBytes) return undefined;
@@ -54,8 +67,9 @@ export function missingRoom(valueBytes: number, limits: ServerOptions['limits'])
 }
 
 /**
- * The largest value that a server with these options has room for, whatever limit the cluster has: as many
- * bytes as its own option says, or what fits into the least that is taken in one write.
+ * The largest value that a server with these limits can handle, regardless of the cluster-wide
+ * value limit. It is at least `valueBytesMax`, and more if a larger value fits into a write, the
+ * request buffers and the change history.
  */
 export function valueBytesPossible(limits: ServerOptions['limits']): number {
   const ofHistory = Math.floor((limits.historyBytesMax - CHANGE_BYTES) / 3);

@@ -1,22 +1,22 @@
 import { ServerError } from '../base/server-error.js';
 
-/** One thing that is wrong with one option. */
+/** One validation problem with one option. */
 export interface OptionProblem {
-  /** As in a file: `limits.valueBytesMax`. */
+  /** The option's name as written in a configuration file, such as `limits.valueBytesMax`. */
   readonly key: string;
-  /** What was given, as text; secrets are masked. Undefined when nothing was. */
+  /** The given value as text, with secrets masked. Undefined if no value was given. */
   readonly value: string | undefined;
   readonly problem: string;
-  /** The values that are allowed, in words; undefined where that is no help. */
+  /** A description of the allowed values. Undefined if it would not help to fix the problem. */
   readonly allowed: string | undefined;
   /**
-   * Where it came from: `--port`, `ZKL_PORT`, a file's path, `createServer`; undefined for a
-   * default.
+   * The source of the value: `--port`, `ZKL_PORT`, the path of a file, or `createServer`. Undefined
+   * for a default value.
    */
   readonly origin: string | undefined;
 }
 
-/** Options that cannot be used: all that is wrong with them, at once. Exit code 2. */
+/** Thrown for invalid options. Lists all problems at once. The process exits with code 2. */
 export class OptionError extends ServerError {
   readonly problems: readonly OptionProblem[];
 

@@ -1,26 +1,26 @@
 import { z } from 'zod';
 
-/** How an option is written as text: on a command line, or in the environment. */
+/** Determines how an option's value is parsed from a flag or an environment variable. */
 export type OptionKind = 'integer' | 'boolean' | 'text' | 'choice' | 'list' | 'members';
 
 /**
- * What people need to know of an option. The reference table, the command line's help and the
- * errors are made from it.
+ * The documentation of an option. The reference page, `--help` and validation errors are generated
+ * from it.
  */
 export interface OptionMeta {
   readonly kind: OptionKind;
-  /** The values that are allowed, in words. */
+  /** A description of the allowed values. */
   readonly allowed: string;
   readonly doc: string;
-  /** The default in words, where it is not a plain value. */
+  /** A description of the default, if the default is not a constant. */
   readonly fallback?: string;
-  /** Never printed. */
+  /** If true, the value is masked in all output. */
   readonly secret?: boolean;
 }
 
 /**
- * Holds what is said of each option. Filled once, by the schema's own module, and only read after
- * that.
+ * Maps each option's schema to its documentation. Filled when `define-options.ts` is loaded, and
+ * read-only afterwards.
  */
 export const optionMeta = z.registry<OptionMeta>();
 
@@ -31,27 +31,27 @@ function described<T extends z.ZodType>(schema: T, meta: OptionMeta): T {
 
 const grouped = (value: number): string => value.toLocaleString('en-US');
 
-/** A whole number in `min .. max`. */
+/** An integer option in `min .. max`. */
 export const integer = (min: number, max: number, fallback: number, doc: string) =>
   described(z.int().min(min).max(max).default(fallback), {
     kind: 'integer',
-    allowed: `a whole number, ${grouped(min)} .. ${grouped(max)}`,
+    allowed: `an integer, ${grouped(min)} .. ${grouped(max)}`,
     doc,
   });
 
-/** A whole number in `min .. max`, or a word that stands for one. */
+/** An integer option in `min .. max` that also accepts the keyword `word`. */
 export const integerOr = <const W extends string>(word: W, min: number, max: number, fallback: number, doc: string) =>
   described(z.union([z.int().min(min).max(max), z.literal(word)]).default(fallback), {
     kind: 'integer',
-    allowed: `a whole number, ${grouped(min)} .. ${grouped(max)}, or ${word}`,
+    allowed: `an integer, ${grouped(min)} .. ${grouped(max)}, or ${word}`,
     doc,
   });
 
-/** A whole number in `min .. max`, or nothing. */
+/** An integer option in `min .. max` that may be unset. `fallback` describes what applies then. */
 export const optionalInteger = (min: number, max: number, fallback: string, doc: string) =>
   described(z.int().min(min).max(max).optional(), {
     kind: 'integer',
-    allowed: `a whole number, ${grouped(min)} .. ${grouped(max)}`,
+    allowed: `an integer, ${grouped(min)} .. ${grouped(max)}`,
     doc,
     fallback,
   });
@@ -59,25 +59,25 @@ export const optionalInteger = (min: number, max: number, fallback: string, doc:
 export const boolean = (fallback: boolean, doc: string) =>
   described(z.boolean().default(fallback), { kind: 'boolean', allowed: 'true or false', doc });
 
-/** A text that matches `pattern`. */
+/** A string option that must match `pattern`. */
 export const text = (pattern: RegExp, allowed: string, fallback: string, doc: string) =>
   described(z.string().regex(pattern).default(fallback), { kind: 'text', allowed, doc });
 
-/** A text that matches `pattern`, or nothing. */
+/** A string option that may be unset, and otherwise must match `pattern`. */
 export const optionalText = (pattern: RegExp, allowed: string, fallback: string, doc: string, secret = false) =>
   described(z.string().regex(pattern).optional(), { kind: 'text', allowed, doc, fallback, secret });
 
 export const choice = <const T extends readonly [string, ...string[]]>(values: T, fallback: T[number], doc: string) =>
   described(z.enum(values).default(fallback as never), { kind: 'choice', allowed: values.join(', '), doc });
 
-/** One of `values`, or nothing. */
+/** An option that may be unset, and otherwise must be one of `values`. */
 export const optionalChoice = <const T extends readonly [string, ...string[]]>(
   values: T,
   fallback: string,
   doc: string,
 ) => described(z.enum(values).optional(), { kind: 'choice', allowed: values.join(', '), doc, fallback });
 
-/** Texts that match `pattern`. */
+/** An option with a list of up to 100 strings, each of which must match `pattern`. */
 export const list = (pattern: RegExp, allowed: string, fallback: readonly string[], doc: string) =>
   described(
     z
@@ -87,7 +87,7 @@ export const list = (pattern: RegExp, allowed: string, fallback: readonly string
     { kind: 'list', allowed, doc },
   );
 
-/** Anything that `parse` can read; it throws an Error that says why not. */
+/** An option with a custom parser. If `parse` throws, its message becomes the validation error. */
 export const parsed = <I, O>(parse: (value: unknown) => O, meta: OptionMeta) =>
   described(
     z

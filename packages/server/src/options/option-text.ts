@@ -1,8 +1,8 @@
 import type { OptionDescription } from './describe-options.js';
 
 /**
- * Text as the value that it stands for; left as it is when it stands for none, so that the schema
- * can name it.
+ * Converts the text of a flag or variable to the option's type. Text that cannot be converted is
+ * returned as a string, so that schema validation reports it.
  */
 export function fromText(option: OptionDescription, value: string | boolean): unknown {
   if (typeof value === 'boolean') return value;

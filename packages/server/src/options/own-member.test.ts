@@ -36,5 +36,5 @@ it('settles the id, and with it the port; or names where the word came from', ()
     return loadOptions({ flags: new Map(), environment, file: undefined }).options;
   };
   expect(load(`1=127.0.0.1:7001,2=${hostname()}.test:7002`)).toMatchObject({ serverId: 2, port: 7002 });
-  expect(() => load('')).toThrow(/serverId = "hostname" \(from ZKL_SERVER_ID\).*none are given/);
+  expect(() => load('')).toThrow(/serverId = "hostname" \(from ZKL_SERVER_ID\).*members option, which is not set/);
 });

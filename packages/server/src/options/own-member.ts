@@ -3,11 +3,12 @@ import type { ServerId } from '@zkl/consensus';
 import type { Members } from './members.js';
 
 /**
- * For `serverId: hostname`: the member whose host has the first label of this machine's name. Where
- * several have it, the whole name decides. Without exactly one such member it answers with why.
+ * Implements `serverId: hostname`: finds the member whose host has the same first DNS label as this
+ * machine's name. If several match, the full name decides. Returns a description of the problem
+ * unless exactly one member matches.
  */
 export function ownMember(members: Members | undefined, machine: string): ServerId | { readonly problem: string } {
-  if (members === undefined) return { problem: 'it chooses among the members, and none are given' };
+  if (members === undefined) return { problem: 'the id is looked up in the members option, which is not set' };
   const own = machine.toLowerCase();
   const [label = ''] = own.split('.');
   const beginningWith = (name: string): ServerId[] =>
@@ -19,5 +20,7 @@ export function ownMember(members: Members | undefined, machine: string): Server
   if (id !== undefined && another === undefined) return id;
   const hosts = [...members.values()].map(({ host }) => host).join(', ');
   const found = alike.length === 0 ? `no member (${hosts})` : `servers ${alike.join(', ')}`;
-  return { problem: `this machine is called ${machine}, which fits ${found}: correct members, or give a number` };
+  return {
+    problem: `the host name of this machine is ${machine}, which matches ${found}: correct members, or give a numeric serverId`,
+  };
 }

@@ -46,13 +46,13 @@ describe('resolveOptions', () => {
   });
 
   it.each([
-    ['1=a:1,1=b:2', /server 1 is named twice/],
+    ['1=a:1,1=b:2', /server 1 is listed twice/],
     ['1=a:1,2=a:1', /servers 1 and 2 have the same address a:1/],
-    ['0=a:1', /"0" is no server id/],
-    ['65536=a:1', /"65536" is no server id/],
-    ['1=a', /"a" is no address/],
-    ['1=a:65536', /"a:65536" is no address/],
-    ['1=::1:7001', /IPv6 in brackets/],
+    ['0=a:1', /"0" is not a server id/],
+    ['65536=a:1', /"65536" is not a server id/],
+    ['1=a', /"a" is not an address/],
+    ['1=a:65536', /"a:65536" is not an address/],
+    ['1=::1:7001', /IPv6 host in brackets/],
     ['a:1', /not of the form id=host:port/],
   ])('refuses the members %s', (members, expected) => {
     const message = problemsOf({ members, peerSecret: '0123456789abcdef' });
@@ -63,12 +63,14 @@ describe('resolveOptions', () => {
 
   it('refuses an id that the members do not name', () => {
     expect(problemsOf({ serverId: 4, members: THREE })).toMatch(
-      /^serverId = 4: server 4 is not in members, which names 1, 2, 3/,
+      /^serverId = 4: server 4 is not in members, which lists 1, 2, 3/,
     );
   });
 
   it('demands a secret as soon as a member is off loopback, and takes insecurePeers for an answer', () => {
-    expect(problemsOf({ members: REMOTE })).toMatch(/^peerSecret: members off loopback \(db1\.example:7001, /);
+    expect(problemsOf({ members: REMOTE })).toMatch(
+      /^peerSecret: members with non-loopback addresses \(db1\.example:7001, /,
+    );
     expect(problemsOf({ members: THREE, host: '0.0.0.0' })).toMatch(/^peerSecret: .*0\.0\.0\.0/);
     expect(resolveOptions({ members: REMOTE, peerSecret: '0123456789abcdef' }).peerSecret).toBe('0123456789abcdef');
     expect(resolveOptions({ members: REMOTE, insecurePeers: true }).peerSecret).toBeUndefined();
@@ -87,7 +89,7 @@ describe('resolveOptions', () => {
   it('takes the port 0 for a cluster of one only', () => {
     expect(resolveOptions({ port: 0 }).port).toBe(0);
     expect(problemsOf({ members: THREE, port: 0 })).toMatch(
-      /^port = 0: the port 0 \(any free one\) is for a cluster of one/,
+      /^port = 0: port 0 \(any free port\) works only in a single-server cluster/,
     );
   });
 
@@ -95,7 +97,7 @@ describe('resolveOptions', () => {
     const origins = new Map([['limits.valueBytesMax', '--limits-value-bytes-max']]);
     const input = { limits: { valueBytesMax: -5 }, logLevel: 'loud' as never };
     expect(() => resolveOptions(input, origins)).toThrowError(
-      /limits\.valueBytesMax = -5 \(from --limits-value-bytes-max\): .*allowed: a whole number, 1 \.\. 16,777,216/,
+      /limits\.valueBytesMax = -5 \(from --limits-value-bytes-max\): .*allowed: an integer, 1 \.\. 16,777,216/,
     );
     expect(problemsOf(input)).toMatch(/logLevel = "loud".*silent, fatal, error, warn, info, debug/);
   });
@@ -110,7 +112,7 @@ describe('resolveOptions', () => {
 
   it('refuses an election timeout that a heartbeat cannot keep away', () => {
     expect(problemsOf({ timing: { electionTimeoutMs: 150 } })).toMatch(
-      /timing\.electionTimeoutMs = 150: it must be at least twice/,
+      /timing\.electionTimeoutMs = 150: must be at least twice/,
     );
   });
 });

@@ -1,6 +1,7 @@
 import { hostname } from 'node:os';
 import type { ServerId } from '@zkl/consensus';
 import type { z } from 'zod';
+import { checkAliases, mergeAliases } from './aliases.js';
 import { optionsSchema, type OrHostname, type ParsedOptions, type ServerOptionsInput } from './define-options.js';
 import { describeOptions } from './describe-options.js';
 import { formatAddress, isLoopback, type Members } from './members.js';
@@ -8,10 +9,10 @@ import { OptionError, type OptionProblem } from './option-error.js';
 import { ownMember } from './own-member.js';
 import { settleTls, tlsContradiction, type TlsOptions } from './tls-options.js';
 
-/** Options that fit together: what a server runs with. */
+/** The validated options that a server runs with, with all defaults filled in. */
 export interface ServerOptions extends Omit<
   ParsedOptions,
-  'serverId' | 'members' | 'host' | 'port' | 'peerSecret' | 'tls'
+  'serverId' | 'members' | 'dataDir' | 'host' | 'port' | 'peerSecret' | 'tls'
 > {
   readonly serverId: ServerId;
   readonly members: Members;
@@ -21,14 +22,14 @@ export interface ServerOptions extends Omit<
   readonly tls: TlsOptions;
 }
 
-/** Where an option's value came from, by its key. */
+/** The source of each option's value (a flag, a variable or a file path), by option key. */
 export type OptionOrigins = ReadonlyMap<string, string>;
 
 const DEFAULT_HOST = '127.0.0.1';
 const DEFAULT_PORT = 7001;
 
 /**
- * Checks options, fills in the defaults, and settles what depends on one another. Throws
+ * Validates the options, individually and against each other, and fills in the defaults. Throws an
  * OptionError.
  */
 export function resolveOptions(
@@ -37,7 +38,8 @@ export function resolveOptions(
 ): ServerOptions {
   const result = optionsSchema.safeParse(input);
   if (!result.success) throw new OptionError(result.error.issues.flatMap((issue) => problemsOf(issue, input, origins)));
-  const options = settle({ ...result.data, serverId: serverIdOf(result.data, origins) });
+  checkAliases(input, origins);
+  const options = settle({ ...mergeAliases(result.data), serverId: serverIdOf(result.data, origins) });
   const problems = contradictions(options, origins);
   if (problems.length > 0) throw new OptionError(problems);
   return options;
@@ -53,7 +55,8 @@ function serverIdOf({ serverId, members }: ParsedOptions, origins: OptionOrigins
 function settle(parsed: ParsedOptions & { readonly serverId: ServerId }): ServerOptions {
   const own = parsed.members?.get(parsed.serverId);
   const given = parsed.host ?? own?.host ?? DEFAULT_HOST;
-  // No star goes further: among the trusted host names it would stand for every name.
+  // Replace `*` with a real address here. The host is later added to the allowed host names, where
+  // `*` would allow every name.
   const [host, told] = given === '*' ? ['::', '0.0.0.0'] : [given, given];
   const port = parsed.port ?? own?.port ?? DEFAULT_PORT;
   const members: Members = parsed.members ?? new Map([[parsed.serverId, { host: told, port }]]);
@@ -68,7 +71,7 @@ function problemsOf(issue: z.core.$ZodIssue, input: unknown, origins: OptionOrig
   const description = describeOptions().find(({ key }) => `${path.join('.')}.`.startsWith(`${key}.`));
   const key = description?.key ?? path.join('.');
   const value = valueAt(input, key.split('.'));
-  const expected = issue.code === 'custom' ? issue.message : 'not allowed';
+  const expected = issue.code === 'custom' ? issue.message : 'invalid value';
   const shown = description?.secret === true ? '(secret)' : showValue(value);
   return [{ key, value: shown, problem: expected, allowed: description?.allowed, origin: origins.get(key) }];
 }
@@ -100,20 +103,20 @@ function showValue(value: unknown): string | undefined {
 
 type Rule = (options: ServerOptions) => { readonly key: string; readonly problem: string } | undefined;
 
-/** What one option demands of another. */
+/** Validation rules that involve more than one option. */
 const RULES: readonly Rule[] = [
   ({ members, serverId }) =>
     members.has(serverId)
       ? undefined
       : {
           key: 'serverId',
-          problem: `server ${serverId} is not in members, which names ${[...members.keys()].join(', ')}`,
+          problem: `server ${serverId} is not in members, which lists ${[...members.keys()].join(', ')}`,
         },
   ({ members, port }) =>
     members.size > 1 && (port === 0 || [...members.values()].some((member) => member.port === 0))
       ? {
           key: 'port',
-          problem: 'the port 0 (any free one) is for a cluster of one: the others could not find this server',
+          problem: 'port 0 (any free port) works only in a single-server cluster, because peers must know the port',
         }
       : undefined,
   (options) =>
@@ -122,19 +125,19 @@ const RULES: readonly Rule[] = [
     reachableFromElsewhere(options)
       ? {
           key: 'peerSecret',
-          problem: `members off loopback (${offLoopback(options).join(', ')}) need one, the same on every server; ${options.requirePolicy ? 'with requirePolicy, insecurePeers will not do: who poses as a server needs no grant' : 'or set insecurePeers: true'}`,
+          problem: `members with non-loopback addresses (${offLoopback(options).join(', ')}) need a peer secret, the same on every server; ${options.requirePolicy ? 'insecurePeers is not enough with requirePolicy, because anyone who impersonates a server bypasses the policy' : 'or set insecurePeers: true'}`,
         }
       : undefined,
   ({ tls, members }) => tlsContradiction(tls, members.size),
   ({ peerSecret, peerSecretFile }) =>
     peerSecret !== undefined && peerSecretFile !== undefined
-      ? { key: 'peerSecretFile', problem: 'peerSecret is given too: leave one of them out' }
+      ? { key: 'peerSecretFile', problem: 'peerSecret is also set: use only one of the two' }
       : undefined,
   ({ requirePolicy, auth, host }) =>
     requirePolicy && auth.policyFile === undefined && !isLoopback(host)
       ? {
           key: 'requirePolicy',
-          problem: `without a policy anyone who reaches ${host} could do everything: give an auth.policyFile (one with "enforce: false" will do), listen on loopback, or set requirePolicy: false`,
+          problem: `without a policy, anyone who can reach ${host} has full access: set auth.policyFile (a policy with "enforce: false" is sufficient), listen on loopback, or set requirePolicy: false`,
         }
       : undefined,
   ({ auth }) => {
@@ -144,7 +147,8 @@ const RULES: readonly Rule[] = [
     return missing !== undefined && (auth.jwksFile ?? auth.jwtIssuer ?? auth.jwtAudience) !== undefined
       ? {
           key: `auth.${missing}`,
-          problem: 'signed tokens need all of auth.jwksFile, auth.jwtIssuer, auth.jwtAudience and auth.policyFile',
+          problem:
+            'JWT authentication needs all of auth.jwksFile, auth.jwtIssuer, auth.jwtAudience and auth.policyFile',
         }
       : undefined;
   },
@@ -152,39 +156,39 @@ const RULES: readonly Rule[] = [
     timing.electionTimeoutMs < 2 * timing.heartbeatMs
       ? {
           key: 'timing.electionTimeoutMs',
-          problem: `it must be at least twice timing.heartbeatMs (${timing.heartbeatMs})`,
+          problem: `must be at least twice timing.heartbeatMs (${timing.heartbeatMs})`,
         }
       : undefined,
   ({ timing }) =>
     timing.heartbeatMs < timing.tickMs
-      ? { key: 'timing.heartbeatMs', problem: `it must be at least timing.tickMs (${timing.tickMs})` }
+      ? { key: 'timing.heartbeatMs', problem: `must be at least timing.tickMs (${timing.tickMs})` }
       : undefined,
   ({ timing }) =>
     timing.maxSessionTimeoutMs < timing.minSessionTimeoutMs
       ? {
           key: 'timing.maxSessionTimeoutMs',
-          problem: `it must be at least timing.minSessionTimeoutMs (${timing.minSessionTimeoutMs})`,
+          problem: `must be at least timing.minSessionTimeoutMs (${timing.minSessionTimeoutMs})`,
         }
       : undefined,
   ({ limits }) =>
     limits.historyBytesMax < limits.valueBytesMax * 3 + 8 * 1024
       ? {
           key: 'limits.historyBytesMax',
-          problem: `it must hold a change of the largest value: three times limits.valueBytesMax (${limits.valueBytesMax}) and 8,192 bytes more`,
+          problem: `must be at least three times limits.valueBytesMax (${limits.valueBytesMax}) plus 8,192 bytes, so that the change history can store a change of the largest value`,
         }
       : undefined,
   ({ limits }) =>
     limits.pendingBytesMax < 2 * limits.valueBytesMax
       ? {
           key: 'limits.pendingBytesMax',
-          problem: `it must be at least twice limits.valueBytesMax (${limits.valueBytesMax})`,
+          problem: `must be at least twice limits.valueBytesMax (${limits.valueBytesMax})`,
         }
       : undefined,
   ({ limits }) =>
     limits.requestBytesInFlightMax < 2 * limits.valueBytesMax
       ? {
           key: 'limits.requestBytesInFlightMax',
-          problem: `it must be at least twice limits.valueBytesMax (${limits.valueBytesMax})`,
+          problem: `must be at least twice limits.valueBytesMax (${limits.valueBytesMax})`,
         }
       : undefined,
 ];
@@ -198,7 +202,10 @@ function contradictions(options: ServerOptions, origins: OptionOrigins): OptionP
   });
 }
 
-/** A cluster of one has no peers: its peer door opens to nobody, wherever it listens. */
+/**
+ * Whether other machines can open peer connections. A single-server cluster accepts none, whatever
+ * address it listens on.
+ */
 function reachableFromElsewhere(options: ServerOptions): boolean {
   return options.members.size > 1 && offLoopback(options).length > 0;
 }
@@ -208,7 +215,10 @@ function offLoopback({ members, host, port }: ServerOptions): string[] {
   return [...new Set(addresses.filter((address) => !isLoopback(address.host)).map(formatAddress))];
 }
 
-/** Options as plain data, for people to look at: members as text, the secret masked. */
+/**
+ * Returns the options as plain data for display, with member addresses as strings and the peer
+ * secret masked.
+ */
 export function printableOptions(options: ServerOptions): Readonly<Record<string, unknown>> {
   const members = Object.fromEntries(
     [...options.members].map(([id, address]: [ServerId, { host: string; port: number }]) => [

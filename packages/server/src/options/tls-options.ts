@@ -2,13 +2,16 @@ import type { ParsedOptions } from './define-options.js';
 
 type Given = ParsedOptions['tls'];
 
-/** The group `tls`, with the defaults that depend on other options. */
+/** The `tls` options, with the defaults that depend on other options filled in. */
 export interface TlsOptions extends Given {
   readonly peers: NonNullable<Given['peers']>;
   readonly clientCertificates: NonNullable<Given['clientCertificates']>;
 }
 
-/** Fills in these defaults. */
+/**
+ * Fills in the defaults of `tls.peers` and `tls.clientCertificates`, which depend on the mode and
+ * the CA file.
+ */
 export function settleTls(tls: Given): TlsOptions {
   const { mode, caFile } = tls;
   return {
@@ -19,8 +22,9 @@ export function settleTls(tls: Given): TlsOptions {
 }
 
 /**
- * Without a `caFile` a server has nothing to judge others by. And servers of the release before
- * speak clear text to each other in every mode, so their options must not require TLS.
+ * The default of `tls.peers`. Without a `caFile`, a server cannot verify its peers. The default is
+ * never `required`, because the previous release uses plaintext between servers in every mode, and
+ * a rolling upgrade must work with unchanged options.
  */
 function peersByDefault({ mode, caFile }: Given): TlsOptions['peers'] {
   if (caFile === undefined || mode === 'auto' || mode === 'off') return 'off';
@@ -31,25 +35,30 @@ const OWN_FILES = ['certFile', 'keyFile'] as const;
 
 type Contradiction = { readonly key: string; readonly problem: string } | undefined;
 
-/** What does not fit together in the group, for a cluster of so many servers. */
+/** Returns the first conflict among the `tls` options, for a cluster with `servers` members. */
 export function tlsContradiction(tls: TlsOptions, servers: number): Contradiction {
   if (tls.mode === 'auto') return autoContradiction(tls, servers);
   const missing = OWN_FILES.find((name) => tls[name] === undefined);
   if (tls.mode !== 'off' && missing !== undefined)
     return { key: `tls.${missing}`, problem: `with tls.mode ${tls.mode} a server needs a certificate and its key` };
   if (tls.mode === 'off' && tls.peers !== 'off')
-    return { key: 'tls.peers', problem: 'it needs tls.mode optional or required' };
+    return { key: 'tls.peers', problem: 'TLS between servers needs tls.mode optional or required' };
   if (tls.clientCertificates === 'none' || tls.caFile !== undefined) return undefined;
-  const problem = 'it is needed to judge the certificates of clients, which tls.clientCertificates asks for';
+  const problem = 'a CA file is needed to verify the client certificates that tls.clientCertificates asks for';
   return { key: 'tls.caFile', problem };
 }
 
 function autoContradiction(tls: TlsOptions, servers: number): Contradiction {
   if (servers > 1) {
     const problem =
-      'it is for one server alone, since several need one authority: take required, and see `zkl help cert`';
+      'auto works only in a single-server cluster, because several servers need a common CA: use required, and see `zkl help cert`';
     return { key: 'tls.mode', problem };
   }
   const given = OWN_FILES.find((name) => tls[name] !== undefined);
-  return given && { key: `tls.${given}`, problem: 'with tls.mode auto the server makes its own: take required' };
+  return (
+    given && {
+      key: `tls.${given}`,
+      problem: 'with tls.mode auto the server generates its own certificate: set tls.mode to required to use this file',
+    }
+  );
 }

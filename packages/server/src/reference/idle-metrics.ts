@@ -2,7 +2,10 @@ import type { MetricsSource } from '../metrics/metrics.js';
 
 const zxid = { epoch: 1, counter: 7 };
 
-/** What the metrics of a server read that leads one follower and does nothing. */
+/**
+ * Fixed metric values of an idle leader with one follower, for rendering the metrics without a
+ * running server.
+ */
 export const idleMetrics: MetricsSource = {
   serverId: 1,
   clusterId: 'zkl',

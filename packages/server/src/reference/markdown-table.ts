@@ -1,4 +1,4 @@
-/** The lines of a table in Markdown. */
+/** Formats a Markdown table, one string per line. */
 export function markdownTable(head: readonly string[], rows: readonly (readonly string[])[]): string[] {
   const line = (cells: readonly string[]): string =>
     `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;

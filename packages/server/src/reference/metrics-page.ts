@@ -3,10 +3,10 @@ import { ServerMetrics } from '../metrics/metrics.js';
 import { idleMetrics } from './idle-metrics.js';
 import { markdownTable } from './markdown-table.js';
 
-/** What every metric has, so that it says nothing about one of them. */
+/** Labels omitted from the table, because every metric (or every histogram) has them. */
 const COMMON_LABELS = new Set(['server_id', 'cluster_id', 'le']);
 
-/** docs/reference/metrics.md, made from what a server answers to `GET /metrics`. */
+/** Generates docs/reference/metrics.md from the output of `GET /metrics`. */
 export async function metricsPage(): Promise<string> {
   const measures = new Measures();
   const metrics = new ServerMetrics(idleMetrics, measures);
@@ -15,20 +15,21 @@ export async function metricsPage(): Promise<string> {
   const { text } = await metrics.render();
   metrics.stop();
   return [
-    '# Metrics of a server',
+    '# Server metrics',
     '',
-    'Made from `packages/server/src/metrics/metrics.ts`: change that, and run `npm run reference`.',
+    'Generated from `packages/server/src/metrics/`. To change this page, edit the source and run',
+    '`npm run reference`.',
     '',
-    '`GET /metrics` on the port of a server answers in the text format of Prometheus. Every metric has',
-    'the labels `server_id` and `cluster_id`. [Monitor a cluster](../operating/monitor.md) tells which',
-    'ones to watch.',
+    "`GET /metrics` on a server's port returns these metrics in the Prometheus text format. Every metric",
+    'has the labels `server_id` and `cluster_id`. [Monitor a cluster](../operating/monitor.md) explains',
+    'which ones to watch.',
     '',
     ...markdownTable(['metric', 'type', 'labels', 'meaning'], metricRows(text)),
     '',
   ].join('\n');
 }
 
-/** One row a metric, out of the lines `# HELP name text`, `# TYPE name type` and its first sample. */
+/** Builds one table row per metric from its `# HELP` and `# TYPE` lines and its first sample. */
 function metricRows(text: string): string[][] {
   return [...text.matchAll(/^# HELP (\S+) (.*)\n# TYPE \S+ (\S+)\n\S+?\{(.*?)\}/gm)].map(
     ([, name = '', help = '', type = '', sample = '']) => {

@@ -1,3 +1,9 @@
+/**
+ * Generates the reference pages for options, errors and metrics from the code, so that the docs
+ * cannot drift from it. A test fails when a committed page differs from the generated text, and
+ * `npm run reference` updates the pages.
+ */
+
 import { Code } from '@connectrpc/connect';
 import { ERROR_CODE_NAMES, ERROR_CODES } from '@zkl/state-machine';
 import { CONNECT_CODES } from '../api/rpc/connect-error.js';
@@ -5,7 +11,7 @@ import { EXIT_CODES } from '../base/server-error.js';
 import { describeOptions } from '../options/describe-options.js';
 import { markdownTable } from './markdown-table.js';
 
-/** docs/reference/options.md, made from the schema of the options. */
+/** Generates docs/reference/options.md from the options schema. */
 export function optionsPage(): string {
   const rows = describeOptions().map(({ key, environment, fallback, allowed, doc }) => [
     `\`${key}\``,
@@ -15,19 +21,24 @@ export function optionsPage(): string {
     doc,
   ]);
   return [
-    '# Options of a server',
+    '# Server options',
     '',
-    'Made from `packages/server/src/options/define-options.ts`: change that, and run `npm run reference`.',
+    'Generated from `packages/server/src/options/define-options.ts`. To change this page, edit that file',
+    'and run `npm run reference`.',
     '',
-    'The flag of an option is its key in words: `limits.valueBytesMax` is `--limits-value-bytes-max`. In',
-    'a file, and in `createServer`, a key with a dot is nested: `limits: { valueBytesMax: 1048576 }`.',
+    "An option's flag is its key in kebab case: `limits.valueBytesMax` is `--limits-value-bytes-max`. In",
+    'a file and in `createServer`, a dotted key is nested: `limits: { valueBytesMax: 1048576 }`.',
+    '',
+    'A flag overrides an environment variable, which overrides the file, even if one uses `dataDir` and',
+    'the other its alias `dataFolder`. Setting both names to different values in one source is an error.',
+    'The container image sets `ZKL_DATA_FOLDER`, so override it with that variable or with `--data-dir`.',
     '',
     ...markdownTable(['key', 'environment', 'default', 'allowed', 'what it does'], rows),
     '',
   ].join('\n');
 }
 
-/** docs/reference/errors.md, made from the table of error codes. */
+/** Generates docs/reference/errors.md from the table of error codes. */
 export function errorsPage(): string {
   const rows = ERROR_CODE_NAMES.map((name) => {
     const { number, outcome, retryable, hint } = ERROR_CODES[name];

@@ -14,9 +14,9 @@ it('tries until the address is there, and tells each reason once', async () => {
   };
   expect(await waitForAddress(open, ({ message }) => told.push(message), 1)).toBe('open');
   expect(told).toEqual([
-    expect.stringContaining('the name db1 leads to no address (EAI_AGAIN)'),
-    expect.stringContaining('the name db1 leads to no address (ENOTFOUND)'),
-    expect.stringContaining('db1:7001 is no address of this machine'),
+    expect.stringContaining('the host name db1 does not resolve (EAI_AGAIN)'),
+    expect.stringContaining('the host name db1 does not resolve (ENOTFOUND)'),
+    expect.stringContaining('db1:7001 is not an address of this machine'),
   ]);
 });
 

@@ -60,12 +60,12 @@ it('is open, whatever the policy says, while anyone can pose as a server', () =>
   expect(log).toContainEqual({ event: 'peers_without_secret' });
   expect(controlOf(POLICY, { ...options, peerSecretFile: 's' }).control.status.openToEverybody).toBe(false);
   expect(() => resolveOptions({ ...options, requirePolicy: true, auth: { policyFile: 'p' } })).toThrow(
-    'insecurePeers will not do',
+    'insecurePeers is not enough',
   );
 });
 
 it('requires a policy only beyond loopback, and all that signed tokens need', () => {
-  expect(() => resolveOptions({ requirePolicy: true, host: '*' })).toThrow('give an auth.policyFile');
+  expect(() => resolveOptions({ requirePolicy: true, host: '*' })).toThrow('set auth.policyFile');
   expect(() => resolveOptions({ requirePolicy: true })).not.toThrow();
   expect(() => controlOf(TRIAL, { requirePolicy: true, host: '*' })).not.toThrow();
   expect(() => resolveOptions({ auth: { policyFile: 'p', jwksFile: 'k', jwtIssuer: 'i' } })).toThrow(
