@@ -1,7 +1,7 @@
 #!/bin/sh
-# Puts the package `zkl` and its dependencies, in the versions of the lock file, into
-# deploy/image/dist/zkl. That folder becomes /opt/zkl of a machine or of the image. It has no
-# native code, so it serves every architecture.
+# Installs the package `zkl` and its dependencies, at the versions in the lock file, into
+# deploy/image/dist/zkl. That directory becomes /opt/zkl on a machine or in the image. It has no
+# native code, so it runs on any architecture.
 set -eu
 umask 022
 cd "$(dirname "$0")/.."
@@ -31,7 +31,7 @@ version=$("$work/package/bin/zkl-server" --version)
 
 out=deploy/image/dist
 rm -rf "$out"
-# The image takes its empty /data from here.
+# The Dockerfile copies this empty directory to /data.
 mkdir -p "$out/data"
 mv "$work/package" "$out/zkl"
 echo "$version is in $out/zkl"

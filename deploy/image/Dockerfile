@@ -1,17 +1,20 @@
-# Run deploy/pack.sh first: it makes the folder `dist`. No command runs here, so the image builds
-# for every architecture, and needs the network only for its base.
+# Run deploy/pack.sh first to create `dist`. There is no RUN step, so the image builds for any
+# architecture and needs the network only to pull its base image.
 ARG BASE=docker.io/library/node:22-slim
 FROM ${BASE}
 COPY dist/zkl /opt/zkl
 COPY --chown=10001:10001 dist/data /data
 ENV PATH=/opt/zkl/bin:/usr/local/bin:/usr/bin:/bin
 ENV NODE_ENV=production
-# While DNS is silent, a process ends only when its last lookup has. Raise it for a slow DNS.
+# Short DNS timeouts: a process cannot exit until its last lookup has finished. Raise them if your
+# DNS is slow.
 ENV RES_OPTIONS="timeout:1 attempts:2"
 ENV ZKL_HOST=*
-# A folder of its own: the top of a volume belongs to root, and may hold lost+found.
+# Use a subdirectory, because the root of a volume belongs to root and may contain lost+found.
+# Release 0.2 knows only this name for ZKL_DATA_DIR. Setting both to different values is an error,
+# so override this variable or pass --data-dir.
 ENV ZKL_DATA_FOLDER=/data/zkl
-# For the command `zkl` in the container.
+# The default endpoint for the `zkl` CLI inside the container.
 ENV ZKL_ENDPOINTS=localhost:7001
 USER 10001:10001
 VOLUME /data

@@ -17,7 +17,7 @@ tests:
         alertname: ZklNoLeader
         exp_alerts:
           - exp_labels: { severity: critical, cluster_id: a }
-            exp_annotations: { summary: 'a: nobody leads, writes fail' }
+            exp_annotations: { summary: 'a: no leader, writes fail' }
   - interval: 1m
     name: one of three is away; one of five is away; a cluster of one; one without a leader
     input_series:
@@ -34,14 +34,14 @@ tests:
         alertname: ZklNextLossStops
         exp_alerts:
           - exp_labels: { severity: critical, cluster_id: three }
-            exp_annotations: { summary: 'three: one more loss and it stops' }
+            exp_annotations: { summary: 'three: one more server failure loses the quorum' }
       - eval_time: 6m
         alertname: ZklServerAway
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: three }
-            exp_annotations: { summary: 'three: a server is away, or does not count' }
+            exp_annotations: { summary: 'three: a server is down or not counted in the quorum' }
           - exp_labels: { severity: warning, cluster_id: five }
-            exp_annotations: { summary: 'five: a server is away, or does not count' }
+            exp_annotations: { summary: 'five: a server is down or not counted in the quorum' }
   - interval: 1m
     name: five elections in ten minutes; then a restore
     input_series:
@@ -87,7 +87,7 @@ tests:
         alertname: ZklSlowDisk
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: a, server_id: '1' }
-            exp_annotations: { summary: 'a: the disk of 1 is slow' }
+            exp_annotations: { summary: 'a: the disk of server 1 is slow' }
   - interval: 1m
     name: a server beyond each threshold, and one within
     input_series:
@@ -131,40 +131,40 @@ tests:
         alertname: ZklScrapeFails
         exp_alerts:
           - exp_labels: { severity: warning, job: zkl, instance: 'db1:7070' }
-            exp_annotations: { summary: 'db1:7070 gives no metrics' }
+            exp_annotations: { summary: 'db1:7070 cannot be scraped' }
       - eval_time: 0m
         alertname: ZklStateDiverged
         exp_alerts:
           - exp_labels: { severity: critical, cluster_id: ill, server_id: '1' }
-            exp_annotations: { summary: 'ill: server 1 differs' }
+            exp_annotations: { summary: 'ill: server 1 has diverged' }
       - eval_time: 0m
         alertname: ZklWritesRefused
         exp_alerts:
           - exp_labels: { severity: critical, cluster_id: ill, server_id: '1' }
-            exp_annotations: { summary: 'ill: the disk of 1 is full' }
+            exp_annotations: { summary: 'ill: the disk of server 1 is full' }
       - { eval_time: 9m, alertname: ZklDiskFillsUp }
       - eval_time: 10m
         alertname: ZklDiskFillsUp
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: ill, server_id: '1' }
-            exp_annotations: { summary: 'ill: the disk of 1 fills up' }
+            exp_annotations: { summary: 'ill: the disk of server 1 is filling up' }
       - eval_time: 0m
         alertname: ZklCertificateEnds
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: ill, server_id: '1', of: server }
-            exp_annotations: { summary: 'ill: the server certificate of 1 ends soon' }
+            exp_annotations: { summary: 'ill: the server certificate of server 1 expires soon' }
       - { eval_time: 4m, alertname: ZklNotServing }
       - eval_time: 5m
         alertname: ZklNotServing
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: ill, server_id: '1' }
-            exp_annotations: { summary: 'ill: server 1 does not serve' }
+            exp_annotations: { summary: 'ill: server 1 is not serving' }
       - { eval_time: 9m, alertname: ZklMemoryFillsUp }
       - eval_time: 10m
         alertname: ZklMemoryFillsUp
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: ill, server_id: '1' }
-            exp_annotations: { summary: 'ill: the memory for data fills up' }
+            exp_annotations: { summary: 'ill: data size is close to the limit' }
       - { eval_time: 9m, alertname: ZklFollowerLags }
       - eval_time: 10m
         alertname: ZklFollowerLags
@@ -176,18 +176,18 @@ tests:
         alertname: ZklOverloaded
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: ill, server_id: '1' }
-            exp_annotations: { summary: 'ill: server 1 lacks processor time' }
+            exp_annotations: { summary: 'ill: server 1 is short of CPU time' }
       - { eval_time: 0m, alertname: ZklReloadFailed }
       - eval_time: 1m
         alertname: ZklReloadFailed
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: ill, server_id: '1', what: tls }
-            exp_annotations: { summary: 'ill: server 1 cannot use its new tls files' }
+            exp_annotations: { summary: 'ill: server 1 cannot reload its tls files' }
       - eval_time: 0m
         alertname: ZklOpenToEverybody
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: ill, server_id: '1' }
-            exp_annotations: { summary: 'ill: server 1 is open to everybody' }
+            exp_annotations: { summary: 'ill: server 1 has no access control' }
   - interval: 1m
     name: a copy of the log stops; one goes on with another server
     input_series:
@@ -209,4 +209,4 @@ tests:
         alertname: ZklBackupFollowStopped
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: a }
-            exp_annotations: { summary: 'a: nobody copies the log any more' }
+            exp_annotations: { summary: 'a: zkl backup follow has stopped' }

@@ -1,17 +1,18 @@
-# Rules for Prometheus. One Prometheus may watch many clusters: cluster_id tells them apart.
-# docs/operating/monitor.md says what each alert means, and what to do.
+# Prometheus alerting rules. One Prometheus can monitor many clusters, distinguished by cluster_id.
+# docs/operating/monitor.md explains each alert and what to do about it.
 groups:
   - name: zkl
     rules:
-      # Not `== 0`: when all servers are gone, so are their metrics, and nothing would be compared.
+      # `zkl_leading == 0` would not fire when all servers are down, because their metrics
+      # disappear.
       - alert: ZklNoLeader
         expr: >-
           count by (cluster_id) (last_over_time(zkl_leading[1d]))
           unless count by (cluster_id) (zkl_leading == 1 and zkl_serving == 1)
         for: 1m
         labels: { severity: critical }
-        annotations: { summary: '{{ $labels.cluster_id }}: nobody leads, writes fail' }
-      # Only a leader counts. All others say 0.
+        annotations: { summary: '{{ $labels.cluster_id }}: no leader, writes fail' }
+      # Only the leader reports zkl_members_counting. The other servers report 0.
       - alert: ZklNextLossStops
         expr: >-
           max by (cluster_id) (zkl_members_counting > 0)
@@ -19,27 +20,27 @@ groups:
           and max by (cluster_id) (zkl_members) > 2
         for: 5m
         labels: { severity: critical }
-        annotations: { summary: '{{ $labels.cluster_id }}: one more loss and it stops' }
+        annotations: { summary: '{{ $labels.cluster_id }}: one more server failure loses the quorum' }
       - alert: ZklServerAway
         expr: max by (cluster_id) (zkl_members_counting > 0) < max by (cluster_id) (zkl_members)
         for: 5m
         labels: { severity: warning }
-        annotations: { summary: '{{ $labels.cluster_id }}: a server is away, or does not count' }
+        annotations: { summary: '{{ $labels.cluster_id }}: a server is down or not counted in the quorum' }
       - alert: ZklStateDiverged
         expr: zkl_state_diverged == 1
         labels: { severity: critical }
-        annotations: { summary: '{{ $labels.cluster_id }}: server {{ $labels.server_id }} differs' }
+        annotations: { summary: '{{ $labels.cluster_id }}: server {{ $labels.server_id }} has diverged' }
       - alert: ZklWritesRefused
         expr: zkl_writes_refused == 1
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.cluster_id }}: the disk of {{ $labels.server_id }} is full'
+          summary: '{{ $labels.cluster_id }}: the disk of server {{ $labels.server_id }} is full'
       - alert: ZklDiskFillsUp
         expr: zkl_disk_free_bytes / zkl_disk_size_bytes < 0.2
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.cluster_id }}: the disk of {{ $labels.server_id }} fills up'
+          summary: '{{ $labels.cluster_id }}: the disk of server {{ $labels.server_id }} is filling up'
       - alert: ZklSlowDisk
         expr: >-
           histogram_quantile(0.99,
@@ -47,9 +48,9 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.cluster_id }}: the disk of {{ $labels.server_id }} is slow'
-      # Each new leader begins an epoch. A restore adds tens of thousands, and a server that still
-      # reads its log says 0.
+          summary: '{{ $labels.cluster_id }}: the disk of server {{ $labels.server_id }} is slow'
+      # Each new leader starts an epoch. Ignore the jump of tens of thousands after a restore, and
+      # the 0 that a server reports while it replays its log.
       - alert: ZklLeaderChanges
         expr: >-
           max by (cluster_id) (zkl_epoch) - max by (cluster_id) (zkl_epoch offset 10m > 0) > 3 < 10000
@@ -59,9 +60,9 @@ groups:
         expr: zkl_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.cluster_id }}: the {{ $labels.of }} certificate of {{ $labels.server_id }} ends soon'
-      # A server forgets at a restart when it last sent a backup, and Prometheus remembers.
-      # A new cluster has 26 hours for its first one.
+          summary: '{{ $labels.cluster_id }}: the {{ $labels.of }} certificate of server {{ $labels.server_id }} expires soon'
+      # The metric resets when a server restarts, so use its maximum over time. A new cluster has 26
+      # hours to make its first backup.
       - alert: ZklNoBackup
         expr: >-
           time() - max by (cluster_id) (max_over_time(zkl_backup_sent_timestamp_seconds[2d]))
@@ -69,32 +70,33 @@ groups:
           and count by (cluster_id) (last_over_time(zkl_backup_sent_timestamp_seconds[1d] offset 26h))
         labels: { severity: warning }
         annotations: { summary: '{{ $labels.cluster_id }}: no backup for a day' }
-      # `zkl backup follow` asks several times a second. After a day it counts as given up.
+      # `zkl backup follow` polls several times a second. The alert clears after a day without
+      # polls, on the assumption that it was stopped on purpose.
       - alert: ZklBackupFollowStopped
         expr: >-
           sum by (cluster_id) (rate(zkl_requests_total{method="ReadLog",code="OK"}[1d])) > 0
           unless sum by (cluster_id) (rate(zkl_requests_total{method="ReadLog",code="OK"}[5m])) > 0
         for: 5m
         labels: { severity: warning }
-        annotations: { summary: '{{ $labels.cluster_id }}: nobody copies the log any more' }
+        annotations: { summary: '{{ $labels.cluster_id }}: zkl backup follow has stopped' }
       - alert: ZklScrapeFails
         expr: up{job="zkl"} == 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} gives no metrics'
+          summary: '{{ $labels.instance }} cannot be scraped'
       - alert: ZklNotServing
         expr: zkl_serving == 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.cluster_id }}: server {{ $labels.server_id }} does not serve'
+          summary: '{{ $labels.cluster_id }}: server {{ $labels.server_id }} is not serving'
       - alert: ZklMemoryFillsUp
         expr: zkl_data_bytes / zkl_data_bytes_max > 0.8 and zkl_leading == 1
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.cluster_id }}: the memory for data fills up'
+          summary: '{{ $labels.cluster_id }}: data size is close to the limit'
       - alert: ZklFollowerLags
         expr: zkl_peer_lag_bytes > 8 * 1024 * 1024
         for: 10m
@@ -106,15 +108,15 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.cluster_id }}: server {{ $labels.server_id }} lacks processor time'
+          summary: '{{ $labels.cluster_id }}: server {{ $labels.server_id }} is short of CPU time'
       - alert: ZklReloadFailed
         expr: zkl_reload_failed == 1
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.cluster_id }}: server {{ $labels.server_id }} cannot use its new {{ $labels.what }} files'
+          summary: '{{ $labels.cluster_id }}: server {{ $labels.server_id }} cannot reload its {{ $labels.what }} files'
       - alert: ZklOpenToEverybody
         expr: zkl_auth_open_to_everybody == 1
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.cluster_id }}: server {{ $labels.server_id }} is open to everybody'
+          summary: '{{ $labels.cluster_id }}: server {{ $labels.server_id }} has no access control'

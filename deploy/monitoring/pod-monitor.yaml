@@ -1,5 +1,5 @@
-# For the Prometheus Operator, in the namespace of the servers. It also scrapes pods that are not
-# ready. Add the labels that the podMonitorSelector of your Prometheus asks for.
+# For the Prometheus Operator; apply it in the namespace of the servers. It also scrapes pods that
+# are not ready. Add the labels that the podMonitorSelector of your Prometheus requires.
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:

@@ -1,14 +1,15 @@
-# /etc/zkl/zkl.yaml, the same on every machine. Change the name of the cluster and of its members.
+# /etc/zkl/zkl.yaml, the same on every machine. Change the cluster id and the member addresses.
 clusterId: orders
 members:
   1: db1.example:7001
   2: db2.example:7001
   3: db3.example:7001
-# The machine that is called db2 runs server 2. Where the names differ, write the number.
+# The machine named db2 runs server 2. If host names do not match the members, give the number.
 serverId: hostname
 host: '*'
-# Health and metrics, without credentials. For a Prometheus on another machine: "*:7070"
+# Health checks and metrics, without authentication. For a remote Prometheus, use "*:7070".
 adminAddress: 127.0.0.1:7070
+# dataFolder is an alias of dataDir that also works after a rollback to release 0.2.
 dataFolder: /var/lib/zkl/data
 
 peerSecretFile: /etc/zkl/peer.secret

@@ -24,7 +24,7 @@ it('names the line of each mistake, also in a check of the options', async () =>
   const file = await fileWith(cleanup, 'enforce: maybe\ngrants:\n  - { to: bob, path: /, allow: [read] }');
   const config = await fileWith(cleanup, JSON.stringify({ auth: { policyFile: file } }));
   for (const { status, stderr } of [run('policy', 'check', file), run('config', 'check', '--config', config)]) {
-    expect(stderr).toMatch(/file:1: enforce.*\n.*file:3: "bob" is no caller/);
+    expect(stderr).toMatch(/file:1: enforce.*\n.*file:3: "bob" is not a caller/);
     expect(status).toBe(2);
   }
 });

@@ -54,18 +54,18 @@ it.each(WAYS)('refuses wrong tokens and says why, by %s', async (way) => {
   const cases = [
     [`${unsigned({ alg: 'none' })}.`, 'must be signed'],
     [`${shared}.${createHmac('sha256', publicPem).update(shared).digest('base64url')}`, 'must be signed'],
-    [jwt({}, foreign, { jwk: foreign.publicKey.export({ format: 'jwk' }) }), 'No key'],
-    [`${unsigned({ alg: 'ES256' }, { sub: 'id:ops' })}.${jwt().split('.')[2]}`, 'No key'],
+    [jwt({}, foreign, { jwk: foreign.publicKey.export({ format: 'jwk' }) }), 'not signed by any key'],
+    [`${unsigned({ alg: 'ES256' }, { sub: 'id:ops' })}.${jwt().split('.')[2]}`, 'not signed by any key'],
     [jwt({ iss: 'another' }), '(iss)'],
     [jwt({ aud: 'another' }), '(aud)'],
     [jwt({ aud: undefined }), '(aud)'],
     [jwt({ nbf: inSeconds(86_400) }), 'not valid yet'],
     [jwt({ iat: inSeconds(86_400) }), 'not valid yet'],
-    [jwt({ exp: inSeconds(-31) }), 'has run out'],
+    [jwt({ exp: inSeconds(-31) }), 'has expired'],
     [jwt({ exp: undefined }), '(exp)'],
     [jwt({ sub: ['id:ops'] }), '(sub)'],
-    [jwt({ sub: 'ops' }), 'fits no caller'],
-    ['a.b.c', 'cannot be read'],
+    [jwt({ sub: 'ops' }), 'matches no caller'],
+    ['a.b.c', 'not a well-formed JWT'],
   ] as const;
   for (const [token, why] of cases) {
     const detail = await detailOf(createClient(ZnodeService, guarded.withToken(token, way)).get({ path: '/top/app' }));
@@ -92,7 +92,7 @@ it('ends streams and watches when their token runs out, unless it was renewed', 
   });
   vi.useRealTimers();
   for (const { end } of watches) expect(await end).toBe('CREDENTIALS_REFUSED');
-  for (const stream of streams) expect((await until('a goodbye', () => stream.goodbye)).hint).toContain('has run out');
+  for (const stream of streams) expect((await until('a goodbye', () => stream.goodbye)).hint).toContain('has expired');
   expect((await createClient(AuthService, guarded.withToken(token)).whoAmI({})).caller).toBe('');
   await guarded.ops.set({ path: '/top/app' });
   await until('the event', () => kept.paths.length > 0);
@@ -114,7 +114,9 @@ it('ends what a key has signed when the key is taken out, and nothing else', asy
   await writeFile(jwksFile, keySet(first));
   await guarded.server.reload();
   for (const { end } of lost) expect(await end).toBe('CREDENTIALS_REFUSED');
-  expect((await createClient(AuthService, guarded.withToken(token)).whoAmI({})).note).toContain('No key');
+  expect((await createClient(AuthService, guarded.withToken(token)).whoAmI({})).note).toContain(
+    'not signed by any key',
+  );
   await guarded.ops.set({ path: '/top/app' });
   await until('the event', () => kept.paths.length > 0);
 });

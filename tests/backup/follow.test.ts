@@ -168,11 +168,11 @@ it('takes the largest value that a cluster can have', async () => {
 it('refuses a folder that is in use, of another cluster, or of other files', async () => {
   const { client, dataFolder } = await start();
   const follower = await follow(client);
-  await expect(follow(client)).rejects.toThrow('another process follows');
+  await expect(follow(client)).rejects.toThrow('another process is already writing backups');
   await follower.stop();
   const before = await filesOf('');
   await expect(follow((await start()).client, { keep: 1 })).rejects.toThrow('was not restored from it');
   expect(await filesOf('')).toEqual(before);
   folder = dataFolder;
-  await expect(follow(client)).rejects.toThrow('holds other files');
+  await expect(follow(client)).rejects.toThrow('contains other files');
 });

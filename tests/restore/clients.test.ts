@@ -117,7 +117,7 @@ describe.concurrent('clients across a restore', () => {
     // Server 2 is no member any more, so nothing ends it.
     const members = { 1: site.members[1]! };
     const { warnings } = await site.restore(1, site.path(1), { members });
-    expect(warnings).toContainEqual(expect.stringContaining('former members were not asked: 2.'));
+    expect(warnings).toContainEqual(expect.stringContaining('former members could not be checked: 2.'));
     const old = await site.start(2);
     await until('its history', () => old.status().history.id !== undefined);
     await site.serve([1], { members });
@@ -131,8 +131,8 @@ describe.concurrent('clients across a restore', () => {
     await using client = createClient({ endpoints: [site.members[1]!, beside.members[1]!] });
     await client.create('/kept', null, { timeoutMs: PATIENCE_MS });
     const file = await site.backup();
-    await expect(beside.restore(1, file)).rejects.toThrow('is of cluster "zkl", and this server of "staging"');
-    await expect(beside.restore(1, file, { clusterId: 'zkl' })).rejects.toThrow(`${site.members[1]} still serves`);
+    await expect(beside.restore(1, file)).rejects.toThrow('belongs to cluster "zkl", but this server to "staging"');
+    await expect(beside.restore(1, file, { clusterId: 'zkl' })).rejects.toThrow(`${site.members[1]} is still serving`);
     const report = await beside.restore(1, file, { copy: true, wait: true });
     expect(report).toMatchObject({ parentHistory: undefined, warnings: [] });
     await beside.serve([1]);

@@ -40,7 +40,7 @@ describe.concurrent('a restore', () => {
       [{ dataFolder: site.path('') }, "files that are not a zkl server's"],
       [{ from: site.path('missing') }, 'no such file'],
       [{ afterEpoch: 0x7_0000_0012 }, 'divided by 2^32'],
-      [{ limits: { valueBytesMax: 1_024, historyBytesMax: 1_048_576 } }, 'give its servers limits.'],
+      [{ limits: { valueBytesMax: 1_024, historyBytesMax: 1_048_576 } }, 'configure its servers with limits.'],
     ] as const) {
       const refusal = { exitCode: 2, message: expect.stringContaining(message) as string };
       await expect(site.restore(1, file, more)).rejects.toMatchObject(refusal);
@@ -86,8 +86,10 @@ describe.concurrent('a restore', () => {
     await site.untilConverged([2, 3]);
     const own = site.path(1);
     await expect(site.restore(1, own)).rejects.toThrow(/server 2 at .* history .*\nserver 3 at .* history/);
-    await expect(site.restore(1, own, { peerSecret: 'another secret, by mistake' })).rejects.toThrow('seems to run');
-    await expect(site.restore(1, own, { tls: {} })).rejects.toThrow('seems to run');
+    await expect(site.restore(1, own, { peerSecret: 'another secret, by mistake' })).rejects.toThrow(
+      'seems to be running',
+    );
+    await expect(site.restore(1, own, { tls: {} })).rejects.toThrow('seems to be running');
     await expect(site.restore(2, own)).rejects.toMatchObject({ code: 'DATA_FOLDER_IN_USE' });
     await expect(site.restore(1, site.path(2))).rejects.toMatchObject({ code: 'DATA_FOLDER_IN_USE' });
   });

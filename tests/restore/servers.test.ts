@@ -50,7 +50,7 @@ describe.concurrent('a restored cluster', () => {
     const { code, stdout } = await endOf(zklServer(cleanup, 'restore', site.path(3), '--no-wait', ...flags));
     expect(code).toBe(0);
     expect(stdout).toContain('later writes may have been acknowledged, and are kept');
-    expect(stdout).toContain(`There was no answer from server 1 at ${site.members[1]}, server 2`);
+    expect(stdout).toContain(`There was no response from server 1 at ${site.members[1]}, server 2`);
     expect(stdout).toContain('Start servers 1, 2 with --initial-cluster-state existing');
     await site.serve(ALL, EXISTING);
     expect((await client.create('/new')).stat.czxid).toBeGreaterThan(lost.stat.czxid);
@@ -154,7 +154,7 @@ describe.concurrent('a restored cluster', () => {
     await site.kill();
     const onProgress = (step: string): void => void (step.startsWith('Waiting') && site.start(2));
     await expect(site.restore(1, site.path(1), { wait: true, onProgress })).rejects.toThrow(
-      /server 2 at .* still runs/,
+      /server 2 at .* is still running/,
     );
     await site.serve([1]);
     expect(await site.create('/old')).toBeLessThan(65_536n << 32n);

@@ -63,8 +63,8 @@ spec:
                   - { key: ca.pem, path: ca.pem }
                   - { key: backup.token, path: backup.token }
 ---
-# Scale it to 1 to list the backups, or to copy one in or out. Then scale it to 0 again: while it
-# runs, no other node can have the volume.
+# Scale this to 1 to list backups or copy one in or out. Then scale it back to 0: while it runs, no
+# other node can mount the volume.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -1,7 +1,7 @@
 # Three servers and their nightly backup: see docs/operating/deploy.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
-# The servers' certificate names it: *.zkl.coordination.svc
+# The servers' certificate must match this namespace: *.zkl.coordination.svc
 namespace: coordination
 images:
   - name: zkl

@@ -1,4 +1,4 @@
-# Names of the servers. They must be known before any server is ready.
+# A headless Service for the DNS names of the servers, which must resolve before any is ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -12,7 +12,7 @@ spec:
     - { name: zkl, port: 7001 }
     - { name: admin, port: 7070 }
 ---
-# A drain takes one server at a time, and waits until the others count.
+# A node drain evicts one server at a time, and only while the others are ready.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -28,9 +28,9 @@ metadata:
   name: zkl
 spec:
   serviceName: zkl
-  # As many as ZKL_MEMBERS names. A running cluster cannot be scaled.
+  # Must equal the number of servers in ZKL_MEMBERS. A running cluster cannot be scaled.
   replicas: 3
-  # The first server is not ready before there is a second one.
+  # Start all pods at once: the first cannot become ready without a quorum.
   podManagementPolicy: Parallel
   selector:
     matchLabels: { app.kubernetes.io/name: zkl }
@@ -38,7 +38,7 @@ spec:
     metadata:
       labels: { app.kubernetes.io/name: zkl }
     spec:
-      # Variables of services would begin with ZKL_, as the options do.
+      # Service variables would start with ZKL_, like the server's options.
       enableServiceLinks: false
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 30
@@ -56,7 +56,7 @@ spec:
           labelSelector:
             matchLabels: { app.kubernetes.io/name: zkl }
         - maxSkew: 1
-          # Each server gets a node of its own. For a trial on fewer nodes, write 1.
+          # Each server gets its own node. To try zkl on fewer nodes, set this to 1.
           minDomains: 3
           nodeTaintsPolicy: Honor
           topologyKey: kubernetes.io/hostname
@@ -67,19 +67,21 @@ spec:
         - name: zkl
           image: zkl
           envFrom:
-            # It is made after the first start, and keeps empty servers from beginning anew.
+            # This ConfigMap is created after the first start. It prevents servers with empty
+            # volumes from bootstrapping a new cluster.
             - configMapRef: { name: zkl-begun, optional: true }
           env:
             - name: NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
-            # An old address may lead to the cluster of another namespace.
+            # A distinct cluster id, because a stale pod IP may reach a cluster in another
+            # namespace.
             - { name: ZKL_CLUSTER_ID, value: $(NAMESPACE) }
             - name: ZKL_MEMBERS
               value: >-
                 1=zkl-0.zkl.$(NAMESPACE).svc:7001,
                 2=zkl-1.zkl.$(NAMESPACE).svc:7001,
                 3=zkl-2.zkl.$(NAMESPACE).svc:7001
-            # The member whose host begins with the name of this machine.
+            # Use the id of the member whose host starts with this pod's name.
             - { name: ZKL_SERVER_ID, value: hostname }
             - { name: ZKL_ADMIN_ADDRESS, value: '*:7070' }
             - { name: ZKL_PEER_SECRET_FILE, value: /secrets/peer.secret }
@@ -107,7 +109,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # No limit of processor time: a throttled server loses the lead.
+          # No CPU limit: a throttled leader misses heartbeats and loses leadership.
           resources:
             requests: { cpu: 500m, memory: 1Gi }
             limits: { memory: 1Gi }

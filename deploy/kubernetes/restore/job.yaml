@@ -7,7 +7,7 @@ spec:
   backoffLimit: 0
   template:
     spec:
-      # The pod whose volume gets the data.
+      # The pod whose volume receives the restored data.
       hostname: zkl-0
       restartPolicy: Never
       enableServiceLinks: false
@@ -21,9 +21,9 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: restore
-          # The folder stands for its newest backup. Name a file in it for an older one.
+          # A directory selects its newest backup. To restore an older one, give its file name.
           args: [restore, /backups/]
-          # kustomize takes these three from the servers.
+          # kustomize copies image, env and resources from the servers' StatefulSet.
           image: zkl
           env: []
           resources: {}
@@ -37,14 +37,14 @@ spec:
             - { name: backups, mountPath: /backups, readOnly: true }
       volumes:
         - name: data
-          # kustomize puts in the hostname above.
+          # kustomize replaces HOSTNAME with the hostname above.
           persistentVolumeClaim: { claimName: data-HOSTNAME }
         - name: secrets
           secret: { secretName: zkl }
         - name: backups
           persistentVolumeClaim: { claimName: zkl-backups }
 ---
-# The other servers start empty, and must not begin a cluster without the restored one.
+# The other servers start empty, and must not bootstrap a new cluster without the restored server.
 apiVersion: v1
 kind: ConfigMap
 metadata:

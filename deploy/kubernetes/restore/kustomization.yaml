@@ -1,5 +1,5 @@
-# Restores a backup. The steps before and after it: docs/operating/deploy.md.
-# Only what job.yaml holds is applied. The cluster is read for its names and options.
+# Restores a backup. See docs/operating/deploy.md for the steps before and after. Only the resources
+# in job.yaml are applied. The cluster manifests are included only to copy their names and options.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources: [../cluster, job.yaml]

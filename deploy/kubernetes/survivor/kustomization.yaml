@@ -1,5 +1,5 @@
-# Restores from the volume of the one server that is left: see docs/operating/troubleshoot.md.
-# Its pod is the `hostname` in ../restore/job.yaml. The volume of the backups may be lost, too.
+# Restores from the volume of the only surviving server: see docs/operating/troubleshoot.md. Set
+# `hostname` in ../restore/job.yaml to that server's pod. The backup volume is not needed.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources: [../restore]

@@ -1,10 +1,11 @@
 /**
- * - `BACKUP_DAMAGED`: bytes are wrong or missing. The message names the file and the place.
- * - `BACKUP_UNUSABLE`: it is not there, is no backup, or does not hold what is asked for.
+ * - `BACKUP_DAMAGED`: data is corrupt or missing. The message names the file and the byte range.
+ * - `BACKUP_UNUSABLE`: the path does not exist, is not a backup, or does not contain the requested
+ *   state.
  */
 export type BackupErrorCode = 'BACKUP_DAMAGED' | 'BACKUP_UNUSABLE';
 
-/** Why a backup cannot be read, or a folder cannot be followed into. */
+/** Thrown when a backup cannot be read, or when `zkl backup follow` cannot use its directory. */
 export class BackupError extends Error {
   override readonly name = 'BackupError';
   readonly code: BackupErrorCode;
@@ -19,7 +20,7 @@ export function unusable(message: string): BackupError {
   return new BackupError('BACKUP_UNUSABLE', message);
 }
 
-/** For `catch`: turns an error of the system into one that names the path. */
+/** Returns a `catch` handler that converts a file system error to a BackupError naming `path`. */
 export function unreadable(path: string): (error: NodeJS.ErrnoException) => never {
   return (error) => {
     throw unusable(error.code === 'ENOENT' ? `${path} does not exist` : `${path} cannot be read: ${error.message}`);

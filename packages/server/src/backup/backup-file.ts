@@ -5,23 +5,24 @@ import { FRAME, FrameWriter, openingOf, withFrames, type FrameReader } from './f
 import { beginBackup, encodeHead, type BackupHead } from './heads.js';
 import { joinRecords, splitRecords } from './records.js';
 
-/** What a backup file is made from. */
+/** The parts of a backup file: its header, a snapshot, and the log blocks after the snapshot. */
 export interface BackupContent {
   readonly head: BackupHead;
   readonly snapshot: AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
   readonly blocks: AsyncIterable<readonly Block[]> | Iterable<readonly Block[]>;
 }
 
-/** A backup file that was read to its end, and found whole. */
+/** The header and the state of a backup file that was read completely and verified. */
 export interface RestoredFile {
   readonly head: BackupHead;
   readonly state: ZnodeStateMachine;
 }
 
 /**
- * The bytes of a backup file, in pieces that are good until the next is asked for.
+ * Encodes a backup file as a sequence of chunks. Each chunk is valid only until the next is
+ * requested.
  *
- * @param hash - A new SHA-256. It is given all bytes.
+ * @param hash - An unused SHA-256 hash. It is updated with every byte of the file.
  */
 export async function* encodeBackup(
   { head, snapshot, blocks }: BackupContent,
@@ -38,7 +39,10 @@ export async function* encodeBackup(
   yield* hashed(writer.frame(FRAME.foot, hash.copy().digest()));
 }
 
-/** Makes the state that a backup file holds, and checks all of it. @throws BackupError */
+/**
+ * Rebuilds the state stored in a backup file, and verifies all checksums and the state digest.
+ * @throws BackupError
+ */
 export async function decodeBackup(frames: FrameReader): Promise<RestoredFile> {
   const head = await beginBackup(frames);
   const state = new ZnodeStateMachine({ limits: head.firstLimits, hashSeed: randomInt(2 ** 32) });
@@ -53,23 +57,24 @@ export async function decodeBackup(frames: FrameReader): Promise<RestoredFile> {
       for (const block of splitRecords(frame.body, state.appliedZxid)) state.apply(block, false);
     }
   });
-  if (frame === undefined) throw frames.damaged('it is cut off');
-  if (frame.kind !== FRAME.foot) throw frames.damaged('a frame is out of place');
+  if (frame === undefined) throw frames.damaged('the file is truncated');
+  if (frame.kind !== FRAME.foot) throw frames.damaged('a frame has an unexpected type');
   if (!frame.body.equals(frames.sha256)) throw frames.damaged('the file does not match its SHA-256');
-  if (!sameZxid(state.appliedZxid, head.zxid)) throw frames.damaged(`it does not end at ${formatZxid(head.zxid)}`);
+  if (!sameZxid(state.appliedZxid, head.zxid))
+    throw frames.damaged(`the data does not end at ${formatZxid(head.zxid)}, as the header says`);
   requireDigest(frames, state, head.digest);
   await frames.requireEnd();
   return { head, state };
 }
 
-/** Holds a restored state against the digest that the server had at the same zxid. */
+/** Throws unless the restored state has the digest that the server computed at the same zxid. */
 export function requireDigest(frames: FrameReader, state: ZnodeStateMachine, digest: string): void {
   if (state.digest === digest) return;
   const at = formatZxid(state.appliedZxid);
-  throw frames.damaged(`the state at ${at} has the digest ${state.digest}, and the server had ${digest}`);
+  throw frames.damaged(`the state at ${at} has the digest ${state.digest}, but the server had ${digest}`);
 }
 
-/** What a backup file says of itself. The rest of it is not checked. @throws BackupError */
+/** Reads the header of a backup file, without verifying the rest. @throws BackupError */
 export function readBackupHead(file: string): Promise<BackupHead> {
   return withFrames(file, beginBackup);
 }

@@ -8,10 +8,10 @@ import type { Membership } from '../replica/membership.js';
 import { encodeBackup } from './backup-file.js';
 import type { BackupHead } from './heads.js';
 
-/** A page keeps the event loop for well under a millisecond. */
+/** Producing a page of this size blocks the event loop for well under a millisecond. */
 const PAGE_BYTES = 256 * 1024;
 
-/** What a backup is made from. */
+/** The parts of a server that a backup reads. */
 export interface BackupOrigin {
   readonly options: ServerOptions;
   readonly membership: Membership;
@@ -19,7 +19,7 @@ export interface BackupOrigin {
   readonly node: { readonly copySource: CopySource };
 }
 
-/** Bytes of a backup file. They are good until the next page is asked for. */
+/** One chunk of a backup file. `data` is valid only until the next page is requested. */
 export interface Page {
   readonly data: Uint8Array;
   /** Set on the last page. */
@@ -27,8 +27,9 @@ export interface Page {
 }
 
 /**
- * A backup of all that this server has applied: its newest snapshot, if it has one, and the blocks
- * since. So it is up to date without a write to the server's disk, which may be full.
+ * Streams a backup of everything that this server has applied: its newest snapshot, if any, and the
+ * log blocks after it. The backup is thus up to date without writing to the server's disk, which
+ * may be full. With `isFresh`, a new snapshot is taken first.
  */
 export async function* backupPages(origin: BackupOrigin, isFresh: boolean): AsyncGenerator<Page, void> {
   const source = origin.node.copySource;
@@ -38,7 +39,8 @@ export async function* backupPages(origin: BackupOrigin, isFresh: boolean): Asyn
   try {
     const snapshotZxid = snapshot?.zxid ?? ZXID_ZERO;
     const head = atCut !== undefined && sameZxid(atCut.zxid, snapshotZxid) ? atCut : headOf(origin, snapshotZxid);
-    if (compareZxid(snapshotZxid, head.zxid) > 0) throw new Error('a snapshot of the leader replaces the data here');
+    if (compareZxid(snapshotZxid, head.zxid) > 0)
+      throw new Error("this server's data is being replaced by a snapshot from the leader");
     const hash = createHash('sha256');
     const content = { head, snapshot: snapshot?.chunks ?? [], blocks: blocksOf(source, head) };
     const data = new Uint8Array(PAGE_BYTES);
@@ -63,7 +65,8 @@ export async function* backupPages(origin: BackupOrigin, isFresh: boolean): Asyn
 async function* blocksOf(source: CopySource, { snapshotZxid, zxid }: BackupHead): AsyncGenerator<readonly Block[]> {
   for (let after = snapshotZxid; !sameZxid(after, zxid);) {
     const blocks = await source.read(after, zxid, PAGE_BYTES);
-    if (blocks === undefined) throw new Error('the log was purged before it was read, which a fresh backup avoids');
+    if (blocks === undefined)
+      throw new Error('the log was purged before the backup could read it; a backup from a fresh snapshot avoids this');
     yield blocks;
     after = endOf(blocks.at(-1)!);
   }

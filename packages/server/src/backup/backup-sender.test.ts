@@ -61,6 +61,6 @@ it.each([
 
 it('tells the reader of a failure, and is free for the next', async () => {
   const { sender, id } = start(() => Promise.reject(new Error('the snapshot is damaged')));
-  expect(await sender.page(id, 0)).toMatchObject({ message: 'The backup cannot go on: the snapshot is damaged.' });
+  expect(await sender.page(id, 0)).toMatchObject({ message: 'The backup cannot continue: the snapshot is damaged.' });
   expect(sender.begin(true, 'ops')).toBeTypeOf('string');
 });

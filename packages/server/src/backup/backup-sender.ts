@@ -4,21 +4,32 @@ import type { Logger } from '../base/logger.js';
 import { rejected, type Failure } from '../base/failure.js';
 import type { Page } from './backup-pages.js';
 
-/** A call is answered after so long, also without a page. */
+/** A request for a page gets a response after this time, with no data if the page is not ready. */
 const ANSWER_MS = 250;
-/** A reader that is silent for so long loses its place to the next who asks. */
+/**
+ * A client that requests no page for this long loses its transfer if another client asks for a
+ * backup.
+ */
 const YIELD_MS = 5_000;
-/** And after so long in any case: its open snapshot keeps room on the disk. */
+/**
+ * An idle transfer is always aborted after this time, because its open snapshot holds disk space.
+ */
 const SILENT_MS_MAX = 300_000;
-/** A page that takes longer is given up: the disk may hang, and another server can do the work. */
+/**
+ * The transfer is aborted if one page takes longer: the disk may be hung, and another server can
+ * send the backup.
+ */
 const PAGE_MS_MAX = 30_000;
-/** A fresh snapshot adds the time that the data take at a quarter of the slowest pace. */
+/**
+ * Sets the extra time allowed for taking a new snapshot first. It is a quarter of the lowest
+ * configurable snapshot rate.
+ */
 const SNAPSHOT_BYTES_PER_MS = 1_000;
 
 const NO_PAGE: Page = { data: new Uint8Array() };
 const BUSY = rejected('THROTTLED', {
   message: 'This server is sending another backup.',
-  hint: 'Try again when that has ended.',
+  hint: 'Try again when that backup has finished.',
 });
 
 interface Transfer {
@@ -26,17 +37,20 @@ interface Transfer {
   readonly caller: string | undefined;
   readonly pages: AsyncGenerator<Page, void>;
   readonly timer: NodeJS.Timeout;
-  /** How much longer than the others the first page may take. */
+  /** Extra time that the first page may take, because a snapshot is taken first. */
   readonly snapshotMs: number;
   askedAtMs: number;
-  /** For how long the reader has waited for the page that is coming. */
+  /** How long the client has been waiting for the pending page. */
   waitedMs: number;
   offset: number;
   isAsked: boolean;
   coming: Promise<Page | Error> | undefined;
 }
 
-/** Hands out one backup at a time. The reader asks for each page, so nothing piles up here. */
+/**
+ * Sends one backup at a time. The client pulls it page by page, so the server never buffers more
+ * than one page.
+ */
 export class BackupSender {
   readonly #pagesOf: (isFresh: boolean) => Transfer['pages'];
   readonly #logger: Pick<Logger, 'info' | 'warn'>;
@@ -48,19 +62,22 @@ export class BackupSender {
     this.#logger = logger;
   }
 
-  /** When the last page of a backup was sent, in milliseconds since 1970; 0 for never. */
+  /** When the last complete backup was sent, in milliseconds since 1970, or 0 if none was. */
   get sentAtMs(): number {
     return this.#sentAtMs;
   }
 
   /**
-   * @param dataBytes - The size of the state.
+   * Starts a transfer, unless another is active.
+   *
+   * @param isFresh - Whether to take a new snapshot first.
+   * @param dataBytes - The size of the state, which determines how long that snapshot may take.
    * @returns The id of the transfer.
    */
   begin(isFresh: boolean, caller: string | undefined, dataBytes = 0): string | Failure {
     const askedAtMs = performance.now();
     if (this.#transfer !== undefined && askedAtMs - this.#transfer.askedAtMs < YIELD_MS) return BUSY;
-    const onSilence = (): void => this.giveUp('its reader fell silent');
+    const onSilence = (): void => this.giveUp('the client stopped requesting pages');
     onSilence();
     const id = randomUUID();
     const timer = setTimeout(onSilence, SILENT_MS_MAX).unref();
@@ -70,15 +87,18 @@ export class BackupSender {
     return id;
   }
 
-  /** The page that begins at `offset`. It is empty while the bytes are not ready. */
+  /** Returns the page that starts at `offset`, or an empty page if the data is not ready yet. */
   async page(id: string, offset: number): Promise<Page | Failure> {
     const transfer = this.#transfer;
-    if (transfer?.id !== id) return broken('its reader was silent for too long, or it was begun elsewhere');
+    if (transfer?.id !== id)
+      return broken('the client was idle for too long, or the backup was started on another server');
     if (transfer.isAsked || offset !== transfer.offset) {
-      return rejected('BAD_ARGUMENTS', { message: `Ask for one page at a time. The next is at ${transfer.offset}.` });
+      return rejected('BAD_ARGUMENTS', {
+        message: `Request one page at a time. The next page starts at offset ${transfer.offset}.`,
+      });
     }
     const page = await awaitPage(transfer);
-    if (this.#transfer !== transfer) return broken('it was cancelled, or the server stops');
+    if (this.#transfer !== transfer) return broken('it was cancelled, or the server is shutting down');
     if (page instanceof Error) {
       this.giveUp(page.message);
       return broken(page.message);
@@ -87,7 +107,7 @@ export class BackupSender {
     if (page.end !== undefined) {
       const { caller, offset: bytes } = transfer;
       const zxid = formatZxid(page.end.head.zxid);
-      this.#logger.info({ event: 'backup_sent', caller, bytes, zxid }, `has sent a backup up to ${zxid}`);
+      this.#logger.info({ event: 'backup_sent', caller, bytes, zxid }, `sent a backup up to zxid ${zxid}`);
       this.#sentAtMs = Date.now();
       this.#end(transfer);
     }
@@ -95,21 +115,21 @@ export class BackupSender {
   }
 
   cancel(id: string): void {
-    if (this.#transfer?.id === id) this.giveUp('its reader cancelled it');
+    if (this.#transfer?.id === id) this.giveUp('the client cancelled it');
   }
 
-  /** Ends the transfer, if there is one. */
+  /** Aborts the current transfer, if there is one, and logs the reason. */
   giveUp(reason: string): void {
     if (this.#transfer === undefined) return;
     const { caller, offset: bytes } = this.#transfer;
-    this.#logger.warn({ event: 'backup_given_up', caller, bytes }, `a backup was given up: ${reason}`);
+    this.#logger.warn({ event: 'backup_given_up', caller, bytes }, `a backup was aborted: ${reason}`);
     this.#end(this.#transfer);
   }
 
   #end({ timer, pages }: Transfer): void {
     this.#transfer = undefined;
     clearTimeout(timer);
-    // This closes a file that was only read.
+    // Ending the generator closes the snapshot file. It was only read, so errors can be ignored.
     pages.return().catch(() => undefined);
   }
 }
@@ -130,12 +150,14 @@ async function awaitPage(transfer: Transfer): Promise<Page | Error> {
   if (page !== NO_PAGE) transfer.coming = undefined;
   transfer.waitedMs = page === NO_PAGE ? transfer.waitedMs + ANSWER_MS : 0;
   if (transfer.waitedMs <= PAGE_MS_MAX + (transfer.offset === 0 ? transfer.snapshotMs : 0)) return page;
-  return new Error(`no bytes were ready for ${Math.round(transfer.waitedMs / 1_000)} s, so the disk here may hang`);
+  return new Error(
+    `no data was ready for ${Math.round(transfer.waitedMs / 1_000)} s, so the disk of this server may be hung`,
+  );
 }
 
 function broken(reason: string): Failure {
   return rejected('NOT_SYNCED', {
-    message: `The backup cannot go on: ${reason.replace(/\.$/, '')}.`,
-    hint: 'Begin it again.',
+    message: `The backup cannot continue: ${reason.replace(/\.$/, '')}.`,
+    hint: 'Start the backup again.',
   });
 }

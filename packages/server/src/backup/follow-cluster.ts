@@ -4,37 +4,45 @@ import { zxidToBigint } from '../base/zxid-codec.js';
 import { FollowFolder } from './follow-folder.js';
 import type { LogAppender } from './log-file.js';
 
-/** The cluster that is followed: `backupSource(client)` of `@zkl/client-sdk/backup`. */
+/**
+ * Access to the cluster that is backed up. `backupSource(client)` from `@zkl/client-sdk/backup`
+ * implements it.
+ */
 export interface FollowSource {
-  /** Saves a whole and synced backup file, or none. */
+  /** Saves a backup to `file` atomically: the file is either complete and synced, or absent. */
   save(file: string, signal: AbortSignal): Promise<unknown>;
-  /** Committed blocks, with a digest if they are the newest. Undefined: no server has them. */
+  /**
+   * Reads the committed log blocks after a zxid. The state digest is included if they reach the end
+   * of the log. Resolves with undefined if no server has these blocks.
+   */
   readLog(
     from: { readonly history: string | undefined; readonly after: bigint },
     signal: AbortSignal,
   ): Promise<{ readonly records: Uint8Array; readonly digest: string | undefined } | undefined>;
-  /** Whether trying again later may help. */
+  /** Whether an error from `save` or `readLog` is worth retrying. */
   isTransient(error: unknown): boolean;
 }
 
-/** What a follower tells of its work. */
+/** Progress events of {@link followCluster}. */
 export type FollowEvent =
   | { readonly kind: 'saved'; readonly path: string; readonly zxid: bigint }
-  /** It has caught up: after its start, a gap or a wait. */
+  /** The copy has caught up with the cluster, after startup, a gap in the log or an outage. */
   | { readonly kind: 'following'; readonly zxid: bigint }
   | { readonly kind: 'waiting' | 'gap'; readonly reason: string };
 
 /** Options of {@link followCluster}. */
 export interface FollowOptions {
-  /** Ends it. */
+  /** Stops following when aborted. */
   readonly signal: AbortSignal;
-  /** Backups that are kept, with the log since the oldest of them. Default: all. */
+  /**
+   * Number of full backups to keep, together with the log since the oldest of them. Default: all.
+   */
   readonly keep?: number | undefined;
-  /** A new backup is saved after so long. Default: a day. */
+  /** Interval between full backups. Default: one day. */
   readonly everyMs?: number | undefined;
-  /** A new backup is saved after so much log. Default: 256 MiB. */
+  /** A full backup is also saved after this many bytes of log. Default: 256 MiB. */
   readonly everyBytes?: number | undefined;
-  /** The pause when it has caught up. Default: 200. */
+  /** Polling interval once the copy has caught up. Default: 200. */
   readonly pollMs?: number | undefined;
   readonly onEvent?: ((event: FollowEvent) => void) | undefined;
 }
@@ -42,20 +50,20 @@ export interface FollowOptions {
 const DAY_MS = 86_400_000;
 const EVERY_BYTES = 256 << 20;
 const POLL_MS = 200;
-/** After a failure it pauses for as long as so many polls. */
+/** The delay before a retry, in polling intervals. */
 const RETRY_POLLS = 5;
 
 /**
- * Keeps a backup and every write after it in a folder. It waits out a cluster that does not serve,
- * and resolves when the signal aborts.
+ * Continuous backup: keeps a full backup and every later write in a directory. Retries while the
+ * cluster is unavailable, and resolves when the signal aborts.
  *
- * @throws BackupError for a folder that is in use or of other data, and errors of the disk and of
- *   the source that waiting does not mend. The next call goes on where this one ended.
+ * @throws BackupError if the directory is in use or belongs to another cluster. Also throws disk
+ *   errors and non-transient errors of the source. A later call resumes where this one stopped.
  */
 export async function followCluster(source: FollowSource, path: string, options: FollowOptions): Promise<void> {
   for (const name of ['keep', 'everyMs', 'everyBytes', 'pollMs'] as const) {
     const value = options[name] ?? 1;
-    if (!Number.isSafeInteger(value) || value < 1) throw new RangeError(`${name} must be a whole number above 0`);
+    if (!Number.isSafeInteger(value) || value < 1) throw new RangeError(`${name} must be an integer above 0`);
   }
   await using folder = await FollowFolder.open(path);
   const damage = await folder.resume();
@@ -63,7 +71,7 @@ export async function followCluster(source: FollowSource, path: string, options:
   await new Follower(source, folder, options).run();
 }
 
-/** A backup that is saved while the log is followed. */
+/** A full backup that is being saved in the background while the log is still copied. */
 interface Saving {
   readonly done: Promise<unknown>;
   readonly abort: AbortController;
@@ -115,7 +123,7 @@ class Follower {
     const after = zxidToBigint(log.last);
     const page = await this.#source.readLog({ history: log.head.history, after }, this.#options.signal);
     if (page === undefined) {
-      this.#tell({ kind: 'gap', reason: `the log of the servers does not go on from 0x${after.toString(16)}` });
+      this.#tell({ kind: 'gap', reason: `no server has the log that follows 0x${after.toString(16)}` });
       await this.#folder.endLog();
       return this.#pause(1);
     }
@@ -129,7 +137,7 @@ class Follower {
     const { everyBytes = EVERY_BYTES, everyMs = DAY_MS } = this.#options;
     const { log, newest, incoming } = this.#folder;
     if (log === undefined || newest === undefined) return;
-    // The log was begun for a backup that did not come about.
+    // A new log file was started for a full backup that then failed, so that backup is still due.
     const isOwed = compareZxid(log.head.after, newest.zxid) > 0;
     const isLong = log.bytes >= everyBytes && compareZxid(log.last, newest.zxid) > 0;
     if (!isOwed && !isLong && Date.now() - this.#savedAtMs < everyMs) return;
@@ -169,7 +177,7 @@ class Follower {
     await sleep(polls * pollMs, undefined, { signal }).catch(() => undefined);
   }
 
-  /** What lasts is told once. */
+  /** Emits an event. Repeated `waiting` or `following` events are emitted only once. */
   #tell(event: FollowEvent): void {
     if (event.kind !== this.#told || event.kind === 'gap') this.#options.onEvent?.(event);
     this.#told = event.kind;

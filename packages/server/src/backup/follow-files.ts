@@ -1,17 +1,18 @@
-// The names in a follow folder. A *chain* is a log without a gap, with backups along it.
+// The file names in a directory written by `zkl backup follow`. A *chain* is a sequence of log
+// files without a gap, together with the full backups taken along it.
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { compareZxid, type Zxid } from '@zkl/consensus';
 import { unreadable } from './backup-error.js';
 
-/** A backup that ends at `zxid`, or a log that begins after it. */
+/** A backup file that ends at `zxid`, or a log file that starts after `zxid`. */
 export interface FollowFile {
   readonly path: string;
   readonly chain: number;
   readonly zxid: Zxid;
 }
 
-/** Both with the oldest first. */
+/** The backup files and the log files of a directory, each sorted oldest first. */
 export interface FollowFiles {
   readonly backups: readonly FollowFile[];
   readonly logs: readonly FollowFile[];
@@ -38,20 +39,23 @@ export async function listFollowFiles(folder: string): Promise<FollowFiles> {
   };
 }
 
-/** Whether this is a folder that `zkl backup follow` has written to. */
+/** Whether `path` is a directory that `zkl backup follow` has written to. */
 export async function isFollowFolder(path: string): Promise<boolean> {
   const names = await readdir(path).catch(() => []);
   return names.some((name) => NAME.test(name));
 }
 
-/** The logs that hold what was written after a backup, up to the next gap. */
+/** Returns the log files that contain the writes after a backup, up to the next gap. */
 export function logsAfter(backup: FollowFile, { logs }: FollowFiles): readonly FollowFile[] {
   const ofChain = logs.filter(({ chain }) => chain === backup.chain);
   const first = ofChain.findLastIndex(({ zxid }) => compareZxid(zxid, backup.zxid) <= 0);
   return ofChain.slice(Math.max(first, 0));
 }
 
-/** What the newest `keep` backups do not need. Backups come first, so that none lacks its log. */
+/**
+ * Returns the files that the newest `keep` backups do not need. Backups are listed first, so that
+ * an interrupted deletion never leaves a backup without its log.
+ */
 export function dispensable(files: FollowFiles, keep: number): readonly FollowFile[] {
   const needed = new Set(files.backups.slice(-keep).flatMap((backup) => [backup, ...logsAfter(backup, files)]));
   return [...files.backups, ...files.logs].filter((file) => !needed.has(file));

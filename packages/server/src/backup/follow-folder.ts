@@ -8,12 +8,14 @@ import type { BackupHead } from './heads.js';
 import { LogAppender } from './log-file.js';
 
 const UNFINISHED = /^follow-.*\.part$/;
-/** What a folder may hold before its first backup. */
+/** Entries that a directory may contain and still count as empty. */
 const HARMLESS = /^(?:\.|lost\+found$|lock$|lock-)/;
 
-/** A follow folder, for the one process that writes to it. */
+/**
+ * Manages the directory of `zkl backup follow`. A lock ensures that only one process writes to it.
+ */
 export class FollowFolder implements AsyncDisposable {
-  /** Where a new backup is saved before `adopt` gives it its place. */
+  /** The temporary path of a new backup, until `adopt` renames it. */
   readonly incoming: string;
   readonly #folder: string;
   readonly #lock: FolderLock;
@@ -27,31 +29,39 @@ export class FollowFolder implements AsyncDisposable {
     this.#lock = lock;
   }
 
-  /** Makes the folder if it is missing, and locks it. @throws BackupError */
+  /** Creates the directory if needed, and locks it. @throws BackupError */
   static async open(folder: string): Promise<FollowFolder> {
     await mkdir(folder, { recursive: true, mode: 0o700 });
     const foreign = (await readdir(folder)).find((name) => !HARMLESS.test(name) && !UNFINISHED.test(name));
     if (foreign !== undefined && !(await isFollowFolder(folder))) {
-      throw unusable(`${folder} holds other files, such as ${foreign}: name a new or empty folder`);
+      throw unusable(`${folder} contains other files, such as ${foreign}: use a new or empty directory`);
     }
     const lock = await lockFolder(folder).catch((error: unknown) => {
       const isInUse = error instanceof LogStoreError && error.code === 'FOLDER_IN_USE';
-      throw isInUse ? unusable(`another process follows into ${folder}: the file "lock" there names it`) : error;
+      throw isInUse
+        ? unusable(`another process is already writing backups to ${folder}: the file "lock" there identifies it`)
+        : error;
     });
     return new FollowFolder(folder, lock);
   }
 
-  /** The head of the newest backup. */
+  /** The header of the newest backup. */
   get newest(): BackupHead | undefined {
     return this.#newest;
   }
 
-  /** Where blocks go. Undefined when the next backup has to begin a chain. */
+  /**
+   * The log file that new blocks are appended to. Undefined if the next backup must start a new
+   * chain.
+   */
   get log(): LogAppender | undefined {
     return this.#log;
   }
 
-  /** Goes on where the last process ended. @returns The damage that keeps it from that. */
+  /**
+   * Resumes where the previous process stopped. @returns A description of the damage if the last
+   * log cannot be continued.
+   */
   async resume(): Promise<string | undefined> {
     for (const name of await readdir(this.#folder)) if (UNFINISHED.test(name)) await rm(join(this.#folder, name));
     const { backups, logs } = await listFollowFiles(this.#folder);
@@ -59,7 +69,7 @@ export class FollowFolder implements AsyncDisposable {
     this.#chain = Math.max(backup?.chain ?? 0, log?.chain ?? 0);
     if (backup === undefined) return undefined;
     const { history } = (this.#newest = await readBackupHead(backup.path));
-    if (backup.chain < this.#chain) return 'the backup of the newest log is missing';
+    if (backup.chain < this.#chain) return 'the full backup that the newest log file continues is missing';
     try {
       if (log?.chain === backup.chain) this.#log = await LogAppender.open(log.path, { history, after: log.zxid });
       else await this.beginLog();
@@ -71,17 +81,19 @@ export class FollowFolder implements AsyncDisposable {
   }
 
   /**
-   * Takes in the incoming backup. One of another history begins a chain.
+   * Moves the incoming backup to its final name, and returns that path. A backup with a new cluster
+   * UUID (after a restore) starts a new chain.
    *
-   * @throws BackupError when it is of other data than the folder.
+   * @throws BackupError if the backup is from an unrelated cluster.
    */
   async adopt(): Promise<string> {
     const head = await readBackupHead(this.incoming);
     const before = this.#newest;
     if (before !== undefined && !isSameCluster(before, head)) {
-      const name = ({ clusterId, history }: BackupHead): string => `"${clusterId}" with history ${history ?? 'none'}`;
+      const name = ({ clusterId, history }: BackupHead): string =>
+        `"${clusterId}" with cluster UUID ${history ?? 'none'}`;
       throw unusable(
-        `${this.#folder} is of cluster ${name(before)}, and the servers are of ${name(head)}, which was not restored from it: check the endpoints, or name another folder`,
+        `${this.#folder} belongs to cluster ${name(before)}, but the servers belong to ${name(head)}, which was not restored from it: check the endpoints, or use another directory`,
       );
     }
     if (head.history !== before?.history) await this.endLog();
@@ -94,7 +106,7 @@ export class FollowFolder implements AsyncDisposable {
     return path;
   }
 
-  /** Goes on in a new file, so that the one before can be removed one day. */
+  /** Starts a new log file, so that the previous one can be pruned later. */
   async beginLog(): Promise<void> {
     const { history, zxid } = this.#newest!;
     const after = this.#log?.last ?? zxid;
@@ -107,7 +119,7 @@ export class FollowFolder implements AsyncDisposable {
     this.#log = undefined;
   }
 
-  /** Removes all that the newest `keep` backups do not need. */
+  /** Deletes the files that the newest `keep` backups do not need. */
   async prune(keep: number): Promise<void> {
     for (const { path } of dispensable(await listFollowFiles(this.#folder), keep)) {
       await rm(path, { force: true });
@@ -125,7 +137,10 @@ export class FollowFolder implements AsyncDisposable {
   }
 }
 
-/** The same data, or restored from them, or restored once more from what they came from. */
+/**
+ * Whether the new backup is from the same cluster as `before`, from a restore of it, or from
+ * another restore of the same parent.
+ */
 function isSameCluster(before: BackupHead, { clusterId, history, parentHistory: parent }: BackupHead): boolean {
   if (before.history === undefined) return clusterId === before.clusterId;
   if (history === before.history) return true;

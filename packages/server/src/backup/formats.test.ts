@@ -61,7 +61,7 @@ describe('format 1', () => {
     [{ digest: '0123456789abcdef' }, /the server had 0123456789abcdef/],
     [{ zxid: { epoch: 9, counter: 9 } }, /does not end at 0x900000009/],
     [{ level: 99, release: '9.0.0' }, /level 99.*use release 9.0.0/],
-    [{ clusterId: '\u001b[2J' }, /head is malformed/],
+    [{ clusterId: '\u001b[2J' }, /header is malformed/],
   ])('refuses right checksums around a head with %j', async (wrong, told) => {
     const { head, state } = await readBackup(BACKUP);
     const pieces: Buffer[] = [];
@@ -74,7 +74,7 @@ describe('format 1', () => {
     ['empty', Buffer.alloc(0)],
     ['compressed', gzipSync(BACKUP)],
     ['UTF-16', Buffer.from('\ufeffZKLB and so on', 'utf16le')],
-    ['followed log', LOG],
+    ['log file of "zkl backup follow"', LOG],
     ['format 2', openingOf('backup', 2)],
   ])('says what another file is: %s', async (told, bytes) => {
     await expect(readBackup(bytes)).rejects.toThrow(told);

@@ -1,4 +1,5 @@
-// What backup files and followed logs are made of: see docs/internals/backup-format.md.
+// The checksummed frames of backup files and of the log files of `zkl backup follow`. See
+// docs/internals/backup-format.md.
 import { createHash } from 'node:crypto';
 import { open } from 'node:fs/promises';
 import { crc32 } from 'node:zlib';
@@ -9,7 +10,7 @@ export const MAGIC = { backup: 'ZKLB', log: 'ZKLW' } as const;
 const FORMAT = 1;
 const OPENING_BYTES = 12;
 const HEADER_BYTES = 16;
-/** Above the largest block that the options of a server allow. */
+/** Limit on a frame's body. It exceeds the largest block that any server configuration allows. */
 const BODY_BYTES_MAX = 128 << 20;
 const ZEROS_AT_ONCE = 1 << 16;
 
@@ -18,7 +19,7 @@ export interface Frame {
   readonly body: Buffer;
 }
 
-/** The first bytes of a file. */
+/** Encodes the preamble of a file: magic string, format version and checksum. */
 export function openingOf(what: keyof typeof MAGIC, format = FORMAT): Buffer {
   const bytes = Buffer.alloc(OPENING_BYTES);
   bytes.write(MAGIC[what]);
@@ -27,7 +28,10 @@ export function openingOf(what: keyof typeof MAGIC, format = FORMAT): Buffer {
   return bytes;
 }
 
-/** Makes frames. Each checksum goes on from the one before, so a frame fits in one place only. */
+/**
+ * Encodes frames. Each CRC continues from the previous frame's, which detects missing or reordered
+ * frames.
+ */
 export class FrameWriter {
   #checksum: number;
 
@@ -35,7 +39,7 @@ export class FrameWriter {
     this.#checksum = checksum;
   }
 
-  /** The header, and the body as it is. */
+  /** Returns the frame as two chunks: its header, and `body` without a copy. */
   frame(kind: number, body: Uint8Array): readonly Uint8Array[] {
     this.#checksum = crc32(body, this.#checksum);
     const header = Buffer.alloc(HEADER_BYTES);
@@ -47,10 +51,10 @@ export class FrameWriter {
   }
 }
 
-/** The next so many bytes; fewer only at the end. */
+/** Reads the next `length` bytes. Returns fewer only at the end of the input. */
 export type TakeBytes = (length: number) => Promise<Buffer>;
 
-/** Reads a file frame by frame, and checks each before it is handed out. */
+/** Reads a file frame by frame, verifying each frame before returning it. */
 export class FrameReader {
   readonly name: string;
   readonly #take: TakeBytes;
@@ -65,23 +69,23 @@ export class FrameReader {
     this.#take = take;
   }
 
-  /** Where the last whole frame ends, and its checksum: a writer goes on from there. */
+  /** The end offset and checksum of the last complete frame, from which a writer can continue. */
   get position(): { readonly bytes: number; readonly checksum: number } {
     return { bytes: this.#wholeBytes, checksum: this.#checksum };
   }
 
-  /** Of all that was read, but for the foot. */
+  /** The SHA-256 of all bytes read so far, excluding the footer frame. */
   get sha256(): Buffer {
     return this.#hash.copy().digest();
   }
 
-  /** An error that names the frame that was read last. */
+  /** Creates a BACKUP_DAMAGED error with the byte range of the last frame read. */
   damaged(why: string): BackupError {
     const place = `bytes ${this.#start} to ${this.#end - 1}`;
     return new BackupError('BACKUP_DAMAGED', `${this.name} is damaged in ${place}: ${why}`);
   }
 
-  /** Runs what makes sense of frames. Whatever it throws is damage at the place reached. */
+  /** Runs `decode`, and reports any error that it throws as damage at the current frame. */
   async decoding<T>(decode: () => Promise<T>): Promise<T> {
     try {
       return await decode();
@@ -90,24 +94,24 @@ export class FrameReader {
     }
   }
 
-  /** Reads the opening, and returns the body of the head. */
+  /** Reads and checks the preamble, and returns the body of the header frame. */
   async begin(what: keyof typeof MAGIC): Promise<Buffer> {
     const found = await this.#take(OPENING_BYTES);
     const wanted = openingOf(what);
     if (!found.equals(wanted)) {
       const isAlike = (at: number): boolean => found.subarray(at, at + 4).equals(wanted.subarray(at, at + 4));
-      if (!isAlike(0) && !isAlike(8)) throw unusable(`${this.name} is no ${what} of zkl: ${guess(found)}`);
+      if (!isAlike(0) && !isAlike(8)) throw unusable(`${this.name} is not a zkl ${what}: ${guess(found)}`);
       const format = found.length === OPENING_BYTES ? found.readUInt32LE(4) : FORMAT;
-      if (!found.equals(openingOf(what, format))) throw this.damaged('its opening is wrong');
-      throw unusable(`${this.name} has format ${format}, and this release reads ${FORMAT}: use a later release`);
+      if (!found.equals(openingOf(what, format))) throw this.damaged('the preamble is corrupt');
+      throw unusable(`${this.name} has format ${format}, but this release reads format ${FORMAT}: use a later release`);
     }
     this.#hash.update(found);
     const frame = await this.next();
-    if (frame?.kind !== FRAME.head) throw this.damaged('its head is missing');
+    if (frame?.kind !== FRAME.head) throw this.damaged('the file header is missing');
     return frame.body;
   }
 
-  /** Undefined at the end, and where only a write that was cut off follows. */
+  /** Returns the next frame, or undefined at the end of the file or at a torn final write. */
   async next(): Promise<Frame | undefined> {
     const header = await this.#header();
     if (header.length < HEADER_BYTES) return undefined;
@@ -129,7 +133,7 @@ export class FrameReader {
   }
 
   async requireEnd(): Promise<void> {
-    if ((await this.#header()).length > 0) throw this.damaged('something follows its foot');
+    if ((await this.#header()).length > 0) throw this.damaged('there is extra data after the footer');
   }
 
   #header(): Promise<Buffer> {
@@ -138,7 +142,10 @@ export class FrameReader {
     return this.#take(HEADER_BYTES);
   }
 
-  /** After a loss of power a file may have its new length, and not its new bytes. */
+  /**
+   * Whether the rest of the file is all zeros. After a power loss, a file may have its new length
+   * but not its new data.
+   */
   async #endsInZeros(first: Buffer): Promise<boolean> {
     for (let bytes = first; bytes.length > 0; bytes = await this.#take(ZEROS_AT_ONCE)) {
       if (bytes.some((byte) => byte !== 0)) return false;
@@ -150,16 +157,18 @@ export class FrameReader {
 function guess(opening: Buffer): string {
   const hex = opening.toString('hex');
   if (hex === '') return 'it is empty';
-  if (hex.startsWith('1f8b') || hex.startsWith('28b52ffd')) return 'it is compressed, so unpack it first';
-  if (hex.startsWith('fffe')) return 'it is UTF-16, as the ">" of PowerShell writes it, so save to a file by name';
-  if (opening.toString('latin1', 0, 4) === MAGIC.log) return 'it is a followed log, so name its folder';
-  return 'it begins with other bytes';
+  if (hex.startsWith('1f8b') || hex.startsWith('28b52ffd')) return 'it is compressed, so decompress it first';
+  if (hex.startsWith('fffe'))
+    return 'it is UTF-16, which ">" in PowerShell produces, so save the backup by giving a file name instead';
+  if (opening.toString('latin1', 0, 4) === MAGIC.log)
+    return 'it is a log file of "zkl backup follow", so give its directory instead';
+  return 'its first bytes do not match the file format';
 }
 
-/** What is read from a file at a time: most frames of a log are tiny. */
+/** Size of the read buffer. Most log frames are tiny, so reading them one by one would be slow. */
 const READ_BYTES = 1 << 20;
 
-/** Opens a file or a pipe for as long as `use` runs. */
+/** Opens a file or pipe, passes a FrameReader for it to `use`, and closes it afterwards. */
 export async function withFrames<T>(path: string, use: (frames: FrameReader) => Promise<T>): Promise<T> {
   const file = await open(path, 'r').catch(unreadable(path));
   let rest = Buffer.alloc(0);

@@ -11,43 +11,49 @@ import { z } from 'zod';
 import { unusable } from './backup-error.js';
 import type { FrameReader } from './frames.js';
 
-/** What a backup says of itself. */
+/** The header of a backup file. */
 export interface BackupHead {
-  /** The release of the server that sent it. */
+  /** The release of the server that sent the backup. */
   readonly release: string;
   readonly level: number;
   readonly plan: LevelPlan;
   readonly clusterId: string;
-  /** 32 hexadecimal digits. A cluster with servers of release 0.1 may have none. */
+  /**
+   * The cluster UUID, as 32 hexadecimal digits. A cluster with servers of release 0.1 may have
+   * none.
+   */
   readonly history?: string | undefined;
   readonly parentHistory?: string | undefined;
   readonly serverId: number;
   readonly members: readonly { readonly id: number; readonly address: string }[];
-  /** The limits under which the log is applied up to level 1. */
+  /**
+   * The limits used to replay the part of the log from before feature level 1, which does not
+   * record them.
+   */
   readonly firstLimits: ClusterLimits;
   readonly limits: ClusterLimits;
-  /** The option of the server that sent it. */
+  /** `timing.maxSessionTimeoutMs` of the server that sent the backup. */
   readonly maxSessionTimeoutMs: number;
-  /** Where its snapshot ends and its log begins. Zero: it has no snapshot. */
+  /** The zxid at which the snapshot ends and the log starts. Zero if the backup has no snapshot. */
   readonly snapshotZxid: Zxid;
-  /** Its last write, and the time of that in milliseconds since 1970. */
+  /** The zxid of the last write in the backup. `timeMs` is its time, in milliseconds since 1970. */
   readonly zxid: Zxid;
   readonly timeMs: number;
-  /** When it was made, by the clock of the server. */
+  /** When the backup was made, by the server's clock. */
   readonly savedAtMs: number;
-  /** Of the state at `zxid`. */
+  /** The digest of the state at `zxid`. */
   readonly digest: string;
   readonly znodes: number;
 }
 
-/** What a file of a followed log says of itself. */
+/** The header of a log file written by `zkl backup follow`. */
 export interface LogHead {
   readonly history?: string | undefined;
-  /** The zxid before its first block. */
+  /** The zxid that precedes the file's first block. */
   readonly after: Zxid;
 }
 
-/** What a Date holds. */
+/** The largest timestamp that a Date can represent. */
 const TIME_MS_MAX = 8.64e15;
 
 const count = z.int().min(0);
@@ -84,16 +90,16 @@ export function encodeHead(head: BackupHead | LogHead): Uint8Array {
   return Buffer.from(JSON.stringify(head));
 }
 
-/** Reads the beginning of a backup file. */
+/** Reads and validates the header of a backup file. */
 export async function beginBackup(frames: FrameReader): Promise<BackupHead> {
   const head = parse(frames, backupHead, await frames.begin('backup'));
   if (head.level <= LEVEL_MAX) return head;
   throw unusable(
-    `${frames.name} is of level ${head.level}, and this release knows ${LEVEL_MAX}: use release ${head.release}`,
+    `${frames.name} has feature level ${head.level}, but this release supports only up to ${LEVEL_MAX}: use release ${head.release}`,
   );
 }
 
-/** Reads the beginning of a log file. */
+/** Reads and validates the header of a log file. */
 export async function beginLog(frames: FrameReader): Promise<LogHead> {
   return parse(frames, logHead, await frames.begin('log'));
 }
@@ -102,6 +108,6 @@ function parse<T>(frames: FrameReader, schema: z.ZodType<T>, body: Buffer): T {
   try {
     return schema.parse(JSON.parse(body.toString()));
   } catch {
-    throw frames.damaged('its head is malformed');
+    throw frames.damaged('the file header is malformed');
   }
 }

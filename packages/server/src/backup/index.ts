@@ -1,3 +1,10 @@
+/**
+ * Backups. Replication does not protect against losing a majority of disks or against deleting data
+ * by mistake, so a server can stream its state as a checksummed backup file, and `followCluster`
+ * copies every later write for point-in-time recovery. This entry point has the parts that run
+ * without a server: following, loading and verifying. `restore/` turns a backup into a data
+ * directory.
+ */
 export { BackupError, type BackupErrorCode } from './backup-error.js';
 export { readBackupHead } from './backup-file.js';
 export { followCluster, type FollowEvent, type FollowOptions, type FollowSource } from './follow-cluster.js';

@@ -17,17 +17,18 @@ import { withFrames } from './frames.js';
 import { beginLog } from './heads.js';
 import { decodeLog, type LogVisitor } from './log-file.js';
 
-/** The last write that is wanted: by its zxid, or by its time in milliseconds since 1970. */
+/** The last write to restore, identified by its zxid or by a time in milliseconds since 1970. */
 export type Until = { readonly zxid: Zxid } | { readonly timeMs: number };
 
-/** A state, and the head of the backup file that it began with. */
+/** A restored state, and the header of the backup file that it is based on. */
 export interface LoadedBackup extends RestoredFile {
-  /** The latest zxid anywhere in the file or folder, also beyond `until`. */
+  /** The highest zxid in the file or directory, even if it is after `until`. */
   readonly latestZxid: Zxid;
 }
 
 /**
- * Makes the state that a backup file or a follow folder holds, and checks all that it reads.
+ * Rebuilds the state from a backup file or a directory of `zkl backup follow`, verifying everything
+ * that it reads.
  *
  * @throws BackupError
  */
@@ -41,7 +42,8 @@ export async function loadBackup(path: string, until?: Until): Promise<LoadedBac
 async function loadFile(path: string, until: Until | undefined): Promise<LoadedBackup> {
   const restored = await withFrames(path, decodeBackup);
   const { head } = restored;
-  if (isAfter(head, until)) throw unusable(`${path} holds the state at ${show(head)}, and no earlier one`);
+  if (isAfter(head, until))
+    throw unusable(`${path} contains the state at ${show(head)}, and cannot restore an earlier one`);
   return { ...restored, latestZxid: head.zxid };
 }
 
@@ -54,17 +56,20 @@ async function loadFolder(folder: string, until: Until | undefined): Promise<Loa
   if (!isReached && next !== undefined) {
     const from = show({ zxid: restored.state.appliedZxid, timeMs: restored.state.timeMs });
     const to = show(await readBackupHead(next.path));
-    throw unusable(`${folder} has no log between ${from} and ${to}: ask for one of these two zxids`);
+    throw unusable(`${folder} has no log between ${from} and ${to}: restore to one of these two zxids`);
   }
   return { ...restored, latestZxid: maxZxid(await latestIn(files), restored.state.appliedZxid) };
 }
 
-/** The files of a follow folder whose newest log has its backup. @throws BackupError */
+/**
+ * Lists the files of a `zkl backup follow` directory, and checks that the newest log has its full
+ * backup. @throws BackupError
+ */
 export async function listWhole(folder: string): Promise<FollowFiles> {
   const files = await listFollowFiles(folder);
   const log = files.logs.at(-1);
   if (log === undefined || log.chain <= (files.backups.at(-1)?.chain ?? -1)) return files;
-  throw new BackupError('BACKUP_DAMAGED', `the backup that ${log.path} goes on from is missing`);
+  throw new BackupError('BACKUP_DAMAGED', `the full backup that ${log.path} continues is missing`);
 }
 
 async function newestBackup(folder: string, { backups }: FollowFiles, until: Until | undefined): Promise<FollowFile> {
@@ -72,10 +77,12 @@ async function newestBackup(folder: string, { backups }: FollowFiles, until: Unt
     const timeMs = until !== undefined && 'timeMs' in until ? (await readBackupHead(backup.path)).timeMs : 0;
     if (!isAfter({ zxid: backup.zxid, timeMs }, until)) return backup;
   }
-  throw unusable(`${folder} begins with ${show(await readBackupHead(backups[0]!.path))}, and has no earlier state`);
+  throw unusable(`${folder} starts at ${show(await readBackupHead(backups[0]!.path))}, and has no earlier state`);
 }
 
-/** Applies logs to the state of a backup. @returns Whether they reach up to `until`. */
+/**
+ * Applies log files to the state of a backup. @returns Whether the logs extend as far as `until`.
+ */
 export async function replayLogs(
   { head, state }: RestoredFile,
   logs: readonly FollowFile[],
@@ -103,7 +110,7 @@ export async function replayLogs(
   return isReached;
 }
 
-/** How many writes of a block are not after `until`; 0 or less for none. */
+/** Returns how many writes of a block are at or before `until`. Zero or negative means none. */
 export function writesWanted(block: Block, until: Until | undefined): number {
   if (until === undefined || !isAfter({ zxid: endOf(block), timeMs: block.timeMs }, until)) return block.count;
   return 'zxid' in until && until.zxid.epoch === block.epoch ? until.zxid.counter - block.firstCounter + 1 : 0;
@@ -120,14 +127,14 @@ async function latestIn({ backups, logs }: FollowFiles): Promise<Zxid> {
       const head = await withFrames(path, beginLog);
       await withFrames(path, (frames) => decodeLog(frames, head, { onBlock }));
     } catch (error) {
-      // Damage in what was not asked for must not stand in the way of a restore.
+      // Ignore damage in a part of the log that the restore does not need.
       if (!(error instanceof BackupError)) throw error;
     }
   }
   return latest;
 }
 
-/** A write, by its zxid and its time in milliseconds since 1970. */
+/** The zxid of a write, and its time in milliseconds since 1970. */
 export interface Moment {
   readonly zxid: Zxid;
   readonly timeMs: number;

@@ -1,4 +1,4 @@
-// One file of a followed log.
+// Reads and writes the log files of `zkl backup follow`.
 import { open, rename, writeFile, type FileHandle } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { endOf, formatZxid, sameZxid, type Block, type Zxid } from '@zkl/consensus';
@@ -8,33 +8,35 @@ import { FRAME, FrameWriter, openingOf, withFrames, type FrameReader } from './f
 import { beginLog, encodeHead, type LogHead } from './heads.js';
 import { splitRecords } from './records.js';
 
-/** Is told what a log holds, in order. */
+/** Callbacks that receive the contents of a log file, in order. */
 export interface LogVisitor {
-  /** False ends the reading. */
+  /** Return false to stop reading. */
   onBlock?(block: Block): boolean;
-  /** The server had this digest at this zxid. */
+  /** Receives the state digest that the server reported at `zxid`. */
   onDigest?(digest: string, zxid: Zxid, frames: FrameReader): void;
 }
 
 /**
- * Reads a log that must have this head. A last write that was cut off is left out.
+ * Reads a log file whose header must match `wanted`. A torn final write is ignored.
  *
- * @returns The end of the last block that was read.
+ * @returns The last zxid of the last block that was read.
  * @throws BackupError
  */
 export async function decodeLog(frames: FrameReader, wanted: LogHead, visitor: LogVisitor = {}): Promise<Zxid> {
   const head = await beginLog(frames);
-  if (head.history !== wanted.history) throw frames.damaged('it is of another history than the backup before it');
+  if (head.history !== wanted.history)
+    throw frames.damaged('the log has a different cluster UUID than the backup before it');
   if (!sameZxid(head.after, wanted.after)) {
     throw frames.damaged(`the log between ${formatZxid(wanted.after)} and ${formatZxid(head.after)} is missing`);
   }
   return frames.decoding(async () => {
     let last = head.after;
-    // A loss of power may tear the last write. Whoever restores then needs to know what is left.
+    // A power loss may corrupt the last write. Add the last intact zxid to the error, so that the
+    // operator can restore up to it.
     const next = (): ReturnType<FrameReader['next']> =>
       frames.next().catch((error: unknown) => {
         if (!(error instanceof BackupError)) throw error;
-        const left = `The log before that is whole, for a restore with --until ${formatZxid(last)}`;
+        const left = `The log before that is intact and can be restored with --until ${formatZxid(last)}`;
         throw new BackupError(error.code, `${error.message}. ${left}`);
       });
     for (let frame = await next(); frame !== undefined; frame = await next()) {
@@ -42,7 +44,7 @@ export async function decodeLog(frames: FrameReader, wanted: LogHead, visitor: L
         visitor.onDigest?.(frame.body.toString('hex'), last, frames);
         continue;
       }
-      if (frame.kind !== FRAME.blocks) throw frames.damaged('a frame is out of place');
+      if (frame.kind !== FRAME.blocks) throw frames.damaged('a frame has an unexpected type');
       for (const block of splitRecords(frame.body, last)) {
         last = endOf(block);
         if (visitor.onBlock?.(block) === false) return last;
@@ -52,7 +54,7 @@ export async function decodeLog(frames: FrameReader, wanted: LogHead, visitor: L
   });
 }
 
-/** A log file that is being written. After a failure it must be opened again. */
+/** Appends blocks to a log file. After a failed append, the file must be reopened. */
 export class LogAppender {
   readonly head: LogHead;
   readonly #file: FileHandle;
@@ -68,7 +70,7 @@ export class LogAppender {
     this.#bytes = bytes;
   }
 
-  /** The file gets its name when its head is durable. */
+  /** Creates a log file. It is renamed to `path` only after its header is durable. */
   static async create(path: string, head: LogHead): Promise<LogAppender> {
     const bytes = Buffer.concat([openingOf('log'), ...new FrameWriter().frame(FRAME.head, encodeHead(head))]);
     await writeFile(`${path}.part`, bytes, { mode: 0o600, flush: true });
@@ -77,7 +79,10 @@ export class LogAppender {
     return LogAppender.open(path, head);
   }
 
-  /** Goes on behind the last whole frame. @throws BackupError */
+  /**
+   * Opens a log file for appending, and truncates anything after its last complete frame. @throws
+   * BackupError
+   */
   static async open(path: string, head: LogHead): Promise<LogAppender> {
     const { last, position } = await withFrames(path, async (frames) => {
       return { last: await decodeLog(frames, head), position: frames.position };
@@ -96,7 +101,7 @@ export class LogAppender {
     return this.#bytes;
   }
 
-  /** Checks the records, and resolves when they are durable. */
+  /** Validates and appends the records. Resolves when they are durable. */
   async append(records: Uint8Array, digest: string | undefined): Promise<void> {
     const block = splitRecords(records, this.#last).at(-1);
     if (block === undefined) return;

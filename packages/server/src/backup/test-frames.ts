@@ -1,4 +1,4 @@
-// For tests: the recorded files of format 1, and frames in memory.
+// Test helpers: the recorded files of format 1, and a FrameReader over bytes in memory.
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';

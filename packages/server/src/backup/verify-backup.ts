@@ -8,22 +8,22 @@ import { withFrames } from './frames.js';
 import type { BackupHead } from './heads.js';
 import { listWhole, replayLogs, type Moment } from './load-backup.js';
 
-/** What can be restored: each state from that of `head` to this moment. */
+/** A range of restorable states: from the state in `head` up to `zxid`. */
 export interface VerifiedRange extends Moment {
-  /** The backup file that the range begins with. */
+  /** The backup file at the start of the range. */
   readonly path: string;
   readonly head: BackupHead;
-  /** Of the last state. */
+  /** The digest of the last state in the range. */
   readonly digest: string;
   readonly znodes: number;
 }
 
 /**
- * Restores a backup file, each one in a folder, or all of a follow folder into memory, and compares
- * the digests with those that the server had.
+ * Restores a backup file, every backup in a directory, or a whole `zkl backup follow` directory
+ * into memory, and compares the state digests with those that the server recorded.
  *
- * @returns One range for each file, or for each stretch without a gap; the oldest first.
- * @throws BackupError at the first thing that is wrong.
+ * @returns One range for each file, or for each sequence of logs without a gap, oldest first.
+ * @throws BackupError at the first error.
  */
 export async function verifyBackup(path: string): Promise<VerifiedRange[]> {
   if (await isFollowFolder(path)) return verifyFollowFolder(path);
@@ -35,7 +35,7 @@ export async function verifyBackup(path: string): Promise<VerifiedRange[]> {
 async function filesAt(path: string): Promise<string[]> {
   if (!(await stat(path).catch(unreadable(path))).isDirectory()) return [path];
   const names = (await readdir(path).catch(unreadable(path))).filter((name) => name.endsWith('.zklb'));
-  if (names.length === 0) throw unusable(`${path} holds no backup: no name in it ends with .zklb`);
+  if (names.length === 0) throw unusable(`${path} contains no backup: no file name ends with .zklb`);
   return names.map((name) => join(path, name));
 }
 
@@ -47,7 +47,8 @@ async function verifyFollowFolder(folder: string): Promise<VerifiedRange[]> {
     const beginsChain = backups[at - 1]?.chain !== chain;
     const ofChain = logs.filter((log) => log.chain === chain);
     if (beginsChain) await replayLogs(restored, ofChain);
-    // A backup may be ahead of the log.
+    // A later backup in the same chain is a range of its own if it is newer than the end of the
+    // log.
     if (beginsChain || compareZxid(zxid, ranges.at(-1)!.zxid) > 0) ranges.push(rangeOf(path, restored));
   }
   return ranges;

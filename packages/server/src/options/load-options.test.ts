@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { resolvedKey } from './aliases.js';
 import { describeOptions } from './describe-options.js';
 import { loadOptions } from './load-options.js';
 
@@ -92,7 +93,7 @@ describe('loadOptions', () => {
       const environment = Object.fromEntries(given.map((one) => [one.environment, sample]));
       const fromVariable = loadOptions({ ...none, environment });
       expect(fromVariable.options, option.key).toEqual(fromFlag.options);
-      expect([...fromFlag.origins], option.key).toEqual(given.map(({ key, flag }) => [key, flag]));
+      expect([...fromFlag.origins], option.key).toEqual(given.map(({ key, flag }) => [resolvedKey(key), flag]));
     }
   });
 
@@ -118,9 +119,9 @@ describe('loadOptions', () => {
     [
       'type.yaml',
       'port: "http"\n',
-      /port = "http" \(from .*type\.yaml\): not allowed; allowed: a whole number, 0 \.\. 65,535/,
+      /port = "http" \(from .*type\.yaml\): invalid value; allowed: an integer, 0 \.\. 65,535/,
     ],
-    ['null.yaml', 'dataFolder:\n', /dataFolder = null \(from .*null\.yaml\): not allowed; allowed: a path/],
+    ['null.yaml', 'dataFolder:\n', /dataFolder = null \(from .*null\.yaml\): invalid value; allowed: a path/],
     ['code-page.yaml', Buffer.from('port: 1\ndataFolder: M\xfcnchen\n', 'latin1'), /line 2 is not UTF-8/],
     ['utf16-without-mark.yaml', Buffer.from('port: 1\n', 'utf16le'), /UTF-16 without a byte order mark/],
     ['proto.json', '{"__proto__": {"port": 1}}', /__proto__.*there is no such option/],

@@ -7,7 +7,7 @@ import { hexOf } from '../../replica/identity/ids.js';
 import { parseAddress } from '../../options/members.js';
 import type { Source } from './source.js';
 
-/** Reads and checks a backup file, or a folder of `zkl backup follow`. */
+/** Reads and verifies a backup file, or a directory of `zkl backup follow`. */
 export async function readBackupSource(kind: 'backup' | 'followFolder', path: string, until?: Until): Promise<Source> {
   const { head, state, latestZxid } = await loadBackup(path, until);
   const { historyId } = state.rules;
@@ -29,8 +29,9 @@ export async function readBackupSource(kind: 'backup' | 'followFolder', path: st
 }
 
 /**
- * The backup of this cluster that was saved last. It must be the furthest, too: a cluster that lost
- * its data and began anew goes on saving backups, and these are hardly the ones that are wanted.
+ * Returns the most recently saved backup of this cluster. Throws if that backup does not continue
+ * the older ones: a cluster that lost its data and restarted empty keeps saving backups, and those
+ * are unlikely to be the ones to restore.
  */
 export async function newestBackupIn(folder: string, clusterId: string): Promise<string> {
   const all: { readonly file: string; readonly head: BackupHead }[] = [];
@@ -38,7 +39,7 @@ export async function newestBackupIn(folder: string, clusterId: string): Promise
   const own = all.filter(({ head }) => head.clusterId === clusterId);
   const [newest, ...older] = (own.length > 0 ? own : all).sort((a, b) => b.head.savedAtMs - a.head.savedAtMs);
   if (newest === undefined) {
-    throw new ServerError('CONFIGURATION', `${folder} holds neither backups (*.zklb) nor the data of a server`);
+    throw new ServerError('CONFIGURATION', `${folder} contains neither backups (*.zklb) nor the data of a server`);
   }
   const { history, parentHistory, zxid } = newest.head;
   const rival = older.find(
@@ -54,7 +55,10 @@ export async function newestBackupIn(folder: string, clusterId: string): Promise
   );
 }
 
-/** Later backups tell of restores since this one was saved, and so of tokens that are in use. */
+/**
+ * Returns the highest epoch among this cluster's backups in the directory. Newer backups reveal
+ * restores that happened since, and therefore fencing tokens that were already issued.
+ */
 async function latestEpochIn(folder: string, clusterId: string): Promise<number> {
   let epoch = 0;
   for (const file of await backupsIn(folder).catch(() => [])) {

@@ -8,10 +8,13 @@ import { newDataIncarnation } from '../../replica/identity/ids.js';
 import { ORIGIN_NOTE } from '../../replica/identity/restored-cluster.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 
-/** Sessions that one write ends. */
+/** Number of sessions that one write expires. */
 const SESSIONS_PER_WRITE = 256;
 
-/** A history that begins with a restore. Ids are in hex. */
+/**
+ * The identity of a restored cluster: its new cluster UUID, the UUID that it replaces (both in
+ * hex), and its first epoch.
+ */
 export interface NewHistory {
   readonly history: string;
   readonly parent: string | undefined;
@@ -19,14 +22,16 @@ export interface NewHistory {
 }
 
 /**
- * Applies the first block of a new history, which ends all sessions, and answers with what the data
- * folder is to hold. The block is in the snapshot and in no log: so a watch that resumes from any
- * zxid of the old history gets a reset, also one whose client knows nothing of histories.
+ * Applies the restored cluster's first block, which sets the new cluster UUID and expires all
+ * sessions, and returns the contents of the new data directory. The block is only in the snapshot,
+ * not in a log. So a watch that resumes from any zxid of the old cluster gets a reset, even if its
+ * client does not know about cluster UUIDs.
  */
 export function beginHistory(state: ZnodeStateMachine, begun: NewHistory, options: ServerOptions): RestoredData {
   const { history, parent, epoch } = begun;
   const name = { id: Buffer.from(history, 'hex'), parent: parent === undefined ? parent : Buffer.from(parent, 'hex') };
-  // From level 1 on, snapshots hold the id, and servers of release 0.1 are refused.
+  // Raise the feature level to at least 1, where snapshots store the cluster UUID and servers of
+  // release 0.1 are rejected.
   const level = Math.max(state.rules.level, LEVEL_WITHOUT_POLICY);
   const writes = [encodeCommand({ kind: 'raiseLevel', level, limits: state.rules.limits, history: name })];
   const sessions = Array.from(state.sessions(), ({ id }) => id);
@@ -37,12 +42,14 @@ export function beginHistory(state: ZnodeStateMachine, begun: NewHistory, option
   const block = { epoch, leader: options.serverId, firstCounter: 1, count: writes.length, timeMs: Date.now() };
   const results = state.apply({ ...block, payload: joinOperations(writes, bytes) });
   const refused = results.find((result) => result.kind === 'error');
-  if (refused !== undefined) throw new ServerError('INTERNAL', `a write of the restore was refused: ${refused.code}`);
+  if (refused !== undefined)
+    throw new ServerError('INTERNAL', `the state machine rejected a write made by the restore: ${refused.code}`);
   state.renameHistory(name);
   return {
     zxid: state.appliedZxid,
     chunks: state.snapshot(),
-    // Servers with empty folders count only for a history that has adopted no epoch.
+    // Keep currentEpoch 0: servers with empty data directories may vote only for a server that has
+    // not adopted an epoch yet.
     hardState: { acceptedEpoch: epoch, currentEpoch: 0 },
     notes: { history, parent, members: idsOf(options).join(','), life: newDataIncarnation(), [ORIGIN_NOTE]: 'yes' },
     format: level + 1,

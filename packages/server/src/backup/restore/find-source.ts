@@ -1,3 +1,11 @@
+/**
+ * Locates the source of a restore. After a cluster has lost its quorum for good, one server's data
+ * directory is rebuilt from a backup, from a `zkl backup follow` directory, or from a surviving
+ * server's data. The rest of this directory makes that safe: the old servers must be stopped, and
+ * the restored cluster gets a new cluster UUID and a higher epoch, so that fencing tokens never
+ * repeat. `restore-server.ts` runs the steps.
+ */
+
 import { readdir, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { isDataFolder, lockFolder, LogStoreError, refuseUnfinishedRestore } from '@zkl/log-store';
@@ -8,13 +16,16 @@ import { newestBackupIn, readBackupSource } from './backup-source.js';
 import { readFolderSource } from './folder-source.js';
 import type { Source } from './source.js';
 
-/** A source that is there, and not read yet. */
+/** A restore source that has been located but not read yet. */
 export interface FoundSource {
   read(): Promise<Source>;
   release?: (() => Promise<void>) | undefined;
 }
 
-/** Finds out what is at a path. Another data folder is locked, so that its server stays stopped. */
+/**
+ * Determines which kind of source `from` is. If it is another server's data directory, locks it so
+ * that this server cannot start during the restore.
+ */
 export async function findSource(from: string, options: ServerOptions, until?: Until): Promise<FoundSource> {
   const path = resolve(from);
   const found = await stat(path, { bigint: true });
@@ -26,7 +37,7 @@ export async function findSource(from: string, options: ServerOptions, until?: U
     if (target?.dev === found.dev && target.ino === found.ino) return { read };
     refuseUnfinishedRestore(path, names);
     const lock = await lockFolder(path).catch((error: unknown) => {
-      // A folder that is mounted read-only takes no lock.
+      // A directory on a read-only mount cannot be locked. Continue without the lock.
       if (error instanceof LogStoreError) throw error;
     });
     return { read, release: async () => lock?.release() };
@@ -34,5 +45,8 @@ export async function findSource(from: string, options: ServerOptions, until?: U
   if (await isFollowFolder(path)) return { read: () => readBackupSource('followFolder', path, until) };
   const file = await newestBackupIn(path, options.clusterId);
   if (until === undefined) return { read: () => readBackupSource('backup', file) };
-  throw new ServerError('CONFIGURATION', `${path} is no folder of "zkl backup follow": with --until, name one file`);
+  throw new ServerError(
+    'CONFIGURATION',
+    `${path} is not a directory of "zkl backup follow": with --until, name one file`,
+  );
 }

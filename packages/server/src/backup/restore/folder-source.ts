@@ -10,10 +10,12 @@ import { limitsOf } from '../../replica/levels/feature-levels.js';
 import type { Source } from './source.js';
 
 /**
- * Replays the data folder of a stopped server. The end of its log is kept although it is not known
- * to be committed: a server learns of a commit only after the client may have.
+ * Replays the data directory of a stopped server. The tail of its log is kept even if it is not
+ * known to be committed, because a client may receive an acknowledgement before this server learns
+ * of the commit.
  *
- * @param configured - What a log of level 0 is read with, unless the folder tells.
+ * @param configured - The limits for replaying a log of feature level 0, unless the directory has
+ *   recorded its own.
  */
 export async function readFolderSource(path: string, configured: ClusterLimits, until?: Until): Promise<Source> {
   const folder = await readStoppedFolder(path);
@@ -27,7 +29,7 @@ export async function readFolderSource(path: string, configured: ClusterLimits, 
   if (damage !== '' && (asked === undefined || !sameZxid(asked, state.appliedZxid))) {
     throw new ServerError(
       'DAMAGE',
-      `${path} is damaged: ${damage}. Take another folder or a backup. To go on with what is readable, add --until ${end}`,
+      `${path} is damaged: ${damage}. Use another data directory or a backup. To restore the readable part, add --until ${end}`,
     );
   }
   if (asked !== undefined && !sameZxid(asked, state.appliedZxid)) {
@@ -49,7 +51,10 @@ export async function readFolderSource(path: string, configured: ClusterLimits, 
   };
 }
 
-/** The newest snapshot that is early enough, or the empty state; undefined when neither will do. */
+/**
+ * Loads the state to replay from: the newest snapshot not after `until`, or the empty state if the
+ * log is complete. Undefined if neither is usable.
+ */
 async function firstState(
   folder: StoppedFolder,
   limits: ClusterLimits,
@@ -67,7 +72,7 @@ async function firstState(
   return sameZxid(folder.firstZxid, ZXID_ZERO) ? newState() : undefined;
 }
 
-/** Resolves with whether writes were left out. */
+/** Applies the log up to `until`. Resolves with true if later writes were skipped. */
 async function replay(folder: StoppedFolder, state: ZnodeStateMachine, until: Until | undefined): Promise<boolean> {
   for await (const block of folder.blocksAfter(state.appliedZxid)) {
     const count = writesWanted(block, until);
@@ -77,7 +82,10 @@ async function replay(folder: StoppedFolder, state: ZnodeStateMachine, until: Un
   return false;
 }
 
-/** No client knows a history that was restored and never began an epoch: they know its parent. */
+/**
+ * Returns the cluster UUID that clients last saw. If the directory was restored but never elected a
+ * leader, that is the UUID from before that restore.
+ */
 function knownHistory({ notes, hardState }: StoppedFolder, state: ZnodeStateMachine): string | undefined {
   const isUnused = hardState?.currentEpoch === 0 && hardState.acceptedEpoch === state.appliedZxid.epoch;
   const { historyId } = state.rules;
@@ -85,8 +93,8 @@ function knownHistory({ notes, hardState }: StoppedFolder, state: ZnodeStateMach
 }
 
 function nothingIn(path: string, { damage }: StoppedFolder, until: Until | undefined): ServerError {
-  const advice = "Take another server's folder, or a backup";
+  const advice = "Use another server's data directory, or a backup";
   if (damage.length > 0) return new ServerError('DAMAGE', `${path} is damaged: ${damage.join('; ')}. ${advice}`);
-  const what = until === undefined ? 'holds no data' : 'does not reach back to --until';
+  const what = until === undefined ? 'contains no data' : 'has no state as old as --until';
   return new ServerError('CONFIGURATION', `${path} ${what}. ${advice}`);
 }

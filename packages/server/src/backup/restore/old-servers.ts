@@ -19,18 +19,25 @@ import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/empty-handshake-hooks.js';
 import { ServerTls } from '../../security/tls/server-tls.js';
 
 const ASK_EVERY_MS = 1_000;
-/** An empty server that starts just now knows that it is empty after so long. */
+/**
+ * How long to wait for a server that is just starting to find out whether its data directory is
+ * empty.
+ */
 const STARTING_MS = 500;
 
-/** A proxy before a stopped server takes the connection, and closes it. */
+/**
+ * Errors that mean no server is running. LINK_CLOSED is included because a proxy in front of a
+ * stopped server accepts the connection and then closes it.
+ */
 const NOBODY: ReadonlySet<PeerErrorCode> = new Set(['CONNECT_FAILED', 'LINK_CLOSED']);
 
 /**
- * Makes sure that no server runs with data, as far as they can be reached. That none serves would
- * not be enough: it may be in an election, or find its quorum a moment later.
+ * Verifies that no reachable member of the old cluster is still running with data. Checking that
+ * none is serving would not be enough: a server may be in an election, or regain its quorum a
+ * moment later.
  */
 export class OldServers {
-  /** The other members that gave no answer when they were asked last. */
+  /** The other members that did not respond to the last check. */
   unreached: readonly string[] = [];
   readonly #options: ServerOptions;
   readonly #local: LocalIdentity;
@@ -38,7 +45,10 @@ export class OldServers {
   readonly #signal: AbortSignal;
   readonly #members = new Map<string, readonly [ServerId, MemberAddress]>();
 
-  /** @param isStrict - An address where something listens and does not answer is refused, too. */
+  /**
+   * @param isStrict - Also treat an address that accepts connections but does not respond as a
+   *   running server.
+   */
   constructor(options: ServerOptions, isStrict: boolean, signal: AbortSignal) {
     this.#options = options;
     this.#local = askerOf(options);
@@ -47,7 +57,7 @@ export class OldServers {
     this.add(options.members);
   }
 
-  /** These are asked too. True when one of the addresses is new. */
+  /** Adds members to check. Returns true if any address is new. */
   add(members: Members): boolean {
     const { size } = this.#members;
     for (const [id, address] of members) {
@@ -57,7 +67,11 @@ export class OldServers {
     return this.#members.size > size;
   }
 
-  /** @throws {@link ServerError} `CONFIGURATION`, with a line for each server that has to stop. */
+  /**
+   * Probes all members once.
+   *
+   * @throws {@link ServerError} `CONFIGURATION`, with a line for each server that must be stopped.
+   */
   async check(): Promise<void> {
     const { members, serverId } = this.#options;
     const asked = [...this.#members.values()];
@@ -76,11 +90,13 @@ export class OldServers {
     }
     this.unreached = unreached;
     if (running.length === 0) return;
-    const advice = 'Stop all servers first. For a second cluster beside them, use other addresses and --copy';
+    const advice = 'Stop all servers first. To create a second cluster alongside them, use other addresses and --copy';
     throw new ServerError('CONFIGURATION', [...running, advice].join('\n'));
   }
 
-  /** Checks once a second, and a last time after `untilMs` of `performance.now`. */
+  /**
+   * Checks once a second, and a last time after `untilMs`, which is a `performance.now` timestamp.
+   */
   async checkUntil(untilMs: number): Promise<void> {
     for (let leftMs = Infinity; leftMs > 0;) {
       leftMs = untilMs - performance.now();
@@ -97,11 +113,12 @@ export class OldServers {
   }
 
   async #ask(id: ServerId, address: MemberAddress): Promise<Answer> {
-    // Under an id that is hardly a member's, so that nothing is remembered of a real server.
+    // Probe with a server id that is unlikely to be a member's, so that the remote server does not
+    // record the probe as a real peer.
     const local = { ...this.#local, id: id === SERVER_ID_MAX ? id - 1 : SERVER_ID_MAX };
     try {
       const dialled = await dialPeer(id, address, { kind: 'messages' }, local, resolvePeerLimits(), this.#signal, true);
-      dialled.frames.close(new PeerError('LINK_CLOSED', 'it was only asked'));
+      dialled.frames.close(new PeerError('LINK_CLOSED', 'the connection was only a probe by a restore'));
       return dialled.remote.info;
     } catch (error) {
       return peerErrorOf(error, 'CONNECT_FAILED');
@@ -109,21 +126,26 @@ export class OldServers {
   }
 }
 
-/** Release 0.1 says nothing of itself. */
+/** The result of a probe. Undefined for a server of release 0.1, which sends no handshake info. */
 type Answer = HandshakeInfo | PeerError | undefined;
 
-/** Something listens, and is silent or closes in TLS: a frozen server, or no server at all. */
+/**
+ * Whether something accepted the connection but timed out or closed it during TLS. It may be a
+ * frozen server or an unrelated service.
+ */
 function isUnclear({ code, cause }: PeerError): boolean {
   return code === 'HANDSHAKE_TIMEOUT' || (code === 'TLS_FAILED' && cause !== undefined);
 }
 
 function describe(answer: Answer): string {
   if (answer instanceof PeerError) {
-    return answer.code === 'UNKNOWN_SERVER' ? 'still runs' : `seems to run, and cannot be asked: ${answer.message}`;
+    return answer.code === 'UNKNOWN_SERVER'
+      ? 'is still running'
+      : `seems to be running, but cannot be queried: ${answer.message}`;
   }
-  if (answer?.history === undefined) return 'still runs';
+  if (answer?.history === undefined) return 'is still running';
   const { serving, history, committed } = answer;
-  return `still ${serving ? 'serves' : 'runs with'} ${nameOf(history)}, up to ${formatZxid(committed)}`;
+  return `is still ${serving ? 'serving' : 'running with'} ${nameOf(history)}, up to ${formatZxid(committed)}`;
 }
 
 function askerOf(options: ServerOptions): LocalIdentity {
@@ -141,7 +163,8 @@ function askerOf(options: ServerOptions): LocalIdentity {
       isMember: () => false,
       hooks: {
         ...EMPTY_HANDSHAKE_HOOKS,
-        // A server refuses limits for which anybody that it has met has no room.
+        // Announce the maximum value size. A server remembers the lowest that any peer announced,
+        // and refuses to raise the limit above it.
         localInfo: (to) => ({
           ...EMPTY_HANDSHAKE_HOOKS.localInfo(to, true),
           valueBytesPossible: VALUE_BYTES_LIMIT_MAX,

@@ -2,12 +2,16 @@ import type { Until } from '../index.js';
 import { ServerError } from '../../base/server-error.js';
 import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
 
-/** With a zone, since the machine that restores may have another one than its operator. */
+/**
+ * An ISO 8601 time. The zone is required, because the machine may be in a different time zone than
+ * the operator.
+ */
 const TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d{1,9})?)?(?:Z|[+-]\d\d:?\d\d))$/;
 const CLOCK = /^(?:[01]?\d|2[0-3]):[0-5]\d$/;
 
 /**
- * Reads a time or a zxid. `14:30` is refused, since it could be either.
+ * Parses `--until` as a time or a zxid. `14:30` is rejected, because it could be a time of day or
+ * `epoch:counter`.
  *
  * @throws {@link ServerError} `CONFIGURATION`.
  */
@@ -36,7 +40,7 @@ function fromText(text: string): Date | bigint | undefined {
   const [epoch = 0, counter = 0] = /^\d+:\d+$/.test(text) && !CLOCK.test(text) ? text.split(':').map(Number) : [];
   if (epoch > 0 && Math.max(epoch, counter) < 2 ** 32) return zxidToBigint({ epoch, counter });
   const [, day, time] = TIME.exec(text) ?? [];
-  // Date takes February 30 for a day in March.
+  // Reject dates such as February 30, which Date would roll over into March.
   if (day === undefined || new Date(day).getUTCDate() !== Number(day.slice(-2))) return undefined;
   return new Date(`${day}T${time}`);
 }

@@ -9,33 +9,44 @@ import { missingRoom } from '../../options/message-sizes.js';
 import type { RestoreRequest } from './restore-types.js';
 import type { Source } from './source.js';
 
-/** Zxids stay within a signed 64-bit integer, with room for the elections to come. */
+/**
+ * Limit of `--after-epoch`. It keeps zxids within a signed 64-bit integer, with headroom for future
+ * elections.
+ */
 const EPOCH_MAX = 2_000_000_000;
-/** From this epoch on a zxid has more than 53 bits. */
+/** From this epoch on, a zxid has more than 53 bits and does not fit a double exactly. */
 const EPOCH_BEYOND_DOUBLES = 2 ** 21;
 
-/** @throws {@link ServerError} `CONFIGURATION`. */
+/**
+ * Validates the arguments of a restore.
+ *
+ * @throws {@link ServerError} `CONFIGURATION`.
+ */
 export function checkRequest({ from, afterEpoch = 0, wait = true, copy = false }: RestoreRequest): void {
-  if (typeof from !== 'string' || from === '') refuse('name the backup or the folder to restore from');
-  if (typeof wait !== 'boolean' || typeof copy !== 'boolean') refuse('wait and copy are true or false');
+  if (typeof from !== 'string' || from === '') refuse('give the backup or the directory to restore from');
+  if (typeof wait !== 'boolean' || typeof copy !== 'boolean') refuse('wait and copy must be true or false');
   if (Number.isInteger(afterEpoch) && afterEpoch >= 0 && afterEpoch <= EPOCH_MAX) return;
-  refuse(`--after-epoch is a whole number from 0 to ${EPOCH_MAX}: a zxid or a fencing token divided by 2^32`);
+  refuse(`--after-epoch must be an integer from 0 to ${EPOCH_MAX}: a zxid or a fencing token divided by 2^32`);
 }
 
-/** Refuses data that a server with these options should not, or could not, start with. */
+/**
+ * Rejects a source that belongs to another cluster, or whose value limit is too large for this
+ * server's options.
+ */
 export function checkSource({ path, clusterId, state }: Source, options: ServerOptions, isCopy: boolean): void {
   if (!isCopy && clusterId !== undefined && clusterId !== options.clusterId) {
     refuse(
-      `${path} is of cluster "${clusterId}", and this server of "${options.clusterId}": ` +
-        "give restore the server's configuration, or add --copy for a second cluster",
+      `${path} belongs to cluster "${clusterId}", but this server to "${options.clusterId}": ` +
+        "run the restore with the server's configuration, or add --copy to create a second cluster",
     );
   }
   const { valueBytesMax } = state.rules.limits;
   const missing = missingRoom(valueBytesMax, options.limits);
-  if (missing !== undefined) refuse(`the cluster takes values of ${valueBytesMax} bytes: give its servers ${missing}`);
+  if (missing !== undefined)
+    refuse(`the cluster allows values of ${valueBytesMax} bytes: configure its servers with ${missing}`);
 }
 
-/** What the operator has to make sure of, because the restore cannot. */
+/** Lists what the restore could not verify and the operator must check. */
 export function warningsOf(
   source: Source,
   options: ServerOptions,
@@ -53,20 +64,21 @@ export function warningsOf(
       `The members were ${before}, and are ${now} now. If that is a mistake, restore again with --members.`,
     );
   }
-  // A data folder keeps no addresses.
+  // A data directory stores member ids but no addresses, so members missing from the options could
+  // not be probed.
   const unasked = source.memberIds.filter((id) => !options.members.has(id) && !source.members.has(id));
   if (!found.isCopy && unasked.length > 0) {
-    warnings.push(`These former members were not asked: ${unasked.join(', ')}. Make sure that each is stopped.`);
+    warnings.push(`These former members could not be checked: ${unasked.join(', ')}. Make sure that each is stopped.`);
   }
   if (found.unreached.length > 0) {
     warnings.push(
-      `There was no answer from ${found.unreached.join(', ')}. Make sure that each is stopped, and not only cut off.`,
+      `There was no response from ${found.unreached.join(', ')}. Make sure that each is stopped, and not just unreachable.`,
     );
   }
   if (!found.isEpochKnown) {
     warnings.push(
-      'If there was another restore since these data were written, fencing tokens may repeat. ' +
-        'Then restore again with --after-epoch and the epoch that the last restore printed.',
+      'If the cluster was restored after this data was written, fencing tokens may repeat. ' +
+        'In that case, restore again with --after-epoch and the epoch that the last restore printed.',
     );
   }
   if (found.epoch >= EPOCH_BEYOND_DOUBLES) {
@@ -75,7 +87,10 @@ export function warningsOf(
   return warnings;
 }
 
-/** Whatever made a restore fail, and in a last line what became of the data folder. */
+/**
+ * Converts any failure of a restore to a ServerError. `outcome` becomes the last line, and says
+ * what state the data directory is in.
+ */
 export function restoreError(cause: unknown, outcome: string): ServerError {
   const { code, message } = reasonOf(cause);
   return new ServerError(code, `${message}\n${outcome}`, { cause });
@@ -89,11 +104,18 @@ function reasonOf(error: unknown): Pick<ServerError, 'code' | 'message'> {
     return { code: 'DAMAGE', message: `a snapshot of the source cannot be used: ${message}` };
   }
   if (error instanceof LogStoreError && code === 'DISK_FULL') {
-    return { code: 'DISK', message: 'the disk has no room for the restored data beside the old: free some space' };
+    return {
+      code: 'DISK',
+      message: 'the disk has no space for the restored data in addition to the old data: free some space',
+    };
   }
   if (syscall === undefined) return toServerError(error);
-  const isMistake = ['ENOENT', 'ENOTDIR', 'EACCES', 'EPERM', 'EROFS', 'ELOOP', 'ENAMETOOLONG'].includes(code);
-  if (isMistake) return { code: 'CONFIGURATION', message: `${message}: check the path, and the user who restores` };
+  const isPathError = ['ENOENT', 'ENOTDIR', 'EACCES', 'EPERM', 'EROFS', 'ELOOP', 'ENAMETOOLONG'].includes(code);
+  if (isPathError)
+    return {
+      code: 'CONFIGURATION',
+      message: `${message}: check the path, and the permissions of the user who runs the restore`,
+    };
   return { code: 'DISK', message: `${message}: check the disk` };
 }
 

@@ -1,34 +1,41 @@
-/** What is to be restored, and how. */
+/** The source and the settings of a restore. */
 export interface RestoreRequest {
   /**
-   * A backup file, a folder of them (the newest is taken), a folder of `zkl backup follow`, or the
-   * data folder of a stopped server. It may be `dataFolder` itself.
+   * A backup file, a directory of backups (the newest is used), a directory of `zkl backup follow`,
+   * or the data directory of a stopped server. It may be the target `dataDir` itself.
    */
   readonly from: string;
   /**
-   * The last write that is kept: a time or a zxid. As text: ISO 8601 with a zone, or `0x...`.
-   * Default: the last that there is.
+   * The last write to keep, as a time or a zxid. A string must be ISO 8601 with a time zone, or
+   * `0x...`. Default: the last write in the source.
    */
   readonly until?: Date | bigint | string | undefined;
   /**
    * The latest epoch of the old cluster, 0 .. 2,000,000,000: `token >> 32n` of its last fencing
-   * token. Give it when neither source nor data folder knows of an earlier restore. Default: 0.
+   * token. Set it if there was an earlier restore that neither the source nor the data directory
+   * has recorded. Default: 0.
    */
   readonly afterEpoch?: number | undefined;
   /**
-   * Whether to wait until all sessions of the old cluster have run out. `false` is safe only when
-   * all of its clients have stopped. Default: true.
+   * Whether to wait until all sessions of the old cluster have expired. `false` is safe only if all
+   * of its clients have stopped. Default: true.
    */
   readonly wait?: boolean | undefined;
-  /** Makes a cluster beside the original, whose clients do not move over. Default: false. */
+  /**
+   * Creates an independent second cluster, which clients of the original do not fail over to.
+   * Default: false.
+   */
   readonly copy?: boolean | undefined;
-  /** Gives the restore up. The data folder then holds what it held before. */
+  /** Aborts the restore. The data directory then keeps its previous contents. */
   readonly signal?: AbortSignal | undefined;
-  /** Told each step, in a sentence. Default: nobody. */
+  /** Called with a one-sentence description of each step. */
   readonly onProgress?: ((step: string) => void) | undefined;
 }
 
-/** What a restore has done. Ids of histories are 32 hexadecimal digits. */
+/**
+ * The result of a restore. `history` is the new cluster UUID and `parentHistory` the one that it
+ * replaces, each as 32 hexadecimal digits.
+ */
 export interface RestoreReport {
   readonly source: {
     readonly kind: 'backup' | 'followFolder' | 'dataFolder';
@@ -36,20 +43,23 @@ export interface RestoreReport {
     /** The last write that was kept, and its time in milliseconds since 1970. */
     readonly zxid: bigint;
     readonly timeMs: number;
-    /** Writes after this one were kept although they may not have been acknowledged. */
+    /**
+     * The last write known to be committed. Later writes were kept, although they may not have been
+     * acknowledged.
+     */
     readonly committedZxid: bigint;
   };
   readonly dataFolder: string;
-  /** Where the data are that the folder held before; undefined when it held none. */
+  /** Where the previous contents of the data directory were moved. Undefined if it had no data. */
   readonly oldDataFolder: string | undefined;
   readonly history: string;
   readonly parentHistory: string | undefined;
   /** All new zxids and fencing tokens have a later epoch. */
   readonly epoch: number;
   readonly level: number;
-  /** With the root. */
+  /** Number of znodes, including the root. */
   readonly znodes: number;
   readonly sessionsEnded: number;
-  /** What the restore could not make sure of, for people. */
+  /** Human-readable warnings about what the restore could not verify. */
   readonly warnings: readonly string[];
 }

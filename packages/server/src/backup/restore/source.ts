@@ -2,22 +2,25 @@ import type { ServerId, Zxid } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import type { Members } from '../../options/members.js';
 
-/** What a restore has read, wherever it came from. */
+/** The state and metadata that a restore has read, from any kind of source. */
 export interface Source {
   readonly kind: 'backup' | 'followFolder' | 'dataFolder';
   readonly path: string;
   readonly state: ZnodeStateMachine;
-  /** Undefined when the source does not tell. */
+  /** The cluster id, or undefined if the source does not record it. */
   readonly clusterId: string | undefined;
-  /** The history that its clients know, in hex. */
+  /** The cluster UUID that the old cluster's clients know, in hex. */
   readonly history: string | undefined;
-  /** Later writes may or may not have been acknowledged. */
+  /** The last write known to be committed. Later writes may or may not have been acknowledged. */
   readonly committedZxid: Zxid;
-  /** An end was asked for, and there is no write after it. */
+  /** True if `until` was given but had no effect, because the source has no later write. */
   readonly isUntilIdle: boolean;
-  /** The latest epoch that it tells of, also beyond what is restored. */
+  /** The highest epoch found in the source, including the part that is not restored. */
   readonly epochMax: number;
-  /** Of the old cluster. Each is empty or 0 when the source does not tell. */
+  /**
+   * This and the next two fields describe the old cluster. Each is empty or 0 if the source does
+   * not record it.
+   */
   readonly memberIds: readonly ServerId[];
   readonly members: Members;
   readonly maxSessionTimeoutMs: number;

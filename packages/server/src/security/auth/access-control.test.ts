@@ -127,6 +127,6 @@ it('takes no private, shared, weak or broken key', () => {
   expect(parse(privateKey.export({ format: 'jwk' }))).toThrow('public keys only');
   expect(parse({ kty: 'oct', k: 'AA' })).toThrow('public keys only');
   expect(parse(publicKey.export({ format: 'jwk' }))).toThrow('fewer than 2048 bits');
-  expect(parse({ kty: 'EC' })).toThrow('no public key');
-  expect(parse(null)).toThrow('must hold JSON');
+  expect(parse({ kty: 'EC' })).toThrow('not an RSA, EC or OKP public key');
+  expect(parse(null)).toThrow('expected JSON');
 });

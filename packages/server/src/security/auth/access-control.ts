@@ -1,3 +1,11 @@
+/**
+ * Authentication and authorization of clients. Anyone who can write to a coordination service can
+ * steal locks and change configuration, so a policy file maps credentials (client certificates,
+ * bearer tokens, JWTs) to named callers, and grants them rights on subtrees and on the cluster.
+ * Each connection or request gets a `Permit` that checks its calls. The policy is reloaded at run
+ * time, and a change also applies to open connections. Encryption is in `../tls`.
+ */
+
 import type { WatchedFiles } from '../../base/watched-files.js';
 import { AuditLog } from '../audit-log.js';
 import type { Logger } from '../../base/logger.js';
@@ -14,10 +22,10 @@ import { Refusals } from './refusals.js';
 import { SignedTokens } from './signed-tokens.js';
 import { bearerOf, looksSigned, readToken, type ShownToken } from './tokens.js';
 
-/** A socket, or what node:http2 hands out in its place. */
+/** A socket, or the proxy that node:http2 exposes instead of one. */
 type ClientSocket = { readonly remoteAddress?: string | undefined } | undefined;
 
-/** What a server without a policy goes by. */
+/** The policy of a server that has no policy file: everyone has all rights. */
 const NO_POLICY = new Policy({
   digest: '',
   enforce: false,
@@ -28,19 +36,25 @@ const NO_POLICY = new Policy({
   cluster: [{ to: ANYONE, allow: ['operate'], line: 0 }],
 });
 
-/** Keeps the policy and the keys of a server in force, and gives each client its permit. */
+/** Loads and reloads the policy and the JWT keys, and issues a permit to each client. */
 export class AccessControl implements PermitIssuer {
   readonly audit: AuditLog;
   readonly refusals: Refusals;
   readonly held = new Set<Permit>();
   readonly hasPolicy: boolean;
-  /** False when there is nothing to check or to audit. Then calls have no permit, and no cost. */
+  /**
+   * False if there is no policy and writes are not audited. Calls then get no permit, and skip all
+   * checks.
+   */
   readonly isActive: boolean;
   readonly #options: ServerOptions;
   readonly #logger: Logger;
   #trust: Trust;
 
-  /** @throws {@link ServerError} `CONFIGURATION` when a file cannot be used. */
+  /**
+   * @throws {@link ServerError} `CONFIGURATION` if the policy or the key set is unreadable or
+   *   invalid.
+   */
   constructor(options: ServerOptions, logger: Logger, files: WatchedFiles) {
     this.#options = options;
     this.#logger = logger;
@@ -60,12 +74,18 @@ export class AccessControl implements PermitIssuer {
     return statusOf(this.#options, this.#trust.policy.content);
   }
 
-  /** The permit of a direct connection, which may show a token later. */
+  /**
+   * Creates the permit of a connection that uses zkl's direct protocol. The client may present a
+   * bearer token later.
+   */
   ofConnection(socket: ClientSocket): Permit | undefined {
     return this.isActive ? new Permit(this, originOf(socket)) : undefined;
   }
 
-  /** The permit of an HTTP request. It is a promise only when a signature has to be checked. */
+  /**
+   * Creates the permit of an HTTP request. Returns a promise only if a JWT signature must be
+   * verified.
+   */
   ofRequest(socket: ClientSocket, authorization: string | undefined): Permit | Promise<Permit> {
     const origin = originOf(socket);
     const text = this.hasPolicy ? bearerOf(authorization) : undefined;
@@ -81,7 +101,7 @@ export class AccessControl implements PermitIssuer {
     return (
       signed?.check(text, token.hash, address) ?? {
         by: 'jwt',
-        problem: 'This server takes no signed tokens: it has no auth.jwksFile.',
+        problem: 'This server does not accept JWTs, because auth.jwksFile is not set.',
       }
     );
   }
@@ -136,10 +156,10 @@ export class AccessControl implements PermitIssuer {
 function originOf(socket: ClientSocket): Origin {
   const { encrypted, certificate } = securityOf(socket);
   try {
-    // A socket that takes both families writes IPv4 addresses in the form of IPv6.
+    // A dual-stack socket reports IPv4 addresses as `::ffff:a.b.c.d`. Remove the prefix.
     return { encrypted, certificate, address: socket?.remoteAddress?.replace(/^::ffff:(?=\d+\.)/, '') };
   } catch {
-    // The proxy of an HTTP/2 session throws once its socket is gone.
+    // The socket proxy of an HTTP/2 session throws after the socket has closed.
     return { encrypted, certificate, address: undefined };
   }
 }

@@ -7,7 +7,9 @@ import { KIND_NEEDS, UNKNOWN } from './needs.js';
 const CHANGING: ReadonlySet<string> = new Set(['create', 'set', 'delete', 'deleteRecursive']);
 const reader = new CommandReader();
 
-/** The audit lines of a write: one, or for a transaction one for each path that it changes. */
+/**
+ * Builds the audit entries of a write. A transaction gets one entry for each path that it changes.
+ */
 export function linesOfWrite(operation: Uint8Array, outcome: Result | ErrorCode): Omit<AuditEntry, 'caller'>[] {
   const decoded = decodeCommand(operation);
   reader.read(operation, 0, operation.length);
@@ -29,7 +31,8 @@ function codeOf(result: Result): string {
 function pathsOf(command: Command, result: Result | undefined): string[] {
   if (result?.kind === 'created') return [result.path];
   if (command.kind !== 'transaction') return 'path' in command ? [command.path] : [];
-  // It was refused as a whole, perhaps for its number of steps.
+  // The transaction was rejected as a whole, possibly for having too many steps, so do not list
+  // their paths.
   if (result?.kind === 'error') return [];
   const steps = result?.kind === 'transaction' ? command[result.branch] : [...command.then, ...command.else];
   const paths = new Set(steps.filter(({ kind }) => CHANGING.has(kind)).map(({ path }) => path));

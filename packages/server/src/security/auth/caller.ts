@@ -3,27 +3,30 @@ import { GrantTree } from './grant-tree.js';
 import type { Need } from './needs.js';
 import { rightsOf, WRITE, type ClusterRight, type PathRight } from './rights.js';
 
-/** The caller without credentials. What it may do, all callers may do. */
+/** The name of the caller without credentials. Grants to `anyone` apply to all callers. */
 export const ANYONE = 'anyone';
 
-/** An entry of the policy that allows something. */
+/** A policy entry that gives rights to a caller or a group. */
 export interface Grant<Right> {
   readonly to: string;
   readonly allow: readonly Right[];
-  /** Where it stands in the file, counted from 1. */
+  /** The 1-based line of the entry in the policy file. */
   readonly line: number;
 }
 
 export type ClusterGrant = Grant<ClusterRight>;
 export type PathGrant = Grant<PathRight> & { readonly path: string };
 
-/** It is longer than the path of any grant, so what is cut off decides nothing. */
+/**
+ * Scratch buffer for encoding a path. It is longer than any granted path, so truncating a longer
+ * path cannot change the decision.
+ */
 const pathBytes = Buffer.alloc(2 * PATH_BYTES_MAX);
 
-/** A name, its groups, and all that one policy allows it. */
+/** A named client of the policy, with its groups and all the grants that apply to it. */
 export class Caller {
   readonly name: string;
-  /** As it stands in the log: empty for `anyone`. */
+  /** The name as it is stored in the replicated log: UTF-8, and empty for `anyone`. */
   readonly nameBytes: Uint8Array;
   readonly groups: readonly string[];
   readonly grants: readonly PathGrant[];
@@ -53,12 +56,14 @@ export class Caller {
     return this.#meets[need];
   }
 
-  /** Whether it has all these rights at the path in bytes `start` to `end`. */
+  /**
+   * Whether the caller has all of `rights` at the path encoded in `bytes` from `start` to `end`.
+   */
   may(rights: number, bytes: Uint8Array, start: number, end: number): boolean {
     return (this.#tree.rightsAt(bytes, start, end) & rights) === rights;
   }
 
-  /** The same for a path as text. */
+  /** Whether the caller has all of `rights` at `path`. */
   mayAt(rights: number, path: string): boolean {
     return this.may(rights, pathBytes, 0, pathBytes.write(path));
   }

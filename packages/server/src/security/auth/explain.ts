@@ -2,11 +2,15 @@ import { Caller, type Grant } from './caller.js';
 import type { Policy } from './policy.js';
 import { CLUSTER_RIGHT_NAMES, EXISTS, PATH_RIGHT_NAMES, PATH_RIGHTS, READ } from './rights.js';
 
-/** Tells for each right whether a caller has it at a path, and by which lines of the policy. */
+/**
+ * The output of `policy explain`: for each right, whether the caller has it at `path`, and which
+ * policy lines grant it.
+ */
 export function explain(policy: Policy, name: string, path: string): string[] {
   const caller = policy.caller(name);
   const groups = caller.groups.length === 0 ? '' : ` (in ${caller.groups.join(', ')})`;
-  // Each grant is judged alone, by the code that judges calls.
+  // Evaluate each grant on its own with the code that checks real calls, so that the explanation
+  // cannot differ from the behaviour.
   const atPath = PATH_RIGHT_NAMES.map((right) =>
     verdict(
       right,
@@ -14,7 +18,7 @@ export function explain(policy: Policy, name: string, path: string): string[] {
     ),
   );
   if (caller.mayAt(EXISTS, path) && !caller.mayAt(READ, path)) {
-    atPath.push('  It may ask whether the node exists, since it has a grant below it.');
+    atPath.push('  The caller may check whether this znode exists, because it has a grant below it.');
   }
   const ofCluster = CLUSTER_RIGHT_NAMES.map((right) =>
     verdict(
@@ -34,9 +38,10 @@ function verdict(right: string, grants: readonly (Grant<string> & { readonly pat
 }
 
 const ENTRIES_MANY = 2_000;
-const LARGE = 'a server stands still while it reads so large a policy, which may cause an election: use groups';
+const LARGE =
+  'a server stalls while it loads such a large policy, which may cause an election: use groups to shorten it';
 
-/** What a policy may say, and seldom means. */
+/** Finds settings in a policy that are valid but rarely intended. */
 export function doubtsOf(policy: Policy): string[] {
   const { enforce, callers, grants } = policy.content;
   const anyone = policy.caller('anyone');
@@ -45,7 +50,7 @@ export function doubtsOf(policy: Policy): string[] {
     ...anyone.cluster.filter(({ allow }) => allow.includes('operate')),
   ];
   return [
-    ...(enforce ? [] : ['with "enforce: false" nothing is refused']),
+    ...(enforce ? [] : ['with "enforce: false" no call is rejected']),
     ...(callers.size + grants.length > ENTRIES_MANY ? [LARGE] : []),
     ...wide.map(({ line, allow }) => `line ${line} gives ${allow.join(', ')} to clients without credentials`),
     ...[...callers].filter((name) => !policy.caller(name).meets('any grant')).map((name) => `${name} has no grant`),

@@ -1,15 +1,20 @@
 const WAITING_MAX = 4_096;
-/** Above this only addresses get a place that have none. */
+/** Above this queue length, a job is accepted only from an address that has none queued. */
 const CROWDED = 2_048;
 const PER_ADDRESS_MAX = 512;
 
-/** Runs one job at a time. Addresses take turns, so that a flood from one holds up no other. */
+/**
+ * Runs one job at a time, round-robin by client address, so that a flood from one address does not
+ * starve the others.
+ */
 export class FairQueue {
-  /** In the order of their turns. A job stays in its list until it has ended. */
+  /**
+   * The jobs of each address, in round-robin order. A job stays in its list until it has finished.
+   */
   readonly #jobs = new Map<string, (() => Promise<void>)[]>();
   #waiting = 0;
 
-  /** Undefined when there is no place for the job. */
+  /** Queues a job and returns its result, or returns undefined if the queue is full. */
   add<T>(address: string, job: () => Promise<T>): Promise<T> | undefined {
     const own = this.#jobs.get(address) ?? [];
     if (own.length >= PER_ADDRESS_MAX || this.#waiting >= (own.length > 0 ? CROWDED : WAITING_MAX)) return undefined;
@@ -21,7 +26,7 @@ export class FairQueue {
   }
 
   async #run(): Promise<void> {
-    // The loop also visits an address that is put in again.
+    // Iterating over a Map also visits re-inserted keys, so this loop runs until all jobs are done.
     for (const [address, jobs] of this.#jobs) {
       await jobs[0]?.();
       jobs.shift();

@@ -3,26 +3,29 @@ import { EXISTS } from './rights.js';
 
 const SLASH = 0x2f;
 const SEED = 0x1505;
-/** Keeps a hash a small integer, which a Map looks up fastest. */
+/** Limits hashes to 30 bits: V8 looks up small integers fastest in a Map. */
 const HASH_MASK = 0x3fff_ffff;
 
 interface GrantNode {
-  /** Its bytes. A plain array is quicker to reach than a typed one with a buffer of its own. */
+  /**
+   * The UTF-8 bytes of the path component. A plain array is faster to access than a typed array
+   * with its own buffer.
+   */
   readonly name: readonly number[];
-  /** Another child of the same parent with the same hash. */
+  /** The next sibling with the same hash (collision chain). */
   readonly next: GrantNode | undefined;
   rights: number;
   children: Map<number, GrantNode> | undefined;
 }
 
 /**
- * The grants of one caller, by the components of their paths. A look-up reads the bytes of a path
- * and makes nothing. Its cost does not depend on the number of grants.
+ * A trie of one caller's grants, keyed by path component. A lookup works on the encoded path
+ * without allocating, and its cost does not depend on the number of grants.
  */
 export class GrantTree {
   readonly #root: GrantNode = { name: [], next: undefined, rights: 0, children: undefined };
 
-  /** Grants rights at a valid path, and below it. */
+  /** Grants `rights` on `path`, which must be valid, and on its subtree. */
   add(path: string, rights: number): void {
     let node = this.#root;
     for (const component of path === '/' ? [] : path.slice(1).split('/')) {
@@ -38,8 +41,9 @@ export class GrantTree {
   }
 
   /**
-   * The rights at the path in bytes `start` to `end`. It need not be valid: the state machine
-   * refuses `..` and empty components, and never resolves them.
+   * Returns the rights at the path encoded in `bytes` from `start` to `end`. The path need not be
+   * valid: the state machine rejects `..` and empty components instead of resolving them, so they
+   * cannot escape a grant.
    */
   rightsAt(bytes: Uint8Array, start: number, end: number): number {
     let node = this.#root;

@@ -1,4 +1,6 @@
-// What a policy of 1,000 grants costs a call. All are of one caller, and each is asked for in turn.
+// Measures the cost of authorizing a call against a policy of 1,000 grants, all for one caller. The
+// calls cycle through the granted paths. Run it with:
+//
 // node --import tsx -C @zkl/source packages/server/src/security/auth/grants.bench.ts
 import { CommandReader, encodeCommand, LEVEL_OF_CALLERS, QUERY_GET } from '@zkl/wire';
 import { AuditLog } from '../audit-log.js';
@@ -55,4 +57,5 @@ measure('check a write', ({ reader }) => permit.checkCommand(reader));
 measure('check a read', ({ path }) => permit.check(QUERY_NEEDS.get(QUERY_GET), path));
 measure('name the caller of a write', ({ command }) => namer.named(command, LEVEL_OF_CALLERS));
 process.stdout.write(`read the policy: ${medianMs(3, () => parsePolicy(text, 'bench')).toFixed(0)} ms\n`);
-if (refusals.counts.length > 0) throw new Error('calls were refused: the figures are of something else');
+if (refusals.counts.length > 0)
+  throw new Error('some calls were rejected, so the results do not measure authorized calls');

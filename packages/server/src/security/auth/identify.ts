@@ -5,34 +5,40 @@ import type { Policy } from './policy.js';
 import { CLOCK_TOLERANCE_MS, NO_KEY, RUN_OUT, type SignedTokens } from './signed-tokens.js';
 import type { ShownToken } from './tokens.js';
 
-/** What the socket tells of a client. No header changes it. */
+/**
+ * The client's address and TLS state. They come from the socket, so request headers cannot forge
+ * them.
+ */
 export interface Origin extends SocketSecurity {
   readonly address: string | undefined;
 }
 
-/** The policy and the keys in force. A change of either makes a new object. */
+/**
+ * The current policy and JWT keys. Replaced by a new object when either changes, so permits detect
+ * a change by comparing references.
+ */
 export interface Trust {
   readonly policy: Policy;
   readonly signed: SignedTokens | undefined;
 }
 
-/** Whom one policy takes some credentials for. */
+/** The result of authenticating a client's credentials against one version of the policy. */
 export interface Identity {
-  /** `anyone` also when there is a problem. */
+  /** The authenticated caller, or `anyone` if the credentials are missing or invalid. */
   readonly caller: Caller;
   readonly by: 'none' | 'certificate' | 'token' | 'jwt';
-  /** Why the credentials are wrong. */
+  /** Why the credentials were rejected, or undefined if they were not. */
   readonly problem: string | undefined;
-  /** When they stop counting, in milliseconds since 1970. Undefined: not by time. */
+  /** When the credentials expire, in milliseconds since 1970. Undefined if they do not expire. */
   readonly untilMs: number | undefined;
 }
 
 type Found = { readonly name?: string | undefined; readonly problem?: string; readonly untilMs?: number };
 
 const IN_CLEAR_TEXT =
-  'The token came in clear text from another machine, so others may have read it: replace it, and connect with TLS.';
+  'The bearer token was sent in plaintext from another machine and may have been intercepted: replace it, and connect with TLS.';
 
-/** Finds the caller. A token counts before a certificate. */
+/** Maps credentials to a caller. A bearer token takes precedence over a client certificate. */
 export function identify(trust: Trust, origin: Origin, token: ShownToken | undefined): Identity {
   const {
     name = ANYONE,
@@ -47,7 +53,9 @@ function byCertificate({ policy }: Trust, { certificate }: Origin): Found {
   if (certificate === undefined) return {};
   const [name, other] = new Set(certificate.names.flatMap((one) => policy.content.owners.certificate.get(one) ?? []));
   if (other === undefined) return { name };
-  return { problem: `The certificate fits two callers, ${name} and ${other}: the policy must give its names to one.` };
+  return {
+    problem: `The client certificate matches two callers, ${name} and ${other}: the policy must assign its names to only one.`,
+  };
 }
 
 function byToken({ policy, signed }: Trust, { encrypted, address = '' }: Origin, token: ShownToken): Found {
@@ -56,13 +64,13 @@ function byToken({ policy, signed }: Trust, { encrypted, address = '' }: Origin,
   const { owners } = policy.content;
   if (token.by === 'token') {
     const name = owners.token.get(token.hash);
-    return name === undefined ? { problem: 'The token fits no caller of the policy.' } : { name };
+    return name === undefined ? { problem: 'The bearer token matches no caller in the policy.' } : { name };
   }
   const untilMs = token.expiresAtMs + CLOCK_TOLERANCE_MS;
   if (Date.now() >= untilMs) return { problem: RUN_OUT };
   if (signed?.hasKey(token.key) !== true) return { problem: NO_KEY };
   const name = owners.subject.get(token.subject);
   return name === undefined
-    ? { problem: 'The subject of the signed token (sub) fits no caller of the policy.' }
+    ? { problem: 'The subject (sub) of the JWT matches no caller in the policy.' }
     : { name, untilMs };
 }

@@ -3,12 +3,18 @@ import type { Caller } from './caller.js';
 import { KIND_NEEDS, NEEDS, UNKNOWN, type Line } from './needs.js';
 import { READ, wordsOf } from './rights.js';
 
-/** What a caller lacks for a call. */
+/** A right that a call requires and the caller does not have. */
 export interface Lack {
   readonly method: string;
-  /** In words: `write`, `observe`, `any grant`. */
+  /**
+   * The missing right as it appears in the error message, such as `write`, `observe` or `any
+   * grant`.
+   */
   readonly needs: string;
-  /** Where. It is taken from the request, and tells nothing of the tree. */
+  /**
+   * The path at which the right is missing. It comes from the request, so it reveals nothing about
+   * the tree.
+   */
   readonly path?: string | undefined;
 }
 
@@ -17,14 +23,20 @@ const step = new CommandReader();
 const comparison = new CompareReader();
 const decoder = new TextDecoder();
 
-/** What a caller lacks for a line of the table at a path, if anything. */
+/**
+ * Checks a requirement from `needs.ts` at a path. Returns the missing right, or undefined if
+ * the caller is authorized.
+ */
 export function lackOf(caller: Caller, line: Line, askedPath = '/'): Lack | undefined {
   const { method, need, rights, path = askedPath } = line;
   if (rights !== undefined && !caller.mayAt(rights, path)) return { method, needs: wordsOf(rights), path };
   return need === undefined || caller.meets(need) ? undefined : { method, needs: need };
 }
 
-/** The first thing that a caller lacks for the command or step that the reader has read. */
+/**
+ * Returns the first right that the caller is missing for the command, or transaction step, in
+ * `reader`.
+ */
 export function lackOfCommand(caller: Caller, reader: CommandReader): Lack | undefined {
   const line = KIND_NEEDS.get(reader.callerLength < 0 ? reader.kind : KIND_AS) ?? UNKNOWN;
   if (reader.kind === KIND_TRANSACTION) {
@@ -36,14 +48,17 @@ export function lackOfCommand(caller: Caller, reader: CommandReader): Lack | und
   }
   if (!reader.hasPath || line.rights === undefined) return lackOf(caller, line);
   const { bytes, pathStart } = reader;
-  // With `ifAbsent` the answer shows the node that is there.
+  // A create with `ifAbsent` returns the existing znode, so it also requires `read`.
   const rights = reader.ifAbsent ? line.rights | READ : line.rights;
   const end = reader.sequential ? endOfParent(reader) : reader.pathEnd;
   if (caller.may(rights, bytes, pathStart, end)) return undefined;
   return { method: line.method, needs: wordsOf(rights), path: textOf(bytes, pathStart, end) };
 }
 
-/** The prefix `/app` makes `/app0000000001`, which a grant at `/app` does not cover. */
+/**
+ * Returns the end offset of the parent path. A sequential create is checked at the parent, because
+ * the prefix `/app` creates `/app0000000001`, which a grant at `/app` does not cover.
+ */
 function endOfParent({ bytes, pathStart, pathEnd }: CommandReader): number {
   for (let at = pathEnd - 1; at > pathStart; at--) if (bytes[at] === SLASH) return at;
   return Math.min(pathStart + 1, pathEnd);
@@ -69,7 +84,10 @@ function lackOfSteps(caller: Caller, bytes: Uint8Array, start: number, count: nu
   return undefined;
 }
 
-/** Nobody has checked these bytes yet: they may be no UTF-8, and as long as the message. */
+/**
+ * Decodes a path for an error message. The bytes are not validated yet, so they may be invalid
+ * UTF-8 or as long as the whole request.
+ */
 function textOf(bytes: Uint8Array, start: number, end: number): string {
   return decoder.decode(bytes.subarray(start, Math.min(end, start + PATH_BYTES_MAX)));
 }

@@ -1,31 +1,34 @@
-// The one table of what each call needs. What has no line here is refused.
+// The rights that each kind of call requires. A call that has no entry here is denied.
 import { REGISTER_PATH } from '@zkl/state-machine';
 import * as w from '@zkl/wire';
 import { ADMIN, EXISTS, READ, WRITE } from './rights.js';
 
-/** What a caller needs, whatever the path is. The words stand in messages. */
+/** A requirement that does not depend on a path. These strings appear in error messages. */
 export type Need =
   'nothing' | 'no wrong credentials' | 'any grant' | 'write somewhere' | 'observe' | 'operate' | 'to be a server';
 
-/** What a command, a step of a transaction, a query or another operation needs. */
+/** The rights that a command, a transaction step, a query or another operation requires. */
 export interface Line {
-  /** Its name in the audit log. */
+  /** The name of the operation in the audit log and in error messages. */
   readonly method: string;
   readonly need?: Need;
-  /** Rights at its path. */
+  /** The rights required at the operation's path, as bits from `rights.ts`. */
   readonly rights?: number;
-  /** The path, for what names none itself. */
+  /** A fixed path to check, for operations that have no path argument. */
   readonly path?: string;
 }
 
-/** Stands in for a line that is missing. */
+/** The requirement of an operation that has no entry. No client can meet it. */
 export const UNKNOWN: Line = { method: 'Unknown', need: 'to be a server' };
 
 function methods(service: string, need: Need, ...names: string[]): [string, Need][] {
   return names.map((name) => [`/${service}/${name}`, need]);
 }
 
-/** By the path of the request. The commands and queries of a call are then judged one by one. */
+/**
+ * Requirements by HTTP request path. The commands and queries inside a call are then checked
+ * individually.
+ */
 export const METHOD_NEEDS: ReadonlyMap<string, Need> = new Map([
   ...methods('zkl.v1.ZnodeService', 'any grant', 'Get', 'Exists', 'ListChildren', 'MultiRead', 'Count', 'GetQuota'),
   ...methods('zkl.v1.ZnodeService', 'any grant', 'Create', 'Set', 'Delete', 'DeleteRecursive', 'Transact', 'SetQuota'),
@@ -33,7 +36,8 @@ export const METHOD_NEEDS: ReadonlyMap<string, Need> = new Map([
   ...methods('zkl.v1.RegisterService', 'any grant', 'Read', 'Write', 'Guess'),
   ...methods('zkl.v1.WatchService', 'any grant', 'Watch'),
   ...methods('zkl.v1.SessionService', 'any grant', 'Open'),
-  // The secret of the session counts, so a mistake in the grants takes no lock away.
+  // The session's secret authorizes these calls. They need no grant, so that an error in the policy
+  // does not expire sessions and release their locks.
   ...methods('zkl.v1.SessionService', 'no wrong credentials', 'KeepAlive', 'Close', 'Attach', 'Exchange'),
   ...methods('zkl.v1.ClusterService', 'any grant', 'ListMembers', 'GetLimits'),
   ...methods('zkl.v1.ClusterService', 'observe', 'Status', 'GetLevel'),
@@ -47,9 +51,10 @@ export const METHOD_NEEDS: ReadonlyMap<string, Need> = new Map([
 ]);
 
 /**
- * Commands and steps of transactions. A create also needs `read` with `ifAbsent`, and is judged at
- * its parent when it is sequential. What changes no node still takes a place in the log and in the
- * table of writers, which all callers share: it needs `write somewhere`.
+ * Requirements of commands and transaction steps. A create also needs `read` if it has `ifAbsent`,
+ * and is checked at its parent if it is sequential. A command that changes no znode still uses
+ * space in the log and in the deduplication table, which all callers share, so it needs `write
+ * somewhere`.
  */
 export const KIND_NEEDS: ReadonlyMap<number, Line> = new Map<number, Line>([
   [w.KIND_CREATE, { method: 'Create', rights: WRITE }],
@@ -85,7 +90,10 @@ export const QUERY_NEEDS: ReadonlyMap<number, Line> = new Map<number, Line>([
   [w.QUERY_MULTI, { method: 'MultiRead', need: 'any grant' }],
 ]);
 
-/** Operations of a stream. A write, a read and a watch are then judged by what they hold. */
+/**
+ * Requirements of the operation classes on a session stream. Writes, reads and watches are then
+ * also checked by their content.
+ */
 export const CLASS_NEEDS: ReadonlyMap<number, Line> = new Map<number, Line>([
   [w.CLASS_WRITE, { method: 'Write' }],
   [w.CLASS_READ, { method: 'Read' }],
@@ -95,15 +103,21 @@ export const CLASS_NEEDS: ReadonlyMap<number, Line> = new Map<number, Line>([
   [w.CLASS_SYNC, { method: 'Sync', need: 'any grant' }],
 ]);
 
-/** What has no number on the wire. */
+/** Requirements of operations that have no numeric kind in the wire format. */
 export const NEEDS = {
-  /** Of any scope: grants have no holes, so the top answers for the subtree. */
+  /**
+   * Applies to a watch of any scope. A grant always covers the whole subtree, so it is enough to
+   * check the watched path.
+   */
   watch: { method: 'Watch', rights: READ },
   history: { method: 'GetHistory', rights: READ },
   backup: { method: 'Backup', rights: READ, path: '/' },
   readLog: { method: 'ReadLog', rights: READ, path: '/' },
   comparison: { method: 'Transact', rights: READ },
   streamWithoutSession: { method: 'Attach', need: 'any grant' },
-  /** No secret can be checked any more, and the write would still go into the log. */
+  /**
+   * A write for a session that has expired or closed. Its secret cannot be verified, and the write
+   * would still be logged, so it needs a grant.
+   */
   writeOfEndedSession: { method: 'Close', need: 'write somewhere' },
 } as const satisfies Record<string, Line>;

@@ -13,9 +13,9 @@ const TOKEN_HASH = /^sha256:[\da-f]{64}$/;
 const MISTAKES_SHOWN_MAX = 20;
 
 /**
- * Reads the text of a policy file.
+ * Parses and validates the text of a policy file.
  *
- * @throws {@link ServerError} `CONFIGURATION`, with a line `file:line: problem` for each mistake.
+ * @throws {@link ServerError} `CONFIGURATION`, with a line `file:line: problem` for each error.
  */
 export function parsePolicy(text: string, file: string): Policy {
   for (const steps = policySteps(text, file); ;) {
@@ -24,7 +24,10 @@ export function parsePolicy(text: string, file: string): Policy {
   }
 }
 
-/** The same for a running server, which sends its heartbeats and serves in between. */
+/**
+ * Like `parsePolicy`, but yields to the event loop between steps, so that a running server keeps
+ * sending heartbeats and serving requests.
+ */
 export async function parsePolicyInTurns(text: string, file: string): Promise<Policy> {
   for (const steps = policySteps(text, file); ; await setImmediate()) {
     const step = steps.next();
@@ -61,7 +64,8 @@ class PolicyParser {
   parse(digest: string): Policy {
     const yaml = this.#yaml;
     const top = yaml.map(yaml.root, 'the policy', ['enforce', 'callers', 'groups', 'grants', 'cluster']);
-    // A file that is being written anew is empty for a moment, and would lock everybody out.
+    // Reject an empty file: a file is briefly empty while it is rewritten, and loading it then
+    // would lock out every client.
     if (top.size === 0 && yaml.mistakes.length === 0) {
       yaml.note(yaml.root, 'the policy is empty; to allow nothing, write "grants: []"');
     }
@@ -86,7 +90,8 @@ class PolicyParser {
 
   #readEnforce(part: Part | undefined): boolean {
     const word = part && this.#yaml.word(part, 'the value of enforce');
-    if (word !== undefined && !/^(?:true|false)$/i.test(word.text)) this.#yaml.note(word, 'enforce is true or false');
+    if (word !== undefined && !/^(?:true|false)$/i.test(word.text))
+      this.#yaml.note(word, 'enforce must be true or false');
     return word?.text.toLowerCase() !== 'false';
   }
 
@@ -95,7 +100,10 @@ class PolicyParser {
     if (text === ANYONE) this.#yaml.note(name, '"anyone" means every caller: choose another name');
     else if (this.#names.has(text)) this.#yaml.note(name, `${quoted(text)} is both a caller and a group: rename one`);
     else if (!NAME.test(text)) {
-      this.#yaml.note(name, `${quoted(text)} is no name: use up to 64 of A-Z a-z 0-9 . _ -, a letter or digit first`);
+      this.#yaml.note(
+        name,
+        `${quoted(text)} is not a valid name: use up to 64 of A-Z a-z 0-9 . _ -, starting with a letter or digit`,
+      );
     }
     this.#names.add(text);
   }
@@ -113,12 +121,18 @@ class PolicyParser {
     }
   }
 
-  /** No message shows the credential: a token may stand there in place of its hash. */
+  /**
+   * Assigns a credential to the caller `name`. Error messages never quote it, because the user may
+   * have written a token instead of its hash.
+   */
   #own(name: string, kind: CredentialKind, word: Word): void {
     const text = kind === 'token' ? word.text.toLowerCase() : word.text;
     const owner = this.#owners[kind].get(text) ?? name;
     if (kind === 'token' && !TOKEN_HASH.test(text)) {
-      this.#yaml.note(word, 'a token stands here as its hash, "sha256:" and 64 digits: "zkl auth token" prints it');
+      this.#yaml.note(
+        word,
+        'a token must be given as its hash, "sha256:" and 64 hex digits: "zkl auth token" prints it',
+      );
     } else if (owner !== name) this.#yaml.note(word, `${quoted(name)} has the same ${kind} as ${quoted(owner)}`);
     this.#owners[kind].set(text, name);
   }
@@ -126,7 +140,7 @@ class PolicyParser {
   #readNames(part: Part, what: string): string[] {
     return this.#yaml.words(part, what).map((name) => {
       if (!this.#names.has(name.text))
-        this.#yaml.note(name, `${quoted(name.text)} is no caller, no group and not "anyone"`);
+        this.#yaml.note(name, `${quoted(name.text)} is not a caller, a group or "anyone"`);
       return name.text;
     });
   }
@@ -146,11 +160,12 @@ class PolicyParser {
     const before = yaml.mistakes.length;
     const allow = yaml.words(fieldOf(part, fields, 'allow'), '"allow"').flatMap((word) => {
       const found = rights.filter((right) => right === word.text);
-      if (found.length === 0) yaml.note(word, `${quoted(word.text)} is no right here; allowed: ${rights.join(', ')}`);
+      if (found.length === 0)
+        yaml.note(word, `${quoted(word.text)} is not a valid right here; allowed: ${rights.join(', ')}`);
       return found;
     });
     if (allow.length === 0 && yaml.mistakes.length === before) {
-      yaml.note(part, '"allow" is empty: grants only allow, and cannot take away what another one allows');
+      yaml.note(part, '"allow" is empty: a grant only adds rights, and cannot revoke those of another grant');
     }
     return this.#readNames(fieldOf(part, fields, 'to'), '"to"').map((to) => ({ to, allow, line: part.line }));
   }
@@ -161,7 +176,7 @@ function fieldOf({ line }: Part, fields: Map<string, Part>, key: string): Part {
 }
 
 function pathProblem(path: string): string | undefined {
-  if (path.includes('*')) return 'has a star: leave it out, a grant covers all below its path';
+  if (path.includes('*')) return 'contains a wildcard: remove it, because a grant already covers the whole subtree';
   if (isValidPath(path, false)) return undefined;
-  return 'is not allowed: a path starts with a slash, does not end with one, and has no empty, . or .. part';
+  return 'is not valid: a path starts with a slash, does not end with one, and has no empty, "." or ".." segment';
 }

@@ -10,30 +10,40 @@ import type { Refusals } from './refusals.js';
 import { CLOCK_TOLERANCE_MS } from './signed-tokens.js';
 import type { ShownToken } from './tokens.js';
 
-/** What all permits of a server share. */
+/** The state that all permits of a server share. */
 export interface PermitIssuer {
   readonly trust: Trust;
   readonly audit: AuditLog;
   readonly refusals: Refusals;
-  /** The permits that somebody listens to. Each is refreshed when the trust changes. */
+  /**
+   * The permits that have change listeners. Each is refreshed when the policy or the JWT keys
+   * change.
+   */
   readonly held: Set<Permit>;
   readonly hasPolicy: boolean;
-  /** Checks the signature of a token, if it has one. Never rejects. */
+  /** Hashes a bearer token, and verifies its signature if it is a JWT. Never rejects. */
   check(token: string, origin: Origin): ShownToken | Promise<ShownToken>;
 }
 
-/** Who knows a client id gets the answers that are kept under it, so it must be hard to guess. */
+/**
+ * Anyone who knows a client id can read the responses that are kept for its retries, so the id must
+ * be hard to guess.
+ */
 const CLIENT_ID_CHARS_MIN = 22;
-const SHORT_ID = `With a policy a client id has at least ${CLIENT_ID_CHARS_MIN} characters: choose them at random.`;
-const OTHER_CALLER = 'The new token is of another caller than the one before: connect again.';
-const LINE_GONE = 'The certificate fits no caller of the policy any more.';
+const SHORT_ID = `With a policy, a client id must have at least ${CLIENT_ID_CHARS_MIN} characters: generate it randomly.`;
+const OTHER_CALLER = 'The new bearer token belongs to a different caller than the previous one: open a new connection.';
+const LINE_GONE = 'The client certificate no longer matches a caller in the policy.';
 
-/** The wall clock may be set while a timer runs, so a token is looked at this often. */
+/**
+ * Token expiry is rechecked at least this often, because the wall clock may be changed while a
+ * timer runs.
+ */
 const EXPIRY_LOOK_MS = 10_000;
 
 /**
- * What one direct connection, or one HTTP request, may do. Each question is answered with undefined
- * for yes, or with the failure to tell, which is counted and audited by then.
+ * Authorizes the calls of one direct-protocol connection or one HTTP request. Each check returns
+ * undefined if the call is allowed. Otherwise it counts and audits the rejection, and returns the
+ * failure to send to the client.
  */
 export class Permit {
   readonly origin: Origin;
@@ -57,7 +67,10 @@ export class Permit {
     return this.#identity;
   }
 
-  /** Its credentials counted once, and never will again. */
+  /**
+   * True if the credentials were accepted earlier but have become invalid. This is permanent: the
+   * client must reconnect.
+   */
   get isRevoked(): boolean {
     return this.#isRevoked;
   }
@@ -70,7 +83,10 @@ export class Permit {
     return this.#issuer.audit.wantsChanges;
   }
 
-  /** For how long the token holds; 0 for ever. The tolerance is told only once it has begun. */
+  /**
+   * The remaining lifetime of the bearer token, or 0 if it does not expire. The clock tolerance is
+   * included only after the nominal expiry has passed.
+   */
   get tokenHoldsMs(): number {
     const { untilMs } = this.#identity;
     if (untilMs === undefined) return 0;
@@ -78,15 +94,16 @@ export class Permit {
     return Math.max(1, Math.min(TIMER_MS_MAX, leftMs > CLOCK_TOLERANCE_MS ? leftMs - CLOCK_TOLERANCE_MS : leftMs));
   }
 
-  /** Judges a call by its path, such as `/zkl.v1.ZnodeService/Get`. */
+  /** Authorizes an RPC by its HTTP path, such as `/zkl.v1.ZnodeService/Get`. */
   checkMethod(path: string): Failure | undefined {
     const need = METHOD_NEEDS.get(path) ?? 'to be a server';
     return need === 'nothing' ? undefined : this.check({ method: path.slice(path.lastIndexOf('/') + 1), need });
   }
 
-  /** Judges by a line of the table. A line that is missing is refused. */
+  /** Checks a requirement from `needs.ts` at `path`. An undefined requirement is denied. */
   check(line: Line | undefined, path?: string): Failure | undefined {
-    // A request may have waited. What is listened to is refreshed anyway.
+    // The policy may have changed while the request was queued. A permit with listeners is already
+    // refreshed on every change.
     if (this.#listeners === undefined) this.refresh();
     const asked = line ?? UNKNOWN;
     const { caller, problem } = this.#identity;
@@ -94,7 +111,7 @@ export class Permit {
     return wrong ?? this.#refuseLack(lackOf(caller, asked, path));
   }
 
-  /** Judges the command that the reader has read. */
+  /** Authorizes the write command that `reader` has parsed. */
   checkCommand(reader: CommandReader): Failure | undefined {
     const { caller, problem } = this.#identity;
     const wrong = problem === undefined ? undefined : this.#refuse('CREDENTIALS_REFUSED', methodOf(reader), problem);
@@ -104,13 +121,16 @@ export class Permit {
     return isLong ? undefined : this.#refuse('BAD_ARGUMENTS', methodOf(reader), SHORT_ID);
   }
 
-  /** Audits a write that was passed on, with its result or with why there is none. */
+  /** Audits an authorized write, with its result or with the error code that it failed with. */
   auditWrite(operation: Uint8Array, outcome: Result | ErrorCode): void {
     if (!this.auditsWrites) return;
     for (const line of linesOfWrite(operation, outcome)) this.#issuer.audit.changed({ ...this.#who(), ...line });
   }
 
-  /** Takes a token for all later calls. When a renewal is refused, the token before counts on. */
+  /**
+   * Authenticates all later calls with this bearer token. If a renewal is rejected, the previous
+   * token stays in effect.
+   */
   async authenticate(text: string): Promise<Failure | undefined> {
     if (!this.#issuer.hasPolicy) return undefined;
     const token = await this.#issuer.check(text, this.origin);
@@ -128,7 +148,10 @@ export class Permit {
     return this.check({ method: 'Authenticate' });
   }
 
-  /** Looks for its credentials again, if the trust has changed or the token has run out. */
+  /**
+   * Authenticates the credentials again if the policy or the JWT keys have changed, or if the token
+   * has expired.
+   */
   refresh(): void {
     const { trust } = this.#issuer;
     const before = this.#identity;
@@ -143,8 +166,8 @@ export class Permit {
   }
 
   /**
-   * Calls the listener whenever the answers may have changed, and never from within a question.
-   * Returns the function that stops this.
+   * Calls the listener whenever the caller's rights may have changed, but never synchronously from
+   * a check. Returns a function that removes the listener.
    */
   onChange(listener: () => void): () => void {
     if (this.#listeners === undefined) {
@@ -162,7 +185,10 @@ export class Permit {
     };
   }
 
-  /** The name stays, for the audit log. With a problem no grant counts. */
+  /**
+   * Invalidates the credentials, so that every later check fails. The caller's name is kept for the
+   * audit log.
+   */
   #revoke(problem: string): void {
     this.#isRevoked = true;
     this.#become({ ...this.#identity, problem, untilMs: undefined });

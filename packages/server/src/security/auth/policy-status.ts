@@ -3,21 +3,29 @@ import { isLoopback } from '../../options/members.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import type { PolicyContent } from './policy.js';
 
-/** How open a server is. */
+/** Whether, and with which policy, a server restricts access. */
 export interface PolicyStatus {
-  /** The first 8 digits of the SHA-256 of the policy in force; empty without one. */
+  /**
+   * The first 8 hex digits of the SHA-256 of the current policy, or empty if there is no policy.
+   */
   readonly digest: string;
   readonly enforced: boolean;
-  /** It listens beyond loopback, and enforces no policy or takes anyone for a server. */
+  /**
+   * True if the server listens on a non-loopback address, and either enforces no policy or does not
+   * authenticate its peers.
+   */
   readonly openToEverybody: boolean;
 }
 
-/** Who is taken for a server forwards writes and reads the log, and no grant is asked for. */
+/**
+ * Whether peers are accepted without a secret. This bypasses the policy, because a peer can forward
+ * writes and read the log without any grant.
+ */
 function takesAnyPeer({ members, peerSecret, peerSecretFile }: ServerOptions): boolean {
   return members.size > 1 && (peerSecret ?? peerSecretFile) === undefined;
 }
 
-/** How open a server is with these options and this policy. */
+/** Computes the access-control status from the options and the current policy. */
 export function statusOf(options: ServerOptions, { digest, enforce }: PolicyContent): PolicyStatus {
   return {
     digest,
@@ -26,19 +34,24 @@ export function statusOf(options: ServerOptions, { digest, enforce }: PolicyCont
   };
 }
 
-/** What a server says at each start and each new policy: what is open, and who cannot get in. */
+/**
+ * Warns about unprotected access and about credentials that cannot work. Called at startup and
+ * after each policy reload.
+ */
 export function logWarnings(logger: Logger, options: ServerOptions, { enforce, owners }: PolicyContent): void {
   const { host, tls, auth } = options;
   const hasPolicy = auth.policyFile !== undefined;
   if (!enforce && !isLoopback(host)) {
     const needsCertificate = tls.clientCertificates === 'required' && tls.mode !== 'off' && tls.mode !== 'optional';
-    const who = needsCertificate ? 'anyone with a certificate of tls.caFile' : 'anyone who reaches this server';
-    const cure = hasPolicy ? 'take "enforce: false" out of the policy' : 'give it an auth.policyFile';
-    logger.warn({ event: 'open_to_everybody' }, `${who} may do everything: ${cure}`);
+    const who = needsCertificate
+      ? 'anyone with a certificate signed by tls.caFile'
+      : 'anyone who can reach this server';
+    const fix = hasPolicy ? 'remove "enforce: false" from the policy' : 'set auth.policyFile';
+    logger.warn({ event: 'open_to_everybody' }, `${who} has full access: ${fix}`);
   }
   if (hasPolicy && takesAnyPeer(options)) {
     const message =
-      'anyone who reaches this server can pose as another server, and so pass by the policy: give all servers a peerSecretFile';
+      'anyone who can reach this server can impersonate a peer and bypass the policy: set peerSecretFile on all servers';
     logger.warn({ event: 'peers_without_secret' }, message);
   }
   for (const message of unusableCredentials(options, owners)) {
@@ -51,13 +64,13 @@ function unusableCredentials({ host, tls, auth }: ServerOptions, owners: PolicyC
     auth.policyFile !== undefined &&
       tls.mode === 'off' &&
       !isLoopback(host) &&
-      'tokens from other machines are refused without TLS: set tls.mode',
+      'bearer tokens from other machines are rejected without TLS: set tls.mode',
     owners.certificate.size > 0 &&
       (tls.mode === 'off' || tls.clientCertificates === 'none') &&
-      'the policy names certificates, and this server asks for none: set tls.mode and tls.clientCertificates',
+      'the policy lists client certificates, but this server does not request any: set tls.mode and tls.clientCertificates',
     owners.subject.size > 0 &&
       auth.jwksFile === undefined &&
-      'the policy names subjects, and this server has no keys for signed tokens: set auth.jwksFile',
+      'the policy lists JWT subjects, but this server has no keys to verify JWTs: set auth.jwksFile',
   ];
   return unusable.filter((message) => message !== false);
 }

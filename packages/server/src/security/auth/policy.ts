@@ -3,13 +3,13 @@ import { ANYONE, Caller, type ClusterGrant, type PathGrant } from './caller.js';
 export const CREDENTIAL_KINDS = ['certificate', 'token', 'subject'] as const;
 export type CredentialKind = (typeof CREDENTIAL_KINDS)[number];
 
-/** What a policy file says, checked. */
+/** The validated content of a policy file. */
 export interface PolicyContent {
-  /** The first 8 digits of the SHA-256 of its text. */
+  /** The first 8 hex digits of the SHA-256 of the file's text. */
   readonly digest: string;
   readonly enforce: boolean;
   readonly callers: ReadonlySet<string>;
-  /** The name of the caller that each credential makes. */
+  /** For each kind of credential, a map from the credential to the name of its caller. */
   readonly owners: Readonly<Record<CredentialKind, ReadonlyMap<string, string>>>;
   /** The members of each group: callers, groups or `anyone`. */
   readonly groups: ReadonlyMap<string, readonly string[]>;
@@ -17,7 +17,7 @@ export interface PolicyContent {
   readonly cluster: readonly ClusterGrant[];
 }
 
-/** One version of the policy. It makes a caller when that is first asked for. */
+/** One immutable version of the policy. `Caller` objects are built on first use and cached. */
 export class Policy {
   readonly content: PolicyContent;
   readonly #callers = new Map<string, Caller>();
@@ -36,7 +36,7 @@ export class Policy {
   #make(name: string): Caller {
     const { groups, grants, cluster } = this.content;
     const names = new Set([name, ANYONE]);
-    // The loop also visits what it adds, and so finds the groups of groups.
+    // Iterating over a Set also visits the entries added meanwhile, so this resolves nested groups.
     for (const member of names) {
       for (const [group, members] of groups) if (members.includes(member)) names.add(group);
     }

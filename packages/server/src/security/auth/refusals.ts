@@ -1,7 +1,7 @@
 import type { AuditEntry, AuditLog } from '../audit-log.js';
 import type { Logger } from '../../base/logger.js';
 
-/** How many refusals a caller had with one code. */
+/** The number of rejected calls for one caller and error code. */
 export interface RefusalCount {
   readonly caller: string;
   readonly code: string;
@@ -9,16 +9,24 @@ export interface RefusalCount {
   wouldRefuse: number;
 }
 
-/** A refusal, and in a sentence what is missing. */
+/** A rejected call, with a sentence that explains the rejection. */
 export type Refusal = AuditEntry & { readonly code: string; readonly reason: string };
 
 const REPEAT_MS = 10_000;
-/** For each caller in that time, so that one with many paths hides no other. */
+/**
+ * Maximum `would_refuse` log lines per caller in each `REPEAT_MS`, so that a caller with many paths
+ * does not drown out the others.
+ */
 const LINES_MAX = 100;
-/** Callers come and go with the policy. Those beyond this are counted under one name. */
+/**
+ * Limits the number of counters, because policy reloads can keep adding callers. Further callers
+ * are counted as `(others)`.
+ */
 const COUNTS_MAX = 4_096;
 
-/** Counts and logs what is refused, and what a policy that is not enforced would refuse. */
+/**
+ * Counts and logs rejected calls, and the calls that a policy with `enforce: false` would reject.
+ */
 export class Refusals {
   readonly #audit: AuditLog;
   readonly #logger: Logger;

@@ -1,11 +1,13 @@
-/** Rights at a path, a bit each. */
+/** Rights at a path, as bit flags. */
 export const READ = 1;
 export const WRITE = 2;
 export const ADMIN = 4;
-/** To ask whether a node exists. It comes with `read`, and with any grant further down. */
+/**
+ * The right to check whether a znode exists. Implied by `read`, and by any grant on a descendant.
+ */
 export const EXISTS = 8;
 
-/** What each word of a grant allows. */
+/** The bits that each right in a grant's `allow` list stands for. */
 export const PATH_RIGHTS = {
   read: READ | EXISTS,
   write: WRITE,
@@ -18,12 +20,12 @@ export const PATH_RIGHT_NAMES = Object.keys(PATH_RIGHTS) as readonly PathRight[]
 export const CLUSTER_RIGHT_NAMES = ['observe', 'operate'] as const;
 export type ClusterRight = (typeof CLUSTER_RIGHT_NAMES)[number];
 
-/** The bits of a list of words. */
+/** Combines the names of rights into a bit mask. */
 export function rightsOf(words: readonly PathRight[]): number {
   return words.reduce((bits, word) => bits | PATH_RIGHTS[word], 0);
 }
 
-/** The words that a grant needs to allow these bits. */
+/** Names the rights that a grant must allow to cover the bit mask, for error messages. */
 export function wordsOf(rights: number): string {
   if ((rights & ADMIN) !== 0) return 'admin';
   if ((rights & WRITE) === 0) return 'read';

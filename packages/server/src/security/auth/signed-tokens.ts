@@ -3,10 +3,13 @@ import { FairQueue } from './fair-queue.js';
 import type { SigningKey } from './key-set.js';
 import type { ShownToken } from './tokens.js';
 
-/** By how much the clocks of issuer and server may differ. */
+/** The allowed clock skew between the JWT issuer and this server. */
 export const CLOCK_TOLERANCE_MS = 30_000;
 
-/** No `none`, and no HMAC, with which a public key could sign. */
+/**
+ * Only asymmetric algorithms. `none` has no signature, and with HMAC an attacker could use the
+ * public key as the signing secret.
+ */
 const ALGORITHMS = [
   'RS256',
   'RS384',
@@ -22,21 +25,21 @@ const ALGORITHMS = [
 ];
 const REMEMBERED_MAX = 10_000;
 
-export const RUN_OUT = 'The signed token has run out: get a new one.';
-export const NO_KEY = 'No key of auth.jwksFile has signed the token.';
-const BUSY = 'The server has too many signatures to check: try again in a moment.';
+export const RUN_OUT = 'The JWT has expired: get a new one.';
+export const NO_KEY = 'The JWT is not signed by any key in auth.jwksFile.';
+const BUSY = 'The server has too many JWT signatures to verify: try again in a moment.';
 
 const CLAIM_PROBLEMS: Readonly<Record<string, string>> = {
-  iss: 'The issuer of the signed token (iss) is not auth.jwtIssuer.',
-  aud: 'The audience of the signed token (aud) is not auth.jwtAudience.',
-  nbf: 'The signed token is not valid yet: compare the clocks of issuer and server.',
+  iss: 'The issuer (iss) of the JWT does not match auth.jwtIssuer.',
+  aud: 'The audience (aud) of the JWT does not match auth.jwtAudience.',
+  nbf: 'The JWT is not valid yet: compare the clocks of the issuer and the server.',
 };
-const CLAIMS_MISSING = 'A signed token needs a subject (sub) and a time at which it runs out (exp).';
+const CLAIMS_MISSING = 'A JWT must have a subject (sub) and an expiration time (exp).';
 
-/** Checks JSON Web Tokens, and remembers those that were good. */
+/** Verifies JSON Web Tokens, and caches the valid ones. */
 export class SignedTokens {
   readonly #expected: { readonly issuer: string; readonly audience: string };
-  /** Both by the hash of the token. */
+  /** Verified tokens and verifications in progress, both keyed by the hash of the token. */
   readonly #remembered = new Map<string, ShownToken>();
   readonly #waiting = new Map<string, Promise<ShownToken>>();
   readonly #imported = new WeakMap<SigningKey, JWTVerifyGetKey>();
@@ -57,8 +60,8 @@ export class SignedTokens {
   }
 
   /**
-   * Never rejects. One signature is checked at a time, since that takes one of the threads that
-   * also write the log.
+   * Verifies a JWT. Never rejects. Signatures are verified one at a time, because each verification
+   * occupies a thread of the libuv pool that also writes the log.
    */
   check(text: string, hash: string, address = ''): ShownToken | Promise<ShownToken> {
     const known = this.#remembered.get(hash) ?? this.#waiting.get(hash);
@@ -80,9 +83,12 @@ export class SignedTokens {
     this.#remembered.set(hash, token);
   }
 
-  /** Key by key, to know which one has signed: its removal then ends the token's connections. */
+  /**
+   * Tries the keys one by one to learn which signed the token. Removing that key from the set then
+   * closes the connections that use the token.
+   */
   async #verify(text: string): Promise<ShownToken> {
-    // Most servers have no signed tokens, and need not load it.
+    // Import jose lazily, because most servers do not use JWTs.
     const { createLocalJWKSet, errors, jwtVerify } = await import('jose');
     const options = { ...this.#expected, algorithms: ALGORITHMS, clockTolerance: CLOCK_TOLERANCE_MS / 1000 };
     for (const key of this.#keys) {
@@ -107,11 +113,11 @@ function refused(problem: string): ShownToken {
   return { by: 'jwt', problem };
 }
 
-/** In our own words: those of the library may quote the token. */
+/** Maps an error from jose to a fixed message, because jose's messages may quote the token. */
 function problemOf(error: unknown): string {
   const { code, claim } = error as { code?: string; claim?: string };
   if (code === 'ERR_JWT_EXPIRED') return RUN_OUT;
   if (code === 'ERR_JOSE_ALG_NOT_ALLOWED') return `The token must be signed with one of ${ALGORITHMS.join(', ')}.`;
   if (claim !== undefined) return CLAIM_PROBLEMS[claim] ?? CLAIMS_MISSING;
-  return 'The token fits no caller of the policy, and cannot be read as a signed token.';
+  return 'The bearer token matches no caller in the policy, and is not a well-formed JWT.';
 }

@@ -1,13 +1,16 @@
 import { createHash } from 'node:crypto';
 
-/** What is kept of a token that was shown. The token itself is not. */
+/**
+ * What the server keeps of a bearer token that a client presented: its hash, its verified claims,
+ * or why it is invalid. Never the token itself.
+ */
 export type ShownToken =
   | { readonly by: 'token'; readonly hash: string }
   | {
       readonly by: 'jwt';
       readonly subject: string;
       readonly expiresAtMs: number;
-      /** The fingerprint of the key that signed it. */
+      /** The fingerprint of the key that signed the JWT. */
       readonly key: string;
     }
   | { readonly by: 'token' | 'jwt'; readonly problem: string };
@@ -15,20 +18,23 @@ export type ShownToken =
 const TOKEN_CHARS_MAX = 8192;
 
 /**
- * The token of an `authorization` header; undefined without a header. Any other scheme gives a
- * token that `readToken` refuses: wrong credentials never make `anyone`.
+ * Extracts the bearer token from an `authorization` header, or returns undefined if there is no
+ * header. Another scheme yields an empty token, which `readToken` rejects, so that invalid
+ * credentials are never treated as anonymous access.
  */
 export function bearerOf(header: string | undefined): string | undefined {
   if (header === undefined) return undefined;
   return /^bearer /i.test(header) ? header.slice('bearer '.length).replace(/^ +/, '') : '';
 }
 
-/** The hash of a token, as a policy has it, or why the text is no token. */
+/**
+ * Hashes a bearer token in the form that the policy uses, or returns why the token is malformed.
+ */
 export function readToken(text: string): ShownToken {
   if (text.length <= TOKEN_CHARS_MAX && /^[!-~]+$/.test(text)) {
     return { by: 'token', hash: `sha256:${createHash('sha256').update(text).digest('hex')}` };
   }
-  const problem = `A token has 1 to ${TOKEN_CHARS_MAX} visible ASCII characters; over HTTP it follows "authorization: Bearer ".`;
+  const problem = `A bearer token must have 1 to ${TOKEN_CHARS_MAX} visible ASCII characters; over HTTP, send it after "authorization: Bearer ".`;
   return { by: 'token', problem };
 }
 

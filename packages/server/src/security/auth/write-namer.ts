@@ -3,11 +3,13 @@ import type { Caller } from './caller.js';
 import type { Permit } from './permit.js';
 
 /**
- * Puts the caller before the writes of one stream or request, and keeps to the first name.
+ * Prefixes the writes of one stream or request with the caller's name, which scopes their client
+ * ids to that caller. The first name is used for all later writes.
  *
- * A client takes CLIENT_FORGOTTEN to mean that nothing was applied which it has sent on this stream
- * alone, and sends that again under a new id. If one write were refused under one name, and the
- * next applied under another or under none, that one would be applied twice.
+ * The name must not change, because a client that receives CLIENT_FORGOTTEN assumes that none of
+ * the writes sent only on this stream was applied, and resends them under a new client id. If one
+ * write were rejected under one name and the next applied under another (or none), the second would
+ * be applied twice.
  */
 export class WriteNamer {
   readonly #permit: Permit;
@@ -17,12 +19,18 @@ export class WriteNamer {
     this.#permit = permit;
   }
 
-  /** The caller has another name by now: its stream has to end. */
+  /**
+   * True if a policy change has given the client another caller name. The stream must then be
+   * closed.
+   */
   get isOutdated(): boolean {
     return this.#caller !== undefined && this.#caller.name !== this.#permit.identity.caller.name;
   }
 
-  /** A command as it goes into a log of this level. */
+  /**
+   * Returns the command with the caller's name prefixed. It is unchanged if the feature level is
+   * too low for caller names, if it has no write id, or if the policy is not enforced.
+   */
   named(command: Uint8Array, level: number): Uint8Array {
     if (level < LEVEL_OF_CALLERS || ((command[0] ?? 0) & HAS_WRITE_ID) === 0) return command;
     if (this.#caller === undefined) {

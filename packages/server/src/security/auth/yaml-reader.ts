@@ -1,27 +1,27 @@
 import { isAlias, isMap, isNode, isScalar, isSeq, type LineCounter } from 'yaml';
 import type { YamlSyntax } from './yaml-syntax.js';
 
-/** A mistake in a file. */
+/** A validation error and its line in the file. */
 export interface Mistake {
   readonly line: number;
   readonly problem: string;
 }
 
-/** A part of the file, and the line on which it begins. */
+/** A YAML node and the line on which it starts. */
 export interface Part {
   readonly node: unknown;
   readonly line: number;
 }
 
-/** A text of the file, and its line. */
+/** A YAML scalar as a string, and its line. */
 export interface Word {
   readonly text: string;
   readonly line: number;
 }
 
 /**
- * Reads maps, lists and texts of a YAML file, and collects all mistakes with their lines. Every
- * scalar is text as it is written: a subject of 21 digits keeps them all.
+ * Reads maps, lists and scalars from a YAML document, and collects all errors with their line
+ * numbers. Scalars stay strings, so that a 21-digit JWT subject does not lose precision.
  */
 export class YamlReader {
   readonly mistakes: Mistake[] = [];
@@ -31,10 +31,10 @@ export class YamlReader {
   constructor({ documents: [document, second], lines }: YamlSyntax) {
     this.#lines = lines;
     if (second !== undefined)
-      this.note(lines.linePos(second.range[0]), 'this is no valid YAML here: a second document begins');
-    // Later errors mostly follow from the first.
+      this.note(lines.linePos(second.range[0]), 'the file must contain one YAML document, but a second starts here');
+    // Report only the first syntax error, because later ones usually follow from it.
     const first = document?.errors[0] ?? document?.warnings[0];
-    if (first !== undefined) this.note(this.#lines.linePos(first.pos[0]), `this is no valid YAML: ${first.message}`);
+    if (first !== undefined) this.note(this.#lines.linePos(first.pos[0]), `invalid YAML: ${first.message}`);
     this.root = this.#part(first === undefined ? document?.contents : undefined, 1);
   }
 
@@ -42,7 +42,10 @@ export class YamlReader {
     this.mistakes.push({ line, problem });
   }
 
-  /** The entries of a map, each with the line of its key. With `keys`, others are mistakes. */
+  /**
+   * Returns the entries of a map, each with the line of its key. If `keys` is given, any other key
+   * is an error.
+   */
   map(part: Part | undefined, what: string, keys?: readonly string[]): Map<string, Part> {
     const entries = new Map<string, Part>();
     if (part === undefined || isBlank(part.node)) return entries;
@@ -50,9 +53,10 @@ export class YamlReader {
     for (const { key, value } of isMap(part.node) ? part.node.items : []) {
       const name = this.word(this.#part(key, part.line), `a key of ${what}`);
       if (name === undefined) continue;
-      if (entries.has(name.text)) this.note(name, `${quoted(name.text)} stands twice in ${what}`);
+      if (entries.has(name.text)) this.note(name, `${quoted(name.text)} appears twice in ${what}`);
       else if (keys?.includes(name.text) === false) {
-        // "token:abc" without a blank is one key, and may hold a secret.
+        // Without a space, "token:abc" parses as one key. Omit the part after the colon, which may
+        // be a secret.
         this.note(
           name,
           `${what} has no key ${quoted(name.text.replace(/[:= ].*/s, ' ...'))}; allowed: ${keys.join(', ')}`,
@@ -65,24 +69,27 @@ export class YamlReader {
   list(part: Part | undefined, what: string): Part[] {
     if (part === undefined || isBlank(part.node)) return [];
     if (isSeq(part.node)) return part.node.items.map((item) => this.#part(item, part.line));
-    this.#wrongShape(part, `${what} must be a list: begin each entry with "- "`);
+    this.#wrongShape(part, `${what} must be a list: start each entry with "- "`);
     return [];
   }
 
   word(part: Part, what: string): Word | undefined {
     const { node, line } = part;
     if (isScalar(node) && typeof node.value === 'string' && node.value !== '') return { text: node.value, line };
-    this.#wrongShape(part, isBlank(node) ? `${what} is missing` : `${what} must be one text`);
+    this.#wrongShape(part, isBlank(node) ? `${what} is missing` : `${what} must be a single string`);
     return undefined;
   }
 
-  /** One text, or a list of them. */
+  /** Reads either one scalar or a list of scalars. */
   words(part: Part, what: string): Word[] {
     return (isSeq(part.node) ? this.list(part, what) : [part]).flatMap((item) => this.word(item, what) ?? []);
   }
 
   #wrongShape(part: Part, problem: string): void {
-    this.note(part, isAlias(part.node) ? 'aliases are not read: write the value out, or use a group' : problem);
+    this.note(
+      part,
+      isAlias(part.node) ? 'YAML aliases are not supported: write the value out, or use a group' : problem,
+    );
   }
 
   #part(node: unknown, otherwise: number): Part {
@@ -91,7 +98,10 @@ export class YamlReader {
   }
 }
 
-/** A text of the file as a message shows it. No-break spaces are spelled out. */
+/**
+ * Quotes and truncates text from the file for an error message. No-break spaces are escaped to make
+ * them visible.
+ */
 export function quoted(text: string): string {
   return JSON.stringify(text.length > 100 ? `${text.slice(0, 100)}...` : text).replaceAll('\u00a0', '\\u00a0');
 }

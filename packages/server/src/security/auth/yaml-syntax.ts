@@ -1,6 +1,6 @@
 import { Composer, Lexer, LineCounter, Parser, type CST, type Document } from 'yaml';
 
-/** The documents of a YAML text, and where its lines begin. */
+/** Parsed YAML documents, and an index that maps offsets to line numbers. */
 export interface YamlSyntax {
   readonly documents: readonly Document.Parsed[];
   readonly lines: LineCounter;
@@ -8,7 +8,10 @@ export interface YamlSyntax {
 
 const LEXEMES_PER_STEP = 1_000;
 
-/** Parses YAML in steps, between which a server can do its work. Every scalar stays text. */
+/**
+ * Parses YAML incrementally, yielding regularly so that the caller can let the event loop run. All
+ * scalars stay strings.
+ */
 export function* yamlSteps(text: string): Generator<undefined, YamlSyntax> {
   const lines = new LineCounter();
   lines.addNewLine(0);

@@ -1,4 +1,7 @@
-/** A certificate could not be made or read. `message` says why, and `hint` what to do. */
+/**
+ * Thrown when a certificate cannot be created or read. `message` says why, and `hint` says what to
+ * do.
+ */
 export class CertificateError extends Error {
   override readonly name = 'CertificateError';
   readonly hint: string;

@@ -1,24 +1,24 @@
 import { X509Certificate } from 'node:crypto';
 
-/** What a certificate says of its owner. */
+/** The identity and the expiry time stated in a certificate. */
 export interface CertificateFacts {
-  /** Its DNS names and URIs, as they are written. */
+  /** The DNS names and URIs among the subject alternative names, not normalized. */
   readonly names: readonly string[];
-  /** Its IP addresses. */
+  /** The IP addresses among the subject alternative names. */
   readonly addresses: readonly string[];
-  /** For messages only: it proves nothing. */
+  /** Used only in messages, never for authentication. */
   readonly commonName: string | undefined;
-  /** When it expires, in milliseconds since 1970. */
+  /** When the certificate expires, in milliseconds since 1970. */
   readonly expiresAtMs: number;
 }
 
 /**
- * One entry of `subjectAltName`. Node.js writes a value with a comma or a quote as a JSON string,
- * so a split at commas could find a second name within one (CVE-2021-44532).
+ * Matches one entry of `subjectAltName`. Node.js encodes a value that contains a comma or a quote
+ * as a JSON string, so splitting at commas would let one name inject another (CVE-2021-44532).
  */
 const ALT_NAME = /([^:,"]+):((?:"(?:[^"\\]|\\.)*"|[^,"])*)(?:, |$)/gy;
 
-/** Reads a certificate. It does not judge whether anybody vouches for it. */
+/** Extracts the names and the expiry time of a certificate, without verifying its signature. */
 export function factsOf(certificate: X509Certificate): CertificateFacts {
   const entries = [...(certificate.subjectAltName ?? '').matchAll(ALT_NAME)];
   const valuesOf = (...kinds: string[]): string[] =>
@@ -35,17 +35,20 @@ function unquote(value: string): string {
   return value.startsWith('"') ? (JSON.parse(value) as string) : value;
 }
 
-/** The extended key usages that TLS asks for (RFC 5280). */
+/** The OIDs of the extended key usages serverAuth and clientAuth (RFC 5280). */
 export const KEY_USAGES = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2' } as const;
 
-/** A certificate that names no use is good for all. */
+/**
+ * Whether a certificate has an extended key usage. A certificate without that extension allows all
+ * usages.
+ */
 export function hasUse(certificate: X509Certificate, use: keyof typeof KEY_USAGES): boolean {
   return (certificate.keyUsage as string[] | undefined)?.includes(KEY_USAGES[use]) ?? true;
 }
 
 /**
- * The certificates of a PEM text. Throws when there is none, or one is damaged: Node.js passes over
- * that in a list of authorities, and then trusts fewer than it was told to.
+ * Parses all certificates in a PEM text. Throws if there is none or if one is corrupt, because
+ * Node.js would silently skip a corrupt CA and trust fewer CAs than configured.
  */
 export function certificatesIn(text: string, file: string): [X509Certificate, ...X509Certificate[]] {
   const blocks = text.split(/(?=-----BEGIN )/).filter((block) => /^-----BEGIN (?:\w+ )?CERTIFICATE-/.test(block));
@@ -53,10 +56,10 @@ export function certificatesIn(text: string, file: string): [X509Certificate, ..
     try {
       return new X509Certificate(block);
     } catch (cause) {
-      throw new Error(`certificate ${at + 1} of ${file} is damaged or cut off`, { cause });
+      throw new Error(`certificate ${at + 1} of ${file} is corrupt or truncated`, { cause });
     }
   });
   const instead = text.includes('PRIVATE KEY-') ? ', but a key: are the files swapped?' : ' (BEGIN CERTIFICATE)';
-  if (first === undefined) throw new Error(`${file} holds no PEM text of a certificate${instead}`);
+  if (first === undefined) throw new Error(`${file} contains no PEM-encoded certificate${instead}`);
   return [first, ...rest];
 }

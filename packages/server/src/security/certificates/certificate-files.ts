@@ -12,23 +12,25 @@ const DAY_MS = 86_400_000;
 const AUTHORITY_DAYS = 3_650;
 const CERTIFICATE_DAYS = 365;
 
-/** A certificate and its key. The paths are absolute. */
+/** The absolute paths of a certificate and its private key. */
 export interface CertificateFiles {
   readonly certFile: string;
   readonly keyFile: string;
 }
 
-/** Where a certificate is written, and how long it holds. */
+/** Where to write a certificate, and how long it is valid. */
 export interface WriteOptions {
-  /** It is made if it is missing. */
+  /** The output directory. It is created if it does not exist. */
   readonly folder: string;
-  /** Default: 3,650 for an authority, else 365. No certificate outlasts its authority. */
+  /**
+   * Validity in days. Default: 3,650 for a CA, otherwise 365. A certificate never outlives its CA.
+   */
   readonly days?: number | undefined;
-  /** Replaces files that are there. Default: they are an error. */
+  /** Overwrite existing files. By default, an existing file is an error. */
   readonly force?: boolean | undefined;
 }
 
-/** A certificate of a server or a client. */
+/** Options for creating a server or client certificate. */
 export interface CertificateOptions extends WriteOptions {
   readonly authority: CertificateFiles;
   readonly use: 'server' | 'client';
@@ -38,25 +40,26 @@ export interface CertificateOptions extends WriteOptions {
   readonly fileName: string;
 }
 
-/** Where the authority of a folder is kept: `ca.pem` and `ca.key`. */
+/** Returns the paths of the CA files, `ca.pem` and `ca.key`, in a directory. */
 export function authorityFilesIn(folder: string): CertificateFiles {
   return filesOf({ folder, fileName: 'ca' });
 }
 
 /**
- * Makes an authority. Only the owner can read its key.
+ * Creates a self-signed CA. The key file is readable only by its owner.
  *
  * @throws {@link CertificateError}
  */
 export function writeAuthority({ folder, days = AUTHORITY_DAYS, force }: WriteOptions): Promise<CertificateFiles> {
-  // During a rotation two stand in one file, and OpenSSL looks them up by name.
+  // Give each CA a unique name: during a rotation two CAs share one file, and OpenSSL looks them up
+  // by name.
   const commonName = `zkl authority ${randomBytes(4).toString('hex')}`;
   const subject = { use: 'authority', commonName, names: [], expiresAtMs: Date.now() + days * DAY_MS } as const;
   return writePair(authorityFilesIn(folder), force, () => signCertificate(subject));
 }
 
 /**
- * Makes a certificate that the authority vouches for. Only the owner can read its key.
+ * Creates a certificate signed by the given CA. The key file is readable only by its owner.
  *
  * @throws {@link CertificateError}
  */
@@ -65,21 +68,21 @@ export async function writeCertificate(options: CertificateOptions): Promise<Cer
   const names = [...new Set(options.names)].map((name) => altNameOf(name, use));
   if (names[0] === undefined) throw new CertificateError('the certificate has no name', 'Give at least one.');
   if (fileName.toLowerCase() === 'ca')
-    throw new CertificateError('ca.pem and ca.key are the files of an authority', 'Choose another name.');
+    throw new CertificateError('ca.pem and ca.key are reserved for the CA', 'Choose another name.');
   const authority = await readAuthority(options.authority);
   const subject = { use, commonName: names[0].value, names, expiresAtMs: Date.now() + days * DAY_MS };
   return writePair(filesOf(options), force, () => signCertificate(subject, authority));
 }
 
-/** As `writeAuthority`, but one that the folder has is kept: clients trust it. */
+/** Like `writeAuthority`, but keeps an existing CA, because clients already trust it. */
 export async function ensureAuthority(folder: string): Promise<CertificateFiles> {
   const files = authorityFilesIn(folder);
   return existsSync(files.certFile) ? files : writeAuthority({ folder, force: true });
 }
 
 /**
- * As `writeCertificate`, but one that is there is kept when it is of this authority, has these
- * names, and holds for half of `days` still.
+ * Like `writeCertificate`, but keeps an existing certificate if it is signed by this CA, covers all
+ * names, and is still valid for half of `days`.
  */
 export async function ensureCertificate(options: CertificateOptions): Promise<CertificateFiles> {
   const isKept = await isFit(options).catch(() => false);
@@ -105,7 +108,10 @@ async function readCertificates(file: string): Promise<X509Certificate[]> {
   return certificatesIn(await readTextFile('certificate', file), file);
 }
 
-/** Of several certificates in the file, the one of the key counts. */
+/**
+ * Reads a private key and its certificate. If the file has several certificates, returns the one
+ * that matches the key.
+ */
 async function readPair(files: CertificateFiles): Promise<{ certificate: X509Certificate; key: string }> {
   const certificates = await readCertificates(files.certFile);
   const key = await readTextFile('key', files.keyFile);
@@ -118,13 +124,13 @@ async function readPair(files: CertificateFiles): Promise<{ certificate: X509Cer
 async function readAuthority(files: CertificateFiles): Promise<Pems> {
   try {
     const { certificate, key } = await readPair(files);
-    if (!certificate.ca) throw new Error('its certificate may not sign others');
+    if (!certificate.ca) throw new Error('its certificate is not a CA certificate');
     if (factsOf(certificate).expiresAtMs < Date.now()) throw new Error(`it expired on ${certificate.validTo}`);
     return { cert: certificate.toString(), key };
   } catch (cause) {
     throw new CertificateError(
-      `the authority in ${dirname(files.certFile)} cannot be used: ${(cause as Error).message}`,
-      'It needs ca.pem, and ca.key without a passphrase. `zkl cert ca` makes them.',
+      `the CA in ${dirname(files.certFile)} cannot be used: ${(cause as Error).message}`,
+      'A CA needs ca.pem, and ca.key without a passphrase. `zkl cert ca` creates them.',
       { cause },
     );
   }
@@ -140,23 +146,24 @@ async function writePair(
   if (present !== undefined)
     throw new CertificateError(
       `${present} exists; nothing was written`,
-      'Choose another folder, or replace it with --force.',
+      'Choose another directory, or overwrite the file with --force.',
     );
   const { cert, key } = await sign();
   try {
     await mkdir(dirname(certFile), { recursive: true });
-    // The key first: a certificate that is there says that the pair is whole.
+    // Write the key first, so that an existing certificate implies a complete pair.
     await replaceFile(keyFile, key, 0o600);
     await replaceFile(certFile, cert, 0o644);
   } catch (cause) {
     const message = `${certFile} cannot be written: ${(cause as Error).message}`;
-    throw new CertificateError(message, 'Choose a folder that you may write to.', { cause });
+    throw new CertificateError(message, 'Choose a writable directory.', { cause });
   }
   return files;
 }
 
 /**
- * By rename: a running server never reads half a file, and the mode of an old one does not stay.
+ * Replaces a file atomically by renaming, so that a running server never reads a partial file and
+ * the old file's permissions are not inherited.
  */
 async function replaceFile(file: string, text: string, mode: number): Promise<void> {
   const temporary = `${file}.${randomBytes(4).toString('hex')}.tmp`;

@@ -46,9 +46,9 @@ it.each(['db1:7001', 'a,b', '', '../a', 'a.*.example'])('refuses the name %j', a
 });
 
 it('neither overwrites the authority, nor signs with what is none', async () => {
-  await expect(writeCertificate({ ...server, fileName: 'CA' })).rejects.toThrow('files of an authority');
+  await expect(writeCertificate({ ...server, fileName: 'CA' })).rejects.toThrow('reserved for the CA');
   await expect(writeCertificate({ ...server, authority: await writeCertificate(server) })).rejects.toThrow(
-    'may not sign',
+    'not a CA certificate',
   );
 });
 

@@ -3,8 +3,8 @@ import { isIP } from 'node:net';
 import { checkServerIdentity } from 'node:tls';
 
 /**
- * An error unless the certificate names the host of a member. A common name does not count, though
- * Node.js would fall back on it.
+ * Returns an error unless the certificate's SANs include a member's host. The common name is
+ * ignored, although Node.js would fall back to it.
  */
 export function checkName(host: string, certificate: X509Certificate): Error | undefined {
   const fields = certificate.toLegacyObject();
@@ -13,5 +13,7 @@ export function checkName(host: string, certificate: X509Certificate): Error | u
       ? checkServerIdentity(host, { ...fields, subject: { ...fields.subject, CN: '' } }) === undefined
       : certificate.checkIP(host.replace(/%.*/, '')) !== undefined;
   if (isNamed) return undefined;
-  return new Error(`its certificate names ${certificate.subjectAltName ?? 'no host'}, and not ${host} as in members`);
+  return new Error(
+    `its certificate is for ${certificate.subjectAltName ?? 'no host'} and not ${host}, which is its host in members`,
+  );
 }

@@ -2,7 +2,7 @@ import { readTextFile } from '../../base/read-text-file.js';
 import { CertificateError } from './certificate-error.js';
 import { certificatesIn, factsOf, hasUse } from './certificate-facts.js';
 
-/** What people want to know of a certificate. */
+/** A summary of a certificate for display. */
 export interface CertificateDescription {
   readonly subject: string;
   readonly issuer: string;
@@ -11,14 +11,14 @@ export interface CertificateDescription {
   readonly uses: readonly ('authority' | 'server' | 'client')[];
   readonly validFrom: Date;
   readonly validUntil: Date;
-  /** Its SHA-256. */
+  /** The SHA-256 fingerprint of the certificate. */
   readonly fingerprint: string;
 }
 
 /**
- * Describes each certificate of a PEM file.
+ * Describes each certificate in a PEM file.
  *
- * @throws {@link CertificateError} when the file cannot be read, or holds none.
+ * @throws {@link CertificateError} if the file cannot be read or contains no certificate.
  */
 export async function describeCertificates(file: string): Promise<CertificateDescription[]> {
   try {
@@ -36,11 +36,11 @@ export async function describeCertificates(file: string): Promise<CertificateDes
       };
     });
   } catch (cause) {
-    throw new CertificateError((cause as Error).message, 'Name a PEM file, such as ca.pem.', { cause });
+    throw new CertificateError((cause as Error).message, 'Give the path of a PEM file, such as ca.pem.', { cause });
   }
 }
 
-/** Node.js gives undefined for an empty name. */
+/** Joins a distinguished name into one line. Node.js returns undefined for an empty name. */
 function inOneLine(name: string | undefined): string {
   return name?.replaceAll('\n', ', ') ?? '';
 }

@@ -1,3 +1,7 @@
+/**
+ * Creates and inspects X.509 certificates, so that setting up TLS needs neither `openssl` nor an
+ * existing PKI. Used by `zkl cert` and by `tls.mode: auto`.
+ */
 export { altNameOf, type AltName } from './alt-names.js';
 export { CertificateError } from './certificate-error.js';
 export {

@@ -3,13 +3,13 @@ import type * as X509 from '@peculiar/x509';
 import type { AltName } from './alt-names.js';
 import { KEY_USAGES } from './certificate-facts.js';
 
-/** A certificate and its key, as PEM. */
+/** A PEM-encoded certificate and its private key. */
 export interface Pems {
   readonly cert: string;
   readonly key: string;
 }
 
-/** What a certificate is to say. */
+/** The contents of a certificate that is to be signed. */
 export interface Subject {
   readonly use: 'authority' | 'server' | 'client';
   readonly commonName: string;
@@ -19,15 +19,18 @@ export interface Subject {
 
 const P256 = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
 
-/** A new certificate is valid on a machine whose clock is behind by so much. */
+/** New certificates are backdated by this much, so that machines with a slow clock accept them. */
 const BACKDATED_MS = 3_600_000;
 
-/** X.509 allows no longer common name. */
+/** The maximum length of a common name in X.509. */
 const COMMON_NAME_LENGTH_MAX = 64;
 
-/** Makes a key and its certificate. Without an authority the certificate signs itself. */
+/**
+ * Generates a key and a certificate for it. Without `authority`, the certificate is self-signed.
+ */
 export async function signCertificate(subject: Subject, authority?: Pems): Promise<Pems> {
-  // Loaded only here: most servers never make a certificate. The library needs the polyfill first.
+  // Import lazily, because most servers never create a certificate. The X.509 library needs the
+  // polyfill loaded first.
   await import('reflect-metadata');
   const x509 = await import('@peculiar/x509');
   const keys = await webcrypto.subtle.generateKey(P256, true, ['sign', 'verify']);
@@ -52,7 +55,10 @@ export async function signCertificate(subject: Subject, authority?: Pems): Promi
   return { cert: `${certificate.toString('pem')}\n`, key: key.toString() };
 }
 
-/** An authority that was made elsewhere may have another kind of key. */
+/**
+ * Imports the CA's key with the algorithm of its certificate, because an external CA may not use
+ * P-256.
+ */
 function importKey(pem: string, { publicKey }: X509.X509Certificate): Promise<webcrypto.CryptoKey> {
   const der = createPrivateKey(pem).export({ type: 'pkcs8', format: 'der' });
   return webcrypto.subtle.importKey(
@@ -71,7 +77,8 @@ function extensionsOf(x509: typeof X509, { use, names }: Subject): X509.Extensio
   return [
     new x509.BasicConstraintsExtension(false, undefined, true),
     new x509.KeyUsagesExtension(digitalSignature, true),
-    // A server dials other servers too. A client can pose as no server.
+    // A server certificate also needs clientAuth, to connect to peers. A client certificate lacks
+    // serverAuth, so it cannot impersonate a server.
     new x509.ExtendedKeyUsageExtension(use === 'server' ? Object.values(KEY_USAGES) : [KEY_USAGES.client]),
     new x509.SubjectAlternativeNameExtension([...names]),
   ];

@@ -7,22 +7,26 @@ import { ServerError } from '../../base/server-error.js';
 import { toServerError } from '../../base/to-server-error.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 
-/** Apple's systems refuse a server's certificate that holds for more than 825 days. */
+/**
+ * Validity of the generated certificate. Apple systems reject server certificates that are valid
+ * for more than 825 days.
+ */
 const DAYS = 820;
 
 const ALL_ADDRESSES = ['0.0.0.0', '::'];
 
 /**
- * For `tls.mode: auto`: makes what is missing in the data folder, and answers with options that
- * name these files.
+ * Implements `tls.mode: auto`: generates the CA and the server certificate in the data directory if
+ * needed, and returns options that point to these files.
  *
- * @throws {@link ServerError} when the data folder cannot be had.
+ * @throws {@link ServerError} if the data directory cannot be opened or written.
  */
 export async function withAutoCertificates(
   options: ServerOptions,
   openStore: () => Promise<LogStore>,
 ): Promise<ServerOptions> {
-  // No key goes into a folder that is somebody else's, or in use.
+  // Open the store first, so that no key is written to a directory that is in use or belongs to
+  // another server.
   const store = await openStore().catch((error: unknown) => {
     throw toServerError(error);
   });
@@ -39,7 +43,10 @@ export async function withAutoCertificates(
   }
 }
 
-/** The file that clients of such a server trust; undefined in the other modes. */
+/**
+ * The path of the CA certificate that clients must trust in `tls.mode: auto`. Undefined in the
+ * other modes.
+ */
 export function autoAuthorityOf(options: ServerOptions): string | undefined {
   return options.tls.mode === 'auto' ? authorityFilesIn(folderOf(options)).certFile : undefined;
 }
@@ -48,7 +55,10 @@ function folderOf({ dataFolder }: ServerOptions): string {
   return join(dataFolder, 'tls');
 }
 
-/** All by which clients may reach the server. */
+/**
+ * All host names and IP addresses under which clients may reach this server, for the certificate's
+ * SANs.
+ */
 function namesOf({ host, members, allowedHosts }: ServerOptions): string[] {
   const interfaces = ALL_ADDRESSES.includes(host) ? Object.values(networkInterfaces()) : [];
   return [

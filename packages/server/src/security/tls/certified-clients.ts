@@ -3,16 +3,20 @@ import { securityOf } from './socket-security.js';
 
 const SWEEP_MS = 1_000;
 
-/** All who must go are gone after so many sweeps. Each comes back with a handshake. */
+/**
+ * After a CA is removed, the disconnects are spread over at most this many sweeps, because each
+ * client reconnects with a costly handshake.
+ */
 const SWEEPS_MAX = 40;
 const PER_SWEEP_MIN = 16;
 
 type Authorities = ReadonlySet<string>;
 
 /**
- * The connections of clients that have shown a certificate. One ends when its certificate expires,
- * or when an authority has gone that was trusted at its handshake. The client comes back, and
- * OpenSSL judges it anew: no code here follows chains.
+ * Tracks the connections of clients that presented a certificate. Closes a connection when its
+ * certificate expires, or when any CA that was trusted during its handshake is removed. The client
+ * then reconnects and OpenSSL verifies it again, so this class needs no chain validation of its
+ * own.
  */
 export class CertifiedClients {
   readonly #trusted: () => Authorities;
@@ -20,7 +24,7 @@ export class CertifiedClients {
   #timer: NodeJS.Timeout | undefined;
   #perSweep = PER_SWEEP_MIN;
 
-  /** @param trusted - The authorities that are in force. */
+  /** @param trusted - Returns the fingerprints of the currently trusted CAs. */
   constructor(trusted: () => Authorities) {
     this.#trusted = trusted;
   }
@@ -52,7 +56,8 @@ export class CertifiedClients {
       if (expiresAtMs < nowMs) secure.destroy();
       else if (stillTrusted.get(authorities) === false) doubtful.push(secure);
     }
-    // The pace is that of the whole crowd, and does not fall as the crowd shrinks.
+    // Keep the disconnect rate computed for the initial backlog, so that it does not slow down as
+    // the backlog shrinks.
     const needed = Math.ceil(doubtful.length / SWEEPS_MAX);
     this.#perSweep = needed === 0 ? PER_SWEEP_MIN : Math.max(this.#perSweep, needed);
     for (const secure of doubtful.slice(0, this.#perSweep)) secure.destroy();

@@ -5,9 +5,10 @@ import { whyUnfitForPeers } from './own-certificate.js';
 import { watchTlsFiles } from './tls-files.js';
 
 /**
- * Reads the files of `tls` as a start does. Answers with a warning, if there is one.
+ * Validates the TLS files as a server does at startup, for `config check`. Returns a warning, if
+ * there is one.
  *
- * @throws {@link ServerError} `CONFIGURATION` when a server could not serve with them.
+ * @throws {@link ServerError} `CONFIGURATION` if a server could not serve with these files.
  */
 export function checkTls(options: ServerOptions, files: WatchedFiles): string | undefined {
   const { tls } = options;
@@ -16,7 +17,7 @@ export function checkTls(options: ServerOptions, files: WatchedFiles): string | 
   if (material.untimely !== undefined) throw new ServerError('CONFIGURATION', material.untimely);
   const reason = whyUnfitForPeers(material, options);
   if (reason === undefined) return undefined;
-  const message = `other servers will refuse TLS links with this one: ${reason}`;
+  const message = `peers will reject TLS connections with this server: ${reason}`;
   if (tls.peers === 'required') throw new ServerError('CONFIGURATION', message);
   return message;
 }

@@ -4,10 +4,11 @@ const HEADER_BYTES = 5;
 const RECORD_BYTES_MAX = 16_384;
 
 /**
- * Calls back when the first TLS record has come whole; the socket is paused and holds it again. So
- * half a hello takes neither a place among the handshakes nor memory of OpenSSL.
+ * Calls `onWhole` once the first TLS record has arrived completely, with the socket paused and the
+ * bytes pushed back. Waiting here keeps a partial ClientHello from using a handshake slot or
+ * OpenSSL memory.
  *
- * @param head - What was read of it so far.
+ * @param head - The bytes already read from the socket.
  */
 export function whenFirstRecord(socket: Socket, head: Buffer, onWhole: () => void): void {
   let read = Buffer.alloc(0);

@@ -1,18 +1,27 @@
 import type { Socket } from 'node:net';
 
-/** What handshakes may take. Times are counted in looks, so a busy server blames no client. */
+/**
+ * Limits on TLS handshakes. Timeouts are counted in periodic checks instead of elapsed time, so
+ * that a stalled server does not time out its clients.
+ */
 export interface HandshakeLimits {
-  /** Handshakes under way; more connections wait unread. */
+  /** Maximum number of concurrent handshakes. Further connections wait without being read. */
   readonly underWayMax: number;
   readonly lookMs: number;
-  /** While others wait, a handshake gives way that is silent, or under way, for so many looks. */
+  /**
+   * While connections are waiting, a handshake is aborted after this many checks without receiving
+   * data, or after `looksMax` checks in total.
+   */
   readonly silentLooksMax: number;
   readonly looksMax: number;
 }
 
 const LIMITS: HandshakeLimits = { underWayMax: 128, lookMs: 500, silentLooksMax: 4, looksMax: 12 };
 
-/** Each takes a millisecond or two, and heartbeats must get their turn between them. */
+/**
+ * Handshakes started per event loop iteration. Each blocks for 1 to 2 ms, and heartbeats must be
+ * sent in between.
+ */
 const BEGUN_PER_TURN_MAX = 8;
 
 interface UnderWay {
@@ -22,9 +31,9 @@ interface UnderWay {
 }
 
 /**
- * Gives connections their turn for a handshake: after a change of leader all clients come at once.
- * Addresses take turns, so one machine with many connections keeps no other one waiting. The port's
- * bound of connections is the bound of those that wait.
+ * Limits concurrent TLS handshakes, because all clients reconnect at once after a leader change.
+ * Waiting connections are served round-robin by IP address, so that one machine cannot starve the
+ * others. The port's connection limit also limits the length of the queue.
  */
 export class HandshakeQueue {
   readonly #begin: (socket: Socket) => void;
@@ -50,7 +59,7 @@ export class HandshakeQueue {
     this.#schedule();
   }
 
-  /** The handshake is over, and its place is free. */
+  /** Releases the slot of a handshake that has completed or failed. */
   done(socket: Socket): void {
     if (this.#underWay.delete(socket)) this.#schedule();
   }
@@ -79,7 +88,10 @@ export class HandshakeQueue {
     this.#begin(socket);
   }
 
-  /** The oldest would be the wrong one to end: it may be about to be done. */
+  /**
+   * Aborts stalled handshakes while others are waiting. Aborting simply the oldest would be wrong,
+   * because it may be about to complete.
+   */
   #look(): void {
     const { silentLooksMax, looksMax, underWayMax } = this.#limits;
     const isCrowded = this.#waiting.size > 0 && this.#underWay.size > underWayMax / 2;

@@ -1,3 +1,10 @@
+/**
+ * TLS termination for the server's port. One port serves clients and peers, with and without TLS,
+ * so it cannot be a plain `tls.Server`: the port detects a ClientHello and passes the socket to
+ * this directory. The code here also reloads certificates without a restart, and keeps a burst of
+ * handshakes from blocking the event loop.
+ */
+
 import type { Socket } from 'node:net';
 import type { Watched, WatchedFiles } from '../../base/watched-files.js';
 import type { Logger } from '../../base/logger.js';
@@ -7,15 +14,17 @@ import { whyUnfitForPeers } from './own-certificate.js';
 import { TlsAcceptor, type TlsAcceptRules, type Handshaken } from './tls-acceptor.js';
 import { watchTlsFiles, type TlsMaterial } from './tls-files.js';
 
-/** In this time each reason of a failure is logged once, and so many reasons at most. */
+/**
+ * Within this interval, each reason for a TLS failure is logged once, up to `REASONS_MAX` reasons.
+ */
 const TELL_AGAIN_MS = 60_000;
 const REASONS_MAX = 32;
 
 type Visitors = TlsAcceptRules['visitors'];
 
 /**
- * The TLS of a server's port, with the certificates of its files. Other servers have a door of
- * their own, so they never wait behind clients.
+ * Performs the TLS handshakes of a port with the configured certificates. Peers have their own
+ * acceptor, so their handshakes never queue behind those of clients.
  */
 export class ServerTls {
   readonly #options: ServerOptions['tls'];
@@ -26,7 +35,10 @@ export class ServerTls {
   readonly #told = new Set<string>();
   #toldSinceMs = 0;
 
-  /** @throws {@link ServerError} `CONFIGURATION` when the files cannot be used. */
+  /**
+   * @throws {@link ServerError} `CONFIGURATION` if the certificate, key or CA file is unreadable or
+   *   invalid.
+   */
   constructor(server: ServerOptions, logger: Logger, files: WatchedFiles) {
     const options = server.tls;
     this.#options = options;
@@ -46,20 +58,23 @@ export class ServerTls {
     };
     this.#warnIfUnfit(server);
     if (material.untimely !== undefined)
-      logger.error({ event: 'certificate_invalid' }, `${material.untimely}: nobody will trust it`);
+      logger.error({ event: 'certificate_invalid' }, `${material.untimely}: clients and peers will reject it`);
   }
 
-  /** What is in force. */
+  /** The certificates and key currently in use. */
   get material(): TlsMaterial {
     return this.#material.value;
   }
 
-  /** Whether clear text of these is refused. */
+  /** Whether plaintext connections from clients, or from peers, are rejected. */
   isRequiredOf(visitors: Visitors): boolean {
     return visitors === 'server' ? this.#options.peers === 'required' : this.#options.mode !== 'optional';
   }
 
-  /** Makes the handshake, and calls `done` once. `head` is what was read of the hello. */
+  /**
+   * Performs the handshake, and calls `done` exactly once. `head` is the part of the ClientHello
+   * that was already read.
+   */
   accept(visitors: Visitors, socket: Socket, head: Buffer, done: (result: Handshaken) => void): void {
     const address = socket.remoteAddress ?? '';
     this.#doors[visitors].accept(socket, head, (result) => {
@@ -75,7 +90,7 @@ export class ServerTls {
     if (reason === undefined) return;
     this.#logger.error(
       { event: 'certificate_invalid' },
-      `other servers will refuse new TLS links with this one: ${reason}`,
+      `peers will reject new TLS connections with this server: ${reason}`,
     );
   }
 

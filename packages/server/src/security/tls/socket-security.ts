@@ -1,16 +1,19 @@
 import type { TLSSocket } from 'node:tls';
 import type { CertificateFacts } from '../certificates/certificate-facts.js';
 
-/** What TLS has established about a connection. It never changes. */
+/** The result of a connection's TLS handshake. It is fixed for the lifetime of the connection. */
 export interface SocketSecurity {
   readonly encrypted: boolean;
-  /** The client's, if it showed one. An authority of `tls.caFile` vouches for it. */
+  /** The client's certificate, if it presented one. It has been verified against `tls.caFile`. */
   readonly certificate: CertificateFacts | undefined;
 }
 
 const CLEAR_TEXT: SocketSecurity = { encrypted: false, certificate: undefined };
 
-/** A property and no WeakMap, because node:http2 hands out proxies of its sockets. */
+/**
+ * Stored as a property of the socket instead of in a WeakMap, because node:http2 exposes proxies of
+ * its sockets, which would be different keys.
+ */
 const SECURITY = Symbol('security');
 
 interface Marked {
@@ -18,20 +21,23 @@ interface Marked {
 }
 
 /**
- * Tells whether a connection is encrypted, and its verified certificate. It takes the socket of a
- * direct connection, `request.socket` and `stream.session?.socket`. An HTTP/2 connection that has
- * ended counts as clear text.
+ * Returns whether a connection is encrypted, and its verified client certificate. Accepts the
+ * socket of a direct-protocol connection, `request.socket` or `stream.session?.socket`. A closed
+ * HTTP/2 connection is reported as plaintext.
  */
 export function securityOf(socket: object | undefined): SocketSecurity {
   try {
     return (socket as Marked | undefined)?.[SECURITY] ?? CLEAR_TEXT;
   } catch {
-    // The proxy of an HTTP/2 session throws once its socket is gone.
+    // The socket proxy of an HTTP/2 session throws after the socket has closed.
     return CLEAR_TEXT;
   }
 }
 
-/** Only the door calls this, when it has judged the handshake. */
+/**
+ * Records a successful handshake on the socket. Only `TlsAcceptor` may call this, after it has
+ * verified the certificate.
+ */
 export function markSecure(socket: TLSSocket, certificate: CertificateFacts | undefined): void {
   (socket as Marked)[SECURITY] = { encrypted: true, certificate };
 }

@@ -8,24 +8,28 @@ import { markSecure } from './socket-security.js';
 import type { TlsMaterial } from './tls-files.js';
 
 /**
- * How long the hello may take, and then the wait for a turn with the handshake; in milliseconds.
+ * Timeouts for receiving the ClientHello, and then for the handshake, including its time in the
+ * queue.
  */
 const HELLO_MS = 5_000;
 const HANDSHAKE_MS = 15_000;
 
-/** Who comes to a door, and whether they show a certificate. */
+/** Whether an acceptor serves clients or peers, and whether they must present a certificate. */
 export interface TlsAcceptRules {
   readonly visitors: 'client' | 'server';
   readonly certificates: 'none' | 'optional' | 'required';
 }
 
-/** What became of a connection. */
+/** The result of a TLS handshake. `secure` is undefined if the handshake failed. */
 export type Handshaken =
   | {
       readonly secure: TLSSocket;
-      /** The files by which its certificate was judged. */
+      /** The certificates and CAs that were in effect for this handshake. */
       readonly material: TlsMaterial;
-      /** Why it may not stay. It is open only to be told so. */
+      /**
+       * Why the remote side is rejected, if it is. The socket is then still open only to send this
+       * reason.
+       */
       readonly refusal: string | undefined;
     }
   | { readonly secure: undefined; readonly refusal: string };
@@ -37,8 +41,8 @@ interface Handshake {
 }
 
 /**
- * The TLS of a port that speaks other things too: takes connections that have begun with a TLS
- * hello, and gives back what is within.
+ * Terminates TLS on a port that also serves other protocols. Takes a socket that has started with a
+ * ClientHello, and returns the decrypted socket.
  */
 export class TlsAcceptor {
   readonly #rules: TlsAcceptRules;
@@ -50,26 +54,30 @@ export class TlsAcceptor {
   constructor(material: TlsMaterial, rules: TlsAcceptRules) {
     this.#rules = rules;
     this.#material = material;
-    // It never listens: connections are handed to it.
+    // This TLS server never listens. Sockets are passed to it by emitting `connection`.
     this.#server = createServer(optionsOf(material, rules));
     this.#server.on('secureConnection', (secure: TLSSocket) => this.#onSecure(secure));
     this.#server.on('tlsClientError', (error: Error & { reason?: string }, secure: TLSSocket) => {
       const socket = this.#socketBelow(secure);
-      // Node.js leaves it open.
+      // Node.js does not close the socket after a handshake error.
       secure.destroy();
       if (socket !== undefined) this.#fail(socket, error.reason ?? ENDED);
     });
   }
 
-  /** Connections from now on get these; those that stand are left alone. */
+  /** Uses the new certificates for future handshakes. Established connections are not affected. */
   renew(material: TlsMaterial): void {
     this.#server.setSecureContext(optionsOf(material, this.#rules));
     this.#material = material;
   }
 
-  /** Calls `done` once. `head` is what was read of the hello; the socket is paused. */
+  /**
+   * Performs the handshake on a paused socket, and calls `done` exactly once. `head` is the part of
+   * the ClientHello that was already read.
+   */
   accept(socket: Socket, head: Buffer, done: (result: Handshaken) => void): void {
-    // node:http makes sockets that stay when the other side has gone.
+    // Sockets from node:http are half-open by default, and would stay open after the remote side
+    // closes.
     socket.allowHalfOpen = false;
     this.#handshakes.set(socket, { material: this.#material, timer: this.#limit(socket, 'hello', HELLO_MS), done });
     socket.once('close', () => this.#fail(socket, ENDED));
@@ -94,7 +102,7 @@ export class TlsAcceptor {
   }
 
   #onSecure(secure: TLSSocket): void {
-    // A damaged record is an error that Node.js tells, and after which it leaves the socket open.
+    // Node.js emits an error for a corrupt TLS record, but leaves the socket open.
     secure.on('error', () => secure.destroy());
     secure.disableRenegotiation();
     const socket = this.#socketBelow(secure);
@@ -117,8 +125,9 @@ export class TlsAcceptor {
   }
 
   /**
-   * Node.js has no public way to ask. Its own fields answer also for a socket that has failed, and
-   * for a connection in memory; should they ever go, the addresses tell.
+   * Finds the raw socket under a TLS socket. Node.js has no public API for this. Its private fields
+   * also work for failed and in-memory sockets. If they are ever removed, matching by address is
+   * the fallback.
    */
   #socketBelow(secure: TLSSocket): Socket | undefined {
     const { _parent, _handle } = secure as { _parent?: Socket; _handle?: { _parentWrap?: { stream?: Socket } } };
@@ -128,43 +137,52 @@ export class TlsAcceptor {
 }
 
 const ENDS = ['remotePort', 'remoteAddress', 'localAddress'] as const;
-const ENDED = 'the connection ended in the handshake; the other side may not trust this certificate';
+const ENDED =
+  'the connection was closed during the handshake; the remote side may not trust the certificate of this server';
 
-/** One place makes them: what is left out at a renewal falls back to the defaults of Node.js. */
+/**
+ * Builds the TLS options for both startup and renewal, because `setSecureContext` resets every
+ * omitted option to the Node.js default.
+ */
 function optionsOf({ pems }: TlsMaterial, { visitors, certificates }: TlsAcceptRules): TlsOptions {
   return {
     ...pems,
-    // The key that binds a server's proof to its connection is unique to it in TLS 1.3.
+    // Peer authentication is bound to the connection with exported keying material, which only TLS
+    // 1.3 guarantees to be unique.
     minVersion: visitors === 'server' ? 'TLSv1.3' : 'TLSv1.2',
     requestCert: certificates !== 'none',
-    // `judge` decides, and nobody else.
+    // Complete the handshake for any certificate. `verifyRemote` then rejects it, with a reason
+    // that the remote side can read.
     rejectUnauthorized: false,
     ALPNProtocols: ['zkl', 'h2', 'http/1.1'],
-    // On Node.js 20 and 22 a client without a certificate counts as authorized when it comes back
-    // with a ticket.
+    // Disable session tickets: on Node.js 20 and 22, a client without a certificate is marked as
+    // authorized when it resumes a session.
     secureOptions: constants.SSL_OP_NO_TICKET,
   };
 }
 
-/** Why the other side may not stay. If it may, notes what is known of it for `securityOf`. */
+/**
+ * Returns why the remote side must be rejected. If it is accepted, records its certificate for
+ * `securityOf` and returns undefined.
+ */
 function judge(secure: TLSSocket, { visitors, certificates }: TlsAcceptRules): string | undefined {
   const certificate = certificates === 'none' ? undefined : secure.getPeerX509Certificate();
   if (certificate === undefined) {
     if (certificates === 'required')
-      return `The ${visitors} shows no certificate, and needs one: give certFile and keyFile.`;
+      return `The ${visitors} presented no certificate, but one is required: set certFile and keyFile.`;
   } else if (!secure.authorized) {
     const code = String(secure.authorizationError);
     return `The certificate of the ${visitors} is not trusted (${code}): ${CURES[code] ?? OTHER_AUTHORITY}.`;
   } else if (visitors === 'server' && !hasUse(certificate, 'server')) {
-    return 'The certificate of the server that dials is one of a client: it needs both uses.';
+    return 'The connecting server presented a client-only certificate: it needs both serverAuth and clientAuth.';
   }
   markSecure(secure, certificate && factsOf(certificate));
   return undefined;
 }
 
-const OTHER_AUTHORITY = "it must come from an authority in the dialled server's tls.caFile";
+const OTHER_AUTHORITY = 'it must be signed by a CA in the tls.caFile of the server that it connects to';
 const CURES: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: 'it has expired; renew it',
   CERT_NOT_YET_VALID: 'it is not valid yet; compare the clocks',
-  INVALID_PURPOSE: 'it lacks the use "client" (clientAuth)',
+  INVALID_PURPOSE: 'it lacks the extended key usage clientAuth',
 };

@@ -4,24 +4,27 @@ import { certificatesIn, factsOf } from '../certificates/certificate-facts.js';
 import type { Watched, WatchedFiles } from '../../base/watched-files.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 
-/** The certificates of a server, as its files have them. */
+/** The server's certificate, key and trusted CAs, as loaded from their files. */
 export interface TlsMaterial {
   readonly pems: { readonly cert: string; readonly key: string; readonly ca: string | undefined };
-  /** All dials to other servers share it. */
+  /** The secure context shared by all outgoing peer connections. */
   readonly context: SecureContext;
   /** The fingerprints of the certificates in `tls.caFile`. */
   readonly authorities: ReadonlySet<string>;
-  /** When the server's certificate expires, and the first of the authorities; ms since 1970. */
+  /**
+   * When the server's certificate expires, and when the first of its CAs does, in ms since 1970.
+   */
   readonly expiresAtMs: number;
   readonly authorityExpiresAtMs: number | undefined;
-  /** Why clients refuse the certificate at this time, if they do. */
+  /** An error message if the certificate was expired or not yet valid when it was loaded. */
   readonly untimely: string | undefined;
 }
 
 /**
- * Reads the files that `tls` names, all or none, now and whenever they change.
+ * Loads the certificate, key and CA files, and reloads them together whenever one changes.
  *
- * @throws {@link ServerError} `CONFIGURATION` when one cannot be read, or they do not fit together.
+ * @throws {@link ServerError} `CONFIGURATION` if a file is unreadable, or the key does not match
+ *   the certificate.
  */
 export function watchTlsFiles(
   options: ServerOptions['tls'],
@@ -34,7 +37,8 @@ export function watchTlsFiles(
     files: { 'tls.certFile': options.certFile, 'tls.keyFile': options.keyFile, 'tls.caFile': options.caFile },
     parse: ({ 'tls.certFile': cert = '', 'tls.keyFile': key = '', 'tls.caFile': ca }) => {
       const material = materialOf({ cert, key, ca }, options);
-      // At the start there is no better one, and the clock of the machine may not be set yet.
+      // On a reload, reject a new certificate that is outside its validity period. At startup
+      // accept it: there is no alternative, and the machine's clock may not be set yet.
       if (material.untimely !== undefined && (inForce ?? cert) !== cert) throw new Error(material.untimely);
       inForce = cert;
       return material;
@@ -52,14 +56,14 @@ function materialOf(pems: TlsMaterial['pems'], options: ServerOptions['tls']): T
   const isValid = Date.parse(own.validFrom) <= Date.now() && Date.now() < expiresAtMs;
   const keyFile = `tls.keyFile ${options.keyFile ?? ''}`;
   if (!own.checkPrivateKey(keyOf(pems.key, keyFile)))
-    throw new Error(`the key in ${keyFile} is not the one of ${certFile}`);
+    throw new Error(`the key in ${keyFile} does not match ${certFile}`);
   return {
     pems,
     context: contextOf(pems, certFile),
     authorities: new Set(authorities.map(({ fingerprint256 }) => fingerprint256)),
     expiresAtMs,
     authorityExpiresAtMs: ends.length === 0 ? undefined : Math.min(...ends),
-    untimely: isValid ? undefined : `${certFile} is not valid now, but from ${own.validFrom} to ${own.validTo}`,
+    untimely: isValid ? undefined : `${certFile} is not valid now: it is valid from ${own.validFrom} to ${own.validTo}`,
   };
 }
 
@@ -69,7 +73,7 @@ function keyOf(key: string, file: string): KeyObject {
   } catch (cause) {
     const why = key.includes('ENCRYPTED')
       ? 'has a passphrase: remove it with `openssl pkey`'
-      : 'holds no PEM text of a private key';
+      : 'contains no PEM-encoded private key';
     throw new Error(`${file} ${why}`, { cause });
   }
 }

@@ -1,18 +1,21 @@
-/** The clients of a port that speak no TLS. */
+/** Statistics about the clients that connect without TLS. */
 export interface ClearText {
-  /** Their connections that are open now. */
+  /** Number of plaintext client connections that are currently open. */
   readonly clients: number;
-  /** Where these come from: 16 addresses at most. */
+  /** The IP addresses of the open plaintext connections, at most 16. */
   readonly from: readonly string[];
-  /** Their connections since the start. It tells of clients that come and go. */
+  /**
+   * Number of plaintext client connections since startup, which also reveals short-lived clients.
+   */
   readonly total: number;
 }
 
-/** What a server tells of its TLS. */
+/** The TLS part of a server's status. */
 export interface TlsStatus {
   readonly mode: string;
   /**
-   * When its certificate expires, and the first one in `tls.caFile`; in milliseconds since 1970.
+   * When the server's certificate expires, and when the first CA in `tls.caFile` does, in ms since
+   * 1970.
    */
   readonly expiresAtMs: number | undefined;
   readonly authorityExpiresAtMs: number | undefined;
