@@ -7,29 +7,32 @@ import type { ClusterAccess } from '../cluster/cluster-access.js';
 import type { Endpoint } from '../cluster/endpoint.js';
 import { historyText } from '../cluster/told-history.js';
 
-/** What a backup holds. */
+/** The metadata of a backup. */
 export interface BackupFacts {
   readonly clusterId: string;
-  /** The id of the cluster's history, 32 hexadecimal digits; undefined where servers name none. */
+  /** The cluster UUID, as 32 hexadecimal digits; undefined if the servers report none. */
   readonly history: string | undefined;
-  /** The server that sent it. */
+  /** The server that the backup was downloaded from. */
   readonly serverId: number;
-  /** Its last write. */
+  /** The zxid of the last write in the backup. */
   readonly zxid: bigint;
-  /** Whether it holds writes since a snapshot, and so values that were replaced or deleted. */
+  /**
+   * Whether the backup includes log entries after its snapshot, and may therefore contain values
+   * that were later replaced or deleted.
+   */
   readonly hasLog: boolean;
   readonly znodes: number;
-  /** Of the state at `zxid`. */
+  /** The digest of the state at `zxid`. */
   readonly digest: string;
   readonly bytes: number;
-  /** Of the whole file, as `sha256sum` prints it. */
+  /** The SHA-256 of the whole file, as `sha256sum` prints it. */
   readonly sha256: string;
 }
 
-/** How long a server may take to hear that a transfer is given up. It finds out by itself, too. */
+/** The timeout for cancelling a transfer. The server also detects abandoned transfers itself. */
 const CANCEL_MS = 500;
 
-/** Reads one backup from one server. The next page is asked for when `write` has resolved. */
+/** Downloads a backup from one server. The next page is requested when `write` has resolved. */
 export async function download(
   access: ClusterAccess,
   endpoint: Endpoint,
@@ -57,7 +60,7 @@ export async function download(
   }
   const { clusterId, history, serverId, zxid, snapshotZxid, znodes, digest } = page.summary;
   const sha256 = hash.digest();
-  // The name of the cluster becomes part of the name of a file.
+  // Validate the cluster id, because it becomes part of a file name.
   if (!sha256.equals(page.summary.sha256) || !/^[\w.-]{1,64}$/.test(clusterId)) {
     const message = `The backup from ${endpoint.address} was corrupted in transit`;
     throw new ZklError({ code: 'PROTOCOL', outcome: 'rejected', retryable: true, message });

@@ -64,9 +64,13 @@ import type { Origin } from '../stream/operation.js';
 
 const CHILDREN_OPTION_NAMES = [...READ_OPTION_NAMES, 'withStat', 'withData', 'pageSize', 'startAfter'];
 
-/** The calls that a client and a session have in common: both are this, so that whatever takes the one takes the other. */
+/**
+ * The calls that clients and sessions have in common; both extend this class, so code that accepts
+ * one accepts the other. Each method validates its arguments, applies the chroot, and passes a
+ * command or query to the `Caller`.
+ */
 export abstract class ZklCalls implements Calls {
-  /** Where they go. */
+  /** Sends the calls. */
   protected abstract readonly caller: Caller;
 
   create(path: string, data?: DataInput, options: CreateOptions = {}): Promise<CreateResult> {

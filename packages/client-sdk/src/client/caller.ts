@@ -32,20 +32,20 @@ export class Caller {
   }
 
   /**
-   * Where watches are put: on the calls' own stream, or, where calls are requests, on a pipeline of
-   * their own.
+   * The pipeline for watches. It is the pipeline of the calls if that has a bidirectional stream,
+   * and a separate one if calls are sent as individual requests.
    */
   get watchPipeline(): OperationPipeline {
     if (!this.clusterAccess.byRequests) return this.#pipeline;
     return (this.#watchPipeline ??= new OperationPipeline(this.clusterAccess.pipelineDependencies(undefined, true)));
   }
 
-  /** What stands before every path on the server. */
+  /** The chroot: the prefix of every path on the server. */
   get root(): string {
     return this.clusterAccess.options.chroot;
   }
 
-  /** The program has closed it, the client or the session; it did not end otherwise. */
+  /** Whether the application closed the client or session, as opposed to an expiry or a failure. */
   get isClosed(): boolean {
     return this.#isClosed;
   }
@@ -54,22 +54,23 @@ export class Caller {
     return this.#session !== undefined;
   }
 
-  /** A path as the server knows it. */
+  /** Converts an application's path to the path on the server. */
   rooted(path: string): string {
     const { root } = this;
     if (root === '') return path;
     return path === '/' ? root : root + path;
   }
 
-  /** A path as the caller knows it. */
+  /** Converts a path on the server to the application's path. */
   unrooted(path: string): string {
     return path.slice(this.root.length) || '/';
   }
 
   /**
-   * Ends it: what waits, and everything later, rejects with this error, or with `CLIENT_CLOSED`.
+   * Rejects all pending and later calls with `error`, or with `CLIENT_CLOSED` if it is undefined.
    *
-   * @param isClosed - Because the program closed it: loops over its watches just end.
+   * @param isClosed - The application closed the client or session, so loops over its watches
+   *   finish without an error.
    */
   end(error: ZklError | undefined, isClosed: boolean): void {
     this.#ended = error;
@@ -86,13 +87,16 @@ export class Caller {
     this.#watchPipeline?.onHistory(kind);
   }
 
-  /** Streams do not come through: goes on with requests. */
+  /** Falls back to individual requests, because bidirectional streams do not reach the server. */
   turnToRequests(): void {
     this.#pipeline = this.#openPipeline();
     if (this.hasSession) this.#pipeline.want();
   }
 
-  /** @param path - For errors. @param bytes - What it carries. */
+  /**
+   * @param path - The path to report in errors.
+   * @param bytes - The size of the write's data.
+   */
   write<T>(
     command: Command,
     path: string | undefined,
@@ -129,8 +133,8 @@ export class Caller {
   }
 
   /**
-   * No stream has stood yet, and so nothing was sent: what it turns out not to carry is sent by
-   * requests.
+   * Repeats a call as an individual request if streams turn out to be unsupported. That is safe
+   * because no stream has been open yet, so the call was never sent.
    */
   async #orByRequest<T>(
     pipeline: OperationPipeline,

@@ -2,16 +2,20 @@ import { isZklError } from '../api/zkl-error.js';
 import { StateFeed } from '../session/state-feed.js';
 import type { ClientState } from '../api/client.js';
 
-/** Between an answer and the next question, in milliseconds. */
+/** The delay between a successful poll and the next, in milliseconds. */
 const ASK_EVERY_MS = 2_000;
-/** The cluster is away when it has not answered for this long, in milliseconds: an election mostly takes less. */
+/**
+ * The state becomes `suspended` if a poll takes this long, in milliseconds. Most elections are
+ * faster.
+ */
 const LATE_MS = 1_000;
-/** Between a question that failed and the next one, in milliseconds. */
+/** The delay between a failed poll and the next, in milliseconds. */
 const RETRY_MS = 250;
 
 /**
- * Whether the cluster serves, as its client knows it: by a question that is asked again and again, once somebody has wanted to know. A connection that
- * stands says less: the servers behind it may have lost their majority, and one that died in silence stands for hours.
+ * Implements `client.state` by polling the cluster, starting when the application first asks for
+ * the state. An open connection would prove less: the servers may have lost their quorum, and a
+ * connection that died silently looks open for hours.
  */
 export class Presence {
   readonly #ask: () => Promise<unknown>;
@@ -21,8 +25,8 @@ export class Presence {
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   /**
-   * @param ask - Resolves once a majority has answered; rejects when none did in time.
-   * @param isLed - Whether calls have found a leader that is well, as far as known.
+   * @param ask - Resolves once a majority has responded, and rejects on timeout.
+   * @param isLed - Whether earlier calls have found a leader that is believed to be healthy.
    */
   constructor(ask: () => Promise<unknown>, isLed: () => boolean) {
     this.#ask = ask;
@@ -57,7 +61,7 @@ export class Presence {
     void this.#look();
   }
 
-  /** Before the first question is answered: calls that were say the same. */
+  /** Until the first poll returns, a leader found by earlier calls counts as `connected`. */
   #believeCalls(): void {
     if (this.#feed.state === 'connecting' && this.#isLed()) this.#feed.set('connected');
   }
@@ -67,7 +71,7 @@ export class Presence {
     unref(late);
     const state = await this.#ask().then(() => 'connected' as const, stateOf);
     clearTimeout(late);
-    // It was closed meanwhile.
+    // The client was closed during the poll.
     if (this.#feed.state === 'closed') return;
     if (state !== undefined) this.#feed.set(state);
     this.#timer = setTimeout(() => void this.#look(), state === 'connected' ? ASK_EVERY_MS : RETRY_MS);
@@ -75,14 +79,14 @@ export class Presence {
   }
 }
 
-/** What an error tells of the cluster; undefined: nothing. */
+/** The state that a failed poll implies; undefined if the error says nothing about the cluster. */
 function stateOf(error: unknown): 'connected' | 'suspended' | undefined {
   if (!isZklError(error) || error.code === 'CLIENT_OVERLOADED') return undefined;
-  // A refusal for good is an answer.
+  // A non-retryable error, such as NO_AUTH, still shows that the cluster responds.
   return error.retryable || error.code === 'PROTOCOL' ? 'suspended' : 'connected';
 }
 
-/** Keeps no process alive; browsers have no such thing. */
+/** Keeps a timer from holding the process open. Browser timers have no `unref`. */
 function unref(timer: ReturnType<typeof setTimeout>): void {
   (timer as { unref?: () => void }).unref?.();
 }

@@ -1,3 +1,10 @@
+/**
+ * Assembles a client from its parts. The client and each of its sessions have a `Caller`, which
+ * sends their operations in order on a stream of their own. They share one `ClusterAccess`, which
+ * knows the servers and the leader. This file owns their lifecycles, and passes on the events that
+ * concern all of them: a pinned server, a new cluster UUID, and closing.
+ */
+
 import { ClusterService } from '@zkl/protocol/lean';
 import type { OpenChannel } from '../channel/channel.js';
 import { toServerInfo } from '../codec/cluster-codec.js';
@@ -19,10 +26,13 @@ import { Presence } from './presence.js';
 import { Register } from '../calls/register.js';
 import { ZklCalls } from '../calls/zkl-calls.js';
 
-/** How long `close` waits for its sessions to be closed, in milliseconds; they expire by themselves otherwise. */
+/**
+ * How long `close` waits for the sessions to close, in milliseconds. After that they are left to
+ * expire.
+ */
 const SESSIONS_CLOSE_MS = 1_000;
 
-/** The {@link Client} of both entries; they differ in their channels only. */
+/** The {@link Client} for Node.js and for browsers, which differ only in their channels. */
 export class ZklClient extends ZklCalls implements Client {
   readonly register: RegisterApi;
   readonly cluster: ClusterApi;
@@ -31,7 +41,7 @@ export class ZklClient extends ZklCalls implements Client {
   readonly #sessions = new Set<ZklSession>();
   readonly #presence: Presence;
   readonly #onHistoryCallbacks = new Set<(change: HistoryChange) => void>();
-  /** By which it is asked whether the cluster serves. */
+  /** The caller that polls the cluster's availability. */
   #asker: Caller | undefined;
   #closed: Promise<void> | undefined;
 
@@ -42,7 +52,7 @@ export class ZklClient extends ZklCalls implements Client {
     this.caller = new Caller(this.#clusterAccess);
     this.register = new Register(this.caller);
     this.cluster = new Cluster(this.#clusterAccess);
-    // Long enough to leave a server that is silent for another one.
+    // Long enough to fail over from one silent server to another.
     const timeoutMs = Math.min(TIMEOUT_MS_MAX, options.attemptTimeoutMs * 2 + 1_000);
     this.#presence = new Presence(
       () => this.#askMajority({ timeoutMs }),
@@ -63,7 +73,7 @@ export class ZklClient extends ZklCalls implements Client {
   }
 
   onHistory(callback: (change: HistoryChange) => void): () => void {
-    // A callback of its own for each time, so that the same one given twice is two.
+    // Wrap the callback so that the same function can be registered twice.
     const own = (change: HistoryChange): void => callback(change);
     this.#onHistoryCallbacks.add(own);
     return () => this.#onHistoryCallbacks.delete(own);
@@ -83,7 +93,7 @@ export class ZklClient extends ZklCalls implements Client {
     if (serverId === undefined || serverId === null) return this.#reach({ kind: 'any' }, call);
     const id = requireServerId('serverId', serverId);
     const server = await this.#reach({ kind: 'server', serverId: id }, call);
-    // Only now: a client whose server does not answer stays as it was.
+    // Pin only after the server has responded, so that a failed call leaves the client unchanged.
     this.#pin(id);
     return server;
   }
@@ -97,7 +107,7 @@ export class ZklClient extends ZklCalls implements Client {
     await this.close();
   }
 
-  /** Sessions first: what they own is gone, or somebody else's. */
+  /** Handles a new cluster UUID. Sessions expire first, because their locks are already lost. */
   #onHistory(change: HistoryChange): void {
     if (change.kind === 'replaced') this.#clusterAccess.seen.beginAnew();
     for (const session of [...this.#sessions]) session.onHistory(change.kind);
@@ -113,8 +123,8 @@ export class ZklClient extends ZklCalls implements Client {
   }
 
   /**
-   * A read that is answered once a majority has. Not on the stream of the calls, where it would
-   * stand behind all that waits there.
+   * Performs a linearizable read, which succeeds only if a majority responds. It uses its own
+   * stream, so that it does not queue behind the application's calls.
    */
   #askMajority(options: CallOptions): Promise<void> {
     const path = this.caller.rooted('/');

@@ -28,10 +28,13 @@ import { isTooLate } from './too-late.js';
 import { explained, garbled, isUnknownMethod } from '../channel/call-results.js';
 import { Rounds } from './rounds.js';
 
-/** An attempt that had less time, in milliseconds, before the deadline cannot be held against the server. */
+/**
+ * An attempt that the deadline cut off sooner than this, in milliseconds, does not count as a
+ * failure of the server.
+ */
 const FAIR_ATTEMPT_MS = 250;
 
-/** What all calls of a client share. */
+/** The state that all calls of a client share. */
 export interface CallRunOptions {
   readonly router: Router;
   readonly histories: Histories;
@@ -39,17 +42,17 @@ export interface CallRunOptions {
   /** See `CallHistory.root`. */
   readonly root: string;
   readonly tokens: TokenSource | undefined;
-  /** A reply told of the cluster. False: it is of other data than the client works with. */
+  /** Learns from a reply. Returns false if the reply has a different cluster UUID. */
   readonly onView: (endpoint: Endpoint, view: ReplyView) => boolean;
-  /** A refusal told where in the log it is ordered; 0 when it is not. */
+  /** Receives the zxid at which a refused request was ordered in the log; 0 if it was not. */
   readonly onOrdered: (zxid: bigint) => void;
-  /** Asks another server than a silent one who leads, for the router to know. */
+  /** Asks a server other than the silent one who the leader is, and updates the router. */
   readonly askAnother: (silent: Endpoint) => void;
 }
 
 /**
- * One question about the cluster: asked of one server after another until one answers, the caller
- * has enough, or the deadline passes. What is written and read goes by a session stream.
+ * Runs one unary request about the cluster. It tries one server after another until one responds,
+ * the caller aborts, or the deadline passes. Znode reads and writes use a session stream instead.
  */
 export class CallRun<I extends DescMessage, O extends DescMessage, T> {
   readonly #question: Question<I, O, T>;
@@ -58,7 +61,7 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
   readonly #rounds: Rounds;
   readonly #history: CallHistory;
   #attemptTimeoutMs: number;
-  /** One server is asked about itself, whatever it serves. */
+  /** The request asks one server about itself, so any cluster UUID is acceptable. */
   #asksOne = false;
   #throttled = 0;
 
@@ -93,7 +96,7 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
     }
   }
 
-  /** One attempt at one server, without any other. @throws {@link ZklError} */
+  /** Makes a single attempt on one server. @throws {@link ZklError} */
   async askOnce(endpoint: Endpoint): Promise<T> {
     this.#attemptTimeoutMs = Number.POSITIVE_INFINITY;
     this.#asksOne = true;
@@ -102,7 +105,10 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
     throw failureError(this.#history, result, endpoint.address);
   }
 
-  /** Has a server at an address that only the cluster told say what it serves, before it is asked for that. Who asks what it serves asks anybody. */
+  /**
+   * Verifies the cluster UUID of a discovered endpoint before it is used. Requests to the
+   * ClusterService skip this, because they are how the UUID is found out.
+   */
   async #proofFailure(endpoint: Endpoint): Promise<Failure | undefined> {
     if (endpoint.isProven || this.#question.method.parent === ClusterService) return undefined;
     const proof = await this.#until(this.#options.histories.prove(endpoint));
@@ -118,7 +124,7 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
     throw this.#endError(waited.kind);
   }
 
-  /** Between one round and the next, and after a refusal of a server that has too much to do. */
+  /** Backs off between rounds, and after a refusal by an overloaded server. */
   async #pause(ms: number): Promise<void> {
     this.#rounds.tried.clear();
     const ended = await this.#context.pause(ms);
@@ -138,14 +144,16 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
     );
     if (waited.kind === 'result') return this.#onResult(endpoint, waited.value);
     if (waited.kind === 'elapsed' && this.#context.remainingMs > 0) return { kind: 'slow' };
-    // An attempt that had no time says nothing: what was met before does.
+    // An attempt that had too little time proves nothing, so keep the earlier failure as the cause.
     if (this.#rounds.problem === undefined || performance.now() - startedAtMs >= FAIR_ATTEMPT_MS) {
       this.#rounds.note(endpoint.address, { kind: 'slow' });
     }
     throw this.#endError(waited.kind);
   }
 
-  /** A server that may be frozen is left when the others have another leader. */
+  /**
+   * Whether to keep waiting. A silent leader is abandoned once the other servers report a new one.
+   */
   #mayGoOn(endpoint: Endpoint, health: Health): boolean {
     if (health !== 'suspect' || this.#question.route?.kind !== 'leader') return health !== 'dead';
     if (this.#options.router.isLedByOtherThan(endpoint)) return false;
@@ -173,7 +181,9 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
     }
   }
 
-  /** Prepares the next attempt after a failed one. @throws {@link ZklError} when there must be none. */
+  /**
+   * Prepares the next attempt after a failure. @throws {@link ZklError} if the failure is final.
+   */
   async #recover(endpoint: Endpoint, failure: Failure): Promise<void> {
     if (failure.kind === 'refused' && !isTlsFailure(failure)) return this.#onRefused(endpoint, failure);
     if (failure.kind === 'slow') this.#attemptTimeoutMs *= 2;
@@ -198,7 +208,7 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
     this.#rounds.tried.add(endpoint);
   }
 
-  /** Goes on where the data are that the client works with, or with those that have taken their place. */
+  /** Handles a different cluster UUID: waits until the client has decided which to use. */
   async #onOtherHistory(endpoint: Endpoint): Promise<void> {
     const { histories } = this.#options;
     const { changes } = histories;
@@ -216,8 +226,8 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
 }
 
 /**
- * What a server is told of the deadline: rounded down, so that it answers before, and so that the header is mostly the same and
- * compressed to a byte or two.
+ * The timeout to send to the server. It is rounded down so that the server responds before the
+ * deadline, and so that the header value repeats and compresses to a byte or two.
  */
 function toldTimeoutMs(remainingMs: number): number {
   const stepMs = remainingMs > 1_000 ? 100 : 1;

@@ -1,3 +1,10 @@
+/**
+ * A client must find a working server, preferably the leader, in a cluster whose servers fail and
+ * whose addresses may even lead to a different cluster. This directory tracks the servers and their
+ * health (`router.ts`, `endpoint.ts`), discovers members (`discovery.ts`), verifies the cluster
+ * UUID (`histories.ts`), and retries with backoff (`rounds.ts`, `call-run.ts`).
+ */
+
 import type { DescMessage } from '@bufbuild/protobuf';
 import { ClusterService, type Member } from '@zkl/protocol/lean';
 import { CallContext } from './call-context.js';
@@ -18,8 +25,8 @@ import type { PipelineSession } from '../stream/pipeline-session.js';
 import { SeenZxid } from '../stream/seen-zxid.js';
 
 /**
- * What all pipelines of a client share, and the questions about the cluster itself: these are calls
- * of their own, which any server answers.
+ * The state that all pipelines of a client share. It also runs the calls about the cluster itself,
+ * such as status and members, which are unary requests that any server can answer.
  */
 export class ClusterAccess {
   readonly options: ResolvedOptions;
@@ -30,8 +37,8 @@ export class ClusterAccess {
   #pinned: number | undefined;
   readonly seen = new SeenZxid();
   /**
-   * Whether calls are requests: streams in both directions are not to be used, or do not come
-   * through.
+   * Whether calls are sent as individual requests, because bidirectional streams are disabled or do
+   * not reach the servers.
    */
   byRequests: boolean;
   #closed = false;
@@ -50,12 +57,12 @@ export class ClusterAccess {
     this.byRequests = !options.stream;
   }
 
-  /** Where calls go that do not say: to the leader, or to the one server that the client is pinned to. */
+  /** The default destination of calls: the leader, or the server that the client is pinned to. */
   get route(): Route {
     return this.#routeOf({ kind: 'leader' });
   }
 
-  /** What a pipeline shares with the client. */
+  /** The shared state and callbacks for a new pipeline. */
   pipelineDependencies(session: PipelineSession | undefined, isForWatches: boolean): PipelineDependencies {
     return {
       byRequests: this.byRequests,
@@ -75,12 +82,12 @@ export class ClusterAccess {
     };
   }
 
-  /** Has every later call sent to one server, or (undefined) to whichever serves best. */
+  /** Pins all later calls to one server; undefined removes the pin. */
   pin(serverId: number | undefined): void {
     this.#pinned = serverId;
   }
 
-  /** Asks one server after another, until one answers. */
+  /** Sends a unary request, and fails over until a server responds. */
   read<I extends DescMessage, O extends DescMessage, T>(question: Question<I, O, T>, options: CallOptions): Promise<T> {
     return this.#observed(question, options, async (context) => {
       const route = this.#routeOf(question.route ?? { kind: 'any' });
@@ -91,26 +98,30 @@ export class ClusterAccess {
     });
   }
 
-  /** Asks one server, once. */
+  /** Sends a unary request to one server, without retries. */
   ask<I extends DescMessage, O extends DescMessage, T>(
     endpoint: Endpoint,
     question: Omit<Question<I, O, T>, 'route'>,
     options: CallOptions,
   ): Promise<T> {
-    // It may be of another cluster altogether.
+    // An unknown endpoint may belong to a different cluster, so learn nothing from its response.
     const isForeign = !this.router.endpoints.includes(endpoint);
     const shared = { ...this.#runOptions(), ...(isForeign && { onView: () => true }) };
     return this.#observed(question, options, (context) => new CallRun(question, context, shared).askOnce(endpoint));
   }
 
-  /** The endpoint of a server, found out by asking others if it is not known. @throws {@link BadArgumentsError} */
+  /**
+   * Returns the endpoint of a server, and asks the cluster for it if it is unknown.
+   *
+   * @throws {@link BadArgumentsError} if the cluster has no such server.
+   */
   async find(serverId: number, options: CallOptions): Promise<Endpoint> {
     const known = this.router.byServerId(serverId);
     if (known !== undefined) return known;
     return this.#within(undefined, options, (context) => this.#find(serverId, context));
   }
 
-  /** Learns where all the servers are. */
+  /** Fetches the addresses of all members. */
   async learnMembers(options: CallOptions): Promise<void> {
     await this.#within(undefined, options, (context) => this.#listMembers(context));
   }
@@ -124,7 +135,7 @@ export class ClusterAccess {
     this.router.close();
   }
 
-  /** Runs a call that the program has made, and tells the telemetry of it. */
+  /** Runs one of the application's calls, and reports it to telemetry. */
   #observed<T>(
     { method, path }: { readonly method: { readonly name: string }; readonly path?: string },
     options: CallOptions,
@@ -173,7 +184,7 @@ export class ClusterAccess {
     };
   }
 
-  /** False when the reply is of other data than the client works with. */
+  /** Learns the leader and zxid from a reply. False if the reply has a different cluster UUID. */
   #onView(endpoint: Endpoint, view: ReplyView): boolean {
     if (!this.histories.admits(endpoint, view)) return false;
     this.#onSeen(view.zxid ?? 0n);
@@ -182,7 +193,10 @@ export class ClusterAccess {
     return true;
   }
 
-  /** Refusals count: who was told BAD_VERSION must find that other version in the next local read. */
+  /**
+   * Records the newest zxid seen, for monotonic reads. Errors count too: after BAD_VERSION, the
+   * next local read must show the newer version.
+   */
   #onSeen(zxid: bigint): void {
     if (zxid > 0n) this.seen.note(toZxid(zxid));
   }
@@ -195,7 +209,7 @@ export class ClusterAccess {
     throw badArguments(`There is no server ${serverId} in the cluster`, `Its server ids are ${ids}`);
   }
 
-  /** Asks whoever answers, also when the client is pinned: the one server may be down. */
+  /** Asks any server, even if the client is pinned, because the pinned server may be down. */
   async #listMembers(context: CallContext): Promise<readonly Member[]> {
     const method = ClusterService.method.listMembers;
     const members = await new CallRun({ method, result: (reply) => reply.members }, context, this.#runOptions()).run();

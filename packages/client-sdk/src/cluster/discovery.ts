@@ -2,14 +2,15 @@ import type { Endpoint } from './endpoint.js';
 import type { Histories } from './histories.js';
 import type { Router } from './router.js';
 
-/** Between two attempts to learn the members, at least, in milliseconds. */
+/** The minimum time between two requests for the member list, in milliseconds. */
 const PAUSE_MS = 250;
-/** How long a server may take to say who leads before another one is asked, in milliseconds. */
+/** How long to wait for a server to name the leader before asking another, in milliseconds. */
 const ASK_TIMEOUT_MS = 400;
 
 /**
- * Keeps the members' addresses known: asks for them after the first reply, when a reply names a leader whose address is not
- * known, and when the epoch changed. In the background: no call waits for it, and its failure fails none.
+ * Keeps the members' addresses up to date. It fetches them after the first reply, when a reply
+ * names a leader with an unknown address, and when the epoch changes. It runs in the background, so
+ * it never delays or fails a call.
  */
 export class Discovery {
   readonly #router: Router;
@@ -17,7 +18,7 @@ export class Discovery {
   #known = false;
   #epoch = 0;
   #isListing = false;
-  /** Who waits for the answer of {@link Discovery.askAnother}. */
+  /** The callbacks that wait for the pending {@link Discovery.askAnother}. */
   #asking: Set<() => void> | undefined;
   #nextAtMs = 0;
   #closed = false;
@@ -27,7 +28,7 @@ export class Discovery {
     this.#histories = histories;
   }
 
-  /** A server has answered: it can be asked. */
+  /** Fetches the members from a server that has just responded, if they are out of date. */
   afterReply(endpoint: Endpoint): void {
     const { leaderId, epoch } = this.#router;
     const leaderUnknown = leaderId !== 0 && this.#router.byServerId(leaderId) === undefined;
@@ -37,9 +38,10 @@ export class Discovery {
   }
 
   /**
-   * Asks another server than this one, which is silent, who leads. One question at a time, for all who ask.
+   * Asks a server other than the silent one who the leader is. Concurrent callers share one
+   * request.
    *
-   * @param onTold - Called once the router knows the answer; not at all when there is none.
+   * @param onTold - Called once the router has the response. Not called if the request fails.
    */
   askAnother(silent: Endpoint, onTold: () => void): void {
     if (this.#asking !== undefined) {
@@ -74,7 +76,7 @@ export class Discovery {
     this.#epoch = epoch;
     this.#router.learnMembers(result.message.members);
     this.#router.learn(endpoint, result.message);
-    // The next stream, or call, may go there at once.
+    // Verify the leader's address now, so that the next stream or call can use it without delay.
     const leader = this.#router.byServerId(this.#router.leaderId);
     if (leader !== undefined && !leader.isAvoided) this.#histories.vouchesFor(leader);
   }

@@ -2,23 +2,26 @@ import type { Channel, ChannelTarget, OpenChannel } from '../channel/channel.js'
 import { backoffMs } from './backoff.js';
 import type { EndpointAddress } from './endpoint-address.js';
 
-/** How long a server that named no history is taken for the one that it was, in milliseconds, while it answers nothing. */
+/**
+ * How long the verification of a server without a cluster UUID stays valid after its last response,
+ * in milliseconds.
+ */
 const NAME_HOLDS_MS = 1_000;
 
-/** One place where a server is found, the connection to it, and how well it did lately. */
+/** One server address, with its connection and its recent health. */
 export class Endpoint {
   readonly address: string;
   readonly url: string;
-  /** The cluster has told of it, and not the program: something else may answer there, as seen from here. */
+  /** The address was discovered, not configured. From this client it may lead to something else. */
   readonly isTold: boolean;
-  /** DNS tells at each connection which servers it stands for. */
+  /** An SRV name, which may resolve to a different server for each connection. */
   readonly isClusterName: boolean;
   readonly #open: OpenChannel;
   readonly #messageBytesMax: number;
   #channel: Channel | undefined;
   #serverId: number | undefined;
   #shared = false;
-  /** When the last answer to any request came, on the clock of `performance.now()`. */
+  /** When the last response to any request arrived, on the `performance.now()` clock. */
   #answeredAtMs = 0;
   #failures = 0;
   #retryAtMs = 0;
@@ -39,23 +42,29 @@ export class Endpoint {
     this.#messageBytesMax = messageBytesMax;
   }
 
-  /** The server that answers here, once that is known, and if it is one: behind a load balancer it is not. */
+  /**
+   * The id of the server at this address. Undefined if unknown, or if several servers respond here,
+   * as behind a load balancer.
+   */
   get serverId(): number | undefined {
     return this.#shared || this.isClusterName ? undefined : this.#serverId;
   }
 
-  /** When it may be tried again after failures, on the clock of `performance.now()`; 0 when it is well. */
+  /** When the endpoint may be retried, on the `performance.now()` clock; 0 if it is healthy. */
   get retryAtMs(): number {
     return this.#retryAtMs;
   }
 
-  /** Whether it is known to have the data that the client works with. The program's own endpoints are taken for that until they say otherwise. */
+  /**
+   * Whether the endpoint is known to belong to the client's cluster. Configured endpoints are
+   * assumed to until they report otherwise.
+   */
   get isProven(): boolean {
     if (!this.isTold || this.#proof === 'byHistory') return true;
     return this.#proof === 'byName' && this.answeredSince(performance.now() - NAME_HOLDS_MS);
   }
 
-  /** Other data were found here, a short time ago. */
+  /** A different cluster was found at this address recently. */
   get isAvoided(): boolean {
     return performance.now() < this.#avoidedUntilMs;
   }
@@ -65,17 +74,17 @@ export class Endpoint {
     return this.#channel;
   }
 
-  /** Whether it answered anything since then: it is busy rather than dead. */
+  /** Whether the server has answered any request since that time, and so is busy and not dead. */
   answeredSince(timeMs: number): boolean {
     return this.#answeredAtMs >= timeMs;
   }
 
-  /** When it showed any sign of life last, on the clock of `performance.now()`. */
+  /** When the last response or pong arrived, on the `performance.now()` clock. */
   get heardAtMs(): number {
     return Math.max(this.#answeredAtMs, this.#channel?.aliveAtMs ?? 0);
   }
 
-  /** Some request was answered, by whatever. */
+  /** Records that some response arrived, even an error. */
   answered(): void {
     this.#answeredAtMs = performance.now();
   }
@@ -95,9 +104,11 @@ export class Endpoint {
   }
 
   /**
-   * A request was lost or answered with garbage. A thousand of them on one broken connection are one failure.
+   * Records a lost request or an invalid response. Further failures during the backoff are not
+   * counted, so one broken connection counts once however many requests it carried.
    *
-   * @param leastMs - Not to be tried again before that, if others are there. Default: 0.
+   * @param leastMs - The minimum time to avoid this endpoint while others are available. Default:
+   *   0.
    */
   failed(leastMs = 0): void {
     const nowMs = performance.now();
@@ -108,9 +119,10 @@ export class Endpoint {
   }
 
   /**
-   * It has the data that the client works with.
+   * Records that the endpoint belongs to the client's cluster.
    *
-   * @param byHistory - It knows the history, and so refuses requests for another one itself.
+   * @param byHistory - The server has a cluster UUID, so it rejects requests for other clusters
+   *   itself, and the verification does not expire.
    */
   proved(byHistory: boolean): void {
     this.#proof = byHistory ? 'byHistory' : 'byName';
@@ -118,16 +130,17 @@ export class Endpoint {
     this.answered();
   }
 
-  /** Other data were found here: it is left alone for so long, in milliseconds, while others are there. */
+  /** Avoids the endpoint for `ms` milliseconds, because a different cluster was found there. */
   avoid(ms: number): void {
     this.#avoidedUntilMs = performance.now() + ms;
     this.#retryAtMs = this.#avoidedUntilMs;
     this.#proof = 'none';
-    // The cluster has told who should be here; of the others it is found out.
+    // A discovered endpoint keeps the id from the member list. A configured one must learn it
+    // again.
     if (!this.isTold) this.#serverId = undefined;
   }
 
-  /** Whatever is known of it is of data that are no more. */
+  /** Forgets what was learned about the endpoint, after a switch to a new cluster UUID. */
   beginAnew(): void {
     this.succeeded();
     this.#avoidedUntilMs = 0;

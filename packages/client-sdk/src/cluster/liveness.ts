@@ -1,19 +1,23 @@
 import type { Endpoint } from './endpoint.js';
 
-/** Times in a row that a server which shows life and answers nothing is waited for. */
+/** The maximum number of periods to wait for a server that answers pings but no requests. */
 const QUIET_PERIODS_MAX = 8;
-/** How often a server that owes an answer is looked at, in milliseconds. */
+/** How often a server is checked while a response is pending, in milliseconds. */
 const LOOK_MS = 150;
-/** Looks in a row that found nothing, before others are asked who leads: followers take no less than 500 ms to elect another leader. */
+/**
+ * The number of consecutive silent checks after which other servers are asked for the leader.
+ * Asking sooner is pointless, because followers need at least 500 ms to elect a new one.
+ */
 const SUSPECT_LOOKS = 4;
 
-/** `suspect`: it shows no sign of life, for too short a time to be given up on that alone. */
+/** `suspect`: the server is silent, but not yet for long enough to be considered dead. */
 export type Health = 'well' | 'suspect' | 'dead';
 
 /**
- * Tells, for one attempt, a server that is dead from one that is busy. To give up on a busy one and send the same again would make it
- * busier still, until it serves nobody: so while it answers anything, it is waited for. When it is silent, its connection is asked for a
- * sign of life; without one it is dead, and with one it is waited for some more.
+ * Distinguishes a dead server from a busy one during one attempt. Resending requests to a busy
+ * server would overload it further, so the client keeps waiting while the server answers any
+ * request. If the server is silent, the client pings it: with no response it is dead, and with a
+ * response it gets more time.
  */
 export class Liveness {
   readonly #endpoint: Endpoint;
@@ -25,19 +29,19 @@ export class Liveness {
   #looks = 0;
   #quietLooks = 0;
 
-  /** @param silenceMs - A server that gives no sign of life for this long, or half as long again, is dead. */
+  /** @param silenceMs - A server is declared dead after 1 to 1.5 times this much silence. */
   constructor(endpoint: Endpoint, silenceMs: number) {
     this.#endpoint = endpoint;
     this.#periodMs = silenceMs / 2;
     this.#looksPerPeriod = Number.isFinite(silenceMs) ? Math.ceil(this.#periodMs / LOOK_MS) : 1;
   }
 
-  /** How often {@link Liveness.look} is to be asked, in milliseconds. */
+  /** How often to call {@link Liveness.look}, in milliseconds. */
   get lookEveryMs(): number {
     return this.#periodMs / this.#looksPerPeriod;
   }
 
-  /** What became of the server since it was looked at last. */
+  /** Checks the server's activity since the previous call. */
   look(): Health {
     const { channel } = this.#endpoint;
     const heard = this.#endpoint.answeredSince(this.#lookedAtMs) || channel.aliveAtMs >= this.#lookedAtMs;
@@ -49,7 +53,7 @@ export class Liveness {
     return this.#quietLooks >= SUSPECT_LOOKS ? 'suspect' : 'well';
   }
 
-  /** Whether to wait for another period; a dead server is found out in two. */
+  /** Whether to wait for another period. A dead server is detected within two periods. */
   #mayGoOn(): boolean {
     const { channel } = this.#endpoint;
     if (this.#endpoint.answeredSince(this.#silentSinceMs)) {

@@ -4,27 +4,27 @@ import { backoffMs } from './backoff.js';
 import type { Endpoint } from './endpoint.js';
 import type { Router } from './router.js';
 
-/** Answers without sense, from whichever servers, before callers are told `PROTOCOL`. */
+/** The number of invalid responses, from any servers, after which callers get `PROTOCOL`. */
 const GARBLED_MAX = 3;
-/** How long a server that fell silent is left alone while others are there, in milliseconds. */
+/** How long a silent server is avoided while others are available, in milliseconds. */
 const SLOW_SERVER_PENALTY_MS = 1_000;
 
 /**
- * The search for a server that serves, of a stream or of one question. A *round* tries each server
- * once, without a pause in between. The pauses between rounds grow.
+ * The retry state of one stream or one unary request. A *round* tries each server once, with no
+ * delay in between. The backoff between rounds increases.
  */
 export class Rounds {
-  /** Where it was in vain in this round. */
+  /** The endpoints that have failed in this round. */
   readonly tried = new Set<Endpoint>();
-  /** What stood in the way last. */
+  /** The most recent failure. */
   problem: Problem | undefined;
   pauses = 0;
   readonly #router: Router;
-  /** The round, counted by pauses, in which a server last said why it cannot serve. */
+  /** The last round in which a server responded with a refusal. Rounds are counted by `pauses`. */
   #refusedInRound = -2;
-  /** The servers whose last failure was one of TLS, by address. */
+  /** The addresses of the servers whose last failure was a TLS failure. */
   readonly #failedByTls = new Set<string>();
-  /** Since when the problem is that the credentials are refused. */
+  /** Since when the credentials have been refused. */
   #shutOutSinceMs = Infinity;
   #garbled = 0;
 
@@ -32,13 +32,13 @@ export class Rounds {
     this.#router = router;
   }
 
-  /** Counts a pause, and returns its length. */
+  /** Counts a backoff, and returns its duration. */
   pauseMs(): number {
     this.pauses += 1;
     return backoffMs(this.pauses);
   }
 
-  /** Goes on without this server. True when it is time to tell that answers make no sense. */
+  /** Records a failure of this server. True if it is time to report `PROTOCOL` to the callers. */
   failed(endpoint: Endpoint, failure: Failure): boolean {
     this.note(endpoint.address, failure);
     this.tried.add(endpoint);
@@ -48,12 +48,14 @@ export class Rounds {
     return this.#garbled % GARBLED_MAX === 0;
   }
 
-  /** Whether TLS has failed with every server. If one is only away, it may come back and serve. */
+  /** Whether TLS has failed with every server. A server that is merely down might still work. */
   isAllTls(failure: Failure | undefined): failure is Refusal {
     return isTlsFailure(failure) && this.#router.endpoints.every(({ address }) => this.#failedByTls.has(address));
   }
 
-  /** Whether the credentials were refused for this long, and a fresh token has had its round. */
+  /**
+   * Whether the credentials have been refused for this long, even after a round with a new token.
+   */
   isShutOutFor(ms: number): boolean {
     return this.pauses > 0 && performance.now() - this.#shutOutSinceMs >= ms;
   }
@@ -62,7 +64,7 @@ export class Rounds {
     if (isTlsFailure(failure)) this.#failedByTls.add(address);
     else this.#failedByTls.delete(address);
     if (failure.kind === 'refused') this.#refusedInRound = this.pauses;
-    // What a server says of the cluster (NO_QUORUM) tells more than that another one is not there.
+    // A recent refusal (such as NO_QUORUM) is more informative than another server being down.
     else if (failure.kind === 'lost' && this.#refusedInRound >= this.pauses - 1) return;
     this.problem = { failure, address };
     const isShutOut = failure.kind === 'refused' && failure.detail?.code === 'CREDENTIALS_REFUSED';

@@ -2,17 +2,20 @@ import type { ChannelTarget, OpenChannel } from '../channel/channel.js';
 import { parseEndpoint, type EndpointAddress } from './endpoint-address.js';
 import { Endpoint } from './endpoint.js';
 
-/** Servers that a client knows of, at most, beside its own endpoints. */
+/** The maximum number of discovered servers, in addition to the configured endpoints. */
 const MEMBERS_MAX = 64;
 
-/** Which server a request is for: whoever leads, any, or one. Every server takes every request; some are nearer. */
+/**
+ * The destination of a request: the leader, any server, or a specific one. Every server accepts
+ * every request, but going to the leader saves a hop.
+ */
 export type Route =
   { readonly kind: 'leader' } | { readonly kind: 'any' } | { readonly kind: 'server'; readonly serverId: number };
 
-/** What a reply tells of the cluster. */
+/** What a reply says about the cluster. */
 export interface ClusterView {
   readonly serverId: number;
-  /** 0 when it knows none. */
+  /** 0 if the server knows of no leader. */
   readonly leaderId: number;
   readonly epoch: number;
 }
@@ -23,17 +26,20 @@ export interface RouterOptions extends Pick<ChannelTarget, 'messageBytesMax'> {
 }
 
 /**
- * Knows the servers, who leads, and who is well, and chooses where a request goes. Nothing here waits or sends.
+ * Tracks the servers, their health and the leader, and chooses the server for each request. It
+ * performs no I/O.
  */
 export class Router {
   readonly #options: RouterOptions;
-  /** What is spoken to a member whose address is `host:port`. */
-  /** What is spoken to an address that does not say. */
+  /** The protocol for addresses without a scheme. */
   readonly protocol: 'http:' | 'https:';
   readonly #seeds: readonly Endpoint[];
   #discovered: readonly Endpoint[] = [];
   #endpoints: readonly Endpoint[];
-  /** The server that is asked when any will do: it stays the same while it is well, and is a random one at first. */
+  /**
+   * The server for requests that any server can take. It is chosen at random, and kept while it is
+   * healthy.
+   */
   #home: Endpoint | undefined;
   #leaderId = 0;
   #epoch = 0;
@@ -45,17 +51,17 @@ export class Router {
     this.#endpoints = this.#seeds;
   }
 
-  /** The client's own endpoints, then those that the cluster told. */
+  /** The configured endpoints, followed by the discovered ones. */
   get endpoints(): readonly Endpoint[] {
     return this.#endpoints;
   }
 
-  /** Those that the program named. */
+  /** The endpoints that the application configured. */
   get own(): readonly Endpoint[] {
     return this.#seeds;
   }
 
-  /** The leader's id, as far as known; 0 when not. */
+  /** The id of the last known leader; 0 if none is known. */
   get leaderId(): number {
     return this.#leaderId;
   }
@@ -64,23 +70,26 @@ export class Router {
     return this.#epoch;
   }
 
-  /** @param isTold - The cluster has told of it. */
+  /** @param isTold - The endpoint was discovered, not configured. */
   openEndpoint(where: EndpointAddress, isTold = false): Endpoint {
     return new Endpoint(where, this.#options.open, this.#options.messageBytesMax, isTold);
   }
 
-  /** The endpoint of a server: one of the client's own before one that the cluster told, which may not be reachable from here. */
+  /**
+   * The endpoint of a server. A configured endpoint is preferred, because a discovered one may be
+   * unreachable from this client.
+   */
   byServerId(serverId: number): Endpoint | undefined {
     return this.endpoints.find((endpoint) => endpoint.serverId === serverId);
   }
 
-  /** Whether the leader is known, well, and another server than this one. */
+  /** Whether the known leader is healthy and is a different server from `endpoint`. */
   isLedByOtherThan(endpoint: Endpoint): boolean {
     const leader = this.#leaderId === 0 ? undefined : this.byServerId(this.#leaderId);
     return leader !== undefined && leader !== endpoint && leader.healthyAt(performance.now());
   }
 
-  /** A server, well as far as known and not this one, that can be asked about it: another one each time, by chance. */
+  /** A random healthy server other than `endpoint`. */
   otherThan(endpoint: Endpoint): Endpoint | undefined {
     const nowMs = performance.now();
     const others = this.endpoints.filter((other) => other !== endpoint && other.healthyAt(nowMs));
@@ -88,10 +97,10 @@ export class Router {
   }
 
   /**
-   * Chooses where to send a request.
+   * Chooses the server for a request.
    *
-   * @param tried - Where it was sent in this round, in vain.
-   * @returns Undefined when nobody is left to be tried before a pause.
+   * @param tried - The endpoints that have already failed in this round.
+   * @returns Undefined if none is left, in which case the caller should back off.
    */
   pick(route: Route, tried: ReadonlySet<Endpoint>): Endpoint | undefined {
     if (route.kind === 'server') {
@@ -109,11 +118,11 @@ export class Router {
       this.#home = next;
       return next;
     }
-    // Nobody is well. After a pause it is the turn of whoever was left alone for longest.
+    // No server is healthy. After a backoff, try the one whose retry time comes first.
     return tried.size > 0 ? undefined : this.#leastUnwell();
   }
 
-  /** A server told of itself and the cluster. */
+  /** Records the server id, epoch and leader that a server reported. */
   learn(endpoint: Endpoint, view: ClusterView): void {
     if (view.serverId !== 0) endpoint.learnServerId(view.serverId);
     if (view.epoch < this.#epoch) return;
@@ -122,9 +131,9 @@ export class Router {
   }
 
   /**
-   * A server cannot serve at present, and may know who can.
+   * Records that a server cannot serve now.
    *
-   * @param leaderId - Whom it holds for the leader; 0 for nobody.
+   * @param leaderId - The leader according to that server; 0 if it knows of none.
    */
   refused(endpoint: Endpoint, leaderId: number): void {
     this.#distrust(endpoint);
@@ -132,13 +141,13 @@ export class Router {
     if (this.byServerId(leaderId)?.healthyAt(performance.now()) !== false) this.#leaderId = leaderId;
   }
 
-  /** A server was not reached, did not answer in time, or answered with garbage. */
+  /** Records that a server was unreachable, timed out, or sent an invalid response. */
   failed(endpoint: Endpoint, leastMs?: number): void {
     endpoint.failed(leastMs);
     this.#distrust(endpoint);
   }
 
-  /** The members, as a server told them. Those that are not heard of any more are closed. */
+  /** Updates the discovered endpoints from a member list, and closes those no longer listed. */
   learnMembers(members: readonly { readonly serverId: number; readonly address: string }[]): void {
     const kept: Endpoint[] = [];
     for (const member of members.slice(0, MEMBERS_MAX)) {
@@ -160,7 +169,7 @@ export class Router {
     if (this.#home !== undefined && !this.endpoints.includes(this.#home)) this.#home = undefined;
   }
 
-  /** Other data have taken the place of those that were known: what was learned of the cluster is not true any more. */
+  /** Forgets everything learned about the cluster, after a switch to a new cluster UUID. */
   beginAnew(): void {
     this.learnMembers([]);
     this.#leaderId = 0;
@@ -187,7 +196,7 @@ export class Router {
   }
 }
 
-/** A copy in random order: a thousand clients with one list do not all begin with its first server. */
+/** Returns a shuffled copy, so that clients with the same list do not all start on one server. */
 function shuffled<T>(items: readonly T[]): T[] {
   return items
     .map((item) => ({ item, key: Math.random() }))

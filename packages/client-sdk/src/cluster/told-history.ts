@@ -1,37 +1,41 @@
-/** What a server says of itself and of the data that it serves. What it leaves out, as older releases do, makes no difference. */
+/**
+ * What a server reports about itself and its cluster UUID (`history`). Fields that older releases
+ * omit are left out of comparisons.
+ */
 export interface ToldHistory {
   readonly history?: Uint8Array;
   readonly parentHistory?: Uint8Array;
   readonly clusterId?: string;
   readonly serverId?: number;
-  /** 0: it has no leader. */
+  /** 0 if the server knows of no leader. */
   readonly leaderId?: number;
   readonly members?: readonly { readonly serverId: number; readonly address: string }[];
 }
 
-/** What a client knows of the data that it works with; empty: nothing. */
+/** The identity of the cluster that the client works with. Empty fields are unknown. */
 export type KnownHistory = Required<Pick<ToldHistory, 'history' | 'clusterId' | 'members'>>;
 
-/** Of a client that nobody has answered. */
+/** The initial state, before any server has responded. */
 export const NOTHING_KNOWN: KnownHistory = { history: new Uint8Array(0), clusterId: '', members: [] };
 
 /**
- * Whether a server serves what the client knows; undefined when both say too little.
+ * Whether a server belongs to the cluster that the client knows; undefined if there is too little
+ * information to compare.
  *
- * @param toldId - Of an address that the cluster has told: the server that is to be there.
+ * @param toldId - For a discovered address: the id of the server that is expected there.
  */
 export function isSameHistory(known: KnownHistory, told: ToldHistory, toldId?: number): boolean | undefined {
   const { history, clusterId = '', serverId } = told;
   if (known.history.byteLength > 0 && history !== undefined && history.byteLength > 0) {
     return isSame(known.history, history);
   }
-  // Servers of release 0.1 have a name that people choose, and the list of their members.
+  // Servers of release 0.1 have no cluster UUID, so compare the cluster id and the members.
   if (known.clusterId === '' || clusterId === '') return undefined;
   if (known.clusterId !== clusterId) return false;
   return toldId === undefined || (serverId === toldId && hasCommonMember(known, told));
 }
 
-/** What the client knows once this server has been found to serve the same. */
+/** Merges the report of a server of the same cluster into what the client knows. */
 export function withTold(known: KnownHistory, told: ToldHistory): KnownHistory {
   const { history, clusterId, members } = told;
   return {
@@ -41,25 +45,30 @@ export function withTold(known: KnownHistory, told: ToldHistory): KnownHistory {
   };
 }
 
-/** What came of asking all that a client knows to ask. `open`: nobody serves what it knows, and it is not certain what is served instead. */
+/**
+ * The decision after all endpoints were queried. `open` means that no server has the known cluster
+ * UUID, and that it is unclear which cluster replaces it.
+ */
 export type Finding =
   { readonly kind: 'stays' | 'open' } | { readonly kind: 'replaced' | 'restored'; readonly told: ToldHistory };
 
-/** What one endpoint has answered. */
+/** The response of one endpoint. */
 export interface HistoryAnswer {
-  /** The program named it, and not only the cluster. */
+  /** The endpoint was configured by the application, not just discovered. */
   readonly isOwn: boolean;
   readonly isSame: boolean | undefined;
   readonly told: ToldHistory;
 }
 
 /**
- * A client stays with the history that it knows while anybody serves that. It goes on with a copy of it, and with other data only when more than half of the
- * program's own endpoints name the same.
+ * Decides which cluster the client uses. It stays with the known cluster UUID while any server has
+ * it. Otherwise it switches to a restored copy. It switches to an unrelated cluster only if more
+ * than half of the configured endpoints report that cluster.
  */
 export function judge(known: KnownHistory, answers: readonly HistoryAnswer[], ownEndpoints: number): Finding {
   const others = answers.filter(({ isSame }) => isSame === false);
-  // An old server that has come back alone must not keep clients from the restored cluster.
+  // An old server that has come back without a quorum must not keep clients from the restored
+  // cluster.
   const isCopyLed = others.some(({ told }) => told.leaderId !== 0 && isCopyOf(known, told));
   if (answers.some(({ isSame, told }) => isSame && !(isCopyLed && told.leaderId === 0))) return { kind: 'stays' };
   const copy = others.find(({ told }) => isCopyOf(known, told));
@@ -72,7 +81,7 @@ export function judge(known: KnownHistory, answers: readonly HistoryAnswer[], ow
   return { kind: 'open' };
 }
 
-/** The id of a history as people read it: 32 hexadecimal digits; undefined when there is none. */
+/** Formats a cluster UUID as 32 hexadecimal digits; undefined if there is none. */
 export function historyText(id: Uint8Array | undefined): string | undefined {
   if (id === undefined || id.byteLength === 0) return undefined;
   return Array.from(id, (byte) => byte.toString(16).padStart(2, '0')).join('');

@@ -1,3 +1,8 @@
+/**
+ * Converts decoded replies into the public result types. A reply that does not match its request
+ * throws `GarbledReply`, so a broken server cannot hand malformed results to the application.
+ */
+
 import type { ChildrenReply, Reply, Stat as WireStat, Zxid } from '@zkl/wire';
 import { GarbledReply } from '../cluster/question.js';
 import type {
@@ -19,7 +24,7 @@ import type { Origin } from '../stream/operation.js';
 import { decodeText, ownBytes } from './data.js';
 import { toBigint } from './zxid.js';
 
-/** The reply, if it is of the kind that was asked for. @throws {@link GarbledReply} */
+/** Narrows a reply to the expected kind. @throws {@link GarbledReply} */
 export function expectKind<K extends Reply['kind']>(reply: Reply, kind: K): Extract<Reply, { kind: K }> {
   if (reply.kind !== kind) throw new GarbledReply(`Expected a reply of kind ${kind}, got ${reply.kind}`);
   return reply as Extract<Reply, { kind: K }>;
@@ -41,7 +46,10 @@ export function toStat(stat: WireStat): Stat {
   };
 }
 
-/** @param prefix - The path that was asked for; a sequential znode's begins with it. @param root - Taken off the path. */
+/**
+ * @param prefix - The requested path, which is a prefix of a sequential znode's path.
+ * @param root - The chroot, which is removed from the path.
+ */
 export function toCreateResult(
   reply: Reply,
   { serverId, leaderId }: Origin,
@@ -103,9 +111,9 @@ export function toQuotaResult(reply: Reply, { serverId, leaderId }: Origin): Quo
   return { quota, count, bytes, zxid: toBigint(zxid), serverId, leaderId };
 }
 
-/** What was asked for, where the reply must fit it. */
+/** The parts of a request for children that its reply is checked against. */
 export interface PageRequest {
-  /** As the caller knows it. */
+  /** The path without the chroot. */
   readonly path: string;
   readonly startAfter: string;
   readonly withStat: boolean;
@@ -113,8 +121,8 @@ export interface PageRequest {
 }
 
 /**
- * Names must ascend from `startAfter`: else a broken server could keep a client reading for ever. Names have no surrogates, so the
- * order of UTF-16 is that of UTF-8.
+ * Checks that the names ascend from `startAfter`, or a broken server could keep the client paging
+ * forever. Names contain no surrogates, so their UTF-16 order equals their UTF-8 order.
  */
 export function toChildrenPage(reply: Reply, { serverId, leaderId }: Origin, request: PageRequest): ChildrenPage {
   const page: ChildrenReply = expectKind(reply, 'children');

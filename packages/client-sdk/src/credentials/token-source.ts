@@ -5,7 +5,7 @@ import type { EndpointAddress } from '../cluster/endpoint-address.js';
 import { ownRefusal } from '../errors/call-failure.js';
 import { badArguments, flag, onlyKnown } from '../options/validate.js';
 
-/** However many calls are refused, the issuer is asked only once in this time. */
+/** The minimum time between two calls of the token function, however many calls are refused. */
 const ASK_PAUSE_MS = 1_000;
 const ASK_TIMEOUT_MS = 5_000;
 const RENEW_PAUSE_MS = 200;
@@ -13,35 +13,38 @@ const LOOPBACK = /^http:\/\/(?:localhost|127(?:\.\d+){3}|\[::1\]):/;
 
 type Token = NonNullable<Credentials['token']>;
 
-/** A token, or why a call cannot have one. It never rejects. */
+/** A bearer token, or the failure of a call that cannot get one. It never rejects. */
 export type TokenAnswer = Promise<string | Failed>;
 
-/** The token of a client, for all of its channels: where it may go, and when it is replaced. */
+/**
+ * Supplies the bearer token to all channels of a client. It decides to which servers the token may
+ * be sent, and renews it before it expires without interrupting calls.
+ */
 export class TokenSource {
   readonly #token: Token;
   readonly #mayGoTo: (url: string) => boolean;
   #current: TokenAnswer | undefined;
-  /** The last signed token that a server took. */
+  /** The last JWT that a server accepted. */
   #accepted: TokenAnswer | undefined;
   #asking: TokenAnswer | undefined;
   #answeredAtMs = 0;
   #staleAtMs = Infinity;
 
-  /** @throws {@link BadArgumentsError}, which never shows the token. */
+  /** @throws {@link BadArgumentsError}, whose message never includes the token. */
   constructor(given: unknown, endpoints: readonly EndpointAddress[]) {
     const credentials: Credentials = typeof given === 'object' ? { ...given } : {};
     onlyKnown('credentials', credentials, ['token', 'clearText']);
     const { token } = credentials;
     const clearText = flag('credentials.clearText', credentials.clearText, false);
     this.#token = typeof token === 'function' ? token : requireToken(token);
-    // Behind a tunnel, a loopback address that the cluster told is some other program's.
+    // Behind a tunnel, a discovered loopback address may belong to an unrelated local process.
     this.#mayGoTo = (url) =>
       clearText || url.startsWith('https:') || (LOOPBACK.test(url) && endpoints.some((own) => own.url === url));
     const clear = endpoints.find(({ url }) => !this.#mayGoTo(url));
     if (clear) throw badArguments(notInClearText(clear.address));
   }
 
-  /** For a call to this server. */
+  /** The token for a call to this server. */
   tokenFor(url: string): TokenAnswer {
     if (!this.#mayGoTo(url)) return Promise.resolve(lost(notInClearText(url), undefined, false));
     const isStale = performance.now() >= Math.max(this.#staleAtMs, this.#answeredAtMs + ASK_PAUSE_MS);
@@ -49,10 +52,10 @@ export class TokenSource {
     return this.#current;
   }
 
-  /** A call was refused with this code. */
+  /** Reacts to the error code of a refused call. */
   onRefused(code: string | undefined): void {
     if (code !== 'CREDENTIALS_REFUSED') return;
-    // Servers may not have the issuer's new key yet: the token before gets one more try.
+    // The servers may not have the issuer's new key yet, so try the previous token once more.
     const before = this.#accepted ?? this.#current;
     this.#staleAtMs = before === this.#current ? 0 : Infinity;
     this.#current = before;
@@ -60,8 +63,8 @@ export class TokenSource {
   }
 
   /**
-   * Gets another token before one runs out, and calls back once it is there. Calls go on with the
-   * old one meanwhile, also when the issuer fails. Returns how to stop.
+   * Fetches a new token before `used` expires, and calls `onRenewed` once it has one. Calls keep
+   * using the old token meanwhile, even if the issuer fails. Returns a function that cancels it.
    */
   renew(used: TokenAnswer, holdsMs: number, onRenewed: () => void): () => void {
     let timer: ReturnType<typeof setTimeout> | undefined;
@@ -72,7 +75,7 @@ export class TokenSource {
     const look = async (): Promise<void> => {
       const old = await used;
       const isNew = (token: unknown): boolean => typeof token === 'string' && token !== old;
-      // Another stream may have asked already.
+      // Another stream may have renewed the token already.
       const isRenewed = isNew(await this.#current) || isNew(await this.#ask());
       if (timer === undefined) return;
       if (isRenewed) onRenewed();
@@ -115,7 +118,11 @@ async function answerOf(token: Token): TokenAnswer {
   }
 }
 
-/** Only what a header can hold. @throws {@link BadArgumentsError}, which never shows the value. */
+/**
+ * Checks that a token is valid in an HTTP header.
+ *
+ * @throws {@link BadArgumentsError}, whose message never includes the value.
+ */
 export function requireToken(value: unknown, what = 'credentials.token'): string {
   const token = typeof value === 'string' ? value.trim() : '';
   if (/^[!-~]{1,8192}$/.test(token)) return token;

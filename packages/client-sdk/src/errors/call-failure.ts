@@ -1,3 +1,9 @@
+/**
+ * Turns failed attempts into the errors that applications see. The hard part is the outcome: a
+ * write is `rejected` only if none of its attempts can have been applied, and `unknown` otherwise.
+ * The message names the last failure and what to do about it.
+ */
+
 import type { Failed, Garbled, Refusal } from '../channel/channel.js';
 import { refusalText } from './refusal-text.js';
 import { makeError, type ZklError } from '../api/zkl-error.js';
@@ -7,60 +13,61 @@ import { ErrorDetailSchema, Outcome } from '@zkl/protocol/lean';
 import { ERROR_CODES } from '@zkl/wire';
 import type { CallContext } from '../cluster/call-context.js';
 
-/** An attempt that did not bring an answer: what the channel told, or that it took too long. */
+/** A failed attempt: the failure that the channel reported, or a timeout. */
 export type Failure = Failed | { readonly kind: 'slow' };
 
-/** What stood in the way of a call, and where. */
+/** A failure, and the address of the server on which it occurred. */
 export interface Problem {
   readonly failure: Failure;
   readonly address: string;
 }
 
-/** What has happened to a call so far. */
+/** A call and its attempts so far. */
 export interface CallHistory {
   readonly kind: 'read' | 'write';
   readonly path: string | undefined;
-  /** It is to make the znode. */
+  /** The call creates the znode. */
   readonly isCreate?: boolean;
-  /** The only server that it may go to. */
+  /** The server that the call is pinned to. */
   readonly server?: number | undefined;
-  /** What stands before every path on the server, and is taken off those that it tells. Default: nothing. */
+  /** The chroot, which is removed from paths that the server reports. Default: none. */
   readonly root?: string;
   attempts: number;
-  /** Some attempt may have been applied, or may yet be. */
+  /** Some attempt may have been applied, or may still be. */
   unsettled: boolean;
 }
 
-/** The history of a read that was not sent yet. */
+/** The initial state of a read that has not been sent yet. */
 export function historyOfRead(path: string | undefined): CallHistory {
   return { kind: 'read', path, attempts: 0, unsettled: false };
 }
 
 /**
- * Refusals that are told at once, though a later call may succeed: something has to be closed first, and nobody does that while they wait to hear of it. The second one is also the
- * answer of the log, which stays the same however often the write is sent.
+ * Errors that are reported immediately although a later call may succeed. The application first has
+ * to close something or upgrade, which it cannot do while the client retries silently.
+ * TOO_MANY_SESSIONS is also decided in the log, so a retry of the same write gets the same result.
  */
 const TOLD_AT_ONCE: ReadonlySet<string> = new Set(['TOO_MANY_CONNECTIONS', 'TOO_MANY_SESSIONS', 'UNIMPLEMENTED']);
 
 /**
- * Whether a caller is to hear of it as soon as no other server says something else.
+ * Whether to report a failure as soon as all servers were tried, without waiting for the deadline.
  *
- * @param credentialsToo - Also of refused credentials: a fresh token has had its try.
+ * @param credentialsToo - Include refused credentials, because a new token has been tried too.
  */
 export function isToldAtOnce(failure: Failure | undefined, credentialsToo = false): failure is Refusal {
   const code = failure?.kind === 'refused' ? failure.detail?.code : undefined;
   return TOLD_AT_ONCE.has(code ?? '') || (credentialsToo && code === 'CREDENTIALS_REFUSED');
 }
 
-/** It is told as a refusal, but the server was not reached, and is left alone for a while. */
+/** A TLS failure has the form of a refusal, but is retried like an unreachable server. */
 export function isTlsFailure(failure: Failure | undefined): boolean {
   return failure?.kind === 'refused' && failure.detail?.code === 'TLS_FAILED';
 }
 
-/** Refusals of a server that serves, but not this now: another server would say the same. */
+/** Temporary refusals by a working server, which any other server would give too. */
 const WAIT_CODES: ReadonlySet<string> = new Set(['THROTTLED', 'DISK_FULL', 'TOO_MANY_CLIENTS', 'TOO_MANY_REQUESTS']);
 
-/** Whether another server would refuse it as well: then it is for the same one, later. */
+/** Whether failing over would not help, so that the request should be retried after a backoff. */
 export function isOfAnyServer(code: string): boolean {
   return WAIT_CODES.has(code) || code === 'OUT_OF_ORDER';
 }
@@ -69,12 +76,12 @@ function outcomeOf(history: CallHistory): ErrorOutcome {
   return history.kind === 'write' && history.unsettled ? 'unknown' : 'rejected';
 }
 
-/** A refusal that no retry mends, told by the server. */
+/** The error for a server's refusal that is not retried. */
 export function refusalError(history: CallHistory, refusal: Refusal, address: string): ZklError {
   const { detail } = refusal;
   const code = detail === undefined || detail.code === '' ? 'PROTOCOL' : detail.code;
-  // What was ordered in the log under the write's own number is its first and only answer. Anything else says nothing about an
-  // earlier attempt whose answer was lost.
+  // A rejection that was ordered in the log under the write's number is the write's final result.
+  // Any other refusal says nothing about an earlier attempt whose response was lost.
   const ordered = detail !== undefined && detail.zxid !== 0n && detail.outcome === Outcome.REJECTED;
   const unknown = !ordered && (history.unsettled || detail?.outcome !== Outcome.REJECTED);
   const path = detail !== undefined && detail.path !== '' ? withoutRoot(detail.path, history.root) : history.path;
@@ -102,7 +109,7 @@ function withoutRoot(path: string, root = ''): string {
   return path.startsWith(root) ? path.slice(root.length) || '/' : path;
 }
 
-/** Other data have taken the place of those that the call was meant for. */
+/** The error for a call that was meant for a cluster UUID which has been replaced. */
 export function replacedError(history: CallHistory): ZklError {
   return makeError({
     code: 'OTHER_HISTORY',
@@ -115,12 +122,12 @@ export function replacedError(history: CallHistory): ZklError {
   });
 }
 
-/** A server was found to have other data than the client works with. */
+/** The refusal for a server that has a different cluster UUID than the client. */
 export function otherHistoryRefusal(): Refusal {
   return ownRefusal('OTHER_HISTORY', ERROR_CODES.OTHER_HISTORY.hint);
 }
 
-/** A server does not know the requests of this client. */
+/** The refusal for a server that does not support this client's requests. */
 export function tooOldRefusal(): Refusal {
   return ownRefusal(
     'UNIMPLEMENTED',
@@ -129,13 +136,13 @@ export function tooOldRefusal(): Refusal {
   );
 }
 
-/** A refusal that the client finds by itself, in the form of a server's. */
+/** Builds a refusal that the client detected itself, in the format of a server's refusal. */
 export function ownRefusal(code: string, hint: string, retryable = true): Refusal {
   const detail = create(ErrorDetailSchema, { code, outcome: Outcome.REJECTED, retryable, hint });
   return { kind: 'refused', code: '', message: '', detail };
 }
 
-/** Too many answers made no sense. */
+/** The error after too many invalid responses. */
 export function garbledError(history: CallHistory, failure: Garbled, address: string): ZklError {
   return makeError({
     code: 'PROTOCOL',
@@ -148,7 +155,7 @@ export function garbledError(history: CallHistory, failure: Garbled, address: st
   });
 }
 
-/** The last attempt of a call failed. */
+/** The error for a call whose last attempt has failed. */
 export function failureError(history: CallHistory, failure: Failure, address: string): ZklError {
   switch (failure.kind) {
     case 'refused':
@@ -184,7 +191,7 @@ function connectionLossError(history: CallHistory, failure: Failure & { kind: 'l
   });
 }
 
-/** The call was interrupted by its caller, or by the end of the client. */
+/** The error for a call that was aborted, or whose client was closed. */
 export function interruptedError(
   history: CallHistory,
   context: Pick<CallContext, 'abortReason'>,
@@ -200,7 +207,7 @@ export function interruptedError(
   });
 }
 
-/** Too many calls wait already. */
+/** The error for a call that does not fit into the client's queue. */
 export function overloadedError(history: CallHistory): ZklError {
   return makeError({
     code: 'CLIENT_OVERLOADED',
@@ -213,9 +220,10 @@ export function overloadedError(history: CallHistory): ZklError {
 }
 
 /**
- * The deadline has passed: the error tells what stood in the way last.
+ * The error for a call whose deadline has passed. It reports the last failure.
  *
- * @param last - Of this call, or of the client's others if this one never came to its turn.
+ * @param last - The last failure of this call, or of the client's other calls if this one was never
+ *   sent.
  */
 export function deadlineError(
   history: CallHistory,
@@ -235,7 +243,7 @@ export function deadlineError(
   if (failure.kind === 'refused' && failure.detail !== undefined && failure.detail.code !== '') {
     const { code, hint } = failure.detail;
     const said = failure.message === '' ? code : failure.message;
-    // What the server says itself has its own advice; that of the code could contradict it.
+    // A server's own message includes advice, which the code's generic hint could contradict.
     const advice = failure.message === '' ? hint : undefined;
     return makeError({
       ...base,

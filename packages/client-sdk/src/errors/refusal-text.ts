@@ -1,12 +1,15 @@
 import { ERROR_CODES } from '@zkl/wire';
 
-/** What a server's refusal is told by: one sentence of what happened, and one of what to do. */
+/** The text of a server's refusal: one sentence on what happened, and one on what to do. */
 export interface RefusalText {
   readonly message: string;
   readonly hint: string | undefined;
 }
 
-/** The refusals that are met in the ordinary course of a program, about the znode that was meant. Of the others the table of codes tells. */
+/**
+ * Texts that name the znode, for the errors that applications meet routinely. Other codes use the
+ * hints of `ERROR_CODES`.
+ */
 const TEXTS: Readonly<Record<string, (path: string) => readonly [message: string, hint: string]>> = {
   NO_NODE: (path) => [`There is no znode ${path}`, 'Create it first'],
   NODE_EXISTS: (path) => [`The znode ${path} already exists`, 'Set its data, or choose another name'],
@@ -31,11 +34,11 @@ const TEXTS: Readonly<Record<string, (path: string) => readonly [message: string
 };
 
 /**
- * Words for a refusal.
+ * Chooses the message and the hint for a refusal.
  *
- * @param told - What the server says itself; empty when it only sent the code.
- * @param isCreate - The path is of a znode to be made: what is missing is its parent.
- * @param root - What stands before every path on the server.
+ * @param told - The server's own message; empty if it sent only the code.
+ * @param isCreate - The call creates `path`, so `NO_NODE` refers to its parent.
+ * @param root - The chroot.
  */
 export function refusalText(
   code: string,
@@ -49,11 +52,11 @@ export function refusalText(
   }: { told: string; hint?: string | undefined; isCreate: boolean; address: string; root?: string | undefined },
 ): RefusalText {
   const usual = Object.hasOwn(ERROR_CODES, code) ? ERROR_CODES[code as keyof typeof ERROR_CODES].hint : hint;
-  // Some servers say what the table says, and no more.
+  // Ignore a server message that only repeats the generic hint.
   const own = told === '' || told === usual || told === `${code}: ${usual}` ? undefined : told;
   const text = path !== undefined && Object.hasOwn(TEXTS, code) ? TEXTS[code]?.(path) : undefined;
   if (text === undefined || path === undefined) {
-    // What a server says itself has its own advice, which the table's could contradict.
+    // A server's own message includes advice, which the generic hint could contradict.
     return own === undefined
       ? { message: `${code === 'TLS_FAILED' ? 'TLS failed with' : 'Refused by'} ${address}`, hint: hint ?? usual }
       : { message: own, hint: undefined };

@@ -1,3 +1,8 @@
+/**
+ * Validates a client's options and fills in the defaults, so that a mistake fails in `createClient`
+ * with a clear message, and the rest of the client can trust its configuration.
+ */
+
 import { requireEndpoint, type EndpointAddress } from '../cluster/endpoint-address.js';
 import { TokenSource } from '../credentials/token-source.js';
 import type { ClientObserver } from '../telemetry/client-observer.js';
@@ -7,11 +12,13 @@ import { parseConnectionString } from './connection-string.js';
 import { requirePath } from './path.js';
 import { badArguments, flag, onlyKnown, wholeNumber } from './validate.js';
 
-/** Endpoints that a client is given, at most. */
+/** The maximum number of configured endpoints. */
 const ENDPOINTS_MAX = 64;
 /** The longest deadline, in milliseconds: an hour. */
 export const TIMEOUT_MS_MAX = 3_600_000;
-/** Replies that the cluster keeps for one client, at most; beyond it refuses the client's writes. */
+/**
+ * The maximum number of replies that the cluster keeps per client. It refuses writes beyond that.
+ */
 const REPLIES_KEPT_MAX = 4_096;
 
 /** {@link ClientOptions}, validated, with the defaults. */
@@ -28,7 +35,7 @@ export interface ResolvedOptions {
   readonly readsQueuedMax: number;
   readonly messageBytesMax: number;
   readonly stream: boolean;
-  /** Without a slash at its end; `''` for none. */
+  /** Without a trailing slash; `''` if there is none. */
   readonly chroot: string;
   readonly tokens: TokenSource | undefined;
   readonly bounds: ClientBounds;
@@ -53,18 +60,18 @@ const NAMES = [
   'credentials',
 ] as const satisfies readonly (keyof ClientOptions)[];
 
-/** What is not the same wherever clients run. */
+/** The settings that differ between platforms. */
 export interface ClientSurroundings {
-  /** The default of that option. */
+  /** The default of the option `discover`. */
   readonly discover: boolean;
-  /** What an address without a scheme is reached by. Default: `http:`. */
+  /** The protocol for addresses without a scheme. Default: `http:`. */
   readonly protocol?: 'http:' | 'https:' | undefined;
-  /** Why `zkl+srv://` cannot be used there, and what can. Default: it can. */
+  /** Why `zkl+srv://` is unavailable, and what to use instead. Undefined if it is available. */
   readonly noClusterNames?: { readonly reason: string; readonly hint: string } | undefined;
 }
 
 /**
- * Validates what {@link createClient} is given.
+ * Validates the argument of {@link createClient}.
  *
  * @throws {@link BadArgumentsError}
  */
@@ -131,7 +138,7 @@ function resolveEndpoints(endpoints: unknown, protocol?: 'http:' | 'https:'): re
       `Pass 1 to ${ENDPOINTS_MAX} addresses, such as '127.0.0.1:7001'`,
     );
   }
-  // A variable that is empty, split at its commas, is one empty text.
+  // Splitting an empty environment variable at commas yields one empty string.
   const given = endpoints.filter((endpoint: unknown) => typeof endpoint !== 'string' || endpoint.trim() !== '');
   if (given.length === 0)
     throw badArguments('endpoints names no server', `Pass 1 to ${ENDPOINTS_MAX} addresses, such as '127.0.0.1:7001'`);

@@ -1,42 +1,47 @@
-/** The share of the timeout by which a session is over here earlier than there: clocks may run at speeds that differ by less. */
+/**
+ * The fraction of the timeout by which a session expires earlier on the client than in the cluster.
+ * It covers differences in clock rate.
+ */
 const MARGIN = 0.05;
 
 /**
- * When a session is over, as its client must assume: counted from when the last sign of life that the leader confirmed was *sent*, on a clock
- * that never jumps. The leader began to count after that moment, and so ends later. Pure: it is told the time.
+ * Computes when the client must consider its session expired. The timeout is measured on a
+ * monotonic clock from when the last confirmed heartbeat was *sent*. The leader started its own
+ * timer after that moment, so it expires the session later. This class reads no clock: the time is
+ * passed in.
  */
 export class ExpiryClock {
   readonly timeoutMs: number;
-  /** When the signs of life were sent, by their number, from the first that is not confirmed. */
+  /** The send times of the unconfirmed heartbeats, by number. */
   readonly #sentAtMs = new Map<number, number>();
   #lastNumber = 0;
   #confirmedNumber = 0;
   #aliveAtMs: number;
 
-  /** @param aliveAtMs - When the request was sent that opened the session. */
+  /** @param aliveAtMs - When the request that opened the session was sent. */
   constructor(timeoutMs: number, aliveAtMs: number) {
     this.timeoutMs = timeoutMs;
     this.#aliveAtMs = aliveAtMs;
   }
 
-  /** On the clock that it is told the time of. */
+  /** The expiry time, on the clock of the times that are passed in. */
   get expiresAtMs(): number {
     return this.#aliveAtMs + this.timeoutMs * (1 - MARGIN);
   }
 
-  /** Whether some sign of life is not confirmed. */
+  /** Whether a heartbeat is unconfirmed. */
   get isWaiting(): boolean {
     return this.#lastNumber > this.#confirmedNumber;
   }
 
-  /** A sign of life is sent now. Answers with its number. */
+  /** Records that a heartbeat is being sent, and returns its number. */
   sent(nowMs: number): number {
     this.#lastNumber += 1;
     this.#sentAtMs.set(this.#lastNumber, nowMs);
     return this.#lastNumber;
   }
 
-  /** The leader has counted all signs of life up to this one. What was never sent confirms nothing. */
+  /** Records that the leader confirmed all heartbeats up to `number`. Ignores unknown numbers. */
   confirmed(number: number): void {
     if (number > this.#lastNumber || number <= this.#confirmedNumber) return;
     const sentAtMs = this.#sentAtMs.get(number);
@@ -45,17 +50,17 @@ export class ExpiryClock {
     if (sentAtMs !== undefined) this.attached(sentAtMs);
   }
 
-  /** The leader has counted a hello that was sent at that time. */
+  /** Records that the leader counted a stream's hello, sent at this time, as a heartbeat. */
   attached(sentAtMs: number): void {
     if (sentAtMs > this.#aliveAtMs) this.#aliveAtMs = sentAtMs;
   }
 
-  /** It is over at this time, unless something is confirmed that is sent later. */
+  /** Makes the session expire at `atMs` at the latest. A later confirmation extends it again. */
   endBy(atMs: number): void {
     this.#aliveAtMs = Math.min(this.#aliveAtMs, atMs - this.timeoutMs * (1 - MARGIN));
   }
 
-  /** The stream is gone: what was sent on it and not confirmed will not be. */
+  /** Forgets the unconfirmed heartbeats of a lost stream, which will never be confirmed. */
   detached(): void {
     this.#sentAtMs.clear();
     this.#confirmedNumber = this.#lastNumber;

@@ -1,6 +1,6 @@
-/** What of `node:os` is needed. */
+/** The part of `node:os` that this file needs. */
 interface System {
-  /** Seconds since the machine was started, those in which it slept among them. */
+  /** Seconds since boot, including time in system sleep. */
   uptime(): number;
 }
 
@@ -8,18 +8,18 @@ interface Runtime {
   readonly process?: { readonly getBuiltinModule?: (name: string) => System | undefined };
 }
 
-/** Asked for, not imported: browsers run the same code, and have none. */
+/** Looked up at run time instead of imported, because browsers run this code too. */
 const system = (globalThis as Runtime).process?.getBuiltinModule?.('node:os');
 
 /**
- * A browser tells no time since the start. There the wall clock has to do: who sets it forward by
- * more than a session's timeout ends the session, which is a smaller harm than to believe in one
- * that is over.
+ * Browsers have no uptime, so they use the wall clock. Setting it forward by more than the session
+ * timeout then expires the session, which is less harmful than trusting an expired one.
  */
 const sinceBootMs = (): number => (system === undefined ? Date.now() : system.uptime() * 1_000);
 
 /**
- * Steps of the time since the start, and how long asking for both clocks may take, in milliseconds.
+ * The resolution of the uptime on coarse and on fine systems, and the longest acceptable time for
+ * reading both clocks, in milliseconds.
  */
 const COARSE_STEP_MS = 1_000;
 const FINE_STEP_MS = 20;
@@ -27,13 +27,13 @@ const ASK_MS_MAX = 5;
 const TRIES_MAX = 5;
 
 /**
- * Milliseconds on a clock that nobody sets and that goes on while the machine sleeps.
- * `performance.now()` stands still meanwhile on most systems: by it alone a session that expired
- * during the sleep would be believed in for as long as it had left before.
+ * A monotonic clock in milliseconds that keeps running during system sleep. On most systems
+ * `performance.now()` stops during sleep, so a session that expired meanwhile would still be
+ * trusted for the time that it had left before.
  */
 export class SteadyClock {
   #sleptMs = 0;
-  /** How far the time since the start is ahead of `performance.now()`. It grows by each sleep. */
+  /** The uptime minus `performance.now()`. It grows by the length of each sleep. */
   #aheadMs: number | undefined;
   #stepMs = COARSE_STEP_MS;
 
@@ -46,8 +46,7 @@ export class SteadyClock {
       const beforeMs = performance.now();
       const bootMs = sinceBootMs();
       const afterMs = performance.now();
-      // Whoever was held up between the questions knows nothing of how the clocks stand to each
-      // other.
+      // If the process was descheduled between the readings, they cannot be compared: try again.
       if (afterMs - beforeMs > ASK_MS_MAX) continue;
       this.#compare(bootMs, afterMs);
       break;
@@ -56,7 +55,7 @@ export class SteadyClock {
   }
 
   #compare(bootMs: number, nowMs: number): void {
-    // Some systems tell whole seconds only.
+    // Some systems report the uptime in whole seconds only.
     if (bootMs % 1_000 !== 0) this.#stepMs = FINE_STEP_MS;
     const aheadMs = bootMs - nowMs;
     const sleptMs = this.#aheadMs === undefined ? 0 : aheadMs - this.#aheadMs;

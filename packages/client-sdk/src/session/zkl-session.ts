@@ -1,3 +1,11 @@
+/**
+ * The client side of a session. Locks are safe only if their holder stops trusting its session
+ * before the cluster expires it, even when the holder is disconnected or paused. The session
+ * therefore sends heartbeats, computes its own earlier expiry from the confirmed ones
+ * (`expiry-clock.ts`), and measures it on a clock that keeps running in system sleep
+ * (`steady-clock.ts`).
+ */
+
 import type { SessionId } from '@zkl/wire';
 import { Caller } from '../client/caller.js';
 import type { ClusterAccess } from '../cluster/cluster-access.js';
@@ -14,25 +22,25 @@ import type { Session, SessionState } from '../api/session.js';
 import { StateFeed } from './state-feed.js';
 import type { SteadyClock } from './steady-clock.js';
 
-/** Refusals that say that there is no such session for this client. */
+/** The error codes which mean that this client can no longer use the session. */
 const FINAL_CODES: ReadonlySet<string> = new Set(['SESSION_EXPIRED', 'SESSION_MOVED', 'AUTH_FAILED']);
 
 /**
- * How often the clock is looked at, at least, in milliseconds: timers do not count the time in
- * which the machine slept.
+ * The maximum interval between expiry checks, in milliseconds. One long timer would not do, because
+ * timers do not count time in system sleep.
  */
 const LOOK_MS = 1_000;
 
-/** What servers say by default of a session that ends with its connection: see AttachWelcome. */
+/** The servers' default for `AttachWelcome.endsWithConnectionMs`, assumed until one reports it. */
 const ENDS_WITH_CONNECTION_MS = 2_000;
 
-/** What a session is made of. */
+/** The constructor argument of {@link ZklSession}. */
 export interface ZklSessionInit {
   readonly id: SessionId;
   readonly secret: Uint8Array;
   readonly timeoutMs: number;
   readonly clock: SteadyClock;
-  /** When the request was sent that opened it, on that clock. */
+  /** When the request that opened the session was sent, on `clock`. */
   readonly sentAtMs: number;
   readonly endsWithConnection: boolean;
   readonly onEnd: () => void;
@@ -51,7 +59,7 @@ export class ZklSession extends ZklCalls implements Session {
   readonly #onEnd: () => void;
   #attachment = 0n;
   #attachingSinceMs = 0;
-  /** How long it may be believed in without a stream; 0: for its timeout. */
+  /** How long the session is trusted after losing its stream; 0 means until its timeout. */
   #endsWithConnectionMs = 0;
   #pingTimer: ReturnType<typeof setTimeout> | undefined;
   #expiryTimer: ReturnType<typeof setTimeout> | undefined;
@@ -70,7 +78,7 @@ export class ZklSession extends ZklCalls implements Session {
     this.caller.pipeline.want();
   }
 
-  /** For recipes. */
+  /** The client's telemetry, for use by recipes. */
   get observer(): ClientObserver | undefined {
     return this.#clusterAccess.options.observer;
   }
@@ -100,13 +108,13 @@ export class ZklSession extends ZklCalls implements Session {
   async close(options: CallOptions = {}): Promise<void> {
     if (this.#isOver) return;
     const timeoutMs = Math.max(1, Math.floor(Math.min(this.remainingMs, this.#clusterAccess.options.timeoutMs)));
-    // First here: once it is closed there, what it owned may be somebody else's.
+    // Abort the signal first: once the cluster closes the session, others can take its locks.
     this.#finish('closed', this.#error('SESSION_EXPIRED', 'was closed'));
     try {
       await this.#close({ timeoutMs, ...options });
     } catch (error) {
       if (!isZklError(error)) throw error;
-      // It expires by itself.
+      // If the close does not reach the cluster, the session expires on its own.
     } finally {
       this.#release();
     }
@@ -116,18 +124,18 @@ export class ZklSession extends ZklCalls implements Session {
     await this.close();
   }
 
-  /** The client is closed: nothing more can be sent. The session expires by itself. */
+  /** Ends the session locally because the client is closed. The cluster expires it later. */
   abandon(): void {
     this.#finish('closed', this.#error('SESSION_EXPIRED', 'was closed with its client'));
     this.#release();
   }
 
-  /** The data behind the client are not those any more that the session is of. */
+  /** Expires the session because the client has switched to a new cluster UUID. */
   onHistory(kind: HistoryChange['kind']): void {
     this.#expire('SESSION_EXPIRED', `has expired: the cluster's data were ${kind}`);
   }
 
-  /** The server to be on has changed. */
+  /** Reconnects if the client has been pinned to a different server. */
   reroute(): void {
     this.caller.pipeline.reroute();
   }
@@ -143,7 +151,7 @@ export class ZklSession extends ZklCalls implements Session {
       endsWithConnection,
       nextAttachment: () => {
         this.#attachingSinceMs = this.#clock.nowMs();
-        // A server may obey before its welcome arrives.
+        // The server may apply `endsWithConnection` before its welcome message reaches us.
         if (endsWithConnection) this.#endsWithConnectionMs ||= ENDS_WITH_CONNECTION_MS;
         return (this.#attachment += 1n);
       },
@@ -155,18 +163,19 @@ export class ZklSession extends ZklCalls implements Session {
       onPong: (number) => this.#expiry.confirmed(number),
       onDetached: (isServed) => {
         this.#expiry.detached();
-        // A refusal is an error of its call. If the next stream does not stand, that is told.
+        // A stream that is replaced because one call was refused does not suspend the session. If
+        // the next stream fails to open, that does.
         if (!isServed) this.#setState('suspended');
       },
       onLost: () => {
         if (this.#endsWithConnectionMs === 0) return;
-        // The cluster may have ended it already.
+        // The cluster may already have expired the session.
         this.#expiry.endBy(this.#clock.nowMs() + this.#endsWithConnectionMs);
         this.#armExpiry();
       },
       onRefused: (code) => {
         if (!FINAL_CODES.has(code)) return false;
-        // It was closed, and only the reply to that was lost: nothing is left to wait for.
+        // We closed the session and only the reply was lost, so there is nothing left to wait for.
         if (this.#isOver) this.#release();
         else this.#expire(code, 'is no longer valid, according to the cluster');
         return true;
@@ -219,12 +228,13 @@ export class ZklSession extends ZklCalls implements Session {
       this.#checkClock();
       this.#armExpiry();
     };
-    // If this process stood still, a confirmation may wait in the socket. Whoever looks meanwhile looks at the clock.
+    // If this process was paused, a confirmation may be waiting in the socket, so process input
+    // first. That is safe, because `signal` and `state` check the clock themselves.
     if (this.#clock.nowMs() < this.#expiry.expiresAtMs) look();
     else this.caller.pipeline.afterInput(look);
   }
 
-  /** @param what - What became of the session, in words. */
+  /** @param what - The end of the error message, after "The session 0x...". */
   #expire(code: string, what: string): void {
     if (this.#isOver) return;
     this.#finish('expired', this.#error(code, what));

@@ -1,5 +1,9 @@
-// over 400 lines: all that happens to an operation from its call to its end; what could stand alone
-// does.
+// Calls must take effect in order and exactly once, although connections break and leaders change.
+// This directory achieves that by numbering each write, pipelining all operations on one session
+// stream, and resending the unanswered ones on the next stream.
+//
+// This file is over 400 lines because it follows an operation from its call to its result. The
+// parts that can stand alone are in their own files.
 import type { AttachWelcome, ErrorDetail, WatchBatch } from '@zkl/protocol/lean';
 import type { ErrorResult, RefusedReply, Reply, StreamOperation } from '@zkl/wire';
 import {
@@ -40,17 +44,19 @@ import type { StreamWatch } from './wire-watch.js';
 import { sizesOf, valueError } from './write-sizes.js';
 
 /**
- * After a long outage there may be a second between two tries to find a server. A call waits for
- * the next one for this share of its time at most, so that a short call has some tries of its own.
+ * After a long outage, reconnection attempts can be a second apart. A new call waits at most this
+ * fraction of its timeout for the next attempt, so that a short call still gets a few attempts.
  */
 const PAUSE_SHARE_MAX = 1 / 4;
 
 /**
- * The operations of one client, or of one of its sessions, on one session stream: pipelined, in order, and sent again in order on
- * another stream, with the numbers they had, when theirs is lost.
+ * Sends the operations of one client or session on one session stream, pipelined and in order. If
+ * the stream is lost, the unanswered operations are resent on a new stream, in order and with their
+ * original write numbers.
  *
- * What is asked for in one turn of the event loop goes out as one message. There is no timer, no abort controller and no closure for an
- * operation; its promise is the caller's.
+ * All calls of one event loop iteration are sent as one message. To keep calls cheap, an operation
+ * has no timer, abort controller or closure of its own, and its promise is the one that the caller
+ * gets.
  */
 export class OperationPipeline implements StreamConnectionEvents {
   readonly #options: PipelineDependencies;
@@ -62,8 +68,8 @@ export class OperationPipeline implements StreamConnectionEvents {
   readonly #watches = new StreamWatches({
     send: (operation, onReply) => {
       if (!this.isOpen) return;
-      // The request that brings the events has said all that it has to say: another one goes on
-      // from where each watch is.
+      // The request that carries the events has already been sent and cannot be changed. A new
+      // request replaces it, and resumes each watch from its current position.
       if (this.#watchRequests === undefined || !this.#full) this.#control(operation, onReply);
       else if (operation.kind === 'watch') this.#watchRequests.onAdded();
       else this.#watchRequests.onRemoved();
@@ -72,17 +78,18 @@ export class OperationPipeline implements StreamConnectionEvents {
       if (!this.isOpen) this.want();
     },
   });
-  /** Of a pipeline that has watches alone. */
+  /** Set only for a pipeline that carries nothing but watches. */
   readonly #watchRequests: WatchRequests | undefined;
   #flushing = false;
   #full = false;
   #moving = false;
   /**
-   * The number of a write that was refused without the log. No write behind it can be applied, so
-   * nothing is sent until their replies are read. `held`: the last one that has to go again.
+   * A gap in the write numbers: `number` was refused without reaching the log. The cluster cannot
+   * apply the writes behind it, so nothing more is sent until their replies have been read. `held`
+   * is the last operation that must be resent.
    */
   #gap: { readonly number: number; held?: Operation } | undefined;
-  /** What everything rejects with, once the pipeline has ended. */
+  /** Once the pipeline has ended: creates the error with which every operation rejects. */
   #final: ((operation: Operation) => unknown) | undefined;
 
   constructor(options: PipelineDependencies) {
@@ -90,7 +97,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     const { seen, session } = options;
     this.#connection = new StreamConnection(options, this);
     const { isForWatches } = options;
-    // All watches go in one request.
+    // All watches must fit into one request, so the limit on reads in flight does not apply.
     this.#queue = new OperationQueue({ ...options.options, ...(isForWatches && { readsInFlightMax: Infinity }) });
     this.#watchRequests = isForWatches ? new WatchRequests(() => this.#renewWatches()) : undefined;
     this.#writer = new OperationWriter({
@@ -105,17 +112,17 @@ export class OperationPipeline implements StreamConnectionEvents {
     });
   }
 
-  /** Whether a stream stands at present. */
+  /** Whether a stream is currently open. */
   get isOpen(): boolean {
     return this.#connection.open !== undefined;
   }
 
-  /** What stands, or stood last, in the way of a stream. */
+  /** The most recent failure that prevented a working stream. */
   get problem(): Problem | undefined {
     return this.#connection.problem;
   }
 
-  /** Sends an operation; resolves with what `toResult` makes of the reply. */
+  /** Sends an operation, and resolves with the reply as converted by `toResult`. */
   call<T>(
     body: OperationBody,
     path: string | undefined,
@@ -132,7 +139,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     });
   }
 
-  /** Puts a watch on the stream, now and after every change of stream, until it is removed. */
+  /** Registers a watch on the current stream and on every later one, until it is removed. */
   addWatch(watch: StreamWatch): void {
     if (this.#final !== undefined) {
       const error = this.#final(noOperation());
@@ -143,13 +150,13 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.#keepAlive();
   }
 
-  /** Takes a watch off the stream, for good. */
+  /** Unregisters a watch. */
   removeWatch(watch: StreamWatch): void {
     this.#watches.remove(watch);
     this.#keepAlive();
   }
 
-  /** Sends a ping, if a stream stands. */
+  /** Sends a session heartbeat. Returns false if no stream is open. */
   ping(number: number): boolean {
     const stream = this.#connection.open;
     stream?.ping(number);
@@ -157,34 +164,39 @@ export class OperationPipeline implements StreamConnectionEvents {
     return stream !== undefined;
   }
 
-  /** Runs it once what has arrived meanwhile was looked at, if the process stood still. */
+  /**
+   * Runs the callback after pending input is processed, which matters if the process was paused.
+   */
   afterInput(callback: () => void): void {
     const stream = this.#connection.open;
     if (stream === undefined) callback();
     else stream.afterInput(callback);
   }
 
-  /** Makes sure that a stream is being opened. */
+  /** Starts opening a stream, unless one is open or opening. */
   want(): void {
     if (this.#final === undefined) this.#connection.want();
   }
 
-  /** The server to be on has changed. */
+  /** Reconnects if the stream is not on the server that the client should now use. */
   reroute(): void {
     if (this.isOpen && !this.#connection.isWellPlaced) this.#connection.move();
   }
 
-  /** Other data have taken the place of those that were known. Watches are put on a stream anew, and begin with a reset. */
+  /**
+   * Handles a switch to a new cluster UUID. Watches are registered again, and start with a reset.
+   */
   onHistory(kind: HistoryChange['kind']): void {
     if (this.isOpen) this.#connection.move();
     for (const operation of kind === 'replaced' ? this.#queue.takeBuilding() : []) {
       if (!operation.settled) this.#callers.reject(operation, replacedError(historyOf(operation)));
     }
-    // Writes that were sent are sent again, after a restoration, under the numbers that they had.
+    // After a restore, writes that were already sent are resent with their original numbers, so
+    // they need the old client id.
     if (!this.#queue.hasNumbers) this.#identity.renew();
   }
 
-  /** Ends the pipeline: everything that waits, and everything later, rejects. Idempotent. */
+  /** Ends the pipeline, and rejects all pending and later operations. Idempotent. */
   end(error: (operation: Operation) => unknown = closedError): void {
     if (this.#final !== undefined) return;
     this.#final = error;
@@ -215,7 +227,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.#connection.open?.defer(this.#flush);
   }
 
-  /** One message for all that was asked for in this turn, or more when it is much. */
+  /** Sends the queued operations, in one message unless they exceed the message size. */
   readonly #flush = (): void => {
     this.#flushing = false;
     let stream = this.#connection.open;
@@ -228,14 +240,15 @@ export class OperationPipeline implements StreamConnectionEvents {
     }
   };
 
-  /** An operation of the stream itself. It is not counted among those that wait, and takes its turn like all others. */
+  /** Queues a control operation. It is sent in order, but does not count as a pending call. */
   #control(operation: StreamOperation, onReply?: (reply: Reply) => void): void {
     this.#queue.add(controlOperation(operation, onReply));
     this.#flushLater();
   }
 
   /**
-   * Has all watches told from where they are, by a request that takes the place of the one before.
+   * Replaces the request that carries the watches with a new one, which resumes each watch from its
+   * current position.
    */
   #renewWatches(): void {
     const { open } = this.#connection;
@@ -247,10 +260,11 @@ export class OperationPipeline implements StreamConnectionEvents {
   }
 
   #putWatches(): void {
-    // Watches first: whoever is served on this stream sees no new data before its event. What waits comes after them.
+    // Register watches before the queued calls, so that no reply on this stream shows a change
+    // before its event.
     this.#queue.addFirst(() => this.#watches.putAll());
     this.#watchRequests?.cancel();
-    // Answered once every watch has been told of all that there is: then the request ends.
+    // The reply to `sync` follows all pending events, and completes the request.
     if (this.#watchRequests?.stay === false && this.#watches.size > 0) this.#control({ kind: 'sync' });
     this.#flushLater();
   }
@@ -299,7 +313,7 @@ export class OperationPipeline implements StreamConnectionEvents {
         this.#answered(operation);
         this.#callers.deliver(operation, reply, origin);
       }
-      // A caller may have ended the pipeline, and a refusal may have ended the stream.
+      // A callback may have ended the pipeline, or an error reply may have closed the stream.
       if (this.#connection.open !== open) return;
     }
     this.#connection.served();
@@ -340,13 +354,14 @@ export class OperationPipeline implements StreamConnectionEvents {
 
   onRefused(detail: ErrorDetail, address: string): boolean {
     if (this.#options.session?.onRefused(detail.code) === true) return true;
-    // Credentials that never counted are a mistake, which recipes must not wait out in silence.
+    // Credentials that were never accepted are a configuration error. Make it non-retryable, or
+    // recipes would keep retrying silently.
     const isMistake = detail.code === 'CREDENTIALS_REFUSED' && this.#options.router.epoch === 0;
     const told = isMistake ? { ...detail, retryable: false } : detail;
     const failure = { kind: 'refused', code: '', message: '', detail: told } as const;
     const errorOf = (operation: Operation): unknown => this.#refusalError(operation, failure, address);
     if (detail.code === 'NO_AUTH' || detail.code === 'CREDENTIALS_REFUSED') {
-      // A session waits for the policy to be mended, for as long as it lives.
+      // A session keeps retrying until it expires, in case the policy gets fixed.
       if (this.#options.session !== undefined) return false;
       this.#watches.end(errorOf(noOperation()));
     }
@@ -377,13 +392,13 @@ export class OperationPipeline implements StreamConnectionEvents {
     return Math.min(attemptTimeoutMs, this.#options.session?.silenceMs() ?? attemptTimeoutMs);
   }
 
-  /** The reply that stands for the first operation in flight has come. */
+  /** Records that an operation in flight has received its reply. */
   #answered(operation: Operation): void {
     this.#queue.onAnswered(operation);
     if (operation.isWrite) this.#identity.answered(operation.requestId);
   }
 
-  /** False when the stream was left, and the operation will be sent again. */
+  /** Handles an error reply. Returns false if the stream was closed to resend the operation. */
   #onFailure(operation: Operation, reply: ErrorResult | RefusedReply): boolean {
     const { body } = operation;
     const refusal = toRefusal(reply);
@@ -394,28 +409,32 @@ export class OperationPipeline implements StreamConnectionEvents {
     }
     if (refusal.outcome === 'rejected') operation.unsettled = operation.unsettledBefore;
     if (refusal.retryable && !isToldAtOnce(refusal.failure) && !(operation.settled && body.kind === 'read')) {
-      // Writes behind it are refused too, because they would be out of order: all of them are sent again, from this one on.
+      // The writes behind this one will be refused as out of order, so resend them all, starting
+      // with this one.
       if (isOfAnyServer(reply.code)) this.#connection.pause(refusal.failure);
       else this.#connection.leave(refusal.failure);
       return false;
     }
     if (operation.isWrite && reply.code === 'CLIENT_FORGOTTEN') {
-      // It would take no other number of this client either.
+      // The cluster would refuse every other write with this client id too.
       this.#renumber();
       return false;
     }
     this.#answered(operation);
     if (!operation.settled) this.#callers.reject(operation, this.#refusalError(operation, refusal.failure));
     if (isOfSession(reply.code) && this.#options.session?.onRefused(reply.code) === true) return false;
-    // If an earlier attempt may have been applied, so may the writes behind it. They keep their
-    // numbers then: under new ones they would be applied twice.
+    // If an earlier attempt may have been applied, so may the writes behind it. They must keep
+    // their numbers then, because with new numbers they could be applied twice.
     if (operation.isWrite && reply.kind === 'refused' && !operation.unsettled) {
       this.#gap ??= { number: operation.requestId };
     }
     return true;
   }
 
-  /** Behind a gap, writes go again unless they are forbidden, and so do the reads behind these. */
+  /**
+   * Whether an operation behind a gap must be resent. Writes are, unless they failed with NO_AUTH,
+   * and so are the reads that follow a resent write.
+   */
   #holdsBack(operation: Operation, reply: Reply): boolean {
     const gap = this.#gap;
     if (gap === undefined || operation.body.kind === 'control') return false;
@@ -426,7 +445,9 @@ export class OperationPipeline implements StreamConnectionEvents {
     return true;
   }
 
-  /** The id stays, so refused writes take no room in the cluster's table of writers. */
+  /**
+   * Skips the gap's numbers. Keeping the client id saves an entry in the cluster's client table.
+   */
   #closeGap(): void {
     if (this.#gap === undefined) return;
     this.#identity.skipFrom(this.#gap.number);
@@ -440,8 +461,9 @@ export class OperationPipeline implements StreamConnectionEvents {
   }
 
   /**
-   * Begins anew as another client. What was sent on this stream alone was not applied, and never
-   * will be, so it goes again. Of what was sent on an earlier one nobody can find out any more.
+   * Switches to a new client id after the cluster has forgotten the old one. Writes that were sent
+   * only on this stream were not applied and never will be, so they are resent. The outcome of
+   * writes that were sent on an earlier stream can no longer be determined, so they are rejected.
    */
   #renumber(): void {
     for (const operation of this.#queue.takeDoubtful()) {
@@ -457,19 +479,20 @@ export class OperationPipeline implements StreamConnectionEvents {
     if (this.#queue.removeGivenUp()) this.#identity.renew();
   }
 
-  /** Tells everybody whose operation waits that it is not answered. */
+  /** Rejects all operations that are waiting to be sent. */
   #giveUpWaiting(errorOf: (operation: Operation) => unknown): void {
     for (const operation of this.#queue.waiting) if (!operation.settled) this.#giveUp(operation, errorOf(operation));
   }
 
-  /** Tells the caller the end of an operation that is not answered. */
+  /** Rejects an operation that has no reply yet. */
   #giveUp(operation: Operation, error: unknown): void {
     if (operation.settled) return;
     this.#callers.reject(operation, error);
-    // One that is in flight is answered some time; one that has a number keeps its place for the sake of those after it.
+    // An operation in flight stays until its reply arrives. A numbered write stays queued, because
+    // the writes behind it depend on its number.
     if (operation.inFlight) {
-      // A read that waits for a state which never comes would hold back all behind it; and so would writes that nobody waits for any
-      // more, while there is no quorum.
+      // Replace the stream if this operation could block it: a read that waits for a zxid that may
+      // never come, or abandoned writes while there is no quorum.
       const isStuck = operation.body.kind === 'read' && operation.body.atLeast !== undefined;
       if (this.#callers.count === 0 || (isStuck && this.#queue.inFlight.first === operation)) this.#connection.move();
       return;
@@ -479,8 +502,9 @@ export class OperationPipeline implements StreamConnectionEvents {
   }
 
   /**
-   * One caller waits no more, others do. A write that was refused until now may yet be applied, if those after it that have numbers are sent again: it goes before them, and its caller is not
-   * told that it was not (world, seed 310007).
+   * Abandons one operation while others are still pending. A write that has only been refused so
+   * far may still be applied, because it is resent ahead of the numbered writes behind it. Its
+   * outcome must therefore be `unknown` (found by the world simulation, seed 310007).
    */
   #leaveOne(operation: Operation, errorOf: () => unknown): void {
     if (operation.settled) return;

@@ -2,23 +2,26 @@ import type { ResolvedOptions } from '../options/resolve-options.js';
 import { isTooLate } from '../cluster/too-late.js';
 import { OperationList, type Operation } from './operation.js';
 
-/** Bytes of writes that wait in the client, at most. */
+/** The maximum total size of the writes queued in the client, in bytes. */
 const WRITE_BYTES_QUEUED_MAX = 268_435_456;
 
-/** How many operations may wait, and how many may be on their way. */
+/** The limits on queued operations and on operations in flight. */
 export type QueueLimits = Pick<
   ResolvedOptions,
   'writesInFlightMax' | 'writesQueuedMax' | 'readsInFlightMax' | 'readsQueuedMax' | 'bounds'
 >;
 
 /**
- * The operations of a pipeline in their order: first those that are on their way on the present
- * stream, then those that wait. Counts both, against their bounds.
+ * The operations of a pipeline in call order: first those in flight on the current stream, then
+ * those waiting to be sent. Enforces the limits on both.
  */
 export class OperationQueue {
-  /** Not sent on the present stream. Those that were sent on an earlier one stand first, in the order of their numbers. */
+  /**
+   * Not yet sent on the current stream. Operations that were sent on an earlier stream come first,
+   * in the order of their numbers.
+   */
   readonly waiting = new OperationList();
-  /** Sent on the present stream: replies come in this order. */
+  /** Sent on the current stream. Replies arrive in this order. */
   readonly inFlight = new OperationList();
   readonly #limits: QueueLimits;
   #writesInFlight = 0;
@@ -32,7 +35,7 @@ export class OperationQueue {
     this.#limits = limits;
   }
 
-  /** Whether one more may wait. */
+  /** Whether the queue has space for this operation. */
   mayAdd(operation: Operation): boolean {
     const { writesInFlightMax, writesQueuedMax, readsInFlightMax, readsQueuedMax } = this.#limits;
     if (!operation.isWrite) return this.#readsWaiting + 1 - (readsInFlightMax - this.#readsInFlight) <= readsQueuedMax;
@@ -45,20 +48,20 @@ export class OperationQueue {
     this.#countWaiting(operation, 1);
   }
 
-  /** Takes out one that waits. */
+  /** Removes a waiting operation. */
   remove(operation: Operation): void {
     this.waiting.remove(operation);
     this.#countWaiting(operation, -1);
   }
 
-  /** Takes out all of them, in order. */
+  /** Removes and returns all operations, in order. */
   takeAll(): Operation[] {
     const all = [...this.inFlight, ...this.waiting];
     for (const list of [this.inFlight, this.waiting]) for (const operation of list) list.remove(operation);
     return all;
   }
 
-  /** Puts what `add` adds meanwhile before all that waits. */
+  /** Runs `addAll`, and puts the operations that it adds ahead of those already waiting. */
   addFirst(addAll: () => void): void {
     const { waiting } = this;
     const later = new OperationList();
@@ -68,13 +71,13 @@ export class OperationQueue {
     waiting.prependAll(later);
   }
 
-  /** The next one to send, when there is room for it. */
+  /** The next operation to send, unless the limit on operations in flight is reached. */
   nextToSend(): Operation | undefined {
     const { first } = this.waiting;
     return first !== undefined && this.#hasRoomFor(first) ? first : undefined;
   }
 
-  /** The first that waits is sent. */
+  /** Moves the first waiting operation to the in-flight list. */
   onSent(operation: Operation): void {
     this.remove(operation);
     this.inFlight.append(operation);
@@ -85,7 +88,7 @@ export class OperationQueue {
     } else this.#readsInFlight += 1;
   }
 
-  /** One that was on its way has its reply. */
+  /** Removes an operation in flight that has received its reply. */
   onAnswered(operation: Operation): void {
     this.inFlight.remove(operation);
     operation.inFlight = false;
@@ -95,10 +98,10 @@ export class OperationQueue {
     } else this.#readsInFlight -= 1;
   }
 
-  /** The stream is gone: what was on its way waits again, first, but for what nobody needs any more. */
+  /** After the stream is lost: moves the operations in flight back to the front of the queue. */
   onDown(): void {
     for (const operation of this.inFlight) {
-      // Of the stream itself, or a read that nobody waits for any more.
+      // Drop control operations, and reads whose caller has given up.
       operation.inFlight = false;
       const isOver = operation.body.kind === 'control' || (operation.settled && !operation.isWrite);
       if (isOver) this.inFlight.remove(operation);
@@ -111,17 +114,17 @@ export class OperationQueue {
     this.#bytesInFlight = 0;
   }
 
-  /** Of what is on its way, nothing took effect, or will. */
+  /** The server has guaranteed that no attempt on the current stream was or will be applied. */
   onNothingApplied(): void {
     for (const operation of this.inFlight) operation.unsettled = operation.unsettledBefore;
   }
 
-  /** Writes that were refused each time they were sent, and have no time left for another. */
+  /** The writes whose every attempt was refused, and that have no time left for another. */
   tooLate(nowMs: number): Operation[] {
     const late: Operation[] = [];
     for (const operation of this.waiting) {
       if (!operation.isWrite) continue;
-      // Those that were sent stand first.
+      // Writes that were already sent come first.
       if (operation.requestId === 0) break;
       const { unsettled, settled, deadlineAtMs, timeoutMs } = operation;
       if (!unsettled && !settled && isTooLate(deadlineAtMs - nowMs, timeoutMs)) late.push(operation);
@@ -129,7 +132,7 @@ export class OperationQueue {
     return late;
   }
 
-  /** Takes out the writes that an earlier stream may have brought to the cluster. */
+  /** Removes and returns the writes that may have reached the cluster on an earlier stream. */
   takeDoubtful(): Operation[] {
     const doubtful: Operation[] = [];
     for (const list of [this.inFlight, this.waiting]) {
@@ -144,7 +147,10 @@ export class OperationQueue {
     return doubtful;
   }
 
-  /** What waits begins anew under other numbers: nothing that had one was, or ever will be, applied. */
+  /**
+   * Clears the write numbers so that new ones are assigned. Call it only if none of the numbered
+   * writes was or will be applied.
+   */
   forgetNumbers(): void {
     for (const operation of this.waiting) {
       operation.requestId = 0;
@@ -154,16 +160,16 @@ export class OperationQueue {
   }
 
   /**
-   * Writes that were sent and given up are sent again only for the sake of others that were sent: else they end here. True when
-   * there were any, and the pipeline may begin anew with its numbers. It may not while a write is
-   * in flight: its answer would count for the new numbers, and it would be applied twice if it had
-   * to be sent again (world, seed 3024).
+   * Drops abandoned writes if no other numbered write is pending, because only those would need
+   * them to be resent. Returns true if it dropped any, in which case the pipeline may restart its
+   * numbering. It does nothing while a write is in flight: that write's reply would be credited to
+   * the new numbering, and a retry would apply it twice (found by the world simulation, seed 3024).
    */
   removeGivenUp(): boolean {
     if (this.#writesInFlight > 0) return false;
     let given = 0;
     for (const operation of this.waiting) {
-      // Reads stand between them, and have no numbers.
+      // Reads are mixed in with the writes, and have no numbers.
       if (!operation.isWrite) continue;
       if (operation.requestId === 0) break;
       if (!operation.settled) return false;
@@ -174,13 +180,16 @@ export class OperationQueue {
     return true;
   }
 
-  /** Whether a write has a number: it was sent, and has no answer. */
+  /** Whether any waiting write has a number, that is, was sent before and is unanswered. */
   get hasNumbers(): boolean {
     for (const { requestId } of this.waiting) if (requestId !== 0) return true;
     return false;
   }
 
-  /** Takes out, of what waits, all that builds on data which the caller has seen: writes, and reads of what was there at a zxid. */
+  /**
+   * Removes and returns the waiting operations that depend on data the caller has seen: writes, and
+   * reads with `atLeast`.
+   */
   takeBuilding(): Operation[] {
     const building: Operation[] = [];
     for (const operation of this.waiting) {
@@ -193,8 +202,8 @@ export class OperationQueue {
   }
 
   /**
-   * Whether a write that was sent, and waits to be sent again, will be: for the sake of one in flight, or of one that waits like
-   * it and that somebody waits for.
+   * Whether a numbered write will be resent even if its caller gives up. It will if another write
+   * is in flight, or if another numbered write still has a waiting caller.
    */
   goesAgain(operation: Operation): boolean {
     if (this.#writesInFlight > 0) return true;

@@ -1,38 +1,40 @@
 import type { Command, Query, Reply, StreamOperation, Zxid } from '@zkl/wire';
 
-/** Who answered. */
+/** The server that responded. */
 export interface Origin {
   readonly serverId: number;
   /** The leader that the server knows of; 0 when none. */
   readonly leaderId: number;
 }
 
-/** What an operation says on the stream. */
+/** The request that an operation sends on the stream. */
 export type OperationBody =
   | { readonly kind: 'write'; readonly command: Command }
   | { readonly kind: 'read'; readonly query: Query; readonly linearizable: boolean; readonly atLeast: Zxid | undefined }
-  /** Of the stream itself: it ends with the stream, and is never sent on another one. */
+  /** Controls the stream itself. It is dropped with the stream, and never resent on another. */
   | { readonly kind: 'control'; readonly operation: StreamOperation };
 
-/** Makes of a reply what the caller gets. @throws GarbledReply when it does not fit what was asked. */
+/**
+ * Converts a reply into the caller's result. @throws GarbledReply if it does not match the request.
+ */
 export type ToResult = (reply: Reply, origin: Origin) => unknown;
 
-/** Whom an operation tells how it fares, for telemetry. */
+/** Receives the progress of an operation, for telemetry. */
 export interface ObservedOperation {
-  /** An attempt was answered. */
+  /** An attempt received a reply. */
   onReply(reply: Reply, origin: Origin): void;
-  /** The caller is told the end. @param error - Undefined when it succeeded. */
+  /** The call has settled. @param error - Undefined on success. */
   onEnd(attempts: number, error: unknown): void;
 }
 
 /**
- * One operation of a pipeline, from its call to its end. It is its own place in two lists: that of
- * the operations in order, and that of the deadlines; so it is found and taken out at no cost.
+ * One operation of a pipeline, from its call to its result. It is a node of two intrusive linked
+ * lists, one in call order and one in deadline order, so it can be removed in constant time.
  */
 export class Operation {
   readonly body: OperationBody;
   readonly path: string | undefined;
-  /** What it carries, in bytes. */
+  /** The size of the operation's data, in bytes. */
   readonly bytes: number;
   readonly toResult: ToResult;
   readonly resolve: (value: never) => void;
@@ -41,19 +43,22 @@ export class Operation {
   deadlineAtMs = 0;
   signal: AbortSignal | undefined;
   observed: ObservedOperation | undefined;
-  /** Of a write that was sent: its number, the same for every time. 0: never sent. */
+  /** The write number, assigned at the first send and kept for retries. 0 if never sent. */
   requestId = 0;
-  /** How often it was sent. */
+  /** The number of times that the operation was sent. */
   attempts = 0;
-  /** Some attempt may have been applied, or may yet be. */
+  /** Some attempt may have been applied, or may still be. */
   unsettled = false;
-  /** The same of the attempts before the present one. */
+  /** Like `unsettled`, but only for the attempts before the current one. */
   unsettledBefore = false;
-  /** Its caller has been told its end. A write that was sent goes on all the same, so that those after it keep their order. */
+  /**
+   * The caller's promise has settled. A write that was sent stays in the queue regardless, to keep
+   * the writes behind it in order.
+   */
   settled = false;
-  /** It was sent on the present stream, where its reply will come. */
+  /** The operation was sent on the current stream, and awaits its reply there. */
   inFlight = false;
-  /** Of the list that it is in. */
+  /** `previous` and `next` link the call order; `earlier` and `later` link the deadline order. */
   previous: Operation | undefined;
   next: Operation | undefined;
   earlier: Operation | undefined;
@@ -80,21 +85,21 @@ export class Operation {
   }
 }
 
-/** An operation of the stream itself: it has no caller. */
+/** Creates a control operation, which has no caller. */
 export function controlOperation(operation: StreamOperation, onReply: (reply: Reply) => void = nothing): Operation {
   return new Operation({ kind: 'control', operation }, undefined, 0, onReply, nothing, nothing);
 }
 
-/** Stands for what is no operation where an error is made for one. */
+/** A placeholder for building an error that concerns no particular operation. */
 export function noOperation(): Operation {
   return controlOperation({ kind: 'sync' });
 }
 
 function nothing(): void {
-  // Nobody waits.
+  // A control operation has no promise to settle.
 }
 
-/** Operations in order, first in, first out; any can be taken out. */
+/** A FIFO list of operations, from which any element can be removed. */
 export class OperationList {
   first: Operation | undefined;
   last: Operation | undefined;
@@ -117,7 +122,7 @@ export class OperationList {
     operation.next = undefined;
   }
 
-  /** Puts all of another list, which is empty afterwards, before all of this one. */
+  /** Moves all operations of another list to the front of this one. */
   prependAll(list: OperationList): void {
     if (list.last === undefined) return;
     list.last.next = this.first;

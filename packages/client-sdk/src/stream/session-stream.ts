@@ -10,21 +10,21 @@ import type {
 import type { Reply } from '@zkl/wire';
 import type { StreamEnd } from '../channel/channel.js';
 
-/** The layout of operations and replies that this client speaks. */
+/** The version of the binary layout of operations and replies that this client uses. */
 export const LAYOUT = 1;
 
-/** What a client says first. */
+/** The first message that a client sends on a stream. */
 export type Hello = Omit<MessageInitShape<typeof AttachHelloSchema>, 'layout' | 'codes' | '$typeName'>;
 
 /** Why a session stream ended. */
 export type SessionStreamEnd = StreamEnd | { readonly kind: 'goodbye'; readonly detail: ErrorDetail };
 
-/** Whom a session stream tells what came. */
+/** Receives the messages of a session stream. */
 export interface SessionStreamListener {
   onWelcome(welcome: AttachWelcome): void;
-  /** What is sent next has met a server, which may be another one than before. */
+  /** A request has reached a server, which may differ from that of the previous request. */
   onMet(header: ResponseHeader): void;
-  /** Another server leads than was told before, or nobody: comes before the replies of which it is true. */
+  /** The leader has changed or is unknown. Called before the replies to which that applies. */
   onLeader(leader: AttachLeader): void;
   onEvents(batches: readonly WatchBatch[]): void;
   onReplies(replies: readonly Reply[]): void;
@@ -35,20 +35,24 @@ export interface SessionStreamListener {
 }
 
 /**
- * A session stream to one server, however its messages travel. It knows no operation, and sends
- * nothing again.
+ * A session stream to one server, independent of the transport. It does not interpret operations,
+ * and never retries.
  */
 export interface SessionStream {
-  /** Sends operations in the compact layout, at least one. False: enough is under way, wait for `onDrain`. */
+  /**
+   * Sends one or more encoded operations. False means that the buffer is full: wait for `onDrain`.
+   */
   sendOperations(operations: Uint8Array): boolean;
-  /** Asks for a sign that the session is counted as alive. */
+  /** Sends a session heartbeat. The pong confirms that the leader has counted it. */
   ping(number: number): void;
-  /** Runs it after everything that this turn of the event loop brings. */
+  /** Runs the callback at the end of this event loop iteration. */
   defer(callback: () => void): void;
-  /** Runs it once what has arrived was looked at, if the process stood still. */
+  /**
+   * Runs the callback after pending input is processed, which matters if the process was paused.
+   */
   afterInput(callback: () => void): void;
   /** Whether the stream keeps the process alive. */
   keepAlive(on: boolean): void;
-  /** Ends the stream; nothing is told any more. Idempotent. */
+  /** Closes the stream. The listener is not called again. Idempotent. */
   close(): void;
 }

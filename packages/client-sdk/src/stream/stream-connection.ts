@@ -22,12 +22,12 @@ import type { Origin } from './operation.js';
 import type { SessionStream, SessionStreamEnd, SessionStreamListener } from './session-stream.js';
 import { explained } from '../channel/call-results.js';
 
-/** After a move to the leader the next one comes no sooner than this, in milliseconds: servers may disagree about who leads. */
+/** The minimum time between moves to a leader, in milliseconds: servers may name different ones. */
 const MOVE_PAUSE_MS = 1_000;
 
 /**
- * Keeps one session stream to one server, as long as it is wanted: chooses the server, leaves one that is lost, silent or refuses, and comes
- * back at growing intervals when nobody serves.
+ * Keeps one session stream open while it is needed. It chooses the server, fails over if that
+ * server is lost, silent or refusing, and backs off while no server is available.
  */
 export class StreamConnection {
   readonly #dependencies: StreamConnectionDependencies;
@@ -47,7 +47,7 @@ export class StreamConnection {
   #token: TokenAnswer | undefined;
   #stopRenewal: (() => void) | undefined;
   #idle: IdleStream | undefined;
-  /** Of the stream, and of the moment: an election that the stream outlives changes it. */
+  /** The stream's server and the current leader, which can change while the stream is open. */
   origin: Origin = { serverId: 0, leaderId: 0 };
 
   constructor(dependencies: StreamConnectionDependencies, events: StreamConnectionEvents) {
@@ -56,18 +56,18 @@ export class StreamConnection {
     this.#rounds = new Rounds(dependencies.router);
   }
 
-  /** The stream, once it stands. */
+  /** The stream, once it is open. */
   get open(): SessionStream | undefined {
     return this.#state === 'open' ? this.#stream : undefined;
   }
 
-  /** What stood in the way last, or, while a server is waited for, that. */
+  /** The last failure; or, if there was none, that the current server has not responded yet. */
   get problem(): Problem | undefined {
     if (this.#rounds.problem !== undefined || this.#endpoint === undefined) return this.#rounds.problem;
     return { failure: { kind: 'slow' }, address: this.#endpoint.address };
   }
 
-  /** Whether the server leads, or nobody better is known. */
+  /** Whether the stream is on the leader (or pinned server), or no better server is known. */
   get isWellPlaced(): boolean {
     const { router } = this.#dependencies;
     const { leaderId } = router;
@@ -76,31 +76,31 @@ export class StreamConnection {
     if (performance.now() - this.#movedAtMs < MOVE_PAUSE_MS) return true;
     const leader = router.byServerId(leaderId);
     if (leader?.healthyAt(performance.now()) !== true) return true;
-    // Another cluster may answer there.
+    // Stay until the leader's address is verified: a different cluster might respond there.
     return !this.#dependencies.histories.vouchesFor(leader);
   }
 
-  /** A reply is of a later epoch: there was an election. */
+  /** Records a newer epoch seen in a reply, which means that there was an election. */
   learnEpoch(epoch: number): void {
     if (this.#endpoint !== undefined)
       this.#dependencies.onView(this.#endpoint, { serverId: this.origin.serverId, leaderId: 0, epoch });
   }
 
-  /** Opens a stream unless there is one, or one is under way. A pause ends within this time. */
+  /** Opens a stream unless one is open or opening. Shortens a backoff to `withinMs`. */
   want(withinMs = Number.POSITIVE_INFINITY): void {
     if (this.#state === 'idle') this.#connect();
     else if (this.#state === 'pausing') this.#pausing.endWithin(withinMs);
     this.armSilence();
   }
 
-  /** An operation was served: nothing is wrong. */
+  /** Resets the backoff after a successful reply. */
   served(): void {
     if (this.#rounds.pauses === 0 && this.#rounds.problem === undefined) return;
     this.#rounds = new Rounds(this.#dependencies.router);
     this.#endpoint?.succeeded();
   }
 
-  /** Goes to the leader, or to where the client is pinned. @param isServed - As of `onDown`. */
+  /** Reconnects to the leader or the pinned server. `isServed` is passed on to `onDown`. */
   move(isServed = false): void {
     if (this.#state !== 'open' && this.#state !== 'opening') return;
     this.#movedAtMs = performance.now();
@@ -108,7 +108,7 @@ export class StreamConnection {
     this.#connectIfWanted();
   }
 
-  /** Replaces a stream that is served. It tries no other server, which might not be reached. */
+  /** Replaces a working stream on the same server, since others might be unreachable. */
   reopen(): void {
     const endpoint = this.#endpoint;
     if (endpoint === undefined || !this.isWellPlaced) return this.move(true);
@@ -116,7 +116,7 @@ export class StreamConnection {
     if (this.#state === 'idle' && this.#events.isWanted()) this.#openAt(endpoint);
   }
 
-  /** The server cannot serve at present, and may know who can. */
+  /** Fails over from a server that cannot serve now. Its refusal may name the leader. */
   leave(refusal: Refusal): void {
     const endpoint = this.#endpoint;
     if (endpoint === undefined) return;
@@ -124,7 +124,7 @@ export class StreamConnection {
     this.#onServerRefused(endpoint, refusal);
   }
 
-  /** The server serves, but not this now: comes back to it after a pause. */
+  /** Backs off after a temporary refusal that any server would give, then retries. */
   pause(refusal: Refusal): void {
     const address = this.#endpoint?.address ?? '';
     this.#drop(true);
@@ -132,12 +132,12 @@ export class StreamConnection {
     this.#pause();
   }
 
-  /** What the server sends cannot be. */
+  /** Closes the stream because the server violated the protocol. */
   garbled(reason: string): void {
     this.#onEnd(this.#endpoint, { kind: 'garbled', reason, cause: undefined });
   }
 
-  /** Looks, while an answer is waited for, whether the server shows any sign of life. */
+  /** Starts checking whether the server is alive, for as long as a response is awaited. */
   armSilence(): void {
     const endpoint = this.#endpoint;
     if (this.#silenceTimer !== undefined || endpoint === undefined || !this.#isWaiting()) return;
@@ -168,13 +168,13 @@ export class StreamConnection {
     return this.#state === 'opening' || (this.#state === 'open' && this.#events.isWaiting());
   }
 
-  /** The only server that it may go to. */
+  /** The id of the server that the client is pinned to, if any. */
   get pinned(): number | undefined {
     const route = this.#dependencies.route();
     return route.kind === 'server' ? route.serverId : undefined;
   }
 
-  /** No server has told this client of a leader's epoch yet, on whichever stream. */
+  /** Whether no server has accepted this client yet, on this stream or any other. */
   get #isNewClient(): boolean {
     return !this.#everOpen && this.#dependencies.router.epoch === 0;
   }
@@ -191,7 +191,8 @@ export class StreamConnection {
     if (endpoint === undefined) {
       this.#rounds.tried.clear();
       const { failure, address = '' } = this.#rounds.problem ?? {};
-      // Who was served before waits for the mistake to be mended: a lock must still be given back.
+      // A client that was accepted before keeps retrying for a while: it may have a lock to
+      // release.
       const isShutOut = this.#rounds.isShutOutFor(this.#isNewClient ? 0 : this.#dependencies.options.timeoutMs);
       const isTold = isToldAtOnce(failure, isShutOut) || (!this.#everOpen && this.#rounds.isAllTls(failure));
       if (isTold && failure.detail !== undefined) this.#events.onRefused(failure.detail, address);
@@ -209,7 +210,7 @@ export class StreamConnection {
       else this.#pause();
     };
     this.#dependencies.learnMembers().then(goOn, (error: unknown) => {
-      // Else a new client that is not let in would only hear that its server was not found.
+      // Report the auth error, or a refused client would only see "server not found".
       const detail = this.#isNewClient && whyNotLetIn(error);
       if (detail) this.#events.onRefused(detail, 'the cluster');
       goOn();
@@ -287,14 +288,14 @@ export class StreamConnection {
     return undefined;
   }
 
-  /** The server has what the client works with: operations may go. */
+  /** Starts using the stream, once the server is known to have the client's cluster UUID. */
   #begin(endpoint: Endpoint, welcome: AttachWelcome, header: ResponseHeader): void {
     const { serverId, leaderId } = header;
     this.origin = { serverId, leaderId };
     this.#state = 'open';
     this.#everOpen = true;
     if (this.#token !== undefined && welcome.tokenHoldsMs > 0) {
-      // Another stream on the same connection shows the new token. A session stays `connected`.
+      // After a renewal, a new stream presents the new token. A session stays `connected`.
       const { tokens } = this.#dependencies.options;
       this.#stopRenewal = tokens?.renew(this.#token, welcome.tokenHoldsMs, () => this.reopen());
     }
@@ -305,8 +306,8 @@ export class StreamConnection {
   }
 
   /**
-   * It may be frozen, or only slow. Those that elect know before a client can: it is left at once when they have another leader, and
-   * waited for while they have not.
+   * Handles a silent server, which may be paused or just slow. Its peers find out first, so fail
+   * over as soon as they report a new leader, and keep waiting while they do not.
    */
   #onSuspect(endpoint: Endpoint): void {
     if (this.#dependencies.route().kind !== 'leader') return;
@@ -333,7 +334,7 @@ export class StreamConnection {
       return this.#onServerRefused(endpoint, { kind: 'refused', code: '', message: '', detail });
     }
     if (end.kind === 'unimplemented' && end.status === undefined && this.#dependencies.byRequests) {
-      // Another one may be of a newer release. If none is, that is told.
+      // Another server may run a newer release. If none does, this error is reported.
       return this.#elsewhere(endpoint, tooOldRefusal());
     }
     if (end.kind === 'unimplemented' && !this.#dependencies.byRequests && !this.#everOpen)
@@ -354,7 +355,7 @@ export class StreamConnection {
     this.#connectIfWanted();
   }
 
-  /** Goes where the data are that the client works with, or to those that have taken their place. */
+  /** Handles a different cluster UUID: reconnects once the client has decided which to use. */
   #onOtherHistory(endpoint: Endpoint, refusal = otherHistoryRefusal()): void {
     const { histories } = this.#dependencies;
     const { changes } = histories;
@@ -371,7 +372,7 @@ export class StreamConnection {
     });
   }
 
-  /** Goes on to the next server: at once for the first time, after a pause when nobody is left. */
+  /** Tries the next server: immediately, or after a backoff if all have been tried. */
   #elsewhere(endpoint: Endpoint, failure: Failure): void {
     const isTooOften = this.#rounds.failed(endpoint, failure);
     if (isTooOften && failure.kind === 'garbled') this.#events.onGarbled(failure, endpoint.address);

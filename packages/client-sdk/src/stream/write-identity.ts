@@ -1,15 +1,16 @@
 import type { WriteId } from '@zkl/wire';
 
 /**
- * The cluster forgets a client that wrote nothing for ten minutes, and then refuses its next write,
- * because it cannot know any more what it has applied. A client that was silent for half of that,
- * with nothing open, begins anew with another id instead.
+ * The cluster forgets a client that has not written for ten minutes, and then refuses its next
+ * write because it can no longer detect duplicates. To avoid that, a client with no pending write
+ * switches to a new id after half that time.
  */
 const SILENCE_MAX_MS = 300_000;
 
 /**
- * The numbers of a pipeline's writes. They are sent ordered: the cluster takes a number only when
- * it has the one before. Replies come in order too, so that one counter says what was answered.
+ * The client id and the write numbers of a pipeline, by which the cluster detects retries. The
+ * cluster accepts a number only after the preceding one. Replies arrive in order too, so a single
+ * counter records which writes were answered.
  */
 export class WriteIdentity {
   #clientId = randomClientId();
@@ -17,7 +18,7 @@ export class WriteIdentity {
   #answeredThrough = 0;
   #lastWriteAtMs = performance.now();
 
-  /** Takes the number of a write that is sent for the first time. */
+  /** Assigns the number of a write that is sent for the first time. */
   take(nowMs: number): number {
     const isIdle = this.#answeredThrough === this.#next - 1;
     if (isIdle && this.#next > 1 && nowMs - this.#lastWriteAtMs > SILENCE_MAX_MS) this.renew();
@@ -26,22 +27,22 @@ export class WriteIdentity {
     return this.#next - 1;
   }
 
-  /** The last number that was taken was not used. */
+  /** Returns the last assigned number, which was not used. */
   giveBack(): void {
     this.#next -= 1;
   }
 
-  /** This write, and so all before it, will not be sent again. */
+  /** Records that this write and all earlier ones will not be resent. */
   answered(number: number): void {
     if (number > this.#answeredThrough) this.#answeredThrough = number;
   }
 
   /**
-   * Gives up all numbers that were taken, from a write on that was certainly not applied. The next
-   * write says that they are answered, so the cluster takes it, and none of them any more.
+   * Abandons all assigned numbers from `number` on, whose write was certainly not applied. The next
+   * write reports them as answered, so the cluster accepts that write and rejects the skipped ones.
    */
   skipFrom(number: number): void {
-    // The cluster knows an id from its first write on. Until then a new one costs nothing.
+    // The cluster records a client id only with its first write. Until then a new id is free.
     if (number === 1) this.renew();
     else this.#answeredThrough = this.#next - 1;
   }
@@ -50,7 +51,7 @@ export class WriteIdentity {
     return { clientId: this.#clientId, requestId: number, answeredThrough: this.#answeredThrough };
   }
 
-  /** Another client for the cluster, from now on. Nothing that was sent in the old one's name may be sent again. */
+  /** Switches to a new client id. No write that was sent under the old id may be resent. */
   renew(): void {
     this.#clientId = randomClientId();
     this.#next = 1;

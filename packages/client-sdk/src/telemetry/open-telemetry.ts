@@ -1,3 +1,8 @@
+/**
+ * Reports a client's calls and locks to OpenTelemetry without depending on its packages. The rest
+ * of the client sees only `ClientObserver`, so a client without telemetry pays nothing for it.
+ */
+
 import { quietly, telemetryProblem, type TelemetrySpan } from '@zkl/wire';
 import type { TelemetryOptions } from '../api/telemetry-options.js';
 import { badArguments } from '../options/validate.js';
@@ -6,12 +11,12 @@ import { ClientInstruments, LOCK_HOLD, LOCK_WAIT } from './client-instruments.js
 import type { ClientObserver } from './client-observer.js';
 import { Observation } from './observation.js';
 
-/** With OpenTelemetry's numbers of `SpanKind`. */
+/** Span options, with the numeric values of OpenTelemetry's `SpanKind`. */
 const INTERNAL = { kind: 0 };
 const CLIENT = { kind: 2 };
 
 /**
- * Takes `telemetry` out of what `createClient` was given.
+ * Separates the option `telemetry` from the other options of `createClient`.
  *
  * @throws {@link BadArgumentsError}
  */
@@ -29,7 +34,9 @@ export function splitTelemetry(input: unknown): { readonly rest: unknown; readon
   return { rest, observer: new OpenTelemetry(telemetry) };
 }
 
-/** Makes spans and measurements. It is called in the caller's context, which gives the parent. */
+/**
+ * Creates spans and measurements. It runs in the caller's context, which supplies the parent span.
+ */
 class OpenTelemetry implements ClientObserver {
   readonly #options: TelemetryOptions;
   readonly #instruments: ClientInstruments | undefined;
@@ -43,7 +50,7 @@ class OpenTelemetry implements ClientObserver {
   onOperation({ body, path }: Operation): Observation | undefined {
     if (body.kind === 'control') return undefined;
     const { kind } = body.kind === 'write' ? body.command : body.query;
-    // The question by which `client.state` is kept up to date has no path. It is nobody's call.
+    // Skip the poll behind `client.state`, which has no path and is not an application's call.
     return kind === 'exists' && path === undefined ? undefined : this.#begin(kind, path, CLIENT);
   }
 
@@ -67,7 +74,7 @@ class OpenTelemetry implements ClientObserver {
     return new Observation(kind, span, this.#instruments);
   }
 
-  /** Attributes are made only for a span that the sampler keeps. */
+  /** Starts a span. Attributes are set only if the sampler keeps it. */
   #startSpan(kind: string, path: string | undefined, options: typeof CLIENT): TelemetrySpan | undefined {
     const { tracer, paths, shouldTrace } = this.#options;
     try {

@@ -38,7 +38,7 @@ class WatchedMirror implements Mirror {
   readonly #ending: JoinedSignal;
   readonly #ended = new AbortController();
   readonly #following: Promise<void>;
-  /** Resolves when a server tells it of the tree; rejects when none does in time. */
+  /** Resolves when a server has registered the watch, and rejects on timeout. */
   readonly standing: Promise<unknown>;
   #zxid: bigint | undefined;
 
@@ -123,7 +123,7 @@ class WatchedMirror implements Mirror {
       this.#childrenOf.clear();
       for (const { path, data = null, stat } of step.reset.nodes) this.#put(path, data, stat);
       const all = new Set([...before.keys(), ...this.#nodes.keys()]);
-      // Those of other data may have the same numbers by chance.
+      // Znodes from a different cluster UUID may have the same mzxid by chance.
       const isOfOther = step.reset.reason === 'otherHistory';
       paths = [...all].filter(
         (path) => isOfOther || before.get(path)?.stat.mzxid !== this.#nodes.get(path)?.stat.mzxid,
@@ -139,7 +139,7 @@ class WatchedMirror implements Mirror {
     }
   }
 
-  /** Who waits for a later zxid waits for what the data were that are no more. */
+  /** Rejects waiters for later zxids, which refer to the data of the old cluster UUID. */
   #giveUpWaiting(zxid: bigint): void {
     for (const waiting of this.#waiting) {
       if (waiting.zxid <= zxid) continue;

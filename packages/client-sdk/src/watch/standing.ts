@@ -1,17 +1,20 @@
 import { withResolvers } from '../signals/with-resolvers.js';
 
-/** Those who wait until a watch stands, each for a time of its own. */
+/** The callers of `ready` that wait for a watch to be registered, each with its own timeout. */
 export class Standing {
   #at: bigint | undefined;
-  /** What the watch ended with, if it ended before it stood. */
+  /** Creates the error of a watch that ended before it was registered. */
   #ended: (() => unknown) | undefined;
   readonly #waiting = new Set<{ readonly resolve: (at: bigint) => void; readonly reject: (error: unknown) => void }>();
 
-  /** Resolves with where the watch stands. Rejects when it ends before, and with what `onLate` gives when that takes too long. */
+  /**
+   * Resolves with the zxid at which the watch was registered. Rejects if the watch ends first, or
+   * with the result of `onLate` on timeout.
+   */
   wait(timeoutMs: number, onLate: () => unknown): Promise<bigint> {
     if (this.#at !== undefined) return Promise.resolve(this.#at);
     const { promise, resolve, reject } = withResolvers<bigint>();
-    // Whoever only begins the watch by it does not look at what comes of it.
+    // A caller may use `ready` only to start the watch, and ignore the promise.
     promise.catch(() => undefined);
     if (this.#ended !== undefined) {
       reject(this.#ended());
@@ -35,7 +38,7 @@ export class Standing {
     return promise;
   }
 
-  /** It stands. Only the first place counts. */
+  /** Records that the watch is registered. Later registrations are ignored. */
   reached(at: bigint): void {
     if (this.#at !== undefined) return;
     this.#at = at;

@@ -1,3 +1,11 @@
+/**
+ * A watch must deliver every change once and in order, although streams break and consumers can be
+ * slow. It remembers the zxid up to which it has received events, and registers again from there on
+ * each new stream. Events wait in a limited buffer (`step-buffer.ts`) for an iterator
+ * (`watch-iterator.ts`) or a listener (`listener-delivery.ts`). Identical watches share one
+ * registration on the server, and their idle listeners are called as a group (`listener-group.ts`).
+ */
+
 import type { ChangeType, WatchOptions as WireOptions } from '@zkl/wire';
 import { attempt } from '../calls/attempt.js';
 import type { Caller } from '../client/caller.js';
@@ -34,25 +42,27 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
   #leaveSignal: (() => void) | undefined;
   readonly #buffer: StepBuffer;
   readonly #batches: WatchBatches;
-  /** Where its batches come from, once it has begun. */
+  /** The pipeline that delivers the events, once the watch has started. */
   #pipeline: OperationPipeline | undefined;
-  /** While it is in one, that knows how far its listener has come. */
+  /** The listener group that this watch is in, if any. The group then tracks its position. */
   #run: ListenerGroup | undefined;
   #isSuspended = false;
-  /** A snapshot is to come first. */
+  /** The next step must be a snapshot. */
   #wantsSnapshot: boolean;
-  /** As of what it was told: see {@link Histories.changes}. */
+  /** The value of {@link Histories.changes} when this watch last checked for a new cluster UUID. */
   #changes: number;
-  /** What comes first is of other data. */
+  /** The next snapshot is from a new cluster UUID. */
   #isOfOther = false;
-  /** Everything up to it is in the buffer, or was. */
+  /** All events up to this zxid have been put into the buffer. */
   #buffered: bigint | undefined;
   #handedOut = 0n;
   #callout: ListenerDelivery<WatchEvent> | undefined;
   #iterated = false;
   #ended = false;
   #endedBy: ZklError | undefined;
-  /** It began after the end of what it is of: that is a mistake, and no end that was wanted. */
+  /**
+   * The watch was started after its client or session was closed, which is reported as an error.
+   */
   #isLate = false;
   readonly #standing = new Standing();
 
@@ -96,7 +106,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
       },
       onRoom: () => {
         this.#isSuspended = false;
-        // Under another id: what was on its way under the one before may leave something out.
+        // Register under a new id, because batches still in flight for the old id may leave a gap.
         if (!this.#ended) this.#pipeline?.addWatch(this);
       },
     });
@@ -136,10 +146,10 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
     this.#end(undefined);
   }
 
-  /** Why it has ended; undefined while it has not. */
+  /** Why the watch has ended; undefined while it is active. */
   get endedBy(): ZklError | undefined {
     if (!this.#ended) return undefined;
-    // An error costs more than the rest of a short watch, and few ask for this one.
+    // Create the error lazily: it costs more than the rest of a short watch, and is rarely read.
     const left = { code: 'ABORTED', message: 'The watch has ended', outcome: 'rejected', path: this.#path } as const;
     return (this.#endedBy ??= makeError(left));
   }
@@ -156,7 +166,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
     this.#iterated = true;
   }
 
-  // As whoever hands out wants it.
+  // Callbacks of the iterator or listener that consumes the events.
 
   onHandedOut(zxid: bigint): void {
     this.#handedOut = zxid;
@@ -166,7 +176,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
     this.#end(undefined);
   }
 
-  // As the pipeline wants it.
+  // Callbacks of the pipeline.
 
   get sameKey(): string {
     const { path, scope, types } = this.#options;
@@ -187,7 +197,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
 
   onBatch(batch: SharedBatch): void {
     if (this.#ended || this.#isSuspended) return;
-    // Until its snapshot has come, nothing was told.
+    // A watch that still waits for its snapshot has no position yet.
     const step = this.#batches.step(batch, this.#wantsSnapshot ? undefined : this.#buffered);
     if (step === undefined) return;
     this.#buffered = step.zxid;
@@ -198,7 +208,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
     this.#isOfOther = false;
   }
 
-  /** After other data have taken the place of those that it was told of, the present state comes first. */
+  /** After a switch to a new cluster UUID, drops the position and requests a snapshot. */
   #followHistory(): void {
     const { changes } = this.#caller.clusterAccess.histories;
     if (changes === this.#changes) return;
@@ -210,7 +220,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
   }
 
   joinRun(run: ListenerGroup): boolean {
-    // Only where all that came was handed out is there one place to write down.
+    // A group tracks one position per member, so everything received must have been delivered.
     if (this.#ended || this.#wantsSnapshot || this.#buffered !== this.#handedOut) return false;
     const listener = this.#callout?.idle;
     if (listener === undefined || !run.add(this, listener, this.zxid)) return false;
@@ -248,7 +258,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
   }
 
   onEnd(error: unknown): void {
-    // Streams do not come through: it goes on by requests.
+    // Streams are not supported: continue on the pipeline that uses individual requests.
     if (!isZklError(error)) return this.#join();
     this.#end(error.path === undefined ? aboutPath(error, this.#path) : error, this.#caller.isClosed && !this.#isLate);
   }
@@ -272,7 +282,9 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
     this.#end(makeError({ ...error, cause }), true);
   }
 
-  /** Nobody watches yet. One that has a consumer goes on all the same: it bears outages. */
+  /**
+   * Handles a timeout of `ready`. A watch that has a consumer keeps retrying through the outage.
+   */
   #onLate(timeoutMs: number): ZklError {
     const error = deadlineError(historyOfRead(this.#path), { timeoutMs }, this.#pipeline?.problem);
     if (!this.#iterated) this.#end(error);
@@ -290,7 +302,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
   }
 }
 
-/** What ends many watches at once knows the path of none. */
+/** Adds this watch's path to an error that ended many watches at once. */
 function aboutPath(error: ZklError, path: string): ZklError {
   const { code, message, outcome, retryable, zxid, attempts, cause } = error;
   return makeError({ code, message, outcome, retryable, zxid, attempts, cause, path });

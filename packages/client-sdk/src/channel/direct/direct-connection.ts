@@ -28,30 +28,33 @@ import { Call } from '../node/call.js';
 import type { Connection, ConnectionEvents } from '../node/connection.js';
 import { ResetPacer } from '../node/reset-pacer.js';
 
-/** Smaller messages are copied, to go with their head in one piece. */
+/** Messages up to this size are copied behind their frame header, so they need one write. */
 const COPY_BYTES_MAX = 65_536;
 const NO_BYTES = new Uint8Array(0);
 
-/** Calls of a client as frames on one connection: see docs/direct-connections.md. */
+/**
+ * Multiplexes a client's calls as frames on one connection, which is cheaper than HTTP/2: see
+ * "Direct connections" in docs/internals/wire-protocols.md.
+ */
 export class DirectConnection implements Connection {
   readonly #socket: Duplex;
   readonly #events: ConnectionEvents;
   readonly #cutter: FrameCutter;
   readonly #calls = new Map<number, Call>();
   readonly #pacer = new ResetPacer();
-  /** What has come of it. */
+  /** The part of the server's greeting that has arrived so far. */
   #greeting: Uint8Array = new Uint8Array(0);
   #isReady = false;
   #isConnected = false;
   #isOver = false;
   #cause: unknown;
-  /** The token that the server was shown last, unless it refused it. */
+  /** The bearer token last presented to the server, unless it was refused. */
   #token: string | undefined;
   #ids = 0;
   #outgoing = 0;
   #incoming = 0;
 
-  /** @param socket - Need not stand yet. */
+  /** @param socket - May still be connecting. */
   constructor(socket: Duplex, messageBytesMax: number, events: ConnectionEvents) {
     this.#socket = socket;
     this.#events = events;
@@ -67,7 +70,7 @@ export class DirectConnection implements Connection {
     socket.on('close', () => this.#onClose());
   }
 
-  /** Says what it speaks. Nothing is told before. */
+  /** Sends the protocol's magic bytes. No event is reported before this is called. */
   open(): void {
     this.#write(CALL_MAGIC);
     if ((this.#socket as { connecting?: boolean }).connecting !== true) this.#onConnect();
@@ -82,7 +85,10 @@ export class DirectConnection implements Connection {
     call.begin({ write: (message) => this.#send(id, message), giveUp: () => this.#giveUp(id) });
   }
 
-  /** Nobody waits for the answer: the server reads on once it has checked the token. */
+  /**
+   * Presents a bearer token. The response is not awaited, because the server reads the next call
+   * only after it has checked the token.
+   */
   #authenticate(token: string): void {
     this.#token = token;
     const { authenticate } = AuthService.method;
@@ -90,7 +96,7 @@ export class DirectConnection implements Connection {
       onMessage: () => undefined,
       onDrain: () => undefined,
       onEnd: (end) => {
-        // The next call shows it again: the policy may know it by then.
+        // Present the token again with the next call: the policy may accept it by then.
         if (end.kind === 'refused' && end.detail !== undefined) this.#token = undefined;
       },
     });
@@ -98,13 +104,15 @@ export class DirectConnection implements Connection {
     this.start(call);
   }
 
-  /** Sends a message of a call, which must not be changed after. Returns how many bytes wait. */
+  /**
+   * Sends a message, which must not be modified afterwards. Returns the number of buffered bytes.
+   */
   #send(id: number, message: Uint8Array): number {
     const select = this.#outgoing === id ? NO_BYTES : encodeSelect(id);
     this.#outgoing = id;
     const isCopied = message.byteLength <= COPY_BYTES_MAX;
     const headBytes = select.byteLength + FRAME_HEAD_BYTES;
-    // In one piece: each write is a call of the system, and wakes the server.
+    // Use a single buffer, because each write is a system call and wakes the server.
     const frame = Buffer.allocUnsafe(headBytes + (isCopied ? message.byteLength : 0));
     frame.set(select);
     writeFrameHead(frame.subarray(select.byteLength), FRAME_MESSAGE, message.byteLength);
@@ -121,12 +129,12 @@ export class DirectConnection implements Connection {
     return waiting;
   }
 
-  /** Bytes that have not left, if the socket will tell when they have; else 0. */
+  /** The number of buffered bytes if the socket will emit 'drain'; otherwise 0. */
   get #waiting(): number {
     return this.#socket.writableNeedDrain ? this.#socket.writableLength : 0;
   }
 
-  /** Nobody waits for this call any more. */
+  /** Cancels a call. */
   #giveUp(id: number): void {
     if (!this.#calls.delete(id) || this.#isOver) return;
     this.#pacer.reset(() => this.#write(encodeClose(id, true)));
@@ -143,7 +151,7 @@ export class DirectConnection implements Connection {
     else socket.unref?.();
   }
 
-  /** Ends the connection: calls under way are lost. */
+  /** Closes the connection. Calls in flight are lost. */
   destroy(cause?: Error): void {
     this.#cause ??= cause;
     this.#giveUpAll();
@@ -157,8 +165,8 @@ export class DirectConnection implements Connection {
   }
 
   /**
-   * The server is not to take the end of the connection for the end of this process: sessions may
-   * end with that.
+   * Cancels all calls explicitly. Otherwise the server would take the closed connection for the
+   * exit of this process, and expire sessions that have `endsWithConnection`.
    */
   #giveUpAll(): void {
     this.#pacer.flush();
@@ -177,7 +185,7 @@ export class DirectConnection implements Connection {
 
   #onData(chunk: Buffer): void {
     if (this.#isOver) return;
-    // Whatever it is: an answer may take long to arrive, and one that was asked for stands behind it.
+    // Any data shows that the server is alive. A pong may be stuck behind a large response.
     this.#events.onAlive();
     const rest = this.#isReady ? chunk : this.#greet(chunk);
     if (rest === undefined) return;
@@ -188,7 +196,7 @@ export class DirectConnection implements Connection {
     if (this.#cutter.isTooLarge) this.#garbled('The message exceeds the size limit');
   }
 
-  /** The first bytes: what is left of them when they are a server's greeting. */
+  /** Consumes the server's greeting. Returns the bytes after it once it is complete and valid. */
   #greet(chunk: Buffer): Uint8Array | undefined {
     const bytes = Buffer.concat([this.#greeting, chunk]);
     const length = Math.min(bytes.byteLength, CALL_GREETING.byteLength);
@@ -207,7 +215,7 @@ export class DirectConnection implements Connection {
   #onFrame(kind: number, payload: Uint8Array): boolean {
     switch (kind) {
       case FRAME_MESSAGE:
-        // Of a call that was given up meanwhile: the server did not know.
+        // The call may have been cancelled before the server knew. Its message is then dropped.
         this.#calls.get(this.#incoming)?.onMessage(payload);
         return this.#incoming !== 0;
       case FRAME_SELECT:
@@ -251,7 +259,8 @@ export class DirectConnection implements Connection {
   }
 
   #onClose(): void {
-    // A connection that stood, and came to its end before a greeting: whoever is there does not know what this is.
+    // A peer that accepted the connection but closed it without a greeting does not speak this
+    // protocol.
     this.#close(this.#isConnected && !this.#isReady);
   }
 
@@ -265,7 +274,7 @@ export class DirectConnection implements Connection {
   }
 }
 
-/** What a refusal means to the caller. Without a detail it was not zkl's own code that said it. */
+/** Decodes a refusal. One without a detail did not come from zkl's own code. */
 function readRefusal({ code, message, detail }: CallRefusal): Failed {
   if (detail.byteLength === 0) {
     if (code === 'unavailable') return lost('The server is starting or shutting down');

@@ -18,30 +18,30 @@ import {
 } from '../connect-protocol.js';
 import { readBounded, ReplyTooLarge } from './read-bounded.js';
 
-/** What the body of a stream is. */
+/** The content type of a stream. */
 const STREAM_TYPE = 'application/connect+proto';
-/** The last envelope of a stream: how it ended. */
+/** The flag of a stream's last envelope, which carries its status. */
 const END_STREAM = 2;
 /**
- * Servers tell a watch every ten seconds how far it has come: who has heard nothing for this long,
- * in milliseconds, hears nothing any more.
+ * A stream that is silent for this long, in milliseconds, is considered lost. Servers send watches
+ * a progress notification every ten seconds.
  */
 const STREAM_SILENCE_MS = 15_000;
 
-/** A stream of answers that is being read. */
+/** A response stream that is being read. */
 interface OpenStream {
   heardAtMs: number;
   readonly lose: (reason: string) => void;
 }
 
 /**
- * A {@link Channel} over `fetch`: the Connect protocol, with nothing between it and the messages.
- * The browser keeps the connections, and never tells whether a request left.
+ * A {@link Channel} that speaks the Connect protocol directly over `fetch`. The browser manages the
+ * connections, and never reveals whether a failed request was sent.
  */
 class FetchChannel implements Channel {
   aliveAtMs = 0;
   readonly #target: ChannelTarget;
-  /** Each request has one of its own: on a shared one, listeners would pile up. */
+  /** One controller per request, because listeners would accumulate on a shared signal. */
   readonly #controllers = new Set<AbortController>();
   readonly #streams = new Set<OpenStream>();
   #isProbed = false;
@@ -99,7 +99,7 @@ class FetchChannel implements Channel {
       try {
         return await this.#readStream(response.body, stream, async (payload) => {
           const decoded = decodeAnswer(method.output, payload);
-          // Given up meanwhile: nothing is told any more.
+          // Deliver nothing once the call has been cancelled.
           if (decoded.kind === 'answer' && this.#controllers.has(controller)) await onMessage(decoded.message);
           return decoded.kind === 'answer' ? undefined : decoded;
         });
@@ -110,8 +110,8 @@ class FetchChannel implements Channel {
   }
 
   /**
-   * A browser cannot ask a connection. Whoever reads a stream on which nothing came for long is
-   * told that it is lost.
+   * Browsers cannot ping a connection. Instead, streams that have been silent for too long are
+   * reported as lost.
    */
   probe(timeoutMs: number): void {
     if (this.#isProbed || this.#streams.size === 0) return;
@@ -129,7 +129,7 @@ class FetchChannel implements Channel {
     for (const controller of this.#controllers) controller.abort();
   }
 
-  /** Runs a request, and tells its end once, unless it was given up before. */
+  /** Runs a request and reports its result once, unless it is cancelled first. */
   #begin<R>(
     run: (controller: AbortController, settle: (result: R | Failed) => void) => Promise<R | Failed>,
     onResult: (result: R | Failed) => void,
@@ -170,8 +170,8 @@ class FetchChannel implements Channel {
   }
 
   /**
-   * Reads the envelopes of a stream to its end. `onPayload` answers what is wrong with one, if
-   * anything is.
+   * Reads the envelopes of a stream until it ends. `onPayload` returns a failure if a payload is
+   * invalid.
    */
   async #readStream(
     body: ReadableStream<Uint8Array>,
@@ -189,7 +189,7 @@ class FetchChannel implements Channel {
       while (cutter.next()) {
         const { kind, payload } = cutter;
         if (kind === END_STREAM) {
-          // To the very end, or the browser would not use the connection again.
+          // Read the body to its end, or the browser will not reuse the connection.
           void reader.read().catch(() => undefined);
           return toStreamEnd(parseEndOfStream(payload));
         }
@@ -205,7 +205,8 @@ class FetchChannel implements Channel {
 }
 
 /**
- * What still comes is of no use. Not awaited: a hostile server decides when a cancellation ends.
+ * Discards the rest of a stream. The cancellation is not awaited, because a hostile server could
+ * delay it indefinitely.
  */
 function giveUp(reader: ReadableStreamDefaultReader, why: StreamEnd): StreamEnd {
   void reader.cancel().catch(() => undefined);
@@ -220,7 +221,7 @@ function toStreamEnd(failure: Failed): StreamEnd {
   return isUnknownMethod(failure) ? { kind: 'unimplemented' } : explained(failure);
 }
 
-/** Makes a channel for browsers. */
+/** Creates a channel for browsers. */
 export function openFetchChannel(target: ChannelTarget): Channel {
   return new FetchChannel(target);
 }

@@ -7,20 +7,20 @@ import { ResetPacer } from '../node/reset-pacer.js';
 import { Http2Call } from './http2-call.js';
 
 /**
- * Flow control: a stream's and the connection's, in bytes. The defaults of 64 KiB cost a round trip
- * for each.
+ * The flow control windows of a stream and of the connection, in bytes. The default of 64 KiB would
+ * cost a round trip per 64 KiB.
  */
 const STREAM_WINDOW_BYTES = 1_048_576;
 const SESSION_WINDOW_BYTES = 16_777_216;
 
-/** Calls of a client as streams of HTTP/2. It is ready when the server's settings have come. */
+/** Sends a client's calls as HTTP/2 streams. It is ready once the server's settings arrive. */
 export class Http2Connection implements Connection {
   readonly #session: ClientHttp2Session;
   readonly #messageBytesMax: number;
   readonly #events: ConnectionEvents;
   readonly #pacer = new ResetPacer();
 
-  /** @param socket - Need not stand yet. */
+  /** @param socket - May still be connecting. */
   constructor(socket: Duplex, target: ChannelTarget, events: ConnectionEvents) {
     const session = connect(target.url, {
       settings: { enablePush: false, initialWindowSize: STREAM_WINDOW_BYTES },
@@ -49,7 +49,7 @@ export class Http2Connection implements Connection {
     try {
       call.begin(new Http2Call(this.#session, call, this.#messageBytesMax, this.#pacer));
     } catch (error) {
-      // The session was destroyed in this turn, and its 'close' is still to come.
+      // The session was destroyed in this event loop iteration, and has not emitted 'close' yet.
       queueMicrotask(() => call.fail('The connection was lost', error));
     }
   }

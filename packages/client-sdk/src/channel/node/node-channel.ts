@@ -25,36 +25,36 @@ import { Probe } from './probe.js';
 import { TlsConnection } from './tls-connection.js';
 import { TlsMistake } from './tls-mistake.js';
 
-/** From the first packet until there is a connection, and from then until the server has greeted, in milliseconds. */
+/** The timeouts for connecting, and then for the server's greeting, in milliseconds. */
 const CONNECT_TIMEOUT_MS = 5_000;
 const GREETING_TIMEOUT_MS = 1_500;
-/** How long HTTP/2 is used with whoever did not speak frames, before that is tried again, in milliseconds. */
+/** How long to use HTTP/2 before retrying a direct connection, in milliseconds. */
 const FOREIGN_FOR_MS = 10_000;
 
 /**
- * A {@link Channel} over one connection at a time, which is made when a call needs it.
+ * A {@link Channel} that uses one connection at a time, and opens it on demand.
  *
- * No request leaves before the server has greeted: whatever goes wrong until then (nobody listens,
- * another protocol, a server that hangs) is known to have had no effect. An idle connection does
- * not keep the process alive.
+ * No request is sent before the server's greeting has arrived. A failure before then (connection
+ * refused, wrong protocol, a hanging server) is therefore known to have had no effect. An idle
+ * connection does not keep the process alive.
  */
 class NodeChannel implements Channel {
   readonly #token: ChannelTarget['token'];
   readonly #makeConnection: (events: ConnectionEvents) => Connection;
   readonly #fallback: NodeChannel | undefined;
-  /** All that are not over: they wait for a connection, or are on this or an earlier one. */
+  /** All unfinished calls: those that wait for a connection, and those on any connection. */
   readonly #calls = new Set<Call>();
-  /** Those of them that keep the process alive. */
+  /** The unfinished calls that keep the process alive. */
   readonly #needed = new Set<Call>();
   readonly #probe = new Probe();
-  /** Where new calls go, once it is ready. */
+  /** The connection for new calls, once it is ready. */
   #connection: Connection | undefined;
   #isReady = false;
   #isClosed = false;
   #foreignUntilMs = 0;
   #foreignInARow = 0;
 
-  /** @param fallback - Takes the calls where nobody speaks the protocol of this one. */
+  /** @param fallback - Takes over the calls if the peer does not speak this channel's protocol. */
   constructor(target: ChannelTarget, makeConnection: (events: ConnectionEvents) => Connection, fallback?: NodeChannel) {
     this.#token = target.token;
     this.#makeConnection = makeConnection;
@@ -169,7 +169,7 @@ class NodeChannel implements Channel {
     for (const call of this.#waiting()) connection.start(call);
   }
 
-  /** Calls on the connection are told by it. Those that wait for it are told here. */
+  /** Fails the calls that were waiting for the connection. It fails its started calls itself. */
   #onClosed(isForeign: boolean, cause: unknown): void {
     this.#abandon();
     if (cause instanceof TlsMistake) {
@@ -181,7 +181,7 @@ class NodeChannel implements Channel {
       return;
     }
     this.#foreignInARow += 1;
-    // The first time it may have been a server that ended at that moment.
+    // A single occurrence may just be a server that was shutting down.
     if (this.#foreignInARow > 1) this.#foreignUntilMs = performance.now() + FOREIGN_FOR_MS;
     for (const call of this.#waiting()) {
       this.#calls.delete(call);
@@ -190,7 +190,7 @@ class NodeChannel implements Channel {
     }
   }
 
-  /** What is under way may finish; new calls take a new connection. */
+  /** Stops using the connection for new calls. Calls in flight may still finish. */
   #abandon(): void {
     this.#probe.end();
     this.#connection = undefined;
@@ -203,11 +203,11 @@ class NodeChannel implements Channel {
 }
 
 /**
- * Makes channels for Node.js. They speak frames, which cost half of what HTTP/2 does. Where nobody
- * speaks them (something that only knows HTTP stands before the server, say), they go by HTTP/2.
+ * Creates channels for Node.js. They use direct connections, which cost half as much as HTTP/2, and
+ * fall back to HTTP/2 if the peer does not support them, as with an HTTP proxy.
  *
- * @param dial - How to reach a server. Default: TCP.
- * @param tls - How servers are proved. Default: as Node.js does.
+ * @param dial - Opens the connection to a server. Default: TCP.
+ * @param tls - The TLS configuration. Default: the defaults of Node.js.
  */
 export function nodeChannels(dial?: Dial, tls = new ClientTls({})): OpenChannel {
   const dialDirect = dial ?? dialByName(makeSocket);
