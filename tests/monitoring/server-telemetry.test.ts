@@ -129,7 +129,9 @@ describe('the telemetry of a server', () => {
   it('is refused when it is malformed', async () => {
     const options = { port: 0, dataFolder: await temporaryDirectory(cleanup) };
     await expect(createServer({ ...options, telemetry: { tracer: {} as never } })).rejects.toThrow('getTracer');
-    await expect(createServer({ ...options, telemetryModule: 'a.mjs' })).rejects.toThrow('is for zkl-server');
+    await expect(createServer({ ...options, telemetryModule: 'a.mjs' })).rejects.toThrow(
+      'works only with the zkl-server command',
+    );
   });
 });
 

@@ -94,7 +94,7 @@ describe.concurrent('a restored cluster', () => {
 
     site.log.lines.length = 0;
     await Promise.all([site.start(2, EXISTING), site.start(3)]);
-    await site.logged(/takes part in a quorum|joins no other history.*holds history/);
+    await site.logged(/joined a quorum|joins no other history.*holds history/);
     expect(site.log.events('serving')).toEqual([]);
     await site.kill([2]);
     await site.start(1);

@@ -82,7 +82,7 @@ describe.concurrent('a restore', () => {
     expect(stdout).toMatch(new RegExp(`0x${a.stat.czxid.toString(16)}  20.*create  "/a"`));
     const found: string[] = [];
     for (const end of [a.stat.czxid, new Date(b.stat.ctime), new Date()]) {
-      const onProgress = (step: string): void => void (step.includes('leaves out nothing') && found.push('warned'));
+      const onProgress = (step: string): void => void (step.includes('--until has no effect') && found.push('warned'));
       expect((await site.restore(1, from, { until: end, onProgress })).source.kind).toBe(kind);
       await site.serve([1]);
       found.push((await site.list()).join(' '));

@@ -36,8 +36,8 @@ it('waits for its name and then for its interface, and tells probes so', async (
   const server = network.start(1, '--members', '1=zkl-1.zkl.test:7001');
   await says(server, 'does not resolve');
   expect(await probe(network, '/livez')).toBe('200\nok\n');
-  expect(await probe(network, '/readyz')).toMatch(/^503\n.*waits for its address.*zkl-1/);
-  expect((await server.event('not_ready'))['msg']).toContain('waits for its address');
+  expect(await probe(network, '/readyz')).toMatch(/^503\n.*waiting for its address.*zkl-1/);
+  expect((await server.event('not_ready'))['msg']).toContain('waiting for its address');
   network.name(1, 11);
   await says(server, 'is not an address of this machine');
   await network.address('add', 11);

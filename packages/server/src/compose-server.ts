@@ -38,7 +38,7 @@ export async function composeServer(server: ServerContext): Promise<ServerParts>
     const api = composeApi(context, layers, { metrics, spans });
     const close = async (): Promise<void> => {
       coordination.stop();
-      backups.giveUp('the server stops');
+      backups.giveUp('the server is stopping');
       metrics?.stop();
       await logStore.close();
     };

@@ -126,7 +126,7 @@ describe('createServer', () => {
     servers.push(server);
     const ready = server.ready;
     await server.stop();
-    await expect(ready).rejects.toThrow(/stopped before it served/);
+    await expect(ready).rejects.toThrow(/stopped before it became ready/);
   });
 });
 

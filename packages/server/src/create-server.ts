@@ -17,18 +17,19 @@ export interface CreateServerOptions extends ServerOptionsInput {
 }
 
 /**
- * Starts a server in this process. Resolves when it has read its log and listens; `server.ready`
- * resolves when it serves. Several servers may run in one process, and none of them ends it.
+ * Starts a server in this process. Resolves when the server has recovered its log and is listening;
+ * `server.ready` resolves when it can serve requests. Several servers can run in one process, and
+ * none of them ever calls `process.exit`.
  *
  * ```ts
- * await using server = await createServer({ dataFolder: './data', port: 0, logger: false });
+ * await using server = await createServer({ dataDir: './data', port: 0, logger: false });
  * await server.ready;
  * console.log(server.address.port);
  * ```
  *
- * @throws {@link ServerError} CONFIGURATION (an {@link OptionError} that names every wrong option),
- *   PORT_IN_USE, ADDRESS_NOT_AVAILABLE, DATA_FOLDER_IN_USE, DATA_FOLDER_FOREIGN,
- *   DATA_FOLDER_UNUSABLE, DISK, DAMAGE. Then nothing is left running.
+ * @throws {@link ServerError} CONFIGURATION (an {@link OptionError} that lists every invalid
+ *   option), PORT_IN_USE, ADDRESS_NOT_AVAILABLE, DATA_FOLDER_IN_USE, DATA_FOLDER_FOREIGN,
+ *   DATA_FOLDER_UNUSABLE, DISK or DAMAGE. Nothing is left running after an error.
  */
 export async function createServer(options: OrHostname<CreateServerOptions>): Promise<ZklServer> {
   const { logger, telemetry, ...input } = options;
@@ -36,7 +37,10 @@ export async function createServer(options: OrHostname<CreateServerOptions>): Pr
   const problem = telemetry === undefined ? undefined : telemetryProblem(telemetry);
   if (problem !== undefined) throw new ServerError('CONFIGURATION', problem);
   if (resolved.telemetryModule !== undefined) {
-    throw new ServerError('CONFIGURATION', 'telemetryModule is for zkl-server: give telemetry: { tracer, meter }');
+    throw new ServerError(
+      'CONFIGURATION',
+      'the option telemetryModule works only with the zkl-server command: pass telemetry: { tracer, meter } instead',
+    );
   }
   return ZklServer.start(resolved, logger === false ? silentLogger : (logger ?? processLogger(resolved)), {
     telemetry,

@@ -19,25 +19,26 @@ import type { Source } from './backup/restore/source.js';
 export interface RestoreServerOptions extends CreateServerOptions, RestoreRequest {}
 
 /**
- * Makes the data folder of one server from a backup, or from the folder of a server that survived.
- * All servers must be stopped. Afterwards the other members start with empty folders and
- * `initialClusterState: 'existing'`. It takes `timing.maxSessionTimeoutMs` unless `wait` is false.
+ * Builds one server's data directory from a backup, or from the data directory of a surviving
+ * server. All servers must be stopped first. Afterwards, start the other members with empty
+ * directories and `initialClusterState: 'existing'`. Unless `wait` is false, the call takes
+ * `timing.maxSessionTimeoutMs`, so that all sessions of the old cluster have expired.
  *
  * ```ts
  * await restoreServer({ ...options, from: 'orders.zklb' });
  * const server = await createServer(options);
  * ```
  *
- * @throws {@link ServerError} CONFIGURATION (also: a member still runs), DATA_FOLDER_IN_USE,
- *   DATA_FOLDER_FOREIGN, DATA_FOLDER_UNUSABLE, DISK, DAMAGE; or the reason of `signal`. Nothing is
- *   lost then, and it may be called again.
+ * @throws {@link ServerError} CONFIGURATION (also if a member is still running),
+ *   DATA_FOLDER_IN_USE, DATA_FOLDER_FOREIGN, DATA_FOLDER_UNUSABLE, DISK or DAMAGE; or the reason of
+ *   `signal`. No data is lost after an error, and the call can be repeated.
  */
 export async function restoreServer(options: OrHostname<RestoreServerOptions>): Promise<RestoreReport> {
   const { from, until, afterEpoch, wait, copy, signal, onProgress, logger: _logger, ...input } = options;
   return restore(resolveOptions(input), { from, until, afterEpoch, wait, copy, signal, onProgress });
 }
 
-/** As {@link restoreServer}, with options that are settled. */
+/** Like {@link restoreServer}, but takes resolved options. */
 export async function restore(options: ServerOptions, request: RestoreRequest): Promise<RestoreReport> {
   let found: FoundSource | undefined;
   let target: RestoreTarget | undefined;
@@ -58,7 +59,7 @@ export async function restore(options: ServerOptions, request: RestoreRequest): 
   }
 }
 
-/** Resolves when the new data lie beside the old, and may be served. */
+/** Writes the restored data next to the old data, and resolves once it is safe to switch to it. */
 async function prepare(
   found: FoundSource,
   target: RestoreTarget,
@@ -77,10 +78,11 @@ async function prepare(
   const { state, kind, path } = source;
   const { appliedZxid, timeMs, sessionCount } = state;
   onProgress?.(`Read ${path} up to ${formatZxid(appliedZxid)}, written at ${new Date(timeMs).toISOString()}.`);
-  if (source.isUntilIdle) onProgress?.('warning: --until leaves out nothing: the source has no later write.');
+  if (source.isUntilIdle) onProgress?.('warning: --until has no effect, because the source has no later write.');
 
   const { epochMax: replacedEpoch, history: replacedHistory } = await target.past();
-  // A copy in a new folder has no clients yet.
+  // A copy restored into a new directory has never had clients, so there are no sessions to wait
+  // for.
   const hasClients = !copy || replacedEpoch > 0;
   const safeAtMs = stoppedAtMs + (wait && hasClients ? longestTimeoutMs(source, options) : 0);
   const epoch = Math.max(source.epochMax, replacedEpoch, afterEpoch ?? 0) + RESTORE_EPOCHS;
@@ -89,10 +91,10 @@ async function prepare(
   await target.prepare(beginHistory(state, { history, parent, epoch }, options));
 
   const seconds = Math.ceil((safeAtMs - performance.now()) / 1_000);
-  if (seconds > 0)
-    onProgress?.(`Waiting ${seconds} s, until no client believes in a lock of the old cluster any more.`);
+  if (seconds > 0) onProgress?.(`Waiting ${seconds} s, until the sessions and locks of the old cluster have expired.`);
   await servers.checkUntil(safeAtMs);
-  // A folder that is new, or whose cluster began anew, knows nothing of restores since the source.
+  // The new epoch must exceed that of any earlier restore from this source. A target directory that
+  // is new or has another cluster UUID holds no record of such restores, so the operator is warned.
   const isSameHistory = path === target.folder || (replacedEpoch > 0 && replacedHistory === source.history);
   const isRestoredSince = replacedEpoch >= appliedZxid.epoch + RESTORE_EPOCHS;
   const isEpochKnown = copy || afterEpoch !== undefined || isSameHistory || isRestoredSince;

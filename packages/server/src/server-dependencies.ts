@@ -15,60 +15,68 @@ import type { OnePortOptions } from './api/port/one-port.js';
 import type { ServerBounds } from './coordination/server-bounds.js';
 
 /**
- * What a server has around it: its clock, its disk and its network. The machine's own, but for
- * tests that take the place of these.
+ * The server's environment: clock, disk and network. Production uses the defaults; tests and the
+ * simulator replace them.
  */
 export interface ServerDependencies {
-  /** Default: the machine's. */
+  /** The source of time and timers for consensus. Default: the system clock. */
   readonly clock?: Clock | undefined;
-  /** Where the log is kept. Default: the data folder. */
+  /** Opens the store for the log. Default: files in the data directory. */
   readonly openStore?: (() => Promise<LogStore>) | undefined;
-  /** Takes the place of the port. Default: TCP. */
+  /** Replaces the listening socket. Default: TCP. */
   readonly listen?: OnePortOptions['listen'];
   /**
-   * True: a host that is no address of this machine is waited for, as a process that starts with
-   * its machine should. Default: it is an error.
+   * If `host` is not an address of this machine yet, retry until it is. A service that starts at
+   * boot needs this. Default: fail at once.
    */
   readonly waitForAddress?: boolean | undefined;
-  /** Is given what stops the server while it waits so, and undefined when the wait is over. */
+  /**
+   * Called with a function that stops the server when it starts waiting for its address, and with
+   * undefined when the wait ends. This lets a signal handler interrupt the wait.
+   */
   readonly onAddressWait?: ((stop: (() => Promise<void>) | undefined) => void) | undefined;
   /** Connects to another server. The socket emits `connect` or `error`. Default: TCP. */
   readonly connect?: ((address: MemberAddress) => Socket) | undefined;
-  /** The versions of the peer protocol that it speaks: another release's. Default: this one's. */
-  readonly peerVersions?: VersionRange | undefined;
-  /** The highest level that it knows: another release's. Default: this one's. */
-  readonly levelMax?: number | undefined;
   /**
-   * Stands between the one that gives an old history its id and what it knows of the other servers.
+   * The peer protocol versions to speak, for imitating another release. Default: this release's.
    */
+  readonly peerVersions?: VersionRange | undefined;
+  /**
+   * The highest supported feature level, for imitating another release. Default: this release's.
+   */
+  readonly levelMax?: number | undefined;
+  /** Wraps the dependencies of the `UuidAssigner`, so that the simulator can plant a bug there. */
   readonly aroundUuidAssigner?: ((known: UuidAssignerDependencies) => UuidAssignerDependencies) | undefined;
-  /** Is given what serves calls that come as whole messages, as HTTP/2 gives them elsewhere. */
+  /** Receives the dispatcher of RPCs, so that the simulator can make calls without HTTP/2. */
   readonly onCalls?: ((calls: RpcCalls) => void) | undefined;
   /**
-   * Stands between the node and its state machine: what is applied is seen here. `state` is what
-   * `machine` drives.
+   * Wraps the state machine that the consensus node drives, so that a test can observe or corrupt
+   * what is applied. `state` is the znode tree behind `machine`.
    */
   readonly aroundState?:
     ((machine: StateMachine<Result>, state: ZnodeStateMachine) => StateMachine<Result>) | undefined;
   /**
-   * The settled options, as they are to be: beyond their bounds, so that little data reaches what
-   * much data does elsewhere.
+   * Changes the options after validation. The simulator sets limits below their allowed minimum, so
+   * that small workloads reach them.
    */
   readonly settle?: ((options: ServerOptions) => ServerOptions) | undefined;
-  /** Where spans and metrics go. Default: nowhere. */
+  /** The OpenTelemetry tracer and meter. Default: none. */
   readonly telemetry?: Telemetry | undefined;
   /** How often watched files are read, in milliseconds. Default: every 10 s. */
   readonly reloadEveryMs?: number | undefined;
-  /** What may wait within the server. Default: as for everybody. */
+  /** Overrides internal queue limits and delays. Default: the production values. */
   readonly bounds?: Partial<ServerBounds> | undefined;
 }
 
-/** The clock of a server. */
+/** The clock that the consensus node uses. */
 export function clockOf({ clock }: ServerDependencies): Clock {
   return clock ?? systemClock;
 }
 
-/** The log of a server, locked and not yet recovered. Rejects when the folder cannot be had. */
+/**
+ * Opens and locks the log store, without recovering it yet. Rejects if the data directory is in use
+ * or unusable.
+ */
 export function openStoreOf(
   { openStore }: ServerDependencies,
   options: ServerOptions,
@@ -87,7 +95,7 @@ export function openStoreOf(
   });
 }
 
-/** The members, and how they are reached. */
+/** Adds to each member's address the means to connect: a test's socket factory, or a DNS lookup. */
 export function addressesOf({ connect }: ServerDependencies, members: Members): ReadonlyMap<number, PeerAddress> {
   const reached = (address: MemberAddress): PeerAddress => {
     if (connect !== undefined) return { ...address, connect: () => connect(address) };

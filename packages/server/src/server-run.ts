@@ -8,24 +8,24 @@ import { isMisconfiguration } from './peer/peer-error.js';
 import type { Replica } from './replica/replica.js';
 import type { ServerContext } from './server-context.js';
 
-/** How a run is to end. */
+/** How to stop a run. */
 export interface RunEnd {
   readonly graceful: boolean;
   readonly graceMs: number;
-  /** Ends the connections of clients. */
+  /** Closes the client connections, giving their requests up to `graceMs` to finish. */
   readonly endConnections: (graceMs: number) => Promise<void>;
 }
 
 /**
- * One run of a server's parts, from the opened data folder until it is free again. A server has one
- * run, unless it begins anew: then another one follows behind the same port.
+ * One run of the server's layers, from opening the data directory to closing it. A server normally
+ * has a single run; a resync replaces it with a new one behind the same port.
  */
 export class ServerRun {
   readonly parts: ServerParts;
   readonly #context: ServerContext;
   readonly #conditions: Conditions;
   #announced: { readonly serving: boolean; readonly role: string } = { serving: false, role: '' };
-  /** Who led last, this server or another; undefined before anybody did. */
+  /** The most recent leader, which may be this server. Undefined until the first election ends. */
   #leader: number | undefined;
   #ended: Promise<void> | undefined;
 
@@ -50,35 +50,42 @@ export class ServerRun {
     return this.#conditions;
   }
 
-  /** Reads the data, and begins to look for a leader. Resolves with what was found. */
+  /** Recovers the log and starts looking for a leader. Resolves with the status after recovery. */
   async start(): Promise<NodeStatus> {
     const { node, view } = this.parts.replica;
     node.onStatus((status) => this.#onStatus(status));
     await node.start();
     this.#refuseHopelessDamage(node.status);
     view.open();
-    // A leader may have sent more since the log was opened.
+    // Report where the recovered log ended, since a leader may already have appended to it.
     return { ...node.status, lastLogged: node.recoveredEnd };
   }
 
-  /** To be called when the start was told of: what comes of it is told from here on. */
+  /** Logs the current role. Called after the `listening` event, to keep the log in order. */
   announce(): void {
     this.#onStatus(this.parts.replica.node.status);
   }
 
-  /** Notes what the next run is to find. Rejects, and has changed nothing, when the disk has no room for that. */
-  async leaveNote({ reason, setAside, damage }: ResyncOptions): Promise<void> {
+  /**
+   * Records in the data directory that the next run must discard or repair its data. If the disk is
+   * full, rejects and changes nothing.
+   */
+  async writeResyncMarker({ reason, setAside, damage }: ResyncOptions): Promise<void> {
     const { logStore } = this.parts;
     if (setAside) {
-      if (logStore.setAside === undefined) throw new Error('this log store cannot put its data aside');
+      if (logStore.setAside === undefined) throw new Error('cannot resync: this log store cannot move its data aside');
       await logStore.setAside(reason, damage);
     } else if (damage !== undefined) {
-      if (logStore.noteDamage === undefined) throw new Error('this log store cannot note damage');
+      if (logStore.noteDamage === undefined)
+        throw new Error('cannot resync: this log store cannot mark its data as damaged');
       await logStore.noteDamage(damage);
     }
   }
 
-  /** Resolves when the data folder is free. May be called again; the first call's manner counts. */
+  /**
+   * Stops the run, and resolves when the data directory is unlocked. Only the first call has an
+   * effect.
+   */
   end(how: RunEnd): Promise<void> {
     this.#ended ??= this.#end(how);
     return this.#ended;
@@ -89,9 +96,9 @@ export class ServerRun {
     const { node, view } = replica;
     view.stop();
     this.#conditions.stop();
-    // Killed: clients first, so that nothing is answered that a killed process would not have answered.
+    // To act like a killed process, close the client connections before anything can be answered.
     if (!graceful) await endConnections(0);
-    // What this server has forwarded is answered only as long as it hears its leader.
+    // Forwarded writes need the leader's response, so let them finish before the node stops.
     else await coordination.admission.whenEmpty(graceMs);
     await node.stop({ graceful, timeoutMs: graceMs });
     api.closeStreams();
@@ -99,19 +106,22 @@ export class ServerRun {
     await close();
   }
 
-  /** Damage is repaired by the others. A server that has no others, or only damaged ones, must not pretend that what it lost never was. */
+  /**
+   * A leader repairs a damaged log. A single server has no peer to repair it, and must fail rather
+   * than serve as if the lost writes had never happened.
+   */
   #refuseHopelessDamage({ damage }: NodeStatus): void {
     if (damage === undefined) return;
     if (this.parts.replica.membership.members.size > 1) {
       this.#context.logger.warn(
         { event: 'log_damaged', damage },
-        `something that was stored here is missing: this server does not vote until a leader has repaired it (${damage})`,
+        `stored data is missing or damaged: this server does not vote until a leader has repaired its log (${damage})`,
       );
       return;
     }
     throw new ServerError(
       'DAMAGE',
-      `part of the log is unreadable, and there is no other server to repair it from: ${damage}. Look with: zkl-server inspect ${this.#context.options.dataFolder}`,
+      `part of the log is unreadable, and there is no other server to repair it from: ${damage}. For details, run: zkl-server inspect ${this.#context.options.dataFolder}`,
     );
   }
 
@@ -129,23 +139,26 @@ export class ServerRun {
     this.#announced = { role, serving };
     if (role !== before.role) {
       const reason = role === 'looking' ? { reason: lookingBecause } : {};
-      this.#context.logger.info({ event: role, epoch, leader, ...reason }, `is ${role}`);
+      this.#context.logger.info({ event: role, epoch, leader, ...reason }, `this server is ${role}`);
     }
     if (serving && !before.serving) {
       this.#context.logger.info(
         { event: 'serving', role, epoch, leader, address: formatAddress(this.#context.ownAddress()) },
-        'takes part in a quorum',
+        'joined a quorum; serving clients',
       );
       this.#context.onServing();
     } else if (!serving && before.serving) {
-      this.#context.logger.warn({ event: 'not_serving', reason: lookingBecause, epoch }, 'takes part in no quorum');
+      this.#context.logger.warn(
+        { event: 'not_serving', reason: lookingBecause, epoch },
+        'lost the quorum; not serving clients',
+      );
     }
   }
 }
 
 /**
- * The servers that were reached at their last dial, and had a reason to have nothing to do with
- * this one.
+ * The peers whose last handshake failed because of a configuration mismatch or missing data, as
+ * opposed to peers that are unreachable.
  */
 function refusing({ membership, transport }: Replica): { readonly id: number; readonly why: string }[] {
   return membership.peers.flatMap((id) => {

@@ -27,17 +27,14 @@ import { VERSION } from './base/version.js';
 /** Options of `ZklServer.stop`. */
 export interface StopOptions {
   /**
-   * True (the default): a leader hands over first, and requests that have no answer get one, within
-   * `timing.shutdownGraceMs`. False: everything is dropped at once, as when the process is killed.
-   * Acknowledged writes are safe either way.
+   * True (the default): a leader first transfers its leadership, and pending requests get up to
+   * `timing.shutdownGraceMs` to finish. False: connections and requests are dropped at once, as if
+   * the process were killed. Acknowledged writes are safe either way.
    */
   readonly graceful?: boolean;
 }
 
-/**
- * A running server. `createServer` makes it, and `stop` or the end of an `await using` block ends
- * it.
- */
+/** A running server, created by `createServer`. Stop it with `stop` or with `await using`. */
 export class ZklServer implements AsyncDisposable {
   readonly #options: ServerOptions;
   readonly #logger: Logger;
@@ -45,7 +42,7 @@ export class ZklServer implements AsyncDisposable {
   readonly #ready = deferred<void>();
   readonly #failed = deferred<ServerError>();
   readonly #context: ServerContext;
-  /** Set from the start on: nobody has the server before. */
+  /** The current run. `start` assigns it before it hands the server to any caller. */
   #run!: ServerRun;
   #port: OnePort | undefined;
   readonly #files: WatchedFiles;
@@ -87,8 +84,8 @@ export class ZklServer implements AsyncDisposable {
   }
 
   /**
-   * As `createServer`, with options that are settled. `dependencies`: the machine's own, but for
-   * tests.
+   * Like `createServer`, but takes resolved options. Tests pass `dependencies` to replace the
+   * clock, the disk or the network.
    *
    * @internal
    */
@@ -115,7 +112,7 @@ export class ZklServer implements AsyncDisposable {
     }
   }
 
-  /** The address that it listens on, with the real port when 0 was asked for. */
+  /** The listening address, with the real port if port 0 was configured. */
   get address(): MemberAddress {
     return this.#port?.address ?? { host: this.#options.host, port: this.#options.port };
   }
@@ -125,54 +122,53 @@ export class ZklServer implements AsyncDisposable {
     return this.#admin?.address;
   }
 
-  /** Number of open connections, of clients and of other servers. */
+  /** The number of open connections, from clients and from peers. */
   get connections(): number {
     return this.#port?.connections ?? 0;
   }
 
   /**
-   * Resolves when the server answers requests for the first time: it is part of a quorum, and has
-   * applied what was committed before. Rejects with a {@link ServerError} when it ends before that.
+   * Resolves when the server first becomes ready for requests: it has joined a quorum and applied
+   * all earlier commits. Rejects with a {@link ServerError} if the server stops before that.
    */
   get ready(): Promise<void> {
     return this.#ready.promise;
   }
 
   /**
-   * Resolves with the reason when the server ends by itself. By then it no longer serves. It never
-   * rejects, and stays pending while all is well.
+   * Resolves with the error if the server stops because of a failure; it no longer serves by then.
+   * Never rejects, and stays pending while the server is healthy.
    */
   get failed(): Promise<ServerError> {
     return this.#failed.promise;
   }
 
-  /** Returns the present status of the server. */
+  /** Returns the server's current status. */
   status(): ServerStatus {
     return this.#run.parts.status();
   }
 
   /**
-   * Reads certificates, secrets and the policy again now, as the server does every 10 s by itself.
-   * Resolves when what has changed is in force. A file that cannot be used changes nothing: the
-   * event `reload_failed` says why.
+   * Reloads certificates, secrets and the policy now, instead of at the next check (every 10 s).
+   * Resolves when the changes are in effect. If a file is invalid, its previous content stays in
+   * effect and the log event `reload_failed` gives the reason.
    */
   reload(): Promise<void> {
     return this.#files.reload();
   }
 
   /**
-   * Ends a session as if its client had been silent for its timeout: its ephemeral znodes go. Only
-   * the leader can do that. Resolves with false when this server does not lead, or lost the lead
-   * meanwhile.
+   * Expires a session as if it had timed out, which deletes its ephemeral znodes. Only the leader
+   * can do this: resolves with false if this server is not the leader, or loses leadership first.
    */
   expireSession(sessionId: bigint): Promise<boolean> {
     return this.#run.parts.coordination.expireSession(zxidFromBigint(sessionId));
   }
 
   /**
-   * Ends all that runs behind the port, and starts it again: clients go elsewhere meanwhile.
-   * Resolves when that is done, and never rejects: a start that fails ends the server, as any
-   * failure does.
+   * Stops all layers behind the port and starts them again from the data directory, so that the
+   * server synchronizes with the leader. Clients use other servers in the meantime. Never rejects:
+   * if the restart fails, the server stops and `failed` resolves.
    *
    * @internal
    */
@@ -181,8 +177,8 @@ export class ZklServer implements AsyncDisposable {
   }
 
   /**
-   * Stops. Resolves when every socket is closed and the data folder is free. May be called again;
-   * the first call's manner counts.
+   * Stops the server. Resolves when all sockets are closed and the data directory is unlocked.
+   * Repeated calls return the same promise, and the options of the first call apply.
    */
   stop(options: StopOptions = {}): Promise<void> {
     this.#stopping ??= this.#stop(options.graceful ?? true);
@@ -202,7 +198,7 @@ export class ZklServer implements AsyncDisposable {
   async #start(): Promise<void> {
     try {
       await this.#openAdmin();
-      // The port first: a server that cannot be reached must not take part in an election.
+      // Listen first, because a server that its peers cannot reach must not join an election.
       this.#port = await this.#openAt(this.#options.host, () => this.#listen());
       this.#warnIfUnreachable();
       this.#logStarted(await this.#run.start());
@@ -218,7 +214,7 @@ export class ZklServer implements AsyncDisposable {
     this.#started.resolve();
   }
 
-  /** Before all that may take long, so that a probe finds the process alive meanwhile. */
+  /** Opens before recovery, which can be slow, so that liveness probes succeed during it. */
   async #openAdmin(): Promise<void> {
     const { adminAddress } = this.#options;
     if (adminAddress === undefined) return;
@@ -232,16 +228,16 @@ export class ZklServer implements AsyncDisposable {
     if (waits !== true) return listen();
     onAddressWait?.(() => this.stop());
     const opened = await waitForAddress(listen, ({ message }) => {
-      if (this.#admin !== undefined) this.#admin.obstacle = `This server waits for its address: ${message}.`;
-      this.#logger.warn({ event: 'waits_for_address', host }, `${message}; it is tried again each second`);
+      if (this.#admin !== undefined) this.#admin.obstacle = `This server is waiting for its address: ${message}.`;
+      this.#logger.warn({ event: 'waits_for_address', host }, `${message}; retrying every second`);
     });
-    if (this.#isStopping()) throw new ServerError('INTERNAL', 'the server was stopped before it listened');
+    if (this.#isStopping()) throw new ServerError('INTERNAL', 'the server was stopped before it started listening');
     onAddressWait?.(undefined);
     if (this.#admin !== undefined) this.#admin.obstacle = undefined;
     return opened;
   }
 
-  /** What comes in goes to the run that there is at that moment. */
+  /** Opens the port. It outlives a resync, so each handler looks up the current run when called. */
   #listen(): Promise<OnePort> {
     const { host, port, limits } = this.#options;
     const parts = (): ServerRun['parts'] => this.#run.parts;
@@ -271,7 +267,7 @@ export class ZklServer implements AsyncDisposable {
       onPeer: (socket, head) => parts().replica.transport.accept(socket, head),
       tls: this.#tls,
       onRefused: (reason, address) => {
-        this.#logger.debug({ event: 'connection_refused', reason, address }, 'a connection was closed unserved');
+        this.#logger.debug({ event: 'connection_refused', reason, address }, 'rejected a connection');
         this.#run.conditions.onRefused(reason);
         parts().measures?.onRefused(reason);
       },
@@ -279,8 +275,8 @@ export class ZklServer implements AsyncDisposable {
   }
 
   /**
-   * Debian gives a machine's own name the address 127.0.1.1: listening there, no other machine
-   * finds it.
+   * Warns if the host name resolves to loopback, where peers cannot connect. Debian maps a
+   * machine's own name to 127.0.1.1, for example.
    */
   #warnIfUnreachable(): void {
     const { host, serverId } = this.#options;
@@ -290,7 +286,7 @@ export class ZklServer implements AsyncDisposable {
     if (isLoopback(host) || !isLoopback(address.host) || others.every(isLoopback)) return;
     this.#logger.warn(
       { event: 'unreachable', host, address: formatAddress(address) },
-      `${host} is ${address.host} on this machine, which no other machine can reach: set host to 0.0.0.0, or to its address in the network`,
+      `${host} resolves to ${address.host} on this machine, which no other machine can reach: set host to 0.0.0.0 or to this machine's network address`,
     );
   }
 
@@ -319,27 +315,27 @@ export class ZklServer implements AsyncDisposable {
     const { reason, setAside } = options;
     const run = this.#run;
     try {
-      // The first step: a process that dies after it does the rest at its next start.
-      await run.leaveNote(options);
+      // Write the marker first: if the process dies after this, its next start finishes the resync.
+      await run.writeResyncMarker(options);
     } catch (error) {
       if (!(error instanceof LogStoreError) || error.code !== 'DISK_FULL') throw error;
-      const message = `is to begin anew, and its disk has no room for a note of that: free some space (${reason})`;
+      const message = `cannot resync: the disk is too full to write the marker. Free some disk space (the resync is needed because ${reason})`;
       this.#logger.error({ event: 'anew_without_room', reason }, message);
       return;
     }
-    this.#logger.warn({ event: 'begins_anew', reason, setAside }, `begins anew: ${reason}`);
+    this.#logger.warn({ event: 'begins_anew', reason, setAside }, `resyncing: ${reason}`);
     await run.end({
       graceful: true,
       graceMs: Math.min(this.#options.timing.shutdownGraceMs, RESYNC_GRACE_MS),
       endConnections: async (graceMs) => this.#port?.endConnections({ graceMs }),
     });
     onRunEnded();
-    // Whoever stops the server waits for this to end.
+    // `stop` waits for this resync, so do not start a new run that it would only stop again.
     if (this.#isStopping()) return;
     this.#run = await this.#compose();
     if (this.#isStopping()) return;
     await this.#run.start();
-    this.#logger.info({ event: 'began_anew' }, 'has begun anew, and looks for a leader');
+    this.#logger.info({ event: 'began_anew' }, 'restarted for the resync; looking for a leader');
     this.#run.announce();
   }
 
@@ -349,36 +345,36 @@ export class ZklServer implements AsyncDisposable {
 
   async #stop(graceful: boolean): Promise<void> {
     const graceMs = graceful ? this.#options.timing.shutdownGraceMs : 0;
-    this.#ready.reject(new ServerError('INTERNAL', 'the server was stopped before it served'));
-    this.#logger.info({ event: 'stopping', graceful }, 'stops');
+    this.#ready.reject(new ServerError('INTERNAL', 'the server was stopped before it became ready'));
+    this.#logger.info({ event: 'stopping', graceful }, 'stopping the server');
     const closePort = async (closeGraceMs: number): Promise<void> => this.#port?.close({ graceMs: closeGraceMs });
     if (this.#resyncs.underWay !== undefined) {
       if (!graceful) await closePort(0);
       await this.#resyncs.underWay;
     }
     await this.#run.end({ graceful, graceMs, endConnections: closePort });
-    // A run that had ended before has left the port open.
+    // If a resync had already ended the run, the call above did not close the port.
     await closePort(graceMs);
     this.#files.stop();
     this.#context.accessControl.stop();
     await this.#admin?.close();
-    this.#logger.info({ event: 'stopped' }, 'has stopped');
+    this.#logger.info({ event: 'stopped' }, 'the server has stopped');
   }
 
-  /** The run is over: nothing more can be acknowledged. */
+  /** Stops at once after an unrecoverable error, so that no further write is acknowledged. */
   #onFatal(error: unknown): void {
     const reason = toServerError(error);
     this.#logger.fatal({ event: 'failed', code: reason.code, error }, reason.message);
     this.#ready.reject(reason);
     this.#failed.resolve(reason);
     this.stop({ graceful: false }).catch((stopError: unknown) => {
-      this.#logger.error({ event: 'stop_failed', error: stopError }, 'stopping after the failure failed too');
+      this.#logger.error({ event: 'stop_failed', error: stopError }, 'could not stop cleanly after a fatal error');
     });
   }
 }
 
 /**
- * How long requests under way may hold up a server that begins anew: its clients have others to
- * ask.
+ * How long pending requests may delay a resync. It is short because clients can retry on other
+ * servers.
  */
 const RESYNC_GRACE_MS = 1_000;

@@ -2,17 +2,21 @@ import type { PeerLimits } from '../peer/peer-limits.js';
 import type { IdentityDelays } from '../replica/identity/identity-delays.js';
 import type { StreamBounds } from './stream/stream-bounds.js';
 
-/** What may wait within a server, beside what its options say. Only simulations set it. */
+/**
+ * Internal queue limits and delays that have no option. Only tests and the simulator change them.
+ */
 export interface ServerBounds {
-  /** In one session stream. */
+  /** The limits on pending operations, responses and events in one session stream. */
   readonly stream: StreamBounds;
-  /** Bytes of a piece of a snapshot for a watch, about. */
+  /** The approximate size of one piece of the initial snapshot that a watch receives. */
   readonly snapshotPieceBytes: number;
-  /** Signs of life that go to the leader in one batch. */
+  /** The most session heartbeats that a follower sends to the leader in one batch. */
   readonly touchesMax: number;
-  /** How long a join of a busy lock waits for another write, in milliseconds. */
+  /**
+   * How long a write that joins a contended lock's queue waits to be batched with another write.
+   */
   readonly joinWaitMs?: number;
-  /** On the links with other servers. */
+  /** The limits and timeouts of peer connections. */
   readonly peers: PeerLimits;
   readonly identity?: IdentityDelays;
 }

@@ -15,9 +15,9 @@ export type { ServerDependencies } from '../server-dependencies.js';
 export type { ZklServer } from '../zkl-server.js';
 
 /**
- * As `createServer`, in dependencies that are not the machine's: what @zkl/testing is built on. It
- * promises less than the rest of the package: its shape may change with any version. Logs nothing
- * unless it is given a logger.
+ * Like `createServer`, but with a replaceable clock, disk and network. `@zkl/testing` is built on
+ * it. This function is not a stable API and may change in any release. It logs nothing unless it is
+ * given a logger.
  */
 export async function createServerIn(
   dependencies: ServerDependencies,
