@@ -1,19 +1,27 @@
 /**
- * The one table of error codes: names are stable and never matched by text. Numbers are ZooKeeper's
- * (`KeeperException.Code`) where it has one, else 0.
+ * The table of error codes, shared by servers and clients. Code names are stable, so callers match
+ * on the name and never on the text of a message. A code has the number of ZooKeeper's
+ * `KeeperException.Code` if ZooKeeper has the same error, and 0 otherwise.
  */
 
-/** What an error says about the write: `rejected` did not and will not take effect; `unknown` may have, or may yet. */
+/**
+ * Whether a failed write took effect. `rejected`: it did not and never will. `unknown`: it may have
+ * been applied, or may still be applied later.
+ */
 export type ErrorOutcome = 'rejected' | 'unknown';
 
+/** The properties of one error code. */
 export interface ErrorCodeEntry {
-  /** ZooKeeper's number; 0 when it has none. */
+  /** ZooKeeper's number for this error, or 0 if ZooKeeper has no such error. */
   readonly number: number;
-  /** True when the same request, unchanged, may succeed later. */
+  /** True if the same request, unchanged, may succeed later. */
   readonly retryable: boolean;
+  /** The usual outcome of a write that fails with this code. */
   readonly outcome: ErrorOutcome;
-  /** What to do, in one sentence. */
+  /** What happened and what to do, in one sentence. */
   readonly hint: string;
+  /** True if no server sends this code. Its name and number are kept free for this meaning. */
+  readonly reserved?: true;
 }
 
 function rejected(number: number, hint: string): ErrorCodeEntry {
@@ -28,125 +36,149 @@ function unknown(number: number, canRetry: boolean, hint: string): ErrorCodeEntr
   return { number, retryable: canRetry, outcome: 'unknown', hint };
 }
 
-/** Every code that zkl can answer with, in its state machine, its servers or its client. */
+function reserved(entry: ErrorCodeEntry): ErrorCodeEntry {
+  return { ...entry, reserved: true };
+}
+
+/** The advice for a write whose outcome is unknown. */
+const RETRY_WITH_ID = 'retry with the same write id, which applies the write at most once.';
+
+/** Every error code of the state machine and the servers. The client SDK adds a few of its own. */
 export const ERROR_CODES = {
-  // The tree.
-  NO_NODE: rejected(-101, 'The node, or the parent of the node to create, does not exist: create it first.'),
-  NODE_EXISTS: rejected(-110, 'A node with this path exists already: set its data, or choose another name.'),
-  BAD_VERSION: rejected(-103, 'The node changed since it was read: read it again, and decide anew.'),
-  NOT_EMPTY: rejected(-111, 'The node has children: delete them first.'),
-  NO_CHILDREN_FOR_EPHEMERALS: rejected(-108, 'Ephemeral nodes cannot have children: choose another parent.'),
-  BAD_ARGUMENTS: rejected(-8, 'An argument is not allowed: check the path and the numbers in the request.'),
-  INVALID_ACL: rejected(-114, 'The access control list is empty or malformed: correct it.'),
-  NO_AUTH: rejected(-102, 'The caller has no grant for this: see "zkl whoami", and the policy of the servers.'),
-  AUTH_FAILED: rejected(-115, 'This is not the secret of the session: use the one that it was opened with.'),
-  // It ends a call or a stream, and is never the reply to an operation: so it needs no edition.
-  CREDENTIALS_REFUSED: retryable(0, 'The token or certificate was not accepted: "zkl whoami" tells why.'),
-  QUOTA_EXCEEDED: rejected(-125, 'A quota on a node above is used up: delete something, or raise the quota.'),
-  VALUE_TOO_LARGE: rejected(0, 'The value is larger than the limit: store it elsewhere, and its address here.'),
+  // The znode tree.
+  NO_NODE: rejected(-101, 'The znode, or the parent of the znode to create, does not exist: create it first.'),
+  NODE_EXISTS: rejected(-110, 'A znode with this path already exists: set its data, or choose another name.'),
+  BAD_VERSION: rejected(-103, 'The znode does not have the expected version: read it again before you retry.'),
+  NOT_EMPTY: rejected(-111, 'The znode has children: delete them first.'),
+  NO_CHILDREN_FOR_EPHEMERALS: rejected(-108, 'Ephemeral znodes cannot have children: choose another parent.'),
+  BAD_ARGUMENTS: rejected(-8, 'An argument is invalid: check the path and the numeric fields of the request.'),
+  INVALID_ACL: reserved(rejected(-114, 'The access control list is empty or malformed: correct it.')),
+  NO_AUTH: rejected(-102, 'The caller lacks permission for this operation: check "zkl whoami" and the access policy.'),
+  AUTH_FAILED: rejected(-115, 'The session secret is wrong: use the secret that the session was opened with.'),
+  // This code fails a whole call or stream and never appears in the reply to an operation, so older
+  // clients need no substitute for it (see ERROR_CODES_EDITION).
+  CREDENTIALS_REFUSED: retryable(0, 'The bearer token or certificate was rejected: run "zkl whoami" to see why.'),
+  QUOTA_EXCEEDED: rejected(-125, 'The write would exceed the quota of a subtree: delete data, or raise the quota.'),
+  VALUE_TOO_LARGE: rejected(
+    0,
+    'The value exceeds the size limit: store it elsewhere, and keep a reference in the znode.',
+  ),
   TOO_MANY_NODES: rejected(
     0,
-    'More nodes are meant than a limit allows at a time: work on parts of them, or remove some first.',
+    'The operation covers more znodes than the limit allows: work on smaller subtrees, or delete some znodes first.',
   ),
   UNIMPLEMENTED: rejected(
     -6,
-    'The servers do not know the operation, or not at the level of the cluster: upgrade them, and see "zkl level".',
+    'The servers do not support this operation, or it needs a higher feature level: upgrade them, and check "zkl level".',
   ),
-  MARSHALLING_ERROR: rejected(-5, 'The request could not be decoded: the client and the server do not fit together.'),
-  NO_WATCHER: rejected(-121, 'There is no such watch to remove.'),
-  EPHEMERAL_ON_LOCAL_SESSION: rejected(-120, 'A local session cannot own ephemeral nodes: use a global one.'),
-  RUNTIME_INCONSISTENCY: rejected(-2, 'An operation before this one in the same transaction failed.'),
+  MARSHALLING_ERROR: rejected(
+    -5,
+    'The request could not be decoded: check that the client is compatible with the server.',
+  ),
+  NO_WATCHER: rejected(-121, 'The watch to remove does not exist.'),
+  EPHEMERAL_ON_LOCAL_SESSION: reserved(
+    rejected(-120, 'A local session cannot own ephemeral znodes: use a global session.'),
+  ),
+  RUNTIME_INCONSISTENCY: rejected(
+    -2,
+    'This operation was skipped because an earlier one in the same transaction failed.',
+  ),
 
-  // Exactly-once.
+  // Exactly-once writes.
   STALE_REQUEST: rejected(
     0,
-    'The client has said that this request was answered: give every new write a new request id.',
+    'The client has already acknowledged the response to this request id: use a new request id for each new write.',
   ),
   CLIENT_FORGOTTEN: unknown(
     0,
     false,
-    'The client was idle for so long that its replies were dropped: begin anew with a new client id.',
+    'The client was idle for so long that the cluster dropped the results of its writes: continue with a new client id.',
   ),
-  TOO_MANY_CLIENTS: retryable(0, 'As many clients as fit are remembered: wait, or write with fewer client ids.'),
+  TOO_MANY_CLIENTS: retryable(
+    0,
+    'The cluster tracks the maximum number of client ids: wait until idle ones expire, or use fewer client ids.',
+  ),
   TOO_MANY_REQUESTS: retryable(
     0,
-    'Too many replies are kept for this client: say with answered_through what was answered.',
+    'The cluster holds too many unacknowledged write results for this client: acknowledge them with answered_through.',
   ),
-  OUT_OF_ORDER: retryable(
-    0,
-    'A write of this client that comes before this one has not been applied: send them again, in order.',
-  ),
+  OUT_OF_ORDER: retryable(0, 'An earlier write of this client has not been applied: resend the writes in order.'),
 
-  // Sessions.
-  TOO_MANY_SESSIONS: retryable(0, 'As many sessions as fit are open: close some, or wait until they expire.'),
-  TOO_MANY_WATCHES: retryable(0, 'As many watches as fit are open: cancel some, or watch a subtree with one.'),
-  SESSION_EXPIRED: rejected(-112, 'The session has ended and its ephemeral nodes are gone: begin a new one.'),
-  SESSION_MOVED: rejected(-118, 'The session is attached to another server: use that connection.'),
+  // Sessions and watches.
+  TOO_MANY_SESSIONS: retryable(0, 'The maximum number of sessions is open: close some, or wait until they expire.'),
+  TOO_MANY_WATCHES: retryable(
+    0,
+    'The maximum number of watches is open: cancel some, or replace several with one subtree watch.',
+  ),
+  SESSION_EXPIRED: rejected(
+    -112,
+    'The session has expired or was closed, and its ephemeral znodes are deleted: open a new session.',
+  ),
+  SESSION_MOVED: rejected(-118, 'The session has moved to a newer connection: use that connection.'),
 
   // Servers.
-  NO_QUORUM: retryable(0, 'Fewer than a majority of the servers can be reached: try again in a moment.'),
+  NO_QUORUM: retryable(0, 'A majority of the servers is not reachable: try again in a moment.'),
   NO_LEADER: retryable(0, 'The servers are electing a leader: try again in a moment.'),
-  NOT_LEADER: retryable(0, 'Another server leads: send the request there.'),
-  SHUTTING_DOWN: retryable(0, 'This server is stopping: try another one.'),
-  NOT_SYNCED: retryable(0, 'This server has not caught up with what the client has seen: try another one.'),
+  NOT_LEADER: reserved(retryable(0, 'This server is not the leader: send the request to the leader.')),
+  SHUTTING_DOWN: retryable(0, 'This server is shutting down: try another server.'),
+  NOT_SYNCED: retryable(
+    0,
+    'This server has not caught up with the last zxid that the client has seen: try another server.',
+  ),
   OTHER_HISTORY: retryable(
     0,
-    'This server has other data than the client knows, of another cluster or a later one: see what serves there.',
+    'This server has a different cluster UUID than the client expects: check whether the address belongs to another cluster, or the cluster was restored or recreated.',
   ),
-  DISK_FULL: retryable(0, 'The disk of the server is full: free some space; reads go on.'),
+  DISK_FULL: retryable(0, "The server's disk is full: free some space; reads still work."),
   MEMORY_FULL: rejected(
     0,
-    'The servers have no memory for more data: delete something, or give them more; reads go on.',
+    'The servers have no memory left for more data: delete data, or give them more memory; reads still work.',
   ),
-  THROTTLED: retryable(-127, 'The server has more requests than it can take: slow down and try again.'),
+  THROTTLED: retryable(-127, 'The server is overloaded: slow down and try again.'),
   TOO_MANY_CONNECTIONS: retryable(
     0,
-    'The server has as many connections as it may: close some, share clients, or raise limits.connectionsMax.',
+    'The server has reached its connection limit: close connections, share clients, or raise limits.connectionsMax.',
   ),
-  MESSAGE_TOO_LARGE: rejected(0, 'The message is larger than the limit: ask for less, or send less, at a time.'),
-  OUTCOME_UNKNOWN: unknown(
-    0,
-    true,
-    'The leader was lost before the answer: a retry with the same write id settles it.',
-  ),
-  SYSTEM_ERROR: unknown(-1, false, 'Something failed inside the server: its log tells what.'),
-  DATA_INCONSISTENCY: unknown(-3, false, 'The server found damage in its data and stops serving it: see its log.'),
-  CONNECTION_LOSS: unknown(
-    -4,
-    true,
-    'The connection was lost before the answer: a retry with the same write id settles it.',
-  ),
-  OPERATION_TIMEOUT: unknown(-7, true, 'No answer came in time: a retry with the same write id settles it.'),
-  REQUEST_TIMEOUT: unknown(-122, true, 'The server gave up waiting: a retry with the same write id settles it.'),
-  CANCELLED: unknown(0, true, 'The caller cancelled; a write that was sent may be applied all the same.'),
+  MESSAGE_TOO_LARGE: rejected(0, 'The message exceeds the size limit: send or request less data at a time.'),
+  OUTCOME_UNKNOWN: unknown(0, true, `The leader was lost before the write was confirmed: ${RETRY_WITH_ID}`),
+  SYSTEM_ERROR: unknown(-1, false, 'The server had an internal error: see its log for the cause.'),
+  DATA_INCONSISTENCY: reserved(unknown(-3, false, 'The server found corrupt data and stopped serving: see its log.')),
+  CONNECTION_LOSS: unknown(-4, true, `The connection was lost before the response arrived: ${RETRY_WITH_ID}`),
+  OPERATION_TIMEOUT: reserved(unknown(-7, true, `No response arrived in time: ${RETRY_WITH_ID}`)),
+  REQUEST_TIMEOUT: unknown(-122, true, `The request timed out on the server: ${RETRY_WITH_ID}`),
+  CANCELLED: unknown(0, true, 'The caller cancelled the request; a write that was already sent may still be applied.'),
 
-  // The rest of ZooKeeper's vocabulary.
-  INVALID_CALLBACK: rejected(-113, 'The callback does not fit the request.'),
-  NOT_READ_ONLY: rejected(-119, 'This server is read-only at present: write to another one.'),
-  NEW_CONFIG_NO_QUORUM: rejected(-13, 'A majority of the new members cannot be reached: bring them up first.'),
-  RECONFIG_IN_PROGRESS: retryable(-14, 'Another change of the members is under way: wait for it.'),
-  RECONFIG_DISABLED: rejected(-123, 'Changes of the members are switched off.'),
+  // ZooKeeper's remaining codes.
+  INVALID_CALLBACK: reserved(rejected(-113, 'The callback does not match the request.')),
+  NOT_READ_ONLY: reserved(rejected(-119, 'This server is in read-only mode: send writes to another server.')),
+  NEW_CONFIG_NO_QUORUM: reserved(rejected(-13, 'A majority of the new members is not reachable: start them first.')),
+  RECONFIG_IN_PROGRESS: reserved(retryable(-14, 'Another membership change is in progress: wait until it finishes.')),
+  RECONFIG_DISABLED: reserved(rejected(-123, 'Membership changes are disabled.')),
 } as const satisfies Record<string, ErrorCodeEntry>;
 
+/** The name of an error code, such as `NO_NODE`. */
 export type ErrorCode = keyof typeof ERROR_CODES;
 
 /**
- * The codes are in editions, since a stream's replies cannot be read by whom a code in them is
- * unknown. An edition has all codes of those before it.
+ * The version of the set of error codes. A client cannot decode a stream reply that contains a code
+ * unknown to it, so the client announces its edition and the server sends only codes of that
+ * edition. Each edition includes all codes of the earlier ones.
  */
 export const ERROR_CODES_EDITION = 2;
 
-/** Codes that the first edition does not have: the one that brought each, and what says nearly the same before. */
+/**
+ * Codes added after edition 0: the edition that added each, and its substitute for older clients.
+ */
 const ADDED: Readonly<Partial<Record<ErrorCode, { readonly edition: number; readonly before: ErrorCode }>>> = {
   MEMORY_FULL: { edition: 1, before: 'QUOTA_EXCEEDED' },
   OTHER_HISTORY: { edition: 2, before: 'NOT_SYNCED' },
 };
 
-/** A code as a client understands it that knows this edition. */
+/** Returns `code`, or its closest substitute if the client's `edition` does not include it. */
 export function errorCodeIn(edition: number, code: ErrorCode): ErrorCode {
   const added = ADDED[code];
   return added === undefined || edition >= added.edition ? code : added.before;
 }
 
-/** All names, in the table's order. */
+/** All code names, in the order of the table. */
 export const ERROR_CODE_NAMES = Object.keys(ERROR_CODES) as readonly ErrorCode[];

@@ -41,7 +41,7 @@ export function optionsPage(): string {
 /** Generates docs/reference/errors.md from the table of error codes. */
 export function errorsPage(): string {
   const rows = ERROR_CODE_NAMES.map((name) => {
-    const { number, outcome, retryable, hint } = ERROR_CODES[name];
+    const { number, outcome, retryable, hint, reserved } = ERROR_CODES[name];
     const numberCell = String(number);
     return [
       `\`${name}\``,
@@ -49,33 +49,34 @@ export function errorsPage(): string {
       connectName(CONNECT_CODES[name]),
       outcome,
       retryable ? 'yes' : 'no',
-      hint,
+      reserved ? `**Reserved.** ${hint}` : hint,
     ];
   });
   const exits = Object.entries(EXIT_CODES).map(([name, code]) => [`\`${name}\``, String(code)]);
   return [
     '# Errors',
     '',
-    'Made from `packages/wire/src/error-codes.ts`: change that, and run `npm run reference`.',
+    'Generated from `packages/wire/src/error-codes.ts`: edit that file, then run `npm run reference`.',
     '',
-    'Every error of a request carries a `zkl.v1.ErrorDetail` next to its Connect or gRPC code. Decide by',
-    "its `code`, which is stable, and never by the text of the message. `number` is ZooKeeper's number",
-    'for the same error, where there is one.',
+    'Every failed request carries a `zkl.v1.ErrorDetail` in addition to its Connect or gRPC code. Match on',
+    "its `code`, which is stable, and never on the text of the message. `number` is ZooKeeper's number for",
+    'the same error, if it has one.',
     '',
-    '- `outcome` tells whether a write took effect. `rejected`: it did not, and never will. `unknown`: it',
-    '  may have, or may yet. The table has the usual outcome; the detail of the error itself decides. For',
-    '  reads it is always `rejected`.',
-    '- `retryable` is true when the same request may succeed later, unchanged, and when sending it again',
-    '  does no harm. An `unknown` write is retryable only when it has a `write_id`.',
+    '- `outcome` reports whether a write took effect. `rejected`: it did not and never will. `unknown`: it',
+    '  may have been applied, or may still be applied later. The table lists the usual outcome; the value',
+    "  in the error's detail takes precedence. For reads it is always `rejected`.",
+    '- `retryable` is true if the same request may succeed later and is safe to resend unchanged. A write',
+    '  with an `unknown` outcome is retryable only if it has a `write_id`.',
+    '- No server sends a code that is marked **Reserved**, so applications need not handle it.',
     '',
     'The SDK adds some codes of its own: see [the client](../client.md#errors).',
     '',
     ...markdownTable(['code', 'number', 'Connect code', 'outcome', 'retryable', 'what to do'], rows),
     '',
-    '## Why a server does not start, or ends',
+    '## Startup failures and fatal errors',
     '',
     '`createServer` rejects with a `ServerError` that has one of these codes, and `server.failed`',
-    'resolves with one. The process `zkl-server` exits with the number.',
+    'resolves with one. The `zkl-server` process exits with the corresponding exit code.',
     '',
     ...markdownTable(['code', 'exit code'], exits),
     '',
