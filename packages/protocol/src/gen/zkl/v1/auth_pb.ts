@@ -36,14 +36,14 @@ export const AuthenticateRequestSchema: GenMessage<AuthenticateRequest> = /*@__P
  */
 export type AuthenticateResponse = Message<"zkl.v1.AuthenticateResponse"> & {
   /**
-   * The caller's name in the policy; `anyone` on a server without a policy.
+   * The caller's name in the access policy, or `anyone` if the server has no policy.
    *
    * @generated from field: string caller = 1;
    */
   caller: string;
 
   /**
-   * For how long the token holds from now on, below 2^31. 0: it does not run out.
+   * The remaining lifetime of the token in milliseconds (below 2^31), or 0 if it does not expire.
    *
    * @generated from field: uint32 token_holds_ms = 2;
    */
@@ -75,14 +75,14 @@ export const WhoAmIRequestSchema: GenMessage<WhoAmIRequest> = /*@__PURE__*/
  */
 export type WhoAmIResponse = Message<"zkl.v1.WhoAmIResponse"> & {
   /**
-   * The caller's name in the policy, or `anyone`. Empty when the credentials are refused.
+   * The caller's name in the access policy, or `anyone`. Empty if the credentials were rejected.
    *
    * @generated from field: string caller = 1;
    */
   caller: string;
 
   /**
-   * The credential that counts: `none`, `certificate`, `token` or `jwt`.
+   * The kind of credential that identified the caller: `none`, `certificate`, `token` or `jwt`.
    *
    * @generated from field: string by = 2;
    */
@@ -94,41 +94,43 @@ export type WhoAmIResponse = Message<"zkl.v1.WhoAmIResponse"> & {
   groups: string[];
 
   /**
-   * Its own, those of its groups, and those of `anyone`.
+   * The grants to the caller, to the caller's groups, and to `anyone`.
    *
    * @generated from field: repeated zkl.v1.PathGrant grants = 4;
    */
   grants: PathGrant[];
 
   /**
-   * `observe`, `operate`.
+   * The caller's cluster-wide permissions: `observe`, `operate`.
    *
    * @generated from field: repeated string cluster_rights = 5;
    */
   clusterRights: string[];
 
   /**
-   * The DNS names and URIs of the certificate that was shown.
+   * The DNS names and URIs (SANs) of the client certificate that was presented.
    *
    * @generated from field: repeated string certificate_names = 6;
    */
   certificateNames: string[];
 
   /**
-   * Why the credentials are refused, or fit no line of the policy. Empty when they fit.
+   * Why the credentials were rejected or match no entry of the policy. Empty if they match.
    *
    * @generated from field: string note = 7;
    */
   note: string;
 
   /**
-   * As in SecurityStatus. Without an enforced policy everybody may do everything.
+   * As in SecurityStatus.
    *
    * @generated from field: string policy_digest = 8;
    */
   policyDigest: string;
 
   /**
+   * If false, every caller may do everything.
+   *
    * @generated from field: bool policy_enforced = 9;
    */
   policyEnforced: boolean;
@@ -149,6 +151,8 @@ export const WhoAmIResponseSchema: GenMessage<WhoAmIResponse> = /*@__PURE__*/
   messageDesc(file_zkl_v1_auth, 3);
 
 /**
+ * PathGrant is one entry of the access policy: permissions on a subtree.
+ *
  * @generated from message zkl.v1.PathGrant
  */
 export type PathGrant = Message<"zkl.v1.PathGrant"> & {
@@ -158,14 +162,14 @@ export type PathGrant = Message<"zkl.v1.PathGrant"> & {
   path: string;
 
   /**
-   * `read`, `write`, `admin`.
+   * The permissions granted: `read`, `write`, `admin`.
    *
    * @generated from field: repeated string allow = 2;
    */
   allow: string[];
 
   /**
-   * The caller or group that the policy names, or `anyone`.
+   * The caller or group that receives the grant, or `anyone`.
    *
    * @generated from field: string to = 3;
    */
@@ -180,17 +184,18 @@ export const PathGrantSchema: GenMessage<PathGrant> = /*@__PURE__*/
   messageDesc(file_zkl_v1_auth, 4);
 
 /**
- * AuthService is about who calls. It answers everybody, and without a quorum.
+ * AuthService authenticates callers and reports their permissions. It is open to every caller and
+ * works without a quorum.
  *
  * @generated from service zkl.v1.AuthService
  */
 export const AuthService: GenService<{
   /**
-   * Shows a token for all later calls of a direct connection, and for its open streams. The server
-   * reads nothing more from the connection until it has checked the token.
+   * Presents a bearer token for all later calls on a direct connection, and for its open streams.
+   * The server reads nothing more from the connection until it has verified the token.
    *
-   * Over HTTP this is UNIMPLEMENTED: a proxy carries many callers on one connection, so each
-   * request has its own header `authorization: Bearer <token>`.
+   * Over HTTP this call fails with UNIMPLEMENTED: a proxy may carry many callers on one connection,
+   * so each request needs its own `authorization: Bearer <token>` header.
    *
    * @generated from rpc zkl.v1.AuthService.Authenticate
    */
@@ -200,7 +205,7 @@ export const AuthService: GenService<{
     output: typeof AuthenticateResponseSchema;
   },
   /**
-   * Tells whom the server takes the caller for, and what that caller may do.
+   * Returns the caller's identity, as the server determined it, and the caller's permissions.
    *
    * @generated from rpc zkl.v1.AuthService.WhoAmI
    */

@@ -19,35 +19,35 @@ export const file_zkl_v1_backup: GenFile = /*@__PURE__*/
  */
 export type BackupRequest = Message<"zkl.v1.BackupRequest"> & {
   /**
-   * As the first answer has named it. Empty: begin a transfer.
+   * The transfer id from the first response. Empty starts a new transfer.
    *
    * @generated from field: string transfer = 1;
    */
   transfer: string;
 
   /**
-   * The bytes of the file that the caller has got so far.
+   * The number of bytes of the file that the caller has received so far.
    *
    * @generated from field: uint64 offset = 2;
    */
   offset: bigint;
 
   /**
-   * In the first call: take a snapshot first, so that the file needs no log.
+   * First call only: takes a new snapshot first, so that the file needs no log records.
    *
    * @generated from field: bool fresh = 3;
    */
   fresh: boolean;
 
   /**
-   * In the first call: the history that the caller knows. Empty: any.
+   * First call only: the expected cluster UUID. Empty accepts any cluster.
    *
    * @generated from field: bytes history = 4;
    */
   history: Uint8Array;
 
   /**
-   * Gives up the transfer.
+   * Cancels the transfer.
    *
    * @generated from field: bool cancel = 5;
    */
@@ -71,14 +71,14 @@ export type BackupResponse = Message<"zkl.v1.BackupResponse"> & {
   transfer: string;
 
   /**
-   * The next bytes of the file. Empty while the server has none ready: ask again.
+   * The next bytes of the file. Empty if the server has none ready yet: call again.
    *
    * @generated from field: bytes data = 2;
    */
   data: Uint8Array;
 
   /**
-   * Set in the last answer.
+   * Set in the last response.
    *
    * @generated from field: zkl.v1.BackupSummary summary = 3;
    */
@@ -102,6 +102,8 @@ export type BackupSummary = Message<"zkl.v1.BackupSummary"> & {
   clusterId: string;
 
   /**
+   * The cluster UUID.
+   *
    * @generated from field: bytes history = 2;
    */
   history: Uint8Array;
@@ -112,14 +114,14 @@ export type BackupSummary = Message<"zkl.v1.BackupSummary"> & {
   serverId: number;
 
   /**
-   * The last write that the file holds.
+   * The zxid of the last write in the file.
    *
    * @generated from field: uint64 zxid = 4;
    */
   zxid: bigint;
 
   /**
-   * Where its snapshot ends and its log begins.
+   * The zxid of the file's snapshot. The file's log records start after it.
    *
    * @generated from field: uint64 snapshot_zxid = 5;
    */
@@ -136,7 +138,7 @@ export type BackupSummary = Message<"zkl.v1.BackupSummary"> & {
   digest: string;
 
   /**
-   * Of the whole file.
+   * The SHA-256 hash of the whole file.
    *
    * @generated from field: bytes sha256 = 8;
    */
@@ -155,14 +157,14 @@ export const BackupSummarySchema: GenMessage<BackupSummary> = /*@__PURE__*/
  */
 export type ReadLogRequest = Message<"zkl.v1.ReadLogRequest"> & {
   /**
-   * The end of a backup, or of a block.
+   * Must be the last zxid of a backup or of a log block.
    *
    * @generated from field: uint64 after_zxid = 1;
    */
   afterZxid: bigint;
 
   /**
-   * The history that the caller knows. Empty: any.
+   * The expected cluster UUID. Empty accepts any cluster.
    *
    * @generated from field: bytes history = 2;
    */
@@ -181,21 +183,21 @@ export const ReadLogRequestSchema: GenMessage<ReadLogRequest> = /*@__PURE__*/
  */
 export type ReadLogResponse = Message<"zkl.v1.ReadLogResponse"> & {
   /**
-   * The history that the records are of.
+   * The UUID of the cluster that the records belong to.
    *
    * @generated from field: bytes history = 1;
    */
   history: Uint8Array;
 
   /**
-   * Records of blocks, one after the other: about 1 MiB at most, or one block.
+   * Consecutive log records, one per block: up to about 1 MiB, or a single larger block.
    *
    * @generated from field: bytes records = 2;
    */
   records: Uint8Array;
 
   /**
-   * The digest of the state after them. Set only when they reach up to every write that was
+   * The digest of the state after these records. Set only if they include every write that was
    * acknowledged before the call.
    *
    * @generated from field: string digest = 3;
@@ -203,7 +205,7 @@ export type ReadLogResponse = Message<"zkl.v1.ReadLogResponse"> & {
   digest: string;
 
   /**
-   * The log of this server does not go on from that zxid.
+   * True if this server's log does not continue from after_zxid, for example because it was purged.
    *
    * @generated from field: bool gone = 4;
    */
@@ -218,15 +220,16 @@ export const ReadLogResponseSchema: GenMessage<ReadLogResponse> = /*@__PURE__*/
   messageDesc(file_zkl_v1_backup, 4);
 
 /**
- * BackupService hands out all data of the cluster. Any server that is part of a quorum answers.
+ * BackupService exports all data of the cluster. Any server that is part of a quorum can serve it.
  *
  * @generated from service zkl.v1.BackupService
  */
 export const BackupService: GenService<{
   /**
-   * One page of a backup file. The first call begins a transfer; ask the same server for the rest.
-   * The file holds every write that was acknowledged before the first call. A server has one
-   * transfer at a time (THROTTLED), and gives it up for another when its reader is silent for 5 s.
+   * Returns one page of a backup file. The first call starts a transfer; request the remaining
+   * pages from the same server. The file contains every write that was acknowledged before the
+   * first call. A server runs one transfer at a time and rejects others with THROTTLED, unless the
+   * current reader has been idle for 5 seconds, in which case the new transfer replaces it.
    *
    * @generated from rpc zkl.v1.BackupService.Backup
    */
@@ -236,7 +239,7 @@ export const BackupService: GenService<{
     output: typeof BackupResponseSchema;
   },
   /**
-   * The committed blocks that follow on a zxid.
+   * Returns the committed log blocks that follow a zxid.
    *
    * @generated from rpc zkl.v1.BackupService.ReadLog
    */

@@ -49,8 +49,8 @@ export type StatusResponse = Message<"zkl.v1.StatusResponse"> & {
   role: Role;
 
   /**
-   * True when it answers requests: a leader with a synchronised quorum, or a follower synchronised with such a leader, that has applied all
-   * that was committed before.
+   * True if the server accepts requests: it is a leader with a synchronized quorum, or a follower
+   * synchronized with such a leader, and it has applied everything that was committed earlier.
    *
    * @generated from field: bool serving = 4;
    */
@@ -62,7 +62,7 @@ export type StatusResponse = Message<"zkl.v1.StatusResponse"> & {
   epoch: number;
 
   /**
-   * 0 when none is known.
+   * 0 if the server knows of no leader.
    *
    * @generated from field: uint32 leader_id = 6;
    */
@@ -84,7 +84,8 @@ export type StatusResponse = Message<"zkl.v1.StatusResponse"> & {
   appliedZxid: bigint;
 
   /**
-   * A digest of the whole state at digest_zxid: equal on all servers at equal zxids. Hexadecimal, 16 digits.
+   * A hash of the whole state at digest_zxid, as 16 hexadecimal digits. Healthy servers have equal
+   * digests at equal zxids.
    *
    * @generated from field: string digest = 10;
    */
@@ -96,38 +97,42 @@ export type StatusResponse = Message<"zkl.v1.StatusResponse"> & {
   digestZxid: bigint;
 
   /**
-   * Recent digests, the newest last, so that servers at different zxids can be compared.
+   * Recent digests, newest last, for comparing servers that are at different zxids.
    *
    * @generated from field: repeated zkl.v1.DigestPoint digests = 12;
    */
   digests: DigestPoint[];
 
   /**
-   * The other servers. What is more than `connected` is known to the leader only, and 0 elsewhere.
+   * The other servers. Only the leader knows the fields after `connected`; other servers report 0.
    *
    * @generated from field: repeated zkl.v1.PeerStatus peers = 13;
    */
   peers: PeerStatus[];
 
   /**
-   * zkl's version, the time since the process started, and what it holds.
+   * The zkl version of the server.
    *
    * @generated from field: string version = 14;
    */
   version: string;
 
   /**
+   * The time since the server started.
+   *
    * @generated from field: uint64 uptime_ms = 15;
    */
   uptimeMs: bigint;
 
   /**
+   * The number of znodes in the server's state.
+   *
    * @generated from field: uint64 znodes = 16;
    */
   znodes: bigint;
 
   /**
-   * The snapshot on disk that recovery would start from; 0 when none.
+   * The zxid of the snapshot on disk that recovery would start from, or 0 if there is none.
    *
    * @generated from field: uint64 snapshot_zxid = 17;
    */
@@ -139,54 +144,59 @@ export type StatusResponse = Message<"zkl.v1.StatusResponse"> & {
   logBytes: bigint;
 
   /**
-   * Why writes are refused at this time (disk full), or empty.
+   * Why the server currently rejects writes (its disk is full), or empty.
    *
    * @generated from field: string writes_refused = 19;
    */
   writesRefused: string;
 
   /**
-   * Sessions that are open in the cluster, and those that have a stream to this server.
+   * The number of open sessions in the cluster.
    *
    * @generated from field: uint32 sessions = 20;
    */
   sessions: number;
 
   /**
+   * The number of sessions that have a stream to this server.
+   *
    * @generated from field: uint32 sessions_attached = 21;
    */
   sessionsAttached: number;
 
   /**
-   * Watches on this server.
+   * The number of watches on this server.
    *
    * @generated from field: uint32 watches = 22;
    */
   watches: number;
 
   /**
-   * The id of the history that the data are of, and, when that began as a copy of another one (a restored backup), the id of that one.
-   * Empty while the server knows none.
+   * The cluster UUID. Empty until the server knows it.
    *
    * @generated from field: bytes history = 23;
    */
   history: Uint8Array;
 
   /**
+   * If the cluster was restored from a backup, the UUID of the cluster that the backup was taken
+   * from.
+   *
    * @generated from field: bytes parent_history = 24;
    */
   parentHistory: Uint8Array;
 
   /**
-   * Why it serves nobody at this time, as far as it knows, or empty: the servers have different
-   * lists of members, or those without data wait for one that has some.
+   * Why the server is not serving clients, if it knows; otherwise empty. For example, the servers
+   * have different member lists, or servers with empty data directories are waiting for one that
+   * has data.
    *
    * @generated from field: string not_serving = 25;
    */
   notServing: string;
 
   /**
-   * Absent from servers that check no rights at all.
+   * Absent if the server's release has no access control.
    *
    * @generated from field: zkl.v1.SecurityStatus security = 26;
    */
@@ -201,13 +211,15 @@ export const StatusResponseSchema: GenMessage<StatusResponse> = /*@__PURE__*/
   messageDesc(file_zkl_v1_cluster, 1);
 
 /**
- * SecurityStatus tells how open one server is. A cluster is as open as its most open server.
+ * SecurityStatus reports the security settings of one server. A cluster is only as secure as its
+ * least secure server.
  *
  * @generated from message zkl.v1.SecurityStatus
  */
 export type SecurityStatus = Message<"zkl.v1.SecurityStatus"> & {
   /**
-   * The first 8 hexadecimal digits of the SHA-256 of the policy in force. Empty without one.
+   * The first 8 hexadecimal digits of the SHA-256 hash of the active access policy. Empty if there
+   * is no policy.
    *
    * @generated from field: string policy_digest = 1;
    */
@@ -219,40 +231,44 @@ export type SecurityStatus = Message<"zkl.v1.SecurityStatus"> & {
   policyEnforced: boolean;
 
   /**
-   * It listens beyond loopback, and lacks an enforced policy or a secret between servers.
+   * True if the server listens on a non-loopback address and lacks either an enforced policy or a
+   * shared secret between servers.
    *
    * @generated from field: bool open_to_everybody = 3;
    */
   openToEverybody: boolean;
 
   /**
-   * The option tls.mode.
+   * The value of the option tls.mode.
    *
    * @generated from field: string tls_mode = 4;
    */
   tlsMode: string;
 
   /**
-   * Connections of clients that speak clear text now, and up to 16 of their addresses.
+   * The number of open client connections that do not use TLS.
    *
    * @generated from field: uint32 clear_text_clients = 5;
    */
   clearTextClients: number;
 
   /**
+   * The addresses of up to 16 of those clients.
+   *
    * @generated from field: repeated string clear_text_from = 6;
    */
   clearTextFrom: string[];
 
   /**
-   * What has changed on disk and cannot be used, such as `policy`: the version before is in force.
+   * The files, such as `policy`, that changed on disk but could not be reloaded. The server still
+   * uses their previous version.
    *
    * @generated from field: repeated string reloads_failed = 7;
    */
   reloadsFailed: string[];
 
   /**
-   * When the server's certificate expires, in milliseconds since 1970; 0 without one.
+   * When the server's certificate expires, in milliseconds since the Unix epoch. 0 if it has none.
    *
    * @generated from field: double certificate_expires_at_ms = 8;
    */
@@ -303,20 +319,22 @@ export type PeerStatus = Message<"zkl.v1.PeerStatus"> & {
   connected: boolean;
 
   /**
-   * True when it is synchronised and counts for commits.
+   * True if the peer is synchronized with the leader and counts toward the commit quorum.
    *
    * @generated from field: bool synced = 3;
    */
   synced: boolean;
 
   /**
-   * The last zxid that it holds durably, and how many log bytes it lags.
+   * The last zxid that the peer has stored durably.
    *
    * @generated from field: uint64 durable_zxid = 4;
    */
   durableZxid: bigint;
 
   /**
+   * How far the peer is behind the leader, in bytes of log.
+   *
    * @generated from field: uint64 lag_bytes = 5;
    */
   lagBytes: bigint;
@@ -367,7 +385,7 @@ export type ListMembersResponse = Message<"zkl.v1.ListMembersResponse"> & {
   epoch: number;
 
   /**
-   * The server that answered.
+   * The id of the server that sent the response.
    *
    * @generated from field: uint32 server_id = 5;
    */
@@ -403,7 +421,7 @@ export type Member = Message<"zkl.v1.Member"> & {
   serverId: number;
 
   /**
-   * host:port, as other servers and clients reach it.
+   * The host:port at which clients and other servers reach this member.
    *
    * @generated from field: string address = 2;
    */
@@ -418,20 +436,22 @@ export const MemberSchema: GenMessage<Member> = /*@__PURE__*/
   messageDesc(file_zkl_v1_cluster, 7);
 
 /**
- * Level is what the log of the cluster may hold. It never goes back, and releases that do not know it are refused.
+ * Level describes the cluster's feature level, which determines the commands that its log may
+ * contain. The level never decreases, and a server whose release does not support it cannot join.
  *
  * @generated from message zkl.v1.Level
  */
 export type Level = Message<"zkl.v1.Level"> & {
   /**
-   * The one in force.
+   * The current feature level.
    *
    * @generated from field: uint32 level = 1;
    */
   level: number;
 
   /**
-   * Where it ends, by the server that answers: the highest that this knows and has a use for.
+   * The target level according to the responding server: the highest that it supports and that its
+   * configuration needs.
    *
    * @generated from field: uint32 level_max = 2;
    */
@@ -443,15 +463,15 @@ export type Level = Message<"zkl.v1.Level"> & {
   plan: LevelPlan;
 
   /**
-   * The members, in the order of their ids.
+   * The members, ordered by id.
    *
    * @generated from field: repeated zkl.v1.LevelMember members = 4;
    */
   members: LevelMember[];
 
   /**
-   * In how many milliseconds it rises by itself, when nothing changes until then. Absent when it does not, or is not known: only the leader
-   * tells it.
+   * The milliseconds until the level is raised automatically, if nothing changes in the meantime.
+   * Absent if no raise is scheduled, or if the responding server is not the leader.
    *
    * @generated from field: optional uint64 rises_in_ms = 5;
    */
@@ -480,28 +500,29 @@ export type LevelMember = Message<"zkl.v1.LevelMember"> & {
   serverId: number;
 
   /**
-   * False when the server that answers has no connection to it.
+   * False if the responding server has no connection to this member.
    *
    * @generated from field: bool connected = 2;
    */
   connected: boolean;
 
   /**
-   * Its release; empty when it has not said so, as release 0.1 does.
+   * The member's zkl version. Empty if it has not reported one; release 0.1 never does.
    *
    * @generated from field: string version = 3;
    */
   version: string;
 
   /**
-   * The highest level that it knows.
+   * The highest feature level that the member supports.
    *
    * @generated from field: uint32 level_max = 4;
    */
   levelMax: number;
 
   /**
-   * The highest level that its data folder is prepared for: earlier releases cannot open it any more.
+   * The highest feature level that the member's data directory is marked for. Releases that do not
+   * support this level cannot open the directory.
    *
    * @generated from field: uint32 level_prepared = 5;
    */
@@ -590,20 +611,20 @@ export const PlanLevelResponseSchema: GenMessage<PlanLevelResponse> = /*@__PURE_
   messageDesc(file_zkl_v1_cluster, 13);
 
 /**
- * ClusterLimits are the same on all servers.
+ * ClusterLimits are replicated, so they are the same on all servers.
  *
  * @generated from message zkl.v1.ClusterLimits
  */
 export type ClusterLimits = Message<"zkl.v1.ClusterLimits"> & {
   /**
-   * Bytes of one value.
+   * The maximum size of one value, in bytes.
    *
    * @generated from field: uint64 value_bytes_max = 1;
    */
   valueBytesMax: bigint;
 
   /**
-   * Sessions open at a time.
+   * The maximum number of open sessions.
    *
    * @generated from field: uint64 sessions_max = 2;
    */
@@ -657,7 +678,7 @@ export const GetLimitsResponseSchema: GenMessage<GetLimitsResponse> = /*@__PURE_
  */
 export type SetLimitsRequest = Message<"zkl.v1.SetLimitsRequest"> & {
   /**
-   * One that is absent stays as it is.
+   * A limit that is absent is left unchanged.
    *
    * @generated from field: optional uint64 value_bytes_max = 1;
    */
@@ -686,7 +707,7 @@ export type SetLimitsResponse = Message<"zkl.v1.SetLimitsResponse"> & {
   header?: ResponseHeader | undefined;
 
   /**
-   * In force now.
+   * The limits after the change.
    *
    * @generated from field: zkl.v1.ClusterLimits limits = 2;
    */
@@ -710,7 +731,7 @@ export const Role = {
   UNSPECIFIED: 0,
 
   /**
-   * Electing.
+   * The server is taking part in a leader election.
    *
    * @generated from enum value: ROLE_LOOKING = 1;
    */
@@ -739,6 +760,8 @@ export const RoleSchema: GenEnum<Role> = /*@__PURE__*/
   enumDesc(file_zkl_v1_cluster, 0);
 
 /**
+ * LevelPlan selects when the cluster moves to the next feature level.
+ *
  * @generated from enum zkl.v1.LevelPlan
  */
 export const LevelPlan = {
@@ -748,21 +771,22 @@ export const LevelPlan = {
   UNSPECIFIED: 0,
 
   /**
-   * By itself, once all servers have known the next level for some time (the option upgradeDelayMs).
+   * Automatically, once all servers have supported the next level for upgradeDelayMs (a server
+   * option).
    *
    * @generated from enum value: LEVEL_PLAN_WAIT = 1;
    */
   WAIT: 1,
 
   /**
-   * As soon as all servers know it.
+   * As soon as all servers support the next level.
    *
    * @generated from enum value: LEVEL_PLAN_NOW = 2;
    */
   NOW: 2,
 
   /**
-   * Not before the plan is changed.
+   * Not until the plan is changed.
    *
    * @generated from enum value: LEVEL_PLAN_HOLD = 3;
    */
@@ -770,6 +794,8 @@ export const LevelPlan = {
 } as const;
 
 /**
+ * LevelPlan selects when the cluster moves to the next feature level.
+ *
  * @generated from enum zkl.v1.LevelPlan
  */
 export type LevelPlan = (typeof LevelPlan)[keyof typeof LevelPlan] | UnknownEnum;
@@ -781,7 +807,8 @@ export const LevelPlanSchema: GenEnum<LevelPlan> = /*@__PURE__*/
   enumDesc(file_zkl_v1_cluster, 1);
 
 /**
- * ClusterService tells what the cluster looks like from the server that is asked. It answers without a quorum.
+ * ClusterService reports the state of the cluster as the responding server sees it, and changes
+ * cluster-wide settings. Calls work without a quorum unless noted otherwise.
  *
  * @generated from service zkl.v1.ClusterService
  */
@@ -803,7 +830,7 @@ export const ClusterService: GenService<{
     output: typeof ListMembersResponseSchema;
   },
   /**
-   * What the servers of the cluster can do together, and when that becomes more.
+   * Returns the cluster's feature level, and when it will be raised.
    *
    * @generated from rpc zkl.v1.ClusterService.GetLevel
    */
@@ -813,7 +840,7 @@ export const ClusterService: GenService<{
     output: typeof GetLevelResponseSchema;
   },
   /**
-   * Says when the cluster rises to the next level. Needs a quorum.
+   * Sets when the cluster moves to the next feature level. Needs a quorum.
    *
    * @generated from rpc zkl.v1.ClusterService.PlanLevel
    */
@@ -823,7 +850,7 @@ export const ClusterService: GenService<{
     output: typeof PlanLevelResponseSchema;
   },
   /**
-   * The limits in force.
+   * Returns the current cluster-wide limits.
    *
    * @generated from rpc zkl.v1.ClusterService.GetLimits
    */
@@ -833,7 +860,8 @@ export const ClusterService: GenService<{
     output: typeof GetLimitsResponseSchema;
   },
   /**
-   * Changes limits for all servers at one zxid. Needs a quorum, and level 1 (UNIMPLEMENTED before).
+   * Changes the limits on all servers at one zxid. Needs a quorum, and fails with UNIMPLEMENTED
+   * below feature level 1.
    *
    * @generated from rpc zkl.v1.ClusterService.SetLimits
    */

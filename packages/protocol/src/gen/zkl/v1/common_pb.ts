@@ -15,43 +15,45 @@ export const file_zkl_v1_common: GenFile = /*@__PURE__*/
   fileDesc("ChN6a2wvdjEvY29tbW9uLnByb3RvEgZ6a2wudjEiZAoOUmVzcG9uc2VIZWFkZXISDAoEenhpZBgBIAEoBBIRCglzZXJ2ZXJfaWQYAiABKA0SEQoJbGVhZGVyX2lkGAMgASgNEg0KBWVwb2NoGAQgASgNEg8KB2hpc3RvcnkYBSABKAwiWwoHV3JpdGVJZBIRCgljbGllbnRfaWQYASABKAkSEgoKcmVxdWVzdF9pZBgCIAEoBBIYChBhbnN3ZXJlZF90aHJvdWdoGAMgASgEEg8KB2hpc3RvcnkYBCABKAwiMAoKU2Vzc2lvblJlZhISCgpzZXNzaW9uX2lkGAEgASgEEg4KBnNlY3JldBgCIAEoDCJfCgtSZWFkT3B0aW9ucxIoCgtjb25zaXN0ZW5jeRgBIAEoDjITLnprbC52MS5Db25zaXN0ZW5jeRIVCg1hdF9sZWFzdF96eGlkGAIgASgEEg8KB2hpc3RvcnkYAyABKAwiygEKBFN0YXQSDQoFY3p4aWQYASABKAQSDQoFbXp4aWQYAiABKAQSDQoFY3RpbWUYAyABKAQSDQoFbXRpbWUYBCABKAQSDwoHdmVyc2lvbhgFIAEoBRIQCghjdmVyc2lvbhgGIAEoBRIQCghhdmVyc2lvbhgHIAEoBRIXCg9lcGhlbWVyYWxfb3duZXIYCCABKAQSEwoLZGF0YV9sZW5ndGgYCSABKA0SFAoMbnVtX2NoaWxkcmVuGAogASgNEg0KBXB6eGlkGAsgASgEIq4BCgtFcnJvckRldGFpbBIMCgRjb2RlGAEgASgJEg4KBm51bWJlchgCIAEoERIgCgdvdXRjb21lGAMgASgOMg8uemtsLnYxLk91dGNvbWUSEQoJcmV0cnlhYmxlGAQgASgIEgwKBHBhdGgYBSABKAkSEQoJbGVhZGVyX2lkGAYgASgNEgwKBHp4aWQYByABKAQSDAoEaGludBgIIAEoCRIPCgdoaXN0b3J5GAkgASgMKl8KC0NvbnNpc3RlbmN5EhsKF0NPTlNJU1RFTkNZX1VOU1BFQ0lGSUVEEAASHAoYQ09OU0lTVEVOQ1lfTElORUFSSVpBQkxFEAESFQoRQ09OU0lTVEVOQ1lfTE9DQUwQAipNCgdPdXRjb21lEhcKE09VVENPTUVfVU5TUEVDSUZJRUQQABIUChBPVVRDT01FX1JFSkVDVEVEEAESEwoPT1VUQ09NRV9VTktOT1dOEAJiBnByb3RvMw");
 
 /**
- * ResponseHeader stands at the front of every reply.
+ * ResponseHeader describes the server and the point in the log that a response comes from.
  *
  * @generated from message zkl.v1.ResponseHeader
  */
 export type ResponseHeader = Message<"zkl.v1.ResponseHeader"> & {
   /**
-   * The zxid that the reply speaks for: of a write, the zxid at which it was ordered; of a read, the
-   * last zxid applied on the server that answered, at the moment of reading. epoch << 32 | counter.
+   * For a write, the zxid at which it was ordered. For a read, the last zxid that the server had
+   * applied when it read. A zxid is a position in the replicated log: epoch << 32 | counter.
    *
    * @generated from field: uint64 zxid = 1;
    */
   zxid: bigint;
 
   /**
-   * The server that answered.
+   * The id of the server that sent the response.
    *
    * @generated from field: uint32 server_id = 2;
    */
   serverId: number;
 
   /**
-   * The leader that server knows of; 0 when it knows none. Send the next request straight to it.
+   * The current leader according to that server, or 0 if it knows of none. Sending the next request
+   * directly to the leader saves a hop.
    *
    * @generated from field: uint32 leader_id = 3;
    */
   leaderId: number;
 
   /**
-   * The epoch that server is in.
+   * The server's current epoch. Each new leader starts a higher epoch.
    *
    * @generated from field: uint32 epoch = 4;
    */
   epoch: number;
 
   /**
-   * The id of the history that the server's data are of: 16 random bytes, drawn when the cluster began. Another id: other data, whose
-   * zxids have nothing to do with these. Empty while the server knows none.
+   * The cluster UUID: 16 random bytes, generated when the cluster was bootstrapped or restored.
+   * Zxids are comparable only between responses with the same UUID. Empty until the server knows
+   * it.
    *
    * @generated from field: bytes history = 5;
    */
@@ -66,37 +68,41 @@ export const ResponseHeaderSchema: GenMessage<ResponseHeader> = /*@__PURE__*/
   messageDesc(file_zkl_v1_common, 0);
 
 /**
- * WriteId makes a write exactly-once: the cluster applies each (client_id, request_id) one time, however
- * often and to whichever server it is sent, and gives the first answer again. A write without it is
- * applied at most once per send, and its outcome is unknown when the reply is lost.
+ * WriteId makes a write exactly-once. The cluster applies each (client_id, request_id) once,
+ * however often and to whichever server it is sent, and responds to a retry with the original
+ * result. A write without a WriteId is applied at most once each time it is sent, and its outcome
+ * is unknown if the response is lost.
  *
  * @generated from message zkl.v1.WriteId
  */
 export type WriteId = Message<"zkl.v1.WriteId"> & {
   /**
-   * Chosen by the client, unique to it: 1 to 64 characters. 22 random base64url characters are a good choice.
+   * A unique id that the client chooses: 1 to 64 characters, such as 22 random base64url
+   * characters.
    *
    * @generated from field: string client_id = 1;
    */
   clientId: string;
 
   /**
-   * 1, 2, 3, ...: a new number for each write, the same number for each retry. Below 2^53.
+   * 1, 2, 3, ...: a new number for each write, and the same number for its retries. Below 2^53.
    *
    * @generated from field: uint64 request_id = 2;
    */
   requestId: bigint;
 
   /**
-   * Every request up to this number has been answered, and will not be retried: the cluster forgets the
-   * replies it kept for them. A request at or below it is refused (STALE_REQUEST).
+   * The client has received the responses to all requests up to this number and will not retry
+   * them, so the cluster drops their stored results. A request at or below this number is rejected
+   * with STALE_REQUEST.
    *
    * @generated from field: uint64 answered_through = 3;
    */
   answeredThrough: bigint;
 
   /**
-   * The history that the write is meant for, as a reply has named it: a server of another one refuses it (OTHER_HISTORY). Empty: any.
+   * The expected cluster UUID, from an earlier ResponseHeader. A server with a different UUID
+   * rejects the write with OTHER_HISTORY. Empty accepts any cluster.
    *
    * @generated from field: bytes history = 4;
    */
@@ -111,20 +117,20 @@ export const WriteIdSchema: GenMessage<WriteId> = /*@__PURE__*/
   messageDesc(file_zkl_v1_common, 1);
 
 /**
- * SessionRef names a session and proves that the caller may act for it.
+ * SessionRef identifies a session and proves that the caller may use it.
  *
  * @generated from message zkl.v1.SessionRef
  */
 export type SessionRef = Message<"zkl.v1.SessionRef"> & {
   /**
-   * The zxid that created it.
+   * The session id, which is the zxid that created the session.
    *
    * @generated from field: uint64 session_id = 1;
    */
   sessionId: bigint;
 
   /**
-   * The secret of which SessionService.Open was given the SHA-256.
+   * The secret whose SHA-256 hash was passed to SessionService.Open.
    *
    * @generated from field: bytes secret = 2;
    */
@@ -139,7 +145,7 @@ export const SessionRefSchema: GenMessage<SessionRef> = /*@__PURE__*/
   messageDesc(file_zkl_v1_common, 2);
 
 /**
- * ReadOptions choose what a read must see.
+ * ReadOptions selects which writes a read must see.
  *
  * @generated from message zkl.v1.ReadOptions
  */
@@ -150,14 +156,15 @@ export type ReadOptions = Message<"zkl.v1.ReadOptions"> & {
   consistency: Consistency;
 
   /**
-   * The read waits until the server has applied this zxid. Goes with every consistency.
+   * The read waits until the server has applied this zxid. Works with every consistency.
    *
    * @generated from field: uint64 at_least_zxid = 2;
    */
   atLeastZxid: bigint;
 
   /**
-   * The history that is to be read, as a reply has named it: a server of another one refuses (OTHER_HISTORY). Empty: any.
+   * The expected cluster UUID, from an earlier ResponseHeader. A server with a different UUID
+   * rejects the read with OTHER_HISTORY. Empty accepts any cluster.
    *
    * @generated from field: bytes history = 3;
    */
@@ -172,56 +179,63 @@ export const ReadOptionsSchema: GenMessage<ReadOptions> = /*@__PURE__*/
   messageDesc(file_zkl_v1_common, 3);
 
 /**
- * Stat is ZooKeeper's: the same eleven fields, with the same meaning.
+ * Stat is the metadata of a znode. It has the same eleven fields as ZooKeeper's Stat.
  *
  * @generated from message zkl.v1.Stat
  */
 export type Stat = Message<"zkl.v1.Stat"> & {
   /**
-   * The zxid that created the node.
+   * The zxid that created the znode.
    *
    * @generated from field: uint64 czxid = 1;
    */
   czxid: bigint;
 
   /**
-   * The zxid that last changed its data.
+   * The zxid that last changed the znode's data.
    *
    * @generated from field: uint64 mzxid = 2;
    */
   mzxid: bigint;
 
   /**
-   * When it was created, and its data last changed: the leader's clock, in milliseconds since 1970.
+   * When the znode was created: the leader's clock, in milliseconds since the Unix epoch.
    *
    * @generated from field: uint64 ctime = 3;
    */
   ctime: bigint;
 
   /**
+   * When the znode's data last changed, in the same unit.
+   *
    * @generated from field: uint64 mtime = 4;
    */
   mtime: bigint;
 
   /**
-   * Changes of the data, of the children, of the access control list. They start at 0, and skip -1 when they wrap.
+   * The number of changes to the data. All three version counters start at 0 and skip -1 when they
+   * wrap around.
    *
    * @generated from field: int32 version = 5;
    */
   version: number;
 
   /**
+   * The number of changes to the list of children.
+   *
    * @generated from field: int32 cversion = 6;
    */
   cversion: number;
 
   /**
+   * The number of changes to the access control list.
+   *
    * @generated from field: int32 aversion = 7;
    */
   aversion: number;
 
   /**
-   * The session that owns an ephemeral node; 0 for every other.
+   * The id of the session that owns an ephemeral znode, or 0 for any other znode.
    *
    * @generated from field: uint64 ephemeral_owner = 8;
    */
@@ -253,20 +267,21 @@ export const StatSchema: GenMessage<Stat> = /*@__PURE__*/
   messageDesc(file_zkl_v1_common, 4);
 
 /**
- * ErrorDetail is carried by every error, as a typed detail next to the Connect or gRPC code.
+ * ErrorDetail is attached to every error as a typed detail, in addition to the Connect or gRPC
+ * code.
  *
  * @generated from message zkl.v1.ErrorDetail
  */
 export type ErrorDetail = Message<"zkl.v1.ErrorDetail"> & {
   /**
-   * A stable name: NO_NODE, NODE_EXISTS, BAD_VERSION, NOT_EMPTY, NO_QUORUM, ... (docs/reference/errors.md).
+   * A stable name, such as NO_NODE, BAD_VERSION or NO_QUORUM. See docs/reference/errors.md.
    *
    * @generated from field: string code = 1;
    */
   code: string;
 
   /**
-   * ZooKeeper's number where it has one (-101 for NO_NODE), else 0.
+   * ZooKeeper's number for the same error (-101 for NO_NODE), or 0 if it has none.
    *
    * @generated from field: sint32 number = 2;
    */
@@ -278,28 +293,28 @@ export type ErrorDetail = Message<"zkl.v1.ErrorDetail"> & {
   outcome: Outcome;
 
   /**
-   * True when the same request may succeed later, unchanged.
+   * True if the same request, unchanged, may succeed later.
    *
    * @generated from field: bool retryable = 4;
    */
   retryable: boolean;
 
   /**
-   * The path that the error speaks of; empty when it speaks of none.
+   * The path that the error refers to, or empty.
    *
    * @generated from field: string path = 5;
    */
   path: string;
 
   /**
-   * The leader that the refusing server knows of; 0 when none.
+   * The current leader according to the server that sent the error, or 0 if it knows of none.
    *
    * @generated from field: uint32 leader_id = 6;
    */
   leaderId: number;
 
   /**
-   * The zxid at which a failed write was ordered in the log; 0 when it was not.
+   * The zxid at which the failed write was ordered in the log, or 0 if it never entered the log.
    *
    * @generated from field: uint64 zxid = 7;
    */
@@ -313,7 +328,7 @@ export type ErrorDetail = Message<"zkl.v1.ErrorDetail"> & {
   hint: string;
 
   /**
-   * Of OTHER_HISTORY: the history that the refusing server serves.
+   * Set for OTHER_HISTORY: the cluster UUID of the server that rejected the request.
    *
    * @generated from field: bytes history = 9;
    */
@@ -328,6 +343,8 @@ export const ErrorDetailSchema: GenMessage<ErrorDetail> = /*@__PURE__*/
   messageDesc(file_zkl_v1_common, 5);
 
 /**
+ * Consistency selects how up to date a read must be.
+ *
  * @generated from enum zkl.v1.Consistency
  */
 export const Consistency = {
@@ -339,14 +356,15 @@ export const Consistency = {
   UNSPECIFIED: 0,
 
   /**
-   * Sees every write that was acknowledged, to anyone, before the read was sent. Checked with a quorum.
+   * The read sees every write that was acknowledged to any client before the read was sent. The
+   * server confirms this with a quorum.
    *
    * @generated from enum value: CONSISTENCY_LINEARIZABLE = 1;
    */
   LINEARIZABLE: 1,
 
   /**
-   * What this server has applied; may lag. Answered without asking any other server.
+   * The server responds from its own state without contacting other servers. The data may be stale.
    *
    * @generated from enum value: CONSISTENCY_LOCAL = 2;
    */
@@ -354,6 +372,8 @@ export const Consistency = {
 } as const;
 
 /**
+ * Consistency selects how up to date a read must be.
+ *
  * @generated from enum zkl.v1.Consistency
  */
 export type Consistency = (typeof Consistency)[keyof typeof Consistency] | UnknownEnum;
@@ -365,7 +385,7 @@ export const ConsistencySchema: GenEnum<Consistency> = /*@__PURE__*/
   enumDesc(file_zkl_v1_common, 0);
 
 /**
- * Outcome tells whether a failed write took effect.
+ * Outcome reports whether a failed write took effect.
  *
  * @generated from enum zkl.v1.Outcome
  */
@@ -376,14 +396,15 @@ export const Outcome = {
   UNSPECIFIED: 0,
 
   /**
-   * It certainly did not, and never will.
+   * The write did not take effect and never will.
    *
    * @generated from enum value: OUTCOME_REJECTED = 1;
    */
   REJECTED: 1,
 
   /**
-   * It may have been applied, or may yet be. A retry with the same WriteId settles it.
+   * The write may have been applied, or may still be applied later. Retry with the same WriteId to
+   * get a definite result.
    *
    * @generated from enum value: OUTCOME_UNKNOWN = 2;
    */
@@ -391,7 +412,7 @@ export const Outcome = {
 } as const;
 
 /**
- * Outcome tells whether a failed write took effect.
+ * Outcome reports whether a failed write took effect.
  *
  * @generated from enum zkl.v1.Outcome
  */

@@ -31,15 +31,16 @@ export type GetHistoryRequest = Message<"zkl.v1.GetHistoryRequest"> & {
   read?: ReadOptions | undefined;
 
   /**
-   * Only what was there at this zxid, and before. Absent: up to now.
+   * Returns only the version at this zxid and older ones. If absent, starts with the current
+   * version.
    *
    * @generated from field: optional uint64 until_zxid = 3;
    */
   untilZxid?: bigint | undefined;
 
   /**
-   * Versions a page: 1 to 1,000; 0 means 100. A page also ends before it outgrows the message
-   * limit.
+   * The maximum number of versions per page: 1 to 1,000; 0 means 100. A page is shorter if it would
+   * exceed the message size limit.
    *
    * @generated from field: uint32 page_size = 4;
    */
@@ -63,21 +64,22 @@ export type GetHistoryResponse = Message<"zkl.v1.GetHistoryResponse"> & {
   header?: ResponseHeader | undefined;
 
   /**
-   * The newest first.
+   * Newest first.
    *
    * @generated from field: repeated zkl.v1.Version versions = 2;
    */
   versions: Version[];
 
   /**
-   * True when older ones remain: ask again with until_zxid, one less than the zxid of the last.
+   * True if there may be older versions. To get them, call again with until_zxid set to the last
+   * version's zxid minus 1.
    *
    * @generated from field: bool more = 3;
    */
   more: boolean;
 
   /**
-   * The server remembers every change after this zxid.
+   * The server's change history contains every change after this zxid.
    *
    * @generated from field: uint64 remembered_after_zxid = 4;
    */
@@ -92,36 +94,36 @@ export const GetHistoryResponseSchema: GenMessage<GetHistoryResponse> = /*@__PUR
   messageDesc(file_zkl_v1_history, 1);
 
 /**
- * Version is what a node held from one zxid on, until that of the next version. Of several changes
- * by one transaction it is the last.
+ * Version is the content of a znode from one zxid until the zxid of the next version. If one
+ * transaction changed the znode several times, only the last change appears.
  *
  * @generated from message zkl.v1.Version
  */
 export type Version = Message<"zkl.v1.Version"> & {
   /**
-   * 0: it is not known, and not after remembered_after_zxid. Then mzxid and mtime of the stat are 0
-   * too.
+   * The zxid that wrote this version. 0 if it is unknown because the write was at or before
+   * remembered_after_zxid; the stat's mzxid and mtime are then 0 too.
    *
    * @generated from field: uint64 zxid = 1;
    */
   zxid: bigint;
 
   /**
-   * True when the node did not exist from then on. The other fields are absent then.
+   * True if the znode did not exist from this zxid on. The stat and the data are then absent.
    *
    * @generated from field: bool deleted = 2;
    */
   deleted: boolean;
 
   /**
-   * After the write of these data, or later.
+   * The znode's stat at some point while it held this data: right after the write, or later.
    *
    * @generated from field: zkl.v1.Stat stat = 3;
    */
   stat?: Stat | undefined;
 
   /**
-   * Absent for null.
+   * Absent if the data is null.
    *
    * @generated from field: optional bytes data = 4;
    */
@@ -136,7 +138,8 @@ export const VersionSchema: GenMessage<Version> = /*@__PURE__*/
   messageDesc(file_zkl_v1_history, 2);
 
 /**
- * HistoryService tells what znodes held before, as far back as the server that answers remembers.
+ * HistoryService returns earlier versions of a znode, as far back as the responding server's change
+ * history reaches.
  *
  * @generated from service zkl.v1.HistoryService
  */

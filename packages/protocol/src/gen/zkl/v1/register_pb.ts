@@ -48,7 +48,7 @@ export type WriteResponse = Message<"zkl.v1.WriteResponse"> & {
   header?: ResponseHeader | undefined;
 
   /**
-   * The register's version after this write: 1 for the first.
+   * The register's version after this write. The first write returns 1.
    *
    * @generated from field: uint32 version = 2;
    */
@@ -89,34 +89,36 @@ export type ReadResponse = Message<"zkl.v1.ReadResponse"> & {
   header?: ResponseHeader | undefined;
 
   /**
-   * Absent while nothing was ever written.
+   * Absent if the register has never been written.
    *
    * @generated from field: optional bytes value = 2;
    */
   value?: Uint8Array | undefined;
 
   /**
-   * 0 while nothing was ever written.
+   * 0 if the register has never been written.
    *
    * @generated from field: uint32 version = 3;
    */
   version: number;
 
   /**
-   * The zxid of the write that is read; 0 while nothing was ever written.
+   * The zxid of the write that stored this value, or 0 if the register has never been written.
    *
    * @generated from field: uint64 mzxid = 4;
    */
   mzxid: bigint;
 
   /**
-   * How many guesses were made, and how many of them matched.
+   * The number of guesses so far.
    *
    * @generated from field: uint64 guesses = 5;
    */
   guesses: bigint;
 
   /**
+   * The number of guesses that matched.
+   *
    * @generated from field: uint64 hits = 6;
    */
   hits: bigint;
@@ -156,7 +158,7 @@ export const GuessRequestSchema: GenMessage<GuessRequest> = /*@__PURE__*/
  */
 export type GuessResponse = Message<"zkl.v1.GuessResponse"> & {
   /**
-   * header.zxid is where the guess was ordered.
+   * header.zxid is the position of the guess in the log.
    *
    * @generated from field: zkl.v1.ResponseHeader header = 1;
    */
@@ -170,14 +172,14 @@ export type GuessResponse = Message<"zkl.v1.GuessResponse"> & {
   matched: boolean;
 
   /**
-   * The leader that ordered it.
+   * The leader that ordered the guess.
    *
    * @generated from field: uint32 leader_id = 3;
    */
   leaderId: number;
 
   /**
-   * The version of the value it was held against; 0 when there was none.
+   * The version of the value that the guess was compared with, or 0 if there was no value.
    *
    * @generated from field: uint32 version = 4;
    */
@@ -192,8 +194,9 @@ export const GuessResponseSchema: GenMessage<GuessResponse> = /*@__PURE__*/
   messageDesc(file_zkl_v1_register, 5);
 
 /**
- * RegisterService is one replicated value that can be written, read and guessed: the smallest thing that
- * shows what the cluster promises. It stands on the znode /zkl/register.
+ * RegisterService is a single replicated value that clients can write, read and guess. It is the
+ * smallest demonstration of the cluster's guarantees. The value is stored in the znode
+ * /zkl/register.
  *
  * @generated from service zkl.v1.RegisterService
  */
@@ -215,8 +218,8 @@ export const RegisterService: GenService<{
     output: typeof ReadResponseSchema;
   },
   /**
-   * A test operation: it goes through the leader and the log, and so is totally ordered with the writes.
-   * It changes nothing but the counters of guesses and hits.
+   * Compares a value with the register, for testing. A guess goes through the leader and the log,
+   * so it is totally ordered with the writes. It changes only the counters of guesses and hits.
    *
    * @generated from rpc zkl.v1.RegisterService.Guess
    */

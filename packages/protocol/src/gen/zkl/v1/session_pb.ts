@@ -28,14 +28,16 @@ export type OpenRequest = Message<"zkl.v1.OpenRequest"> & {
   writeId?: WriteId | undefined;
 
   /**
-   * How long the session outlives silence, in milliseconds; 0 means 10,000. The server grants one within its bounds.
+   * The requested session timeout in milliseconds; 0 means 10,000. The server clamps it to its
+   * configured range.
    *
    * @generated from field: uint32 timeout_ms = 2;
    */
   timeoutMs: number;
 
   /**
-   * The SHA-256 of a secret of the client's choice: at least 16 random bytes. Who knows the secret may act for the session.
+   * The SHA-256 hash of a secret that the client chooses: at least 16 random bytes. Anyone who
+   * knows the secret can use the session.
    *
    * @generated from field: bytes secret_hash = 3;
    */
@@ -59,14 +61,14 @@ export type OpenResponse = Message<"zkl.v1.OpenResponse"> & {
   header?: ResponseHeader | undefined;
 
   /**
-   * The zxid that created the session: unique for ever, and what ephemeral_owner shows.
+   * The zxid that created the session. It is never reused, and appears as Stat.ephemeral_owner.
    *
    * @generated from field: uint64 session_id = 2;
    */
   sessionId: bigint;
 
   /**
-   * What was granted.
+   * The session timeout that the server granted, in milliseconds.
    *
    * @generated from field: uint32 timeout_ms = 3;
    */
@@ -90,7 +92,8 @@ export type KeepAliveRequest = Message<"zkl.v1.KeepAliveRequest"> & {
   session?: SessionRef | undefined;
 
   /**
-   * The history that the session is of, as a reply has named it: a server of another one refuses (OTHER_HISTORY). Empty: any.
+   * The expected cluster UUID, from an earlier ResponseHeader. A server with a different UUID
+   * rejects the request with OTHER_HISTORY. Empty accepts any cluster.
    *
    * @generated from field: bytes history = 2;
    */
@@ -158,7 +161,7 @@ export type CloseResponse = Message<"zkl.v1.CloseResponse"> & {
   header?: ResponseHeader | undefined;
 
   /**
-   * Ephemeral nodes that went with it.
+   * The number of ephemeral znodes that were deleted with the session.
    *
    * @generated from field: uint32 deleted = 2;
    */
@@ -173,7 +176,7 @@ export const CloseResponseSchema: GenMessage<CloseResponse> = /*@__PURE__*/
   messageDesc(file_zkl_v1_session, 5);
 
 /**
- * AttachRequest is one of: a hello (the first, and only the first), operations, a ping.
+ * AttachRequest carries a hello (in the first request, and only there), operations, or a ping.
  *
  * @generated from message zkl.v1.AttachRequest
  */
@@ -184,14 +187,14 @@ export type AttachRequest = Message<"zkl.v1.AttachRequest"> & {
   hello?: AttachHello | undefined;
 
   /**
-   * Operations in the compact layout of @zkl/wire: each a varint length and that many bytes.
+   * Operations in the compact encoding of @zkl/wire, each prefixed with its length as a varint.
    *
    * @generated from field: bytes operations = 2;
    */
   operations: Uint8Array;
 
   /**
-   * Above 0: asks for a pong. 1, 2, 3, ...
+   * A value above 0 is a heartbeat and requests a pong. Number the pings 1, 2, 3, ...
    *
    * @generated from field: uint64 ping = 3;
    */
@@ -210,21 +213,21 @@ export const AttachRequestSchema: GenMessage<AttachRequest> = /*@__PURE__*/
  */
 export type ExchangeRequest = Message<"zkl.v1.ExchangeRequest"> & {
   /**
-   * Each request has one: the next may meet another server.
+   * Required in every request, because each request may reach a different server.
    *
    * @generated from field: zkl.v1.AttachHello hello = 1;
    */
   hello?: AttachHello | undefined;
 
   /**
-   * As in AttachRequest. May be empty: then the answer is a welcome.
+   * As in AttachRequest. If empty, the response is only a welcome.
    *
    * @generated from field: bytes operations = 2;
    */
   operations: Uint8Array;
 
   /**
-   * The answer goes on when all operations are answered, until the client ends it.
+   * Keeps the response stream open after the last reply, until the client closes it.
    *
    * @generated from field: bool stay = 3;
    */
@@ -239,56 +242,62 @@ export const ExchangeRequestSchema: GenMessage<ExchangeRequest> = /*@__PURE__*/
   messageDesc(file_zkl_v1_session, 7);
 
 /**
+ * AttachHello opens a stream.
+ *
  * @generated from message zkl.v1.AttachHello
  */
 export type AttachHello = Message<"zkl.v1.AttachHello"> & {
   /**
-   * Absent: a stream without a session, for pipelining and watches alone.
+   * If absent, the stream has no session and serves only for pipelining and watches.
    *
    * @generated from field: zkl.v1.SessionRef session = 1;
    */
   session?: SessionRef | undefined;
 
   /**
-   * 1, 2, 3, ... for each time that this session is attached anywhere: of two streams the one with the higher number is served, and
-   * the other ends (SESSION_MOVED).
+   * A counter (1, 2, 3, ...) that the client increments each time it attaches this session to any
+   * server. Of two streams for one session, the one with the lower number is closed with
+   * SESSION_MOVED.
    *
    * @generated from field: uint64 attachment = 2;
    */
   attachment: bigint;
 
   /**
-   * The last zxid that this client has seen: a server that is behind it does not serve it (NOT_SYNCED), so nobody goes back in time.
+   * The last zxid that the client has seen. A server that has not caught up with it rejects the
+   * stream with NOT_SYNCED, so the client never sees an older state.
    *
    * @generated from field: uint64 last_seen_zxid = 3;
    */
   lastSeenZxid: bigint;
 
   /**
-   * The layout of operations and replies that the client speaks: 1.
+   * The version of the encoding of operations and replies that the client uses: 1.
    *
    * @generated from field: uint32 layout = 4;
    */
   layout: number;
 
   /**
-   * The edition of error codes that the client knows: 0 for the first, 1 with MEMORY_FULL, 2 with OTHER_HISTORY. What it does not know
-   * is told as the nearest that it knows.
+   * The edition of the error codes that the client knows: 0 is the original set, 1 adds
+   * MEMORY_FULL, and 2 adds OTHER_HISTORY. The server replaces a newer code with the closest one in
+   * this edition.
    *
    * @generated from field: uint32 codes = 5;
    */
   codes: number;
 
   /**
-   * The history that the client knows, as a reply has named it: a server of another one refuses at once (OTHER_HISTORY). Empty: any.
+   * The expected cluster UUID, from an earlier ResponseHeader. A server with a different UUID
+   * rejects the stream immediately with OTHER_HISTORY. Empty accepts any cluster.
    *
    * @generated from field: bytes history = 6;
    */
   history: Uint8Array;
 
   /**
-   * The session ends when the client's side of the connection ends, and not after its timeout. The
-   * welcome says whether the server obeys.
+   * Asks the server to close the session when the client's side of the connection closes, without
+   * waiting for the session timeout. AttachWelcome.ends_with_connection_ms reports whether it will.
    *
    * @generated from field: bool ends_with_connection = 7;
    */
@@ -303,7 +312,8 @@ export const AttachHelloSchema: GenMessage<AttachHello> = /*@__PURE__*/
   messageDesc(file_zkl_v1_session, 8);
 
 /**
- * AttachResponse is one of: a welcome (the first), a step of replies and events, a pong, a goodbye (the last).
+ * AttachResponse carries a welcome (the first response), replies and events, a pong, or a goodbye
+ * (the last response).
  *
  * @generated from message zkl.v1.AttachResponse
  */
@@ -314,38 +324,40 @@ export type AttachResponse = Message<"zkl.v1.AttachResponse"> & {
   welcome?: AttachWelcome | undefined;
 
   /**
-   * Events come before the replies that stand beside them: nobody sees new data before the event that tells of it. So the first events of a new
-   * watch may stand before the reply to the operation that began it.
+   * Process these events before the replies in the same message, so that the application never sees
+   * new data before the event that reports it. As a result, the first events of a new watch may
+   * come before the reply to the operation that started the watch.
    *
    * @generated from field: repeated zkl.v1.WatchBatch events = 2;
    */
   events: WatchBatch[];
 
   /**
-   * Replies in the order of the operations, in the compact layout of @zkl/wire: each a varint length and that many bytes.
+   * Replies in the order of the operations, in the compact encoding of @zkl/wire, each prefixed
+   * with its length as a varint.
    *
    * @generated from field: bytes replies = 3;
    */
   replies: Uint8Array;
 
   /**
-   * The highest ping up to which the leader has counted the session as alive.
+   * The number of the latest ping that the leader has recorded as a heartbeat of the session.
    *
    * @generated from field: uint64 pong = 4;
    */
   pong: bigint;
 
   /**
-   * Why the stream ends. Operations that were not answered may have been applied, unless its outcome is OUTCOME_REJECTED: send them again, with their
-   * write ids, on another stream.
+   * Why the server is closing the stream. Unless the outcome is OUTCOME_REJECTED, operations
+   * without a reply may have been applied. Resend them on another stream with the same write ids.
    *
    * @generated from field: zkl.v1.ErrorDetail goodbye = 5;
    */
   goodbye?: ErrorDetail | undefined;
 
   /**
-   * Who leads, when that has changed since the welcome or the last message that told it: stands before the first replies of which it is true. So does the
-   * history, when the server has come to know it since the welcome.
+   * Set when the leader has changed, or the server has learned the cluster UUID, since the welcome
+   * or the last AttachLeader. It applies to the replies in this message and in later ones.
    *
    * @generated from field: zkl.v1.AttachLeader leader = 6;
    */
@@ -364,21 +376,22 @@ export const AttachResponseSchema: GenMessage<AttachResponse> = /*@__PURE__*/
  */
 export type AttachLeader = Message<"zkl.v1.AttachLeader"> & {
   /**
-   * The leader that the server knows of; 0 when it knows none. Send what comes next straight to it.
+   * The current leader according to the server, or 0 if it knows of none. Sending later requests
+   * directly to the leader saves a hop.
    *
    * @generated from field: uint32 leader_id = 1;
    */
   leaderId: number;
 
   /**
-   * The epoch that the server is in.
+   * The server's current epoch.
    *
    * @generated from field: uint32 epoch = 2;
    */
   epoch: number;
 
   /**
-   * As in ResponseHeader.
+   * The cluster UUID, as in ResponseHeader.
    *
    * @generated from field: bytes history = 3;
    */
@@ -393,6 +406,8 @@ export const AttachLeaderSchema: GenMessage<AttachLeader> = /*@__PURE__*/
   messageDesc(file_zkl_v1_session, 10);
 
 /**
+ * AttachWelcome is the server's response to a hello.
+ *
  * @generated from message zkl.v1.AttachWelcome
  */
 export type AttachWelcome = Message<"zkl.v1.AttachWelcome"> & {
@@ -402,45 +417,48 @@ export type AttachWelcome = Message<"zkl.v1.AttachWelcome"> & {
   header?: ResponseHeader | undefined;
 
   /**
-   * The timeout of the session, in milliseconds; 0 without one.
+   * The session timeout in milliseconds, or 0 if the stream has no session.
    *
    * @generated from field: uint32 timeout_ms = 2;
    */
   timeoutMs: number;
 
   /**
-   * The layout that the server speaks.
+   * The version of the encoding of operations and replies that the server uses.
    *
    * @generated from field: uint32 layout = 3;
    */
   layout: number;
 
   /**
-   * The greatest value that it takes, in bytes.
+   * The maximum size of a value, in bytes.
    *
    * @generated from field: uint32 value_bytes_max = 4;
    */
   valueBytesMax: number;
 
   /**
-   * The greatest write that it takes, a whole transaction, in bytes of the compact layout. 0: the server does not say; a message of operations may then
-   * have four thirds of value_bytes_max and 65,536 bytes.
+   * The maximum size of one write or one whole transaction, in bytes of the compact encoding. If 0,
+   * the server does not report it, and a message of operations may be up to 4/3 of value_bytes_max
+   * plus 65,536 bytes.
    *
    * @generated from field: uint32 write_bytes_max = 5;
    */
   writeBytesMax: number;
 
   /**
-   * Above 0: the session ends with the connection, as the hello wanted. A client that has had no
-   * stream for so many milliseconds must take the session for ended.
+   * Above 0 if the server closes the session with the connection, as the hello requested. A client
+   * that has been without a stream for this many milliseconds must assume that its session is
+   * closed.
    *
    * @generated from field: uint32 ends_with_connection_ms = 6;
    */
   endsWithConnectionMs: number;
 
   /**
-   * For how long the caller's token holds from now on, below 2^31. 0: it does not run out. Then the
-   * stream ends (CREDENTIALS_REFUSED): over HTTP, open another with a new token before.
+   * The remaining lifetime of the caller's bearer token in milliseconds (below 2^31), or 0 if it
+   * does not expire. When it expires, the stream is closed with CREDENTIALS_REFUSED. Over HTTP,
+   * open another stream with a new token before then.
    *
    * @generated from field: uint32 token_holds_ms = 7;
    */
@@ -455,13 +473,16 @@ export const AttachWelcomeSchema: GenMessage<AttachWelcome> = /*@__PURE__*/
   messageDesc(file_zkl_v1_session, 11);
 
 /**
- * SessionService keeps track of who is alive. A session owns ephemeral nodes: they go, all in one zxid, when it is closed or
- * when nothing was heard of it for its timeout. A client that needs no ephemerals needs no session.
+ * SessionService tracks which clients are alive. A session owns ephemeral znodes, which are all
+ * deleted in one zxid when the session is closed, or expires because no heartbeat arrived within
+ * the session timeout. A client that creates no ephemeral znodes needs no session.
  *
  * @generated from service zkl.v1.SessionService
  */
 export const SessionService: GenService<{
   /**
+   * Creates a session.
+   *
    * @generated from rpc zkl.v1.SessionService.Open
    */
   open: {
@@ -470,8 +491,8 @@ export const SessionService: GenService<{
     output: typeof OpenResponseSchema;
   },
   /**
-   * Proves that the client is alive. Answered once the leader has counted it: the session lives for a whole timeout from the
-   * moment at which this request was sent.
+   * Sends a heartbeat. The server responds once the leader has recorded it, so the session stays
+   * alive for a full timeout from the moment that the request was sent.
    *
    * @generated from rpc zkl.v1.SessionService.KeepAlive
    */
@@ -481,7 +502,7 @@ export const SessionService: GenService<{
     output: typeof KeepAliveResponseSchema;
   },
   /**
-   * Ends the session at once; its ephemeral nodes go in the same zxid.
+   * Closes the session immediately and deletes its ephemeral znodes in the same zxid.
    *
    * @generated from rpc zkl.v1.SessionService.Close
    */
@@ -491,8 +512,9 @@ export const SessionService: GenService<{
     output: typeof CloseResponseSchema;
   },
   /**
-   * A stream for one client: its operations in order, pipelined; their replies, and the events of its watches, in one order. The
-   * first request is a hello. Who cannot stream requests, as browsers, uses Exchange.
+   * Opens a bidirectional stream for one client. Operations are pipelined and run in order, and
+   * their replies and the client's watch events arrive in one total order. The first request must
+   * be a hello. Clients that cannot stream requests, such as browsers, use Exchange instead.
    * buf:lint:ignore RPC_REQUEST_RESPONSE_UNIQUE
    *
    * @generated from rpc zkl.v1.SessionService.Attach
@@ -503,9 +525,9 @@ export const SessionService: GenService<{
     output: typeof AttachResponseSchema;
   },
   /**
-   * One request of a client that cannot stream requests: a hello and operations at once. The answer
-   * is that of Attach, and ends when all operations are answered, or, with `stay`, goes on with the
-   * events of watches.
+   * Attach for clients that cannot stream requests: one request carries the hello and the
+   * operations. The response stream is the same as that of Attach. It ends when all operations have
+   * replies or, if `stay` is set, continues with watch events.
    * buf:lint:ignore RPC_REQUEST_RESPONSE_UNIQUE
    * buf:lint:ignore RPC_RESPONSE_STANDARD_NAME
    *

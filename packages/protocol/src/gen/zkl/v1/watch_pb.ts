@@ -31,15 +31,17 @@ export type WatchRequest = Message<"zkl.v1.WatchRequest"> & {
   scope: WatchScope;
 
   /**
-   * Only these; empty means all.
+   * The types of change to report. Empty means all.
    *
    * @generated from field: repeated zkl.v1.ChangeType types = 3;
    */
   types: ChangeType[];
 
   /**
-   * Changes after this zxid; absent means from now on (the start mark tells from where). 0 is before all history. When the server
-   * no longer has that history, the stream begins with a reset. One that lies ahead of the server is waited for.
+   * Reports the changes after this zxid; 0 means from the very beginning. If absent, the watch
+   * starts now, at the zxid in the first response's header. If the server's change history does not
+   * reach back this far, the stream starts with a snapshot (a reset). If the server has not reached
+   * this zxid yet, it waits.
    *
    * @generated from field: optional uint64 from_zxid = 4;
    */
@@ -61,21 +63,24 @@ export type WatchRequest = Message<"zkl.v1.WatchRequest"> & {
   withPreviousData: boolean;
 
   /**
-   * Begin with a snapshot, as after a reset, whatever history there is.
+   * Starts with a snapshot of the scope, as after a reset, even if the change history would
+   * suffice.
    *
    * @generated from field: bool with_snapshot = 8;
    */
   withSnapshot: boolean;
 
   /**
-   * A progress mark at least this often while nothing happens, in milliseconds: 100 .. 3,600,000; 0 means 10,000.
+   * The maximum interval between progress marks on an idle watch, in milliseconds: 100 to
+   * 3,600,000; 0 means 10,000.
    *
    * @generated from field: uint32 progress_interval_ms = 9;
    */
   progressIntervalMs: number;
 
   /**
-   * The history that from_zxid is of, as a reply has named it: a server of another one refuses (OTHER_HISTORY). Empty: any.
+   * The cluster UUID that from_zxid belongs to, from an earlier ResponseHeader. A server with a
+   * different UUID rejects the watch with OTHER_HISTORY. Empty accepts any cluster.
    *
    * @generated from field: bytes history = 10;
    */
@@ -94,8 +99,8 @@ export const WatchRequestSchema: GenMessage<WatchRequest> = /*@__PURE__*/
  */
 export type WatchResponse = Message<"zkl.v1.WatchResponse"> & {
   /**
-   * The first response, which has no events, gives the header alone: the watch stands, and every change after header.zxid (or after
-   * from_zxid, where that is less) will come.
+   * The first response has only a header. It confirms that the watch is registered and will report
+   * every change after header.zxid, or after from_zxid if that is lower.
    *
    * @generated from field: zkl.v1.ResponseHeader header = 1;
    */
@@ -115,41 +120,44 @@ export const WatchResponseSchema: GenMessage<WatchResponse> = /*@__PURE__*/
   messageDesc(file_zkl_v1_watch, 1);
 
 /**
- * WatchBatch is one step of one or more watches: the events of a single zxid, a progress mark, or a part of a snapshot.
+ * WatchBatch holds the events of one zxid, a progress mark, or one part of a snapshot, for one or
+ * more watches.
  *
  * @generated from message zkl.v1.WatchBatch
  */
 export type WatchBatch = Message<"zkl.v1.WatchBatch"> & {
   /**
-   * Whom it is for; on a stream of its own, which has one watch, empty.
+   * The watches that this batch is for. Empty in WatchService.Watch, where a stream has one watch.
    *
    * @generated from field: repeated uint32 watch_ids = 1;
    */
   watchIds: number[];
 
   /**
-   * The zxid of the events; of a progress mark: everything up to it was told; of a snapshot: what it is a picture of.
+   * For events, their zxid. For a progress mark, the zxid up to which all changes have been sent.
+   * For a snapshot, the zxid of the state that it shows.
    *
    * @generated from field: uint64 zxid = 2;
    */
   zxid: bigint;
 
   /**
-   * All that one write or transaction changed within the scope, in order. Empty in a progress mark.
+   * Everything that one write or transaction changed within the scope, in order. Empty in a
+   * progress mark.
    *
    * @generated from field: repeated zkl.v1.WatchEvent events = 3;
    */
   events: WatchEvent[];
 
   /**
-   * Set in the parts of a snapshot.
+   * Set if this batch is a part of a snapshot.
    *
    * @generated from field: zkl.v1.SnapshotPart snapshot = 4;
    */
   snapshot?: SnapshotPart | undefined;
 
   /**
-   * Set when a watch of a session stream ends: why. A stream of its own ends with the error itself.
+   * Set when a watch on a session stream fails. WatchService.Watch fails the whole call instead.
    *
    * @generated from field: zkl.v1.ErrorDetail failure = 5;
    */
@@ -178,21 +186,22 @@ export type WatchEvent = Message<"zkl.v1.WatchEvent"> & {
   path: string;
 
   /**
-   * After the change; of a deleted node, before it. On request.
+   * The stat after the change or, for a deletion, before it. Sent only if with_stat is set.
    *
    * @generated from field: optional zkl.v1.Stat stat = 3;
    */
   stat?: Stat | undefined;
 
   /**
-   * The node's new data, on request. Absent for null, and for a deleted node.
+   * The znode's new data, if with_data is set. Absent if the data is null or the znode was deleted.
    *
    * @generated from field: optional bytes data = 4;
    */
   data?: Uint8Array | undefined;
 
   /**
-   * On request. Absent for null, and for a created node.
+   * The data before the change, if with_previous_data is set. Absent if that data was null or the
+   * znode was just created.
    *
    * @generated from field: optional bytes previous_data = 5;
    */
@@ -207,14 +216,15 @@ export const WatchEventSchema: GenMessage<WatchEvent> = /*@__PURE__*/
   messageDesc(file_zkl_v1_watch, 3);
 
 /**
- * SnapshotPart is a piece of the state of a scope: all parts together are one state, that of the batch's zxid. The watcher drops what it knew
- * with the first one; parents come before their children. A scope whose node does not exist has one part without nodes.
+ * SnapshotPart is one piece of a snapshot of the watched scope. Together, the parts show the state
+ * at the batch's zxid. On the first part, the watcher must discard its cached state. Parents come
+ * before their children. If the watched znode does not exist, there is one part with no nodes.
  *
  * @generated from message zkl.v1.SnapshotPart
  */
 export type SnapshotPart = Message<"zkl.v1.SnapshotPart"> & {
   /**
-   * The same in every part.
+   * Why the snapshot is sent. The same in every part.
    *
    * @generated from field: zkl.v1.ResetReason reason = 1;
    */
@@ -226,7 +236,7 @@ export type SnapshotPart = Message<"zkl.v1.SnapshotPart"> & {
   first: boolean;
 
   /**
-   * True in the last part: events after the batch's zxid follow.
+   * True in the last part. Events after the batch's zxid follow.
    *
    * @generated from field: bool last = 3;
    */
@@ -260,7 +270,7 @@ export type SnapshotNode = Message<"zkl.v1.SnapshotNode"> & {
   stat?: Stat | undefined;
 
   /**
-   * On request (with_data). Absent for null.
+   * Sent only if with_data is set. Absent if the data is null.
    *
    * @generated from field: optional bytes data = 3;
    */
@@ -284,21 +294,22 @@ export const WatchScope = {
   UNSPECIFIED: 0,
 
   /**
-   * The node itself, which need not exist.
+   * The znode itself, which need not exist.
    *
    * @generated from enum value: WATCH_SCOPE_NODE = 1;
    */
   NODE: 1,
 
   /**
-   * Its direct children (that they are set, too: leave CHANGE_TYPE_SET out for names alone), and the node's own creation and deletion.
+   * The znode's direct children, and the creation and deletion of the znode itself. Changes to the
+   * children's data are included; omit CHANGE_TYPE_SET from `types` to watch only their names.
    *
    * @generated from enum value: WATCH_SCOPE_CHILDREN = 2;
    */
   CHILDREN: 2,
 
   /**
-   * The node and everything below it.
+   * The znode and all its descendants.
    *
    * @generated from enum value: WATCH_SCOPE_SUBTREE = 3;
    */
@@ -355,6 +366,8 @@ export const ChangeTypeSchema: GenEnum<ChangeType> = /*@__PURE__*/
   enumDesc(file_zkl_v1_watch, 1);
 
 /**
+ * ResetReason is why a watch sends a snapshot instead of individual changes.
+ *
  * @generated from enum zkl.v1.ResetReason
  */
 export const ResetReason = {
@@ -364,21 +377,21 @@ export const ResetReason = {
   UNSPECIFIED: 0,
 
   /**
-   * The caller asked for it.
+   * The caller set with_snapshot.
    *
    * @generated from enum value: RESET_REASON_REQUESTED = 1;
    */
   REQUESTED: 1,
 
   /**
-   * The server no longer holds the changes since from_zxid.
+   * The server's change history does not reach back to from_zxid.
    *
    * @generated from enum value: RESET_REASON_HISTORY_GONE = 2;
    */
   HISTORY_GONE: 2,
 
   /**
-   * The watcher read too slowly, and what it had not read is gone.
+   * The watcher read too slowly, and its unread changes were dropped from the change history.
    *
    * @generated from enum value: RESET_REASON_TOO_SLOW = 3;
    */
@@ -386,6 +399,8 @@ export const ResetReason = {
 } as const;
 
 /**
+ * ResetReason is why a watch sends a snapshot instead of individual changes.
+ *
  * @generated from enum zkl.v1.ResetReason
  */
 export type ResetReason = (typeof ResetReason)[keyof typeof ResetReason] | UnknownEnum;
@@ -397,13 +412,15 @@ export const ResetReasonSchema: GenEnum<ResetReason> = /*@__PURE__*/
   enumDesc(file_zkl_v1_watch, 2);
 
 /**
- * WatchService tells of changes, in order, each once, from a zxid on. Any server takes any watch.
+ * WatchService streams the changes after a given zxid, in order and exactly once. Any server can
+ * serve any watch.
  *
  * @generated from service zkl.v1.WatchService
  */
 export const WatchService: GenService<{
   /**
-   * Runs until the caller ends it. One that was cut off is resumed by a new call with from_zxid = the last zxid seen.
+   * Streams changes until the caller cancels. To resume an interrupted watch, call again with
+   * from_zxid set to the last zxid received.
    *
    * @generated from rpc zkl.v1.WatchService.Watch
    */

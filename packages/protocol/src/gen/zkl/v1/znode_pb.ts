@@ -26,21 +26,21 @@ export type CreateRequest = Message<"zkl.v1.CreateRequest"> & {
   writeId?: WriteId | undefined;
 
   /**
-   * With sequential, a prefix: /a/b- becomes /a/b-0000000007.
+   * In a sequential mode the path is a prefix: /a/b- becomes /a/b-0000000007.
    *
    * @generated from field: string path = 2;
    */
   path: string;
 
   /**
-   * Absent (null) and empty are different, and both are kept.
+   * Absent (null) data and empty data are stored as different values.
    *
    * @generated from field: optional bytes data = 3;
    */
   data?: Uint8Array | undefined;
 
   /**
-   * The older way to ask for CREATE_MODE_PERSISTENT_SEQUENTIAL; not beside a mode.
+   * An older way to select CREATE_MODE_PERSISTENT_SEQUENTIAL. Do not combine it with `mode`.
    *
    * @generated from field: bool sequential = 4;
    */
@@ -52,21 +52,24 @@ export type CreateRequest = Message<"zkl.v1.CreateRequest"> & {
   mode: CreateMode;
 
   /**
-   * Of the modes with a TTL: 1 .. 2^40-1. Such a node goes when it has no children and was not set for this long.
+   * For the TTL modes only: 1 to 2^40-1 milliseconds. The znode is deleted once it has no children
+   * and its data has not been set for this long.
    *
    * @generated from field: uint64 ttl_ms = 6;
    */
   ttlMs: bigint;
 
   /**
-   * When the node exists, answer with it (created = false) in place of NODE_EXISTS. Not for sequential nodes.
+   * If the znode exists, returns it with created = false instead of failing with NODE_EXISTS. Not
+   * allowed with sequential modes.
    *
    * @generated from field: bool if_absent = 7;
    */
   ifAbsent: boolean;
 
   /**
-   * Who owns an ephemeral. With any other mode: the write is refused (SESSION_EXPIRED) when the session is gone.
+   * The owner of an ephemeral znode. With any other mode it is a guard: the write fails with
+   * SESSION_EXPIRED if the session has expired or was closed.
    *
    * @generated from field: zkl.v1.SessionRef session = 8;
    */
@@ -90,7 +93,7 @@ export type CreateResponse = Message<"zkl.v1.CreateResponse"> & {
   header?: ResponseHeader | undefined;
 
   /**
-   * The full path, with the suffix of a sequential node.
+   * The full path, including the suffix of a sequential znode.
    *
    * @generated from field: string path = 2;
    */
@@ -102,7 +105,7 @@ export type CreateResponse = Message<"zkl.v1.CreateResponse"> & {
   stat?: Stat | undefined;
 
   /**
-   * False when if_absent found the node there.
+   * False if if_absent was set and the znode already existed.
    *
    * @generated from field: bool created = 4;
    */
@@ -185,14 +188,16 @@ export type SetRequest = Message<"zkl.v1.SetRequest"> & {
   data?: Uint8Array | undefined;
 
   /**
-   * Absent or -1: any version. Else the write is refused (BAD_VERSION) unless the node has this version.
+   * The write fails with BAD_VERSION unless the znode has this version. Absent or -1 matches any
+   * version.
    *
    * @generated from field: optional sint32 expected_version = 4;
    */
   expectedVersion?: number | undefined;
 
   /**
-   * As in CreateRequest.
+   * An optional guard: the write fails with SESSION_EXPIRED if this session has expired or was
+   * closed.
    *
    * @generated from field: zkl.v1.SessionRef session = 5;
    */
@@ -250,7 +255,7 @@ export type DeleteRequest = Message<"zkl.v1.DeleteRequest"> & {
   expectedVersion?: number | undefined;
 
   /**
-   * As in CreateRequest.
+   * As in SetRequest.
    *
    * @generated from field: zkl.v1.SessionRef session = 4;
    */
@@ -313,7 +318,7 @@ export type ExistsResponse = Message<"zkl.v1.ExistsResponse"> & {
   header?: ResponseHeader | undefined;
 
   /**
-   * Absent when there is no such node.
+   * Absent if the znode does not exist.
    *
    * @generated from field: optional zkl.v1.Stat stat = 2;
    */
@@ -342,14 +347,16 @@ export type ListChildrenRequest = Message<"zkl.v1.ListChildrenRequest"> & {
   read?: ReadOptions | undefined;
 
   /**
-   * Children a page: 1 to 10,000; 0 means 1,000. A page also ends before it outgrows the message limit.
+   * The maximum number of children per page: 1 to 10,000; 0 means 1,000. A page is shorter if it
+   * would exceed the message size limit.
    *
    * @generated from field: uint32 page_size = 3;
    */
   pageSize: number;
 
   /**
-   * Names after this one, in the order of their UTF-8 bytes: the last name of the page before.
+   * Returns the names that sort after this one by their UTF-8 bytes. Pass the last name of the
+   * previous page.
    *
    * @generated from field: string start_after = 4;
    */
@@ -415,15 +422,16 @@ export type ListChildrenResponse = Message<"zkl.v1.ListChildrenResponse"> & {
   children: Child[];
 
   /**
-   * True when names remain: ask again with start_after, and at_least_zxid of this page's header. A page is one consistent
-   * state; two pages may show two.
+   * True if there are more children. To get them, call again with start_after, and with
+   * at_least_zxid set to this page's header.zxid. Each page is consistent in itself, but two pages
+   * may show different states.
    *
    * @generated from field: bool more = 3;
    */
   more: boolean;
 
   /**
-   * The parent's own stat.
+   * The stat of the parent znode.
    *
    * @generated from field: zkl.v1.Stat stat = 4;
    */
@@ -452,14 +460,14 @@ export type DeleteRecursiveRequest = Message<"zkl.v1.DeleteRecursiveRequest"> & 
   path: string;
 
   /**
-   * The version of the node at the top, as in SetRequest.
+   * The expected version of the subtree's root, as in SetRequest.
    *
    * @generated from field: optional sint32 expected_version = 3;
    */
   expectedVersion?: number | undefined;
 
   /**
-   * As in CreateRequest.
+   * As in SetRequest.
    *
    * @generated from field: zkl.v1.SessionRef session = 4;
    */
@@ -483,7 +491,7 @@ export type DeleteRecursiveResponse = Message<"zkl.v1.DeleteRecursiveResponse"> 
   header?: ResponseHeader | undefined;
 
   /**
-   * Nodes removed, the one at the top among them.
+   * The number of znodes deleted, including the subtree's root.
    *
    * @generated from field: uint32 deleted = 2;
    */
@@ -507,7 +515,7 @@ export type TransactRequest = Message<"zkl.v1.TransactRequest"> & {
   writeId?: WriteId | undefined;
 
   /**
-   * When all of them hold, `then` is done, else `otherwise`.
+   * If all comparisons are true, the `then` operations run; if not, the `otherwise` operations run.
    *
    * @generated from field: repeated zkl.v1.Comparison comparisons = 2;
    */
@@ -539,7 +547,8 @@ export const TransactRequestSchema: GenMessage<TransactRequest> = /*@__PURE__*/
   messageDesc(file_zkl_v1_znode, 15);
 
 /**
- * Comparison holds when the node's field stands in this relation to the operand. On a node that does not exist, only `exists` can hold.
+ * Comparison tests one field of a znode against an operand, using `relation`. If the znode does not
+ * exist, only an `exists` comparison can be true.
  *
  * @generated from message zkl.v1.Comparison
  */
@@ -583,7 +592,8 @@ export type Comparison = Message<"zkl.v1.Comparison"> & {
     case: "mzxid";
   } | {
     /**
-     * Bytes in their order; null is before empty, and equal to nothing else. Only its presence here makes it a comparison of data.
+     * Compares the znode's data byte by byte. Null sorts before empty data and equals only null.
+     * The Value wrapper makes it possible to compare with null.
      *
      * @generated from field: zkl.v1.Value value = 7;
      */
@@ -610,7 +620,7 @@ export const ComparisonSchema: GenMessage<Comparison> = /*@__PURE__*/
  */
 export type Value = Message<"zkl.v1.Value"> & {
   /**
-   * Absent: null.
+   * Absent means null.
    *
    * @generated from field: optional bytes data = 1;
    */
@@ -625,7 +635,7 @@ export const ValueSchema: GenMessage<Value> = /*@__PURE__*/
   messageDesc(file_zkl_v1_znode, 17);
 
 /**
- * Operation is one step of a transaction: it sees what the steps before it did.
+ * Operation is one step of a transaction. It sees the effects of the earlier steps.
  *
  * @generated from message zkl.v1.Operation
  */
@@ -659,7 +669,8 @@ export type Operation = Message<"zkl.v1.Operation"> & {
     case: "deleteRecursive";
   } | {
     /**
-     * Refuses the transaction unless the node has this version; -1: unless it exists.
+     * Fails the transaction unless the znode has this version. With -1, the znode only has to
+     * exist.
      *
      * @generated from field: zkl.v1.CheckOperation check = 5;
      */
@@ -667,7 +678,7 @@ export type Operation = Message<"zkl.v1.Operation"> & {
     case: "check";
   } | {
     /**
-     * Refuses the transaction (NODE_EXISTS) when the node exists.
+     * Fails the transaction with NODE_EXISTS if the znode exists.
      *
      * @generated from field: zkl.v1.PathOperation check_absent = 6;
      */
@@ -830,21 +841,23 @@ export type TransactResponse = Message<"zkl.v1.TransactResponse"> & {
   header?: ResponseHeader | undefined;
 
   /**
-   * Which list was done: true for `then`.
+   * True if the `then` operations were selected, false for `otherwise`.
    *
    * @generated from field: bool compared = 2;
    */
   compared: boolean;
 
   /**
-   * True when every operation of it took effect; false when one failed, and none did.
+   * True if all selected operations took effect. False if one failed, in which case none took
+   * effect.
    *
    * @generated from field: bool committed = 3;
    */
   committed: boolean;
 
   /**
-   * One for each operation. When one failed: `done` before it, its failure, RUNTIME_INCONSISTENCY after it.
+   * One result per operation. If an operation failed, it has its error, the operations before it
+   * have `done`, and those after it have RUNTIME_INCONSISTENCY.
    *
    * @generated from field: repeated zkl.v1.OperationResult results = 4;
    */
@@ -897,7 +910,8 @@ export type OperationResult = Message<"zkl.v1.OperationResult"> & {
     case: "exists";
   } | {
     /**
-     * A check that held; an operation before one that failed.
+     * The result of a check that passed, or of an operation that was rolled back because a later
+     * one failed.
      *
      * @generated from field: zkl.v1.Done done = 6;
      */
@@ -999,7 +1013,7 @@ export type MultiReadResponse = Message<"zkl.v1.MultiReadResponse"> & {
   header?: ResponseHeader | undefined;
 
   /**
-   * One for each read, in order, all at header.zxid.
+   * One result per read, in order. All show the state at header.zxid.
    *
    * @generated from field: repeated zkl.v1.ReadResult results = 2;
    */
@@ -1086,7 +1100,7 @@ export type CountResponse = Message<"zkl.v1.CountResponse"> & {
   header?: ResponseHeader | undefined;
 
   /**
-   * Descendants; the node itself is not counted.
+   * The number of descendants, not including the znode itself.
    *
    * @generated from field: uint64 count = 2;
    */
@@ -1101,7 +1115,9 @@ export const CountResponseSchema: GenMessage<CountResponse> = /*@__PURE__*/
   messageDesc(file_zkl_v1_znode, 32);
 
 /**
- * Quota bounds a subtree, its top included. Absent means no bound. Beyond a soft one the server warns; beyond a hard one it refuses (QUOTA_EXCEEDED).
+ * Quota limits the number of znodes and the bytes in a subtree, including its root. An absent field
+ * means no limit. A write that would exceed a hard limit fails with QUOTA_EXCEEDED. Soft limits are
+ * only stored and reported: servers do not compare usage with them.
  *
  * @generated from message zkl.v1.Quota
  */
@@ -1166,20 +1182,22 @@ export type GetQuotaResponse = Message<"zkl.v1.GetQuotaResponse"> & {
   header?: ResponseHeader | undefined;
 
   /**
-   * Absent when there is none at this path.
+   * Absent if this path has no quota.
    *
    * @generated from field: optional zkl.v1.Quota quota = 2;
    */
   quota?: Quota | undefined;
 
   /**
-   * What the subtree uses now; 0 without a quota.
+   * The subtree's current number of znodes, or 0 if it has no quota.
    *
    * @generated from field: uint64 count = 3;
    */
   count: bigint;
 
   /**
+   * The subtree's current size in bytes, or 0 if it has no quota.
+   *
    * @generated from field: uint64 bytes = 4;
    */
   bytes: bigint;
@@ -1207,7 +1225,7 @@ export type SetQuotaRequest = Message<"zkl.v1.SetQuotaRequest"> & {
   path: string;
 
   /**
-   * Absent: remove it.
+   * If absent, the quota is removed.
    *
    * @generated from field: optional zkl.v1.Quota quota = 3;
    */
@@ -1239,7 +1257,7 @@ export const SetQuotaResponseSchema: GenMessage<SetQuotaResponse> = /*@__PURE__*
   messageDesc(file_zkl_v1_znode, 37);
 
 /**
- * CreateMode is ZooKeeper's, and its numbers are one more than ZooKeeper's.
+ * CreateMode has the same modes as ZooKeeper. Each number is ZooKeeper's plus one.
  *
  * @generated from enum zkl.v1.CreateMode
  */
@@ -1257,14 +1275,14 @@ export const CreateMode = {
   PERSISTENT: 1,
 
   /**
-   * Goes with its session; cannot have children.
+   * Deleted when its session expires or is closed. Cannot have children.
    *
    * @generated from enum value: CREATE_MODE_EPHEMERAL = 2;
    */
   EPHEMERAL: 2,
 
   /**
-   * Its name gets the parent's counter of creates as a suffix.
+   * The server appends a sequence number to the name: the parent's count of created children.
    *
    * @generated from enum value: CREATE_MODE_PERSISTENT_SEQUENTIAL = 3;
    */
@@ -1276,7 +1294,7 @@ export const CreateMode = {
   EPHEMERAL_SEQUENTIAL: 4,
 
   /**
-   * Goes when its last child goes.
+   * Deleted after its last child is deleted.
    *
    * @generated from enum value: CREATE_MODE_CONTAINER = 5;
    */
@@ -1294,7 +1312,7 @@ export const CreateMode = {
 } as const;
 
 /**
- * CreateMode is ZooKeeper's, and its numbers are one more than ZooKeeper's.
+ * CreateMode has the same modes as ZooKeeper. Each number is ZooKeeper's plus one.
  *
  * @generated from enum zkl.v1.CreateMode
  */
@@ -1350,7 +1368,8 @@ export const RelationSchema: GenEnum<Relation> = /*@__PURE__*/
   enumDesc(file_zkl_v1_znode, 1);
 
 /**
- * ZnodeService is the tree of znodes. Any server takes any request; followers forward.
+ * ZnodeService reads and writes the tree of znodes. Any server accepts any request; followers
+ * forward writes to the leader.
  *
  * @generated from service zkl.v1.ZnodeService
  */
@@ -1404,7 +1423,8 @@ export const ZnodeService: GenService<{
     output: typeof ListChildrenResponseSchema;
   },
   /**
-   * Removes a node with everything below it, in one zxid. Refused (TOO_MANY_NODES) above 100,000 nodes.
+   * Deletes a znode and all its descendants in one zxid. Fails with TOO_MANY_NODES if the subtree
+   * has more than 100,000 znodes.
    *
    * @generated from rpc zkl.v1.ZnodeService.DeleteRecursive
    */
@@ -1414,7 +1434,8 @@ export const ZnodeService: GenService<{
     output: typeof DeleteRecursiveResponseSchema;
   },
   /**
-   * Compares, then does all of one list of operations or, when a comparison fails, all of another: one zxid, all or nothing.
+   * Evaluates the comparisons, then runs the `then` operations if all are true, or else the
+   * `otherwise` operations. The transaction is atomic and has one zxid.
    *
    * @generated from rpc zkl.v1.ZnodeService.Transact
    */
@@ -1424,7 +1445,7 @@ export const ZnodeService: GenService<{
     output: typeof TransactResponseSchema;
   },
   /**
-   * Several reads of one and the same state.
+   * Runs several reads against the same state.
    *
    * @generated from rpc zkl.v1.ZnodeService.MultiRead
    */
@@ -1434,7 +1455,7 @@ export const ZnodeService: GenService<{
     output: typeof MultiReadResponseSchema;
   },
   /**
-   * How many nodes there are below one.
+   * Counts the descendants of a znode.
    *
    * @generated from rpc zkl.v1.ZnodeService.Count
    */

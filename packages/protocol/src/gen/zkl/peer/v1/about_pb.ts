@@ -15,66 +15,71 @@ export const file_zkl_peer_v1_about: GenFile = /*@__PURE__*/
   fileDesc("Chd6a2wvcGVlci92MS9hYm91dC5wcm90bxILemtsLnBlZXIudjEi0AMKBUFib3V0Eg8KB3JlbGVhc2UYASABKAkSDQoFbGV2ZWwYAiABKA0SEQoJbGV2ZWxfbWF4GAMgASgNEhYKDmxldmVsX3ByZXBhcmVkGAQgASgNEg8KB21lbWJlcnMYBSADKA0SDwoHYWRkcmVzcxgGIAEoCRIMCgRhc2tzGAcgASgIEhQKDGtub3dzX2l0c2VsZhgIIAEoCBINCgVlbXB0eRgJIAEoCBIPCgdzZXJ2aW5nGAogASgIEg8KB2hpc3RvcnkYCyABKAwSDgoGcGFyZW50GAwgASgMEhEKCWNhbmRpZGF0ZRgNIAEoDBImCgZlcG9jaHMYDiADKAsyFi56a2wucGVlci52MS5FcG9jaE1hcmsSKwoKcmVtZW1iZXJlZBgPIAEoCzIXLnprbC5wZWVyLnYxLlJlbWVtYmVyZWQSIwoGbGltaXRzGBAgASgLMhMuemtsLnBlZXIudjEuTGltaXRzEhUKDWN1cnJlbnRfZXBvY2gYESABKA0SEQoJY29tbWl0dGVkGBIgASgEEgwKBGxpZmUYEyABKAwSEgoKbGV2ZWxfcGxhbhgUIAEoDRIcChR2YWx1ZV9ieXRlc19wb3NzaWJsZRgVIAEoBCI7CglFcG9jaE1hcmsSDQoFZXBvY2gYASABKA0SDgoGbGVhZGVyGAIgASgNEg8KB3RpbWVfbXMYAyABKAQiOgoKUmVtZW1iZXJlZBINCgVlcG9jaBgBIAEoDRIPCgdkdXJhYmxlGAIgASgEEgwKBGxpZmUYAyABKAwiNwoGTGltaXRzEhcKD3ZhbHVlX2J5dGVzX21heBgBIAEoBBIUCgxzZXNzaW9uc19tYXgYAiABKARiBnByb3RvMw");
 
 /**
- * About is what a server tells another one of itself before there is a link between the two, from
- * version 2 of the peer protocol on. Fields that the other does not know are skipped.
+ * About is the handshake info: a server sends it to describe itself before a peer connection is
+ * established (peer protocol version 2 and later). The receiver skips fields that it does not know.
  *
  * @generated from message zkl.peer.v1.About
  */
 export type About = Message<"zkl.peer.v1.About"> & {
   /**
-   * The release of zkl that it is.
+   * The sender's zkl version.
    *
    * @generated from field: string release = 1;
    */
   release: string;
 
   /**
-   * The level in force, and the highest that this release knows.
+   * The current feature level of the sender's state.
    *
    * @generated from field: uint32 level = 2;
    */
   level: number;
 
   /**
+   * The highest feature level that the sender's release supports.
+   *
    * @generated from field: uint32 level_max = 3;
    */
   levelMax: number;
 
   /**
-   * The highest level that its data folder is prepared for.
+   * The highest feature level that the sender's data directory is marked for.
    *
    * @generated from field: uint32 level_prepared = 4;
    */
   levelPrepared: number;
 
   /**
-   * The ids in its list of members, and its own address in it.
+   * The server ids in the sender's member list.
    *
    * @generated from field: repeated uint32 members = 5;
    */
   members: number[];
 
   /**
+   * The sender's own address in that list.
+   *
    * @generated from field: string address = 6;
    */
   address: string;
 
   /**
-   * It only asks: no link follows.
+   * True if the sender only wants the receiver's handshake info, and will not keep the connection.
    *
    * @generated from field: bool asks = 7;
    */
   asks: boolean;
 
   /**
-   * False while it has not read its log: what follows is not known yet.
+   * False until the sender has recovered its log. The fields about its data are not valid before
+   * then.
    *
    * @generated from field: bool knows_itself = 8;
    */
   knowsItself: boolean;
 
   /**
-   * True when it holds no data.
+   * True if the sender has no data.
    *
    * @generated from field: bool empty = 9;
    */
@@ -86,75 +91,81 @@ export type About = Message<"zkl.peer.v1.About"> & {
   serving: boolean;
 
   /**
-   * The id of the history that its log belongs to; only a committed one. Empty: none is known.
+   * The cluster UUID that the sender's log belongs to, once it is committed. Empty if unknown.
    *
    * @generated from field: bytes history = 11;
    */
   history: Uint8Array;
 
   /**
-   * The id of the history that this one was restored from.
+   * The UUID of the cluster that this one was restored from.
    *
    * @generated from field: bytes parent = 12;
    */
   parent: Uint8Array;
 
   /**
-   * An id that the leader was about to give to this history.
+   * A cluster UUID that a leader has proposed, but that is not known to be committed.
    *
    * @generated from field: bytes candidate = 13;
    */
   candidate: Uint8Array;
 
   /**
-   * The newest epochs whose first block is in its log.
+   * The newest epochs whose first block is in the sender's log.
    *
    * @generated from field: repeated zkl.peer.v1.EpochMark epochs = 14;
    */
   epochs: EpochMark[];
 
   /**
-   * What it knows of the promises of the server that it talks to.
+   * What the sender remembers of the receiver's promises. The receiver uses it to detect that it
+   * has lost data.
    *
    * @generated from field: zkl.peer.v1.Remembered remembered = 15;
    */
   remembered?: Remembered | undefined;
 
   /**
-   * What its log is read with up to where it rises to level 1.
+   * The limits with which the sender applies its log until the cluster reaches feature level 1.
+   * From that level on, limits are part of the replicated state.
    *
    * @generated from field: zkl.peer.v1.Limits limits = 16;
    */
   limits?: Limits | undefined;
 
   /**
-   * The epoch whose history it has adopted, and up to where it knows its log to be committed.
+   * The epoch of the last leader that the sender synchronized with (ZAB's currentEpoch).
    *
    * @generated from field: uint32 current_epoch = 17;
    */
   currentEpoch: number;
 
   /**
+   * The zxid up to which the sender knows its log to be committed.
+   *
    * @generated from field: uint64 committed = 18;
    */
   committed: bigint;
 
   /**
-   * Random bytes of its folder: drawn anew whenever that begins empty or has lost something.
+   * The data incarnation: random bytes that are regenerated whenever the sender's data directory
+   * starts empty or has lost data.
    *
    * @generated from field: bytes life = 19;
    */
   life: Uint8Array;
 
   /**
-   * The place of the plan of its level in LEVEL_PLANS of @zkl/wire, which no snapshot of level 0 holds.
+   * The feature level plan, as an index into LEVEL_PLANS of @zkl/wire. It is sent here because
+   * snapshots at level 0 do not contain it.
    *
    * @generated from field: uint32 level_plan = 20;
    */
   levelPlan: number;
 
   /**
-   * The largest value that its options have room for, in bytes.
+   * The largest value that the sender's configured limits can accommodate, in bytes.
    *
    * @generated from field: uint64 value_bytes_possible = 21;
    */
@@ -169,7 +180,8 @@ export const AboutSchema: GenMessage<About> = /*@__PURE__*/
   messageDesc(file_zkl_peer_v1_about, 0);
 
 /**
- * EpochMark tells how an epoch began.
+ * EpochMark identifies the start of an epoch, so that two servers can detect that their logs
+ * contain different epochs with the same number.
  *
  * @generated from message zkl.peer.v1.EpochMark
  */
@@ -185,7 +197,8 @@ export type EpochMark = Message<"zkl.peer.v1.EpochMark"> & {
   leader: number;
 
   /**
-   * The time of its first block that has one, in milliseconds since 1970; 0 while there is none.
+   * The timestamp of the epoch's first block that has one, in milliseconds since the Unix epoch. 0
+   * if there is no such block yet.
    *
    * @generated from field: uint64 time_ms = 3;
    */
@@ -200,27 +213,27 @@ export const EpochMarkSchema: GenMessage<EpochMark> = /*@__PURE__*/
   messageDesc(file_zkl_peer_v1_about, 1);
 
 /**
- * Remembered is what a server is known to have had on its disk.
+ * Remembered is what a peer is known to have stored on its disk.
  *
  * @generated from message zkl.peer.v1.Remembered
  */
 export type Remembered = Message<"zkl.peer.v1.Remembered"> & {
   /**
-   * The latest epoch that it had promised.
+   * The latest epoch that the peer had promised (accepted).
    *
    * @generated from field: uint32 epoch = 1;
    */
   epoch: number;
 
   /**
-   * The zxid up to which it had the log of that epoch.
+   * The zxid up to which the peer had stored the log of that epoch.
    *
    * @generated from field: uint64 durable = 2;
    */
   durable: bigint;
 
   /**
-   * The life of the folder that this is about.
+   * The peer's data incarnation at that time.
    *
    * @generated from field: bytes life = 3;
    */
@@ -235,7 +248,7 @@ export const RememberedSchema: GenMessage<Remembered> = /*@__PURE__*/
   messageDesc(file_zkl_peer_v1_about, 2);
 
 /**
- * Limits decide what becomes of a write, and so must be the same on all servers.
+ * Limits determine whether a write succeeds, so they must be the same on all servers.
  *
  * @generated from message zkl.peer.v1.Limits
  */

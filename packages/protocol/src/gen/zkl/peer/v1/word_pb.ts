@@ -15,8 +15,8 @@ export const file_zkl_peer_v1_word: GenFile = /*@__PURE__*/
   fileDesc("ChZ6a2wvcGVlci92MS93b3JkLnByb3RvEgt6a2wucGVlci52MSKvAQoEV29yZBIYCg5rZWVwX2NhbmRpZGF0ZRgBIAEoDEgAEhgKDmNhbmRpZGF0ZV9rZXB0GAIgASgMSAASFwoNcHJlcGFyZV9sZXZlbBgDIAEoDUgAEhgKDmxldmVsX3ByZXBhcmVkGAQgASgNSAASOAoQY29ubmVjdGlvbl9lbmRlZBgFIAEoCzIcLnprbC5wZWVyLnYxLkNvbm5lY3Rpb25FbmRlZEgAQgYKBHdoYXQiVQoPQ29ubmVjdGlvbkVuZGVkEhUKDXNlc3Npb25fZXBvY2gYASABKA0SFwoPc2Vzc2lvbl9jb3VudGVyGAIgASgNEhIKCmF0dGFjaG1lbnQYAyABKARiBnByb3RvMw");
 
 /**
- * Word is what servers say to each other now and then, from version 2 of the peer protocol on: never
- * on the way of a write. One that the other does not know is passed over.
+ * Word is a control message between servers (peer protocol version 2 and later). Control messages
+ * are rare and never on the write path. The receiver ignores kinds that it does not know.
  *
  * @generated from message zkl.peer.v1.Word
  */
@@ -26,7 +26,8 @@ export type Word = Message<"zkl.peer.v1.Word"> & {
    */
   what: {
     /**
-     * From the leader: this is to be the id of the history. Keep it, and say so.
+     * From the leader: the proposed cluster UUID. The receiver stores it and responds with
+     * candidate_kept.
      *
      * @generated from field: bytes keep_candidate = 1;
      */
@@ -34,7 +35,7 @@ export type Word = Message<"zkl.peer.v1.Word"> & {
     case: "keepCandidate";
   } | {
     /**
-     * To the leader: it is on disk.
+     * To the leader: this proposed cluster UUID is stored durably.
      *
      * @generated from field: bytes candidate_kept = 2;
      */
@@ -42,7 +43,8 @@ export type Word = Message<"zkl.peer.v1.Word"> & {
     case: "candidateKept";
   } | {
     /**
-     * From the leader: write into the data folder that it belongs to a cluster of this level.
+     * From the leader: mark the data directory for this feature level, and respond with
+     * level_prepared.
      *
      * @generated from field: uint32 prepare_level = 3;
      */
@@ -50,7 +52,7 @@ export type Word = Message<"zkl.peer.v1.Word"> & {
     case: "prepareLevel";
   } | {
     /**
-     * To the leader: it is on disk.
+     * To the leader: the data directory is durably marked for this feature level.
      *
      * @generated from field: uint32 level_prepared = 4;
      */
@@ -58,7 +60,7 @@ export type Word = Message<"zkl.peer.v1.Word"> & {
     case: "levelPrepared";
   } | {
     /**
-     * To the leader: a session that ends with its connection has lost it.
+     * To the leader: a session that is tied to its connection has lost that connection.
      *
      * @generated from field: zkl.peer.v1.ConnectionEnded connection_ended = 5;
      */
@@ -89,7 +91,7 @@ export type ConnectionEnded = Message<"zkl.peer.v1.ConnectionEnded"> & {
   sessionCounter: number;
 
   /**
-   * Which of the session's streams it was.
+   * The AttachHello.attachment number of the stream that was lost.
    *
    * @generated from field: uint64 attachment = 3;
    */
