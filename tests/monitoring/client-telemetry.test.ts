@@ -166,10 +166,10 @@ describe('the telemetry of a client', () => {
   });
 
   it.each([
-    [true, 'no object'],
+    [true, 'must be an object'],
     [{ tracer: trace }, 'getTracer'],
     [{ meter: null }, 'getMeter'],
-    [{ paths: 'false' }, 'neither true nor false'],
+    [{ paths: 'false' }, 'must be a boolean'],
     [{ path: true }, 'no option path'],
     [{ shouldTrace: 0.01 }, 'no function'],
   ])('refuses what is malformed (%#)', (telemetry, words) => {

@@ -63,12 +63,12 @@ async function take(folder: string, options: DataFolderOptions): Promise<FileLog
 }
 
 function noRoom(folder: string, cause: unknown): LogStoreError {
-  const message = `There is no room on the disk for the data folder ${folder}: free some space, then start the server again.`;
+  const message = `The disk is too full to set up the data directory ${folder}: free some space, then start the server again.`;
   return new LogStoreError('DISK_FULL', message, { cause });
 }
 
 function unguarded(folder: string, why: string): string {
-  return `The data folder ${folder} takes no socket (${why}), so a server in another container would not notice that it is in use: never mount it into two containers.`;
+  return `Cannot create the lock socket in the data directory ${folder} (${why}), so a server in another container would not detect that the directory is in use: never mount it into two containers.`;
 }
 
 /** Makes the folder if it is missing, and checks that it can be written. */
@@ -83,7 +83,7 @@ export async function reach(folder: string): Promise<void> {
     if (code === 'ELOOP' || code === 'ENAMETOOLONG' || code === 'ENOENT') {
       throw new LogStoreError(
         'FOLDER_NOT_WRITABLE',
-        `The data folder ${folder} cannot be written (${code}): check the path and its links, or choose another folder.`,
+        `The data directory ${folder} cannot be written (${code}): check the path and its symbolic links, or choose another directory.`,
         { cause: error },
       );
     }
@@ -114,7 +114,7 @@ async function exists(path: string): Promise<boolean> {
 }
 
 function notAFolder(folder: string): LogStoreError {
-  return new LogStoreError('FOLDER_NOT_A_FOLDER', `${folder} is not a folder: choose another path for the data.`);
+  return new LogStoreError('FOLDER_NOT_A_FOLDER', `${folder} is not a directory: choose another path for the data.`);
 }
 
 /** Checks whose folder it is; an empty one becomes this server's. */
@@ -145,13 +145,13 @@ export function checkIdentity(folder: string, found: FolderIdentity, { clusterId
   if (found.clusterId !== clusterId) {
     throw new LogStoreError(
       'FOLDER_OF_OTHER_CLUSTER',
-      `The data folder ${folder} belongs to cluster "${found.clusterId}", and this server to "${clusterId}": correct the cluster id or the folder.`,
+      `The data directory ${folder} belongs to cluster "${found.clusterId}", but this server is configured for "${clusterId}": correct the cluster id or the directory.`,
     );
   }
   if (found.serverId !== serverId) {
     throw new LogStoreError(
       'FOLDER_OF_OTHER_SERVER',
-      `The data folder ${folder} belongs to server ${found.serverId}, and this is server ${serverId}: correct the server id or the folder.`,
+      `The data directory ${folder} belongs to server ${found.serverId}, but this is server ${serverId}: correct the server id or the directory.`,
     );
   }
 }
@@ -164,7 +164,7 @@ export function refuseForeign(folder: string, names: readonly string[]): void {
   if (names.some((name) => sequenceOf(name) !== undefined || snapshotZxidOf(name) !== undefined)) {
     throw new LogStoreError(
       'FOLDER_DAMAGED',
-      `${folder} holds a zkl server's data, but its file ${META_FILE} is missing: restore that file, or choose an empty folder.`,
+      `${folder} holds a zkl server's data, but its file ${META_FILE} is missing: restore that file, or choose an empty directory.`,
     );
   }
   const ours = [LOCK_FILE, HARD_STATE_FILE, 'lost+found'];
@@ -174,6 +174,6 @@ export function refuseForeign(folder: string, names: readonly string[]): void {
   if (foreign === undefined) return;
   throw new LogStoreError(
     'FOLDER_FOREIGN',
-    `The folder ${folder} holds files that are not a zkl server's (${foreign}): choose an empty folder.`,
+    `The directory ${folder} contains files that do not belong to a zkl server (${foreign}): choose an empty directory.`,
   );
 }

@@ -35,7 +35,7 @@ export class EntryCache {
     const last = this.#blocks.at(-1);
     invariant(
       last === undefined || this.#head === this.#blocks.length || follows(block, lastZxid(last)),
-      'the cache would have a gap',
+      'an appended block would leave a gap in the cache',
     );
     this.#blocks.push(block);
     this.#bytes += weightOf(block);

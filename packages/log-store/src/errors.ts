@@ -87,7 +87,7 @@ export function diskError(doing: string, cause: unknown): Error {
   if (NO_ROOM.has(code)) {
     return new LogStoreError(
       'DISK_FULL',
-      `No room on the disk while ${doing}: free some space; it goes on by itself.`,
+      `The disk ran out of space while ${doing}: free some space; a running server recovers automatically.`,
       { cause },
     );
   }

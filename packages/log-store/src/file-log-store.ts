@@ -68,11 +68,11 @@ export class FileLogStore implements LogStore {
   }
 
   async open(): Promise<RecoveredLog> {
-    invariant(this.#parts === undefined && !this.#closed, 'open is called once');
+    invariant(this.#parts === undefined && !this.#closed, 'open() must be called only once');
     try {
       return await this.#recover();
     } catch (error) {
-      throw diskError('opening the data folder', error);
+      throw diskError('opening the data directory', error);
     }
   }
 
@@ -144,7 +144,7 @@ export class FileLogStore implements LogStore {
 
   async write(write: LogWrite): Promise<void> {
     const parts = this.#running();
-    invariant(!this.#isWriting, 'calls of write do not overlap');
+    invariant(!this.#isWriting, 'calls to write() must not overlap');
     this.#isWriting = true;
     const startedMs = performance.now();
     try {
@@ -162,7 +162,7 @@ export class FileLogStore implements LogStore {
   /** Room for the write. A full disk shows here, before anything is written. */
   #plan(writer: LogWriter, blocks: readonly Block[], truncateTo: Zxid | undefined): WritePlan | Promise<WritePlan> {
     const noted = (error: unknown): never => {
-      const typed = diskError('finding room for the log', error);
+      const typed = diskError('allocating space for the log', error);
       if (!isDiskFull(typed)) this.#failure ??= typed;
       throw typed;
     };
@@ -209,29 +209,29 @@ export class FileLogStore implements LogStore {
   async #checkTruncation(to: Zxid | undefined): Promise<Zxid | undefined> {
     if (to === undefined || sameZxid(to, this.#map.last)) return undefined;
     const answer = await this.read(to, 1);
-    invariant(answer.kind === 'blocks', 'the log is truncated at no end of a block');
+    invariant(answer.kind === 'blocks', 'the log must be truncated at the end of a block');
     return to;
   }
 
   #checkChain(blocks: readonly Block[], from: Zxid): void {
     let last = from;
     for (const block of blocks) {
-      invariant(follows(block, last), 'a block does not follow on the one before it');
+      invariant(follows(block, last), 'a block does not directly follow the previous block');
       last = endOf(block);
     }
   }
 
   async noteDamage(reason: string): Promise<void> {
-    await this.#noted(this.#running().damage.note(reason).catch(typed('noting damage')));
+    await this.#noted(this.#running().damage.note(reason).catch(typed('recording that the data is damaged')));
   }
 
   async setAside(reason: string, damage?: string): Promise<void> {
-    await this.#noted(this.#running().damage.setAside(reason, damage).catch(typed('setting the data aside')));
+    await this.#noted(this.#running().damage.setAside(reason, damage).catch(typed('marking the data to be set aside')));
   }
 
   async read(after: Zxid, maxBytes: number): Promise<LogRead> {
     for (;;) {
-      invariant(this.#parts !== undefined, 'the store is open');
+      invariant(this.#parts !== undefined, 'the store must be open');
       const answer = this.#readFromMemory(after, maxBytes);
       if (answer !== undefined) return answer;
       const generation = this.#generation;
@@ -260,7 +260,7 @@ export class FileLogStore implements LogStore {
    */
   async saveSnapshot(zxid: Zxid, chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Promise<void> {
     const { shelf, writer } = this.#running();
-    invariant(this.#saving === undefined, 'one snapshot is saved at a time');
+    invariant(this.#saving === undefined, 'only one snapshot may be saved at a time');
     const newest = shelf.newest?.zxid;
     if (newest !== undefined && sameZxid(newest, zxid)) return;
     const saving = { zxid, overtaken: newest !== undefined && compareZxid(newest, zxid) > 0 };
@@ -276,7 +276,7 @@ export class FileLogStore implements LogStore {
       );
       await this.#files.run(async () => {
         if (saving.overtaken) return shelf.discard(pending);
-        await this.#fatal('naming a snapshot', () => shelf.publish(pending));
+        await this.#fatal('renaming a finished snapshot', () => shelf.publish(pending));
         // Overtaken while it got its name: the truncation did not see it on the shelf.
         if (saving.overtaken) await shelf.removeWhere((info) => info === pending.info);
         else await this.#fatal('purging the log', () => this.#purge(shelf));
@@ -324,7 +324,7 @@ export class FileLogStore implements LogStore {
     let fresh: SegmentFile | undefined;
     let isHeld = false;
     const end = async (): Promise<{ origin: 'installed'; position: { sequence: number; offset: number } }> => {
-      invariant(!this.#isWriting, 'a snapshot is not installed while a write is under way');
+      invariant(!this.#isWriting, 'a snapshot must not be installed during a write');
       this.#isWriting = true;
       isHeld = true;
       fresh = await parts.writer.freshSegment();
@@ -382,7 +382,7 @@ export class FileLogStore implements LogStore {
     this.#running();
     const noted = this.#files.run(() => this.#notes.change(changes));
     // A full disk leaves the notes as they were.
-    await this.#noted(noted.catch(typed('noting the history')));
+    await this.#noted(noted.catch(typed('saving the cluster metadata')));
   }
 
   get format(): number {
@@ -392,7 +392,9 @@ export class FileLogStore implements LogStore {
   /** When there is no room, nothing has changed: it may be tried again. */
   raiseFormat(format: number): Promise<void> {
     this.#running();
-    return this.#files.run(() => this.#noted(this.#format.raise(format).catch(typed('writing the format'))));
+    return this.#files.run(() =>
+      this.#noted(this.#format.raise(format).catch(typed('updating the format version of the data directory'))),
+    );
   }
 
   get bytesSinceSnapshot(): number {
@@ -422,7 +424,7 @@ export class FileLogStore implements LogStore {
   #running(): Parts {
     if (this.#closed) throw new LogStoreError('STORE_CLOSED', 'The log store is closed.');
     if (this.#failure !== undefined) throw this.#failure;
-    invariant(this.#parts !== undefined, 'the store is opened first');
+    invariant(this.#parts !== undefined, 'open() must be called first');
     return this.#parts;
   }
 
@@ -432,7 +434,7 @@ export class FileLogStore implements LogStore {
       await work();
     } catch (error) {
       const typed = diskError(doing, error);
-      const half = `The disk took only part of what it had room for while ${doing}: free some space, then start the server again.`;
+      const half = `The disk ran out of space partway through ${doing}: free some space, then start the server again.`;
       this.#failure ??= isDiskFull(typed) ? new LogStoreError('DISK_FAILED', half, { cause: error }) : typed;
       throw this.#failure;
     }
@@ -458,6 +460,6 @@ function typed(doing: string): (error: unknown) => never {
 function overtaken(): LogStoreError {
   return new LogStoreError(
     'SNAPSHOT_OVERTAKEN',
-    'The snapshot was given up: the log was cut before it or replaced meanwhile.',
+    'The snapshot was discarded: while it was being saved, the log was truncated to an earlier zxid or replaced.',
   );
 }

@@ -34,9 +34,9 @@ export async function explainDenial(folder: string, cause: unknown): Promise<Log
   if (!DENIED.has(code)) return undefined;
   const why =
     code === 'EROFS'
-      ? 'its file system is read-only. Mount it writable, or choose another folder'
+      ? 'its file system is read-only. Mount it writable, or choose another directory'
       : await ownership((cause as NodeJS.ErrnoException).path ?? folder, folder);
-  const message = `The data folder ${folder} cannot be used (${code}): ${why}.`;
+  const message = `The data directory ${folder} cannot be used (${code}): ${why}.`;
   return new LogStoreError('FOLDER_NOT_WRITABLE', message, { cause });
 }
 
@@ -45,12 +45,13 @@ async function ownership(path: string, folder: string): Promise<string> {
   const found = await stat(path).catch(() => undefined);
   if (found === undefined && dirname(path) !== path) return ownership(dirname(path), folder);
   const user = process.geteuid?.();
-  if (found === undefined || user === undefined) return `let this user read and write ${path}`;
+  if (found === undefined || user === undefined) return `give this user read and write access to ${path}`;
   const mode = (found.mode & 0o777).toString(8).padStart(3, '0');
   const facts = `${path} belongs to ${nameOf(found.uid)} with mode ${mode}, and this process runs as ${nameOf(user)}`;
-  if (!path.startsWith(folder)) return `${facts}. Make the data folder for this user, where this user can reach it`;
-  if (found.uid === user) return `${facts}. Let the owner read and write it (chmod u+rwX)`;
-  return `${facts}. Give the data folder and all in it to this user (chown -R ${user})`;
+  if (!path.startsWith(folder))
+    return `${facts}. Create the data directory for this user, in a location that this user can access`;
+  if (found.uid === user) return `${facts}. Give the owner read and write access (chmod u+rwX)`;
+  return `${facts}. Make this user the owner of the data directory and its contents (chown -R ${user})`;
 }
 
 function nameOf(uid: number): string {

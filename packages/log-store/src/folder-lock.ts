@@ -106,7 +106,7 @@ async function inUse(folder: string): Promise<LogStoreError> {
   const who = holder === undefined ? 'another process' : `process ${holder.pid}${where}`;
   return new LogStoreError(
     'FOLDER_IN_USE',
-    `The data folder ${folder} is in use by ${who}: stop that server first, or give this one a folder of its own.`,
+    `The data directory ${folder} is in use by ${who}: stop that server first, or give this server its own directory.`,
   );
 }
 

@@ -35,7 +35,7 @@ export class GrowthPace {
         this.#waiting = { position, goOn };
       });
     }
-    if (this.#state === 'abandoned') throw new Error('The log ends before its next segment is made');
+    if (this.#state === 'abandoned') throw new Error('The log was closed before its next segment was allocated');
   }
 
   /** The log has grown. */

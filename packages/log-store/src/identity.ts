@@ -47,14 +47,14 @@ async function readMeta(
   if (clusterId === undefined || check !== checkOf(text.slice(0, text.lastIndexOf('check ')))) {
     throw new LogStoreError(
       'FOLDER_DAMAGED',
-      `The file ${folder}/${META_FILE} is damaged: restore it from another copy, or start with an empty folder.`,
+      `The file ${folder}/${META_FILE} is damaged: restore it from another copy, or start with an empty directory.`,
     );
   }
   if (!(Number(format) >= FORMAT_VERSION && Number(format) <= FORMAT_MAX)) {
-    const versions = `format ${format}, and this version reads formats up to ${FORMAT_MAX}`;
+    const versions = `format ${format}, but this version reads formats up to ${FORMAT_MAX}`;
     throw new LogStoreError(
       'FOLDER_FORMAT_UNKNOWN',
-      `The data folder ${folder} has ${versions}: use a matching version of zkl.`,
+      `The data directory ${folder} has ${versions}: use a matching version of zkl.`,
     );
   }
   return { identity: { clusterId, serverId: Number(serverId) }, format: Number(format) };

@@ -96,7 +96,7 @@ export async function inspectFolder(folder: string, options: InspectOptions = {}
   try {
     return await inspect(disk, folder, options);
   } catch (error) {
-    throw diskError('inspecting the data folder', error);
+    throw diskError('inspecting the data directory', error);
   }
 }
 

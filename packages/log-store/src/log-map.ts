@@ -66,7 +66,7 @@ export class LogMap {
 
   /** A frame with blocks was added to the log: it begins after `prev` and ends with `last`. */
   append(segment: SegmentFile, offset: number, next: number, prev: Zxid, last: Zxid): void {
-    invariant(sameZxid(prev, this.last), 'a frame does not follow on the log');
+    invariant(sameZxid(prev, this.last), 'a frame does not start at the end of the log');
     let run = this.#runs.at(-1);
     if (run === undefined || run.closed || run.segment !== segment) {
       run = { segment, prev, last, end: next, index: [{ prev, offset }], closed: false };

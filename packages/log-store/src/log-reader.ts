@@ -30,7 +30,7 @@ export async function readFromDisk(disk: Disk, map: LogMap, after: Zxid, maxByte
       const previous = collected.at(-1);
       if (previous === undefined && !follows(block, after)) return { kind: 'diverged', at: prevOf(block) };
       if (previous !== undefined && !follows(block, endOf(previous)))
-        throw damaged(run, offset, 'its blocks are not linked');
+        throw damaged(run, offset, 'the blocks of the frame are not consecutive');
       bytes += RECORD_HEADER_BYTES + block.payload.byteLength;
       if (previous !== undefined && bytes > maxBytes) return { kind: 'blocks', blocks: collected };
       collected.push(block);
@@ -49,7 +49,7 @@ async function* blocksOf(disk: Disk, run: Run, from: number, maxBytes: number): 
     while (offset < run.end) {
       const head = await window.at(offset, FRAME_HEADER_BYTES);
       const header = readFrameHeader(head.bytes, head.at, run.segment.id, offset);
-      if (header === undefined || header === 'elsewhere') throw damaged(run, offset, 'its frame header is wrong');
+      if (header === undefined || header === 'elsewhere') throw damaged(run, offset, 'the frame header is invalid');
       const next = nextFrameAt(offset, header.bodyBytes);
       const frame = await window.at(offset, FRAME_HEADER_BYTES + header.bodyBytes);
       const body = readFrameBody(frame.bytes, frame.at, header);
@@ -90,10 +90,10 @@ class Window {
   }
 
   async #load(offset: number, length: number): Promise<void> {
-    if (offset + length > this.#run.end) throw damaged(this.#run, offset, 'its length is wrong');
+    if (offset + length > this.#run.end) throw damaged(this.#run, offset, 'the frame length is invalid');
     const bytes = new Uint8Array(Math.min(Math.max(this.#size, length), this.#run.end - offset));
     const count = await this.#read(bytes, offset);
-    if (count < length) throw damaged(this.#run, offset, 'the file is cut short');
+    if (count < length) throw damaged(this.#run, offset, 'the file is truncated');
     this.#bytes = bytes;
     this.#start = offset;
   }
@@ -102,7 +102,7 @@ class Window {
     try {
       return await this.#file.read(bytes, offset);
     } catch (error) {
-      if (systemCodeOf(error) === 'EIO') throw damaged(this.#run, offset, 'the disk cannot read it', error);
+      if (systemCodeOf(error) === 'EIO') throw damaged(this.#run, offset, 'the disk reported a read error', error);
       throw error;
     }
   }
@@ -115,7 +115,7 @@ class Window {
 function damaged(run: Run, offset: number, why: string, cause?: unknown): LogStoreError {
   return new LogStoreError(
     'LOG_DAMAGED',
-    `The log ${run.segment.path} is damaged at offset ${offset}: ${why}. Restart the server: it is repaired from the others.`,
+    `The log ${run.segment.path} is damaged at offset ${offset}: ${why}. Restart the server to repair the log from the other servers.`,
     { cause },
   );
 }

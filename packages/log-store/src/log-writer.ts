@@ -153,7 +153,7 @@ export class LogWriter {
       await this.#options.disk.remove(passed.path);
       passed = this.#ready.shift();
     }
-    invariant(passed === segment, 'the log went on in a segment that was not ready');
+    invariant(passed === segment, 'the log continued in a segment that was not ready');
   }
 
   /**
@@ -224,7 +224,7 @@ export class LogWriter {
       // later, not with each write.
       if (isDiskFull(error)) {
         this.#prepareFrom = this.#active.end + Math.floor(this.#active.id.sizeBytes / 8);
-      } else this.#backgroundError = diskError('making the next segment of the log', error);
+      } else this.#backgroundError = diskError('allocating the next log segment', error);
     } finally {
       this.#preparing = undefined;
       this.#pace = undefined;
@@ -266,7 +266,7 @@ async function makeSegment(
   try {
     return await createSegment(options.disk, options.folder, header, pace);
   } catch (error) {
-    throw diskError('making the next segment of the log', error);
+    throw diskError('allocating the next log segment', error);
   }
 }
 
@@ -279,7 +279,7 @@ function splitIntoGroups(blocks: readonly Block[], maxBytes: number): { blocks: 
   for (const block of blocks) {
     const bytes = recordOf(block).byteLength;
     const group = groups.at(-1);
-    invariant(group !== undefined, 'there is always a group');
+    invariant(group !== undefined, 'a write must have at least one group of blocks');
     if (group.blocks.length === 0 || group.bodyBytes + bytes <= maxBytes) {
       group.blocks.push(block);
       group.bodyBytes += bytes;

@@ -100,7 +100,7 @@ class NodeFile implements DiskFile {
     return new Promise((resolve, reject) => {
       fs.write(this.#fd, source, at, source.byteLength - at, position, (error, count) => {
         if (error === null && count > 0) resolve(count);
-        else reject(error ?? Object.assign(new Error('the write wrote nothing'), { code: 'EIO' }));
+        else reject(error ?? Object.assign(new Error('the write call wrote 0 bytes'), { code: 'EIO' }));
       });
     });
   }

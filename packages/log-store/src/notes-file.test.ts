@@ -38,7 +38,7 @@ describe('Notes', () => {
     const disk = new MemoryDisk().attach();
     await disk.makeFolder('data');
     const notes = await opened(disk);
-    await expect(notes.change({ history: 'two\nlines' })).rejects.toThrow('no line');
+    await expect(notes.change({ history: 'two\nlines' })).rejects.toThrow('contains a line break');
     expect(notes.all.size).toBe(0);
   });
 });

@@ -31,7 +31,7 @@ export class Notes {
     const notes = text === undefined ? new Map<string, string>() : parse(text);
     this.#notes = notes ?? new Map();
     if (notes !== undefined) return undefined;
-    return `The file ${this.#folder}/${NOTES_FILE} is unreadable: it is written anew as soon as the log, a snapshot or a leader tells the history.`;
+    return `The file ${this.#folder}/${NOTES_FILE} is unreadable: the server rewrites it as soon as it learns the cluster UUID from the log, a snapshot or the leader.`;
   }
 
   /** Replaces the file, atomically and durably; undefined drops a note. One call at a time. */
@@ -42,7 +42,7 @@ export class Notes {
     for (const [name, text] of Object.entries(changes)) {
       if (text === undefined) notes.delete(name);
       else if (NAME.test(name) && !/[\r\n]/.test(text)) notes.set(name, text);
-      else throw new RangeError(`a note named "${name}" that is no line`);
+      else throw new RangeError(`the metadata entry "${name}" has an invalid name or contains a line break`);
     }
     const lines = [...notes].map(([name, text]) => `${name} ${text}\n`);
     const body = `${HEAD}\n${lines.join('')}`;

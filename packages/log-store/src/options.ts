@@ -67,7 +67,10 @@ export function settingsOf(options: FileLogStoreOptions): StoreSettings {
     onSynced: options.onSynced ?? ((): void => undefined),
     onNotice: options.onNotice ?? ((): void => undefined),
   };
-  invariant(SEGMENT_BYTES_MIN > SEGMENT_HEADER_BYTES + CONTROL_RESERVE_BYTES, 'the smallest segment has no room');
+  invariant(
+    SEGMENT_BYTES_MIN > SEGMENT_HEADER_BYTES + CONTROL_RESERVE_BYTES,
+    'the minimum segment size leaves no space for frames',
+  );
   if (settings.segmentBytes < SEGMENT_BYTES_MIN)
     throw new RangeError(`segmentBytes must be at least ${SEGMENT_BYTES_MIN}`);
   if (settings.snapshotsKept < 1) throw new RangeError('snapshotsKept must be at least 1');

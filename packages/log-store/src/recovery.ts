@@ -94,7 +94,10 @@ async function writeLastFrameAgain(disk: Disk, usable: readonly ScannedSegment[]
     const count = await handle.read(bytes, last.lastFrameAt);
     // Its trailer, and what pads it, may be missing: a frame is whole without them.
     if (!isWholeFrame(bytes, last.file, last.lastFrameAt)) {
-      throw new LogStoreError('DISK_FAILED', `The disk reads ${last.file.path} differently from one time to the next`);
+      throw new LogStoreError(
+        'DISK_FAILED',
+        `Two reads of ${last.file.path} returned different data: check the disk, then start the server again.`,
+      );
     }
     await handle.write(bytes.subarray(0, count), last.lastFrameAt);
   } finally {
@@ -242,8 +245,8 @@ function noticesOf(survey: Survey): string[] {
   const notices = survey.badSnapshots.map(({ reason }) => reason);
   const { torn } = survey.log;
   if (torn !== undefined && torn.tail.kind === 'torn')
-    notices.push(`cut a torn tail: ${torn.name}: ${torn.tail.reason}`);
+    notices.push(`discarded an incomplete write at the end of the log (torn tail): ${torn.name}: ${torn.tail.reason}`);
   if (survey.hardState?.newest !== undefined && !survey.hardState.whole)
-    notices.push('wrote a slot of hard-state anew from the other');
+    notices.push('repaired one of the two copies in the file hard-state from the intact copy');
   return notices;
 }

@@ -128,7 +128,7 @@ async function checkOwner(folder: string, identity: FolderIdentity): Promise<voi
   if (process.geteuid?.() !== 0 || uid === 0) return;
   throw new LogStoreError(
     'FOLDER_NOT_WRITABLE',
-    `The data in ${folder} belong to user ${uid}, who could not write files of root: restore as that user.`,
+    `The data in ${folder} belongs to user ${uid}, who could not write to files that root creates: run the restore as that user.`,
   );
 }
 

@@ -64,7 +64,7 @@ export async function finishSettingAside(disk: Disk, folder: string): Promise<st
   if (isOld || !names.includes(HARD_STATE_FILE)) await createHardState(disk, folder, HARD_STATE_ZERO);
   if (damage.length > 0) await writeDamage(disk, folder, damage.join('; '));
   else await clearDamage(disk, folder);
-  return `all data are in ${folder}/${aside} now, and this server begins anew: ${reason}`;
+  return `moved all data to ${folder}/${aside}, and this server resyncs from the cluster: ${reason}`;
 }
 
 async function isNewHardState(disk: Disk, folder: string): Promise<boolean> {

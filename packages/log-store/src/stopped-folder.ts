@@ -62,7 +62,10 @@ export async function readStoppedFolder(folder: string, disk: Disk = nodeDisk())
       let last = zxid;
       while (compareZxid(last, map.base) >= 0 && compareZxid(last, map.last) < 0) {
         const read = await readFromDisk(disk, map, last, READ_BYTES);
-        invariant(read.kind === 'blocks' && read.blocks.length > 0, 'a snapshot is at the end of a block');
+        invariant(
+          read.kind === 'blocks' && read.blocks.length > 0,
+          'the zxid of a snapshot must be the end of a block',
+        );
         yield* read.blocks;
         last = endOf(read.blocks.at(-1)!);
       }

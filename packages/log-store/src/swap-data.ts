@@ -44,7 +44,7 @@ export async function undoBrokenSwap(disk: Disk, folder: string): Promise<void> 
     const path = `${folder}/${RESTORE_FILE}`;
     const [, step, aside] = STEP.exec(Buffer.from((await readWhole(disk, path)).bytes).toString()) ?? [];
     if (aside === undefined) {
-      throw new LogStoreError('FOLDER_DAMAGED', `The file ${path} is damaged: restore into an empty folder.`);
+      throw new LogStoreError('FOLDER_DAMAGED', `The file ${path} is damaged: restore into an empty directory.`);
     }
     if (step === 'in') {
       for (const name of await dataFilesIn(disk, folder)) await disk.remove(`${folder}/${name}`);

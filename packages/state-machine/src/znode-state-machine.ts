@@ -335,7 +335,7 @@ export class ZnodeStateMachine {
    * @throws StateMachineFault while another one is being taken.
    */
   snapshot(): IterableIterator<Uint8Array> {
-    assert(this.#snapshot === undefined, 'a snapshot is being taken already');
+    assert(this.#snapshot === undefined, 'a snapshot is already being taken');
     this.#snapshots++;
     const snapshot = new SnapshotWriter(
       this.#state,
@@ -373,6 +373,6 @@ export class ZnodeStateMachine {
 function assertFollows(block: CommittedBlock, state: State): void {
   const sameEpoch = block.epoch === state.epoch && block.firstCounter === state.counter + 1;
   const laterEpoch = block.epoch > state.epoch && block.firstCounter === 1;
-  assert(sameEpoch || laterEpoch, 'a block does not follow on the last one applied');
-  assert(Number.isInteger(block.count) && block.count >= 1, 'a block without writes');
+  assert(sameEpoch || laterEpoch, 'a block does not directly follow the last applied block');
+  assert(Number.isInteger(block.count) && block.count >= 1, 'a block must contain at least one write');
 }

@@ -64,16 +64,19 @@ export function encodeCommand(command: Command, tags: CommandTags = {}): Uint8Ar
 export function writeCommand(command: Command, tags: CommandTags, writer: ByteWriter): void {
   const { writeId, session, ordered = false } = tags;
   if (ordered && writeId === undefined) throw new RangeError('an ordered write needs a write id');
-  if (session === undefined && command.kind === 'sessionClose') throw new RangeError('which session is to be closed?');
+  if (session === undefined && command.kind === 'sessionClose')
+    throw new RangeError('sessionClose needs the session to close');
   const flags =
     (writeId === undefined ? 0 : k.HAS_WRITE_ID) |
     (session === undefined ? 0 : k.HAS_SESSION) |
     (ordered ? k.IS_ORDERED : 0);
-  if (flags !== 0 && r.isRuleKind(KINDS[command.kind])) throw new RangeError('this command has neither id nor session');
+  if (flags !== 0 && r.isRuleKind(KINDS[command.kind]))
+    throw new RangeError('this kind of command must not have a write id or a session');
   writer.u8(KINDS[command.kind] | flags);
   if (writeId !== undefined) writeWriteId(writeId, writer);
   if (session !== undefined) {
-    if (session.epoch === 0 || session.counter === 0) throw new RangeError('a session has an id above zero');
+    if (session.epoch === 0 || session.counter === 0)
+      throw new RangeError('the epoch and counter of a session id must be above zero');
     writer.zxid(checkedZxid(session));
   }
   writeBody(command, writer);
@@ -104,7 +107,7 @@ function sizeHint(command: Command): number {
 }
 
 function writeWriteId(writeId: WriteId, writer: ByteWriter): void {
-  if (!isValidWriteId(writeId)) throw new RangeError('the write id is not allowed');
+  if (!isValidWriteId(writeId)) throw new RangeError('the write id is invalid');
   writer.text(writeId.clientId);
   writer.varint(writeId.requestId);
   writer.varint(writeId.answeredThrough);
@@ -146,7 +149,8 @@ function writeBody(command: Command, writer: ByteWriter): void {
       }
       return;
     case 'sessionOpen':
-      if (command.secretHash.length !== SECRET_HASH_BYTES) throw new RangeError('the hash of a secret has 32 bytes');
+      if (command.secretHash.length !== SECRET_HASH_BYTES)
+        throw new RangeError('the hash of a session secret must be 32 bytes long');
       writer.varint(checkedCount(command.timeoutMs));
       return writer.raw(command.secretHash);
     case 'sessionClose':

@@ -99,7 +99,7 @@ const TYPES: Readonly<Record<ChangeType, number>> = {
 
 function writeWatch(watch: WatchOptions, writer: ByteWriter): void {
   const { id, path, scope, types = [], from, progressIntervalMs = 0 } = watch;
-  if (id >>> 0 !== id || id === 0) throw new RangeError('the id of a watch is 1 .. 2^32 - 1');
+  if (id >>> 0 !== id || id === 0) throw new RangeError('a watch id must be an integer from 1 to 2^32 - 1');
   writer.varint(id);
   writer.u8(SCOPES[scope]);
   writer.u8(types.length === 0 ? o.TYPES_ALL : types.reduce((mask, type) => mask | TYPES[type], 0));

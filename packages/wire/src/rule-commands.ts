@@ -102,13 +102,13 @@ export function writeRuleCommand(command: RuleCommand, writer: ByteWriter): void
 }
 
 function checked(value: number): number {
-  if (!Number.isSafeInteger(value) || value < 0) throw new RangeError('not a whole number from 0 to 2^53 - 1');
+  if (!Number.isSafeInteger(value) || value < 0) throw new RangeError('expected an integer from 0 to 2^53 - 1');
   return value;
 }
 
 function checkedPlan(plan: LevelPlan): number {
   const number = LEVEL_PLANS.indexOf(plan);
-  if (number < 0) throw new RangeError(`there is no plan "${plan}"`);
+  if (number < 0) throw new RangeError(`unknown feature level plan "${plan}"`);
   return number;
 }
 
@@ -119,7 +119,7 @@ function unknownPlan(cursor: Cursor): LevelPlan {
 
 function writeHistory({ id, parent }: HistoryName, writer: ByteWriter): void {
   for (const one of parent === undefined ? [id] : [id, parent]) {
-    if (one.length !== HISTORY_ID_BYTES) throw new RangeError('the id of a history has 16 bytes');
+    if (one.length !== HISTORY_ID_BYTES) throw new RangeError('a cluster UUID must be 16 bytes long');
   }
   writer.raw(id);
   writer.u8(parent === undefined ? 0 : 1);

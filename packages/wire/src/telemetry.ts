@@ -76,12 +76,14 @@ export function quietly<T>(work: () => T): T | undefined {
 
 /** What is wrong with something that was given as {@link Telemetry}; undefined when nothing is. */
 export function telemetryProblem(given: unknown, moreNames: readonly string[] = []): string | undefined {
-  if (typeof given !== 'object' || given === null) return 'telemetry is no object';
+  if (typeof given !== 'object' || given === null) return 'telemetry must be an object';
   const names = ['tracer', 'meter', 'paths', ...moreNames];
   const unknown = Object.keys(given).find((name) => !names.includes(name));
-  if (unknown !== undefined) return `telemetry has no option ${unknown}, only ${names.join(', ')}`;
+  if (unknown !== undefined) return `telemetry has no option ${unknown}; its options are ${names.join(', ')}`;
   const { tracer, meter, paths } = given as Telemetry;
-  if (tracer !== undefined && typeof tracer?.startSpan !== 'function') return 'tracer is not what getTracer returns';
-  if (meter !== undefined && typeof meter?.createHistogram !== 'function') return 'meter is not what getMeter returns';
-  return paths === undefined || typeof paths === 'boolean' ? undefined : 'paths is neither true nor false';
+  if (tracer !== undefined && typeof tracer?.startSpan !== 'function')
+    return 'tracer must be an OpenTelemetry Tracer, as returned by getTracer()';
+  if (meter !== undefined && typeof meter?.createHistogram !== 'function')
+    return 'meter must be an OpenTelemetry Meter, as returned by getMeter()';
+  return paths === undefined || typeof paths === 'boolean' ? undefined : 'paths must be a boolean';
 }

@@ -12,29 +12,29 @@ import type { Zxid } from './stat.js';
 
 /** @throws RangeError when it is no int32. */
 export function checkedVersion(version: number): number {
-  if ((version | 0) !== version) throw new RangeError('a version is an int32');
+  if ((version | 0) !== version) throw new RangeError('a version must be an int32');
   return version;
 }
 
 /** @throws RangeError when its halves are no uint32. */
 export function checkedZxid(zxid: Zxid): Zxid {
   if (zxid.epoch >>> 0 !== zxid.epoch || zxid.counter >>> 0 !== zxid.counter) {
-    throw new RangeError('epoch and counter are uint32');
+    throw new RangeError('the epoch and counter of a zxid must be uint32 values');
   }
   return zxid;
 }
 
 /** @throws RangeError when it is no whole number that a varint carries. */
 export function checkedCount(value: number): number {
-  if (!Number.isSafeInteger(value) || value < 0) throw new RangeError('not a whole number from 0 to 2^53 - 1');
+  if (!Number.isSafeInteger(value) || value < 0) throw new RangeError('expected an integer from 0 to 2^53 - 1');
   return value;
 }
 
 /** The mode of a create, and its TTL. */
 export function writeMode({ mode, ttlMs, ifAbsent = false }: CreateCommand, writer: ByteWriter): void {
   const number = CREATE_MODES.indexOf(mode);
-  if (number < 0) throw new RangeError('there is no such create mode');
-  if (ttlMs !== undefined && number < k.MODE_TTL) throw new RangeError('only the modes with a TTL have one');
+  if (number < 0) throw new RangeError('unknown create mode');
+  if (ttlMs !== undefined && number < k.MODE_TTL) throw new RangeError('ttlMs is allowed only with a TTL create mode');
   writer.u8(number | (ifAbsent ? k.MODE_IF_ABSENT : 0));
   if (number >= k.MODE_TTL) writer.varint(checkedCount(ttlMs ?? 0));
 }
@@ -58,7 +58,7 @@ const TARGETS: Readonly<Record<Compare['target'], number>> = {
 /** Appends a comparison: see CompareReader for the layout. */
 export function writeCompare(compare: Compare, writer: ByteWriter): void {
   const operator = OPERATORS[compare.operator] as number | undefined;
-  if (operator === undefined) throw new RangeError('there is no such operator');
+  if (operator === undefined) throw new RangeError('unknown comparison operator');
   writer.u8(TARGETS[compare.target]);
   writer.u8(operator);
   writer.text(compare.path);

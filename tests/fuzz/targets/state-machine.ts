@@ -88,7 +88,8 @@ function resultsOf(machine: ZnodeStateMachine, block: ReturnType<typeof blockOf>
   try {
     return machine.apply(block);
   } catch (error) {
-    if (error instanceof StateMachineFault && error.message.startsWith('the log rises to level')) return undefined;
+    if (error instanceof StateMachineFault && error.message.startsWith('the log raises the feature level to'))
+      return undefined;
     throw error;
   }
 }

@@ -55,7 +55,7 @@ export class BlockWindow {
       this.#bytes -= weightOf(this.#blocks.pop()!);
     }
     const tail = this.#blocks.length > this.#head ? endOf(this.#blocks[this.#blocks.length - 1]!) : this.#base;
-    assert(sameZxid(tail, zxid), `cannot cut the log at ${formatZxid(zxid)}: no block ends there`);
+    assert(sameZxid(tail, zxid), `cannot truncate the log at ${formatZxid(zxid)}: no block ends there`);
     this.#last = tail;
   }
 

@@ -74,13 +74,13 @@ export function follows(block: Block, zxid: Zxid): boolean {
 
 /** Why a block cannot stand after `prev`, or undefined when it can. */
 export function chainFault(block: Block, prev: Zxid): string | undefined {
-  if (!follows(block, prev)) return 'its link names another predecessor';
-  if (block.count < 1 || block.firstCounter < 1) return 'it is empty';
-  if (block.epoch === prev.epoch && block.firstCounter !== prev.counter + 1) return 'its counter leaves a gap';
+  if (!follows(block, prev)) return 'the block names a different predecessor';
+  if (block.count < 1 || block.firstCounter < 1) return 'the block is empty';
+  if (block.epoch === prev.epoch && block.firstCounter !== prev.counter + 1) return "the block's counter leaves a gap";
   if (block.epoch !== prev.epoch && (block.epoch < prev.epoch || block.firstCounter !== 1)) {
-    return 'its epoch does not follow';
+    return 'the block does not start a later epoch at counter 1';
   }
-  return compareZxid(endOf(block), prev) <= 0 ? 'it ends before it begins' : undefined;
+  return compareZxid(endOf(block), prev) <= 0 ? 'the block does not end after its predecessor' : undefined;
 }
 
 /** Bytes that a block weighs in queues and windows: its payload and a flat charge for the rest. */

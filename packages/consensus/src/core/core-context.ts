@@ -160,7 +160,7 @@ export class CoreContext {
 
   /** Promises an epoch: nothing of an older leader is accepted after this is durable. */
   promise(epoch: number): number {
-    assert(epoch > this.acceptedEpoch, 'promises only grow');
+    assert(epoch > this.acceptedEpoch, 'the accepted epoch must increase');
     this.acceptedEpoch = epoch;
     return this.#persistHardState(false);
   }
@@ -168,7 +168,10 @@ export class CoreContext {
   /** Adopts the log as it stands as the history of `epoch` (a guest promises it in the same record). It becomes durable after the log does; the damage, if any, is mended with it. */
   adopt(epoch: number, asGuest = false): number {
     if (asGuest) this.acceptedEpoch = Math.max(this.acceptedEpoch, epoch);
-    assert(epoch >= this.currentEpoch && epoch <= this.acceptedEpoch, 'only a promised epoch is adopted');
+    assert(
+      epoch >= this.currentEpoch && epoch <= this.acceptedEpoch,
+      'the current epoch must not decrease or exceed the accepted epoch',
+    );
     this.currentEpoch = epoch;
     const batch = this.#persistHardState(this.#damaged);
     if (this.#damaged) this.#repairBatch = batch;

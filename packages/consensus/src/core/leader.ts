@@ -405,7 +405,7 @@ export class Leader {
 
   #onAck(learner: LearnerProgress, message: Ack): void {
     if (!this.serving) this.#deadline = this.#ctx.now + this.#ctx.ticks.sync;
-    assert(compareZxid(message.zxid, this.#ctx.last) <= 0, 'a learner acknowledged what was never sent');
+    assert(compareZxid(message.zxid, this.#ctx.last) <= 0, 'a learner acknowledged a zxid that the leader never sent');
     learner.onDurable(message.zxid);
     this.#remember(learner);
   }

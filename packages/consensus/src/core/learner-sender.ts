@@ -32,7 +32,10 @@ export class LearnerSender {
   onHistory(learner: LearnerProgress, result: HistoryResult): void {
     // Memory lets go only of what is on disk. Asked again, a disk that lost it would give the same
     // answer for ever.
-    assert(result.kind !== 'blocks' || result.blocks.length > 0, 'the disk does not have what memory has let go');
+    assert(
+      result.kind !== 'blocks' || result.blocks.length > 0,
+      'blocks that were evicted from memory are missing from the log on disk',
+    );
     learner.stage = 'sending';
     if (learner.syncSent) {
       if (result.kind === 'blocks') this.#append(learner, result.blocks);

@@ -7,8 +7,8 @@ export class Voters {
   readonly quorum: number;
 
   constructor(ids: readonly ServerId[]) {
-    assert(ids.length > 0, 'a cluster has at least one voter');
-    assert(new Set(ids).size === ids.length, 'voters have different ids');
+    assert(ids.length > 0, 'a cluster must have at least one voter');
+    assert(new Set(ids).size === ids.length, 'voter ids must be unique');
     for (const id of ids) {
       assert(Number.isInteger(id) && id >= 1 && id <= SERVER_ID_MAX, `server id ${id} is not in 1 .. ${SERVER_ID_MAX}`);
     }

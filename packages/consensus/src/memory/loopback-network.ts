@@ -125,7 +125,8 @@ class LoopbackTransport implements PeerTransport {
 
   async *#chunks(to: ServerId, snapshot: SnapshotReader, signal: AbortSignal): AsyncIterable<Uint8Array> {
     for await (const chunk of snapshot.chunks) {
-      if (signal.aborted || this.#network.peer(this.id, to) === undefined) throw new Error('the transfer was cut');
+      if (signal.aborted || this.#network.peer(this.id, to) === undefined)
+        throw new Error('the snapshot transfer was interrupted');
       yield chunk;
     }
   }

@@ -52,7 +52,7 @@ export class MemoryLogStore implements LogStore {
     if (write.truncateTo !== undefined) this.#truncateTo(write.truncateTo);
     for (const block of write.blocks) {
       if (block.prevEpoch !== this.#last.epoch || block.prevCounter !== this.#last.counter) {
-        return Promise.reject(new Error('a block does not follow on the log'));
+        return Promise.reject(new Error('a block does not start at the end of the log'));
       }
       this.#blocks.push(block);
       this.#bytesSinceSnapshot += block.payload.byteLength;

@@ -59,5 +59,7 @@ it('tells its owner when there is no block that leads on, in place of asking for
   const { applier, turns, failures } = withOneBlock(() => undefined, false);
   applier.runInNextTurn();
   for (const turn of turns) turn();
-  expect(failures.map(({ message }) => message)).toEqual([expect.stringContaining('no block leads from')]);
+  expect(failures.map(({ message }) => message)).toEqual([
+    expect.stringContaining('the log lacks the committed blocks from'),
+  ]);
 });

@@ -138,7 +138,10 @@ export class Applier<R> {
     assert(found.kind === 'gone', `the log has no block that ends at ${formatZxid(this.#applied)}, which was applied`);
     const before = this.#applied;
     await this.restore();
-    assert(compareZxid(this.#applied, before) > 0, `neither log nor snapshot goes on from ${formatZxid(before)}`);
+    assert(
+      compareZxid(this.#applied, before) > 0,
+      `neither the log nor a snapshot continues from ${formatZxid(before)}`,
+    );
   }
 
   /**
@@ -148,7 +151,7 @@ export class Applier<R> {
     const before = this.#applied;
     this.#applyAll(blocks, upTo);
     if (sameZxid(this.#applied, before)) {
-      assert(false, `no block leads from ${formatZxid(before)} to ${formatZxid(upTo)}, which is committed`);
+      assert(false, `the log lacks the committed blocks from ${formatZxid(before)} to ${formatZxid(upTo)}`);
     }
   }
 
@@ -159,7 +162,7 @@ export class Applier<R> {
       if (block.prevEpoch !== this.#applied.epoch || block.prevCounter !== this.#applied.counter) {
         assert(
           false,
-          `block ${formatZxid(endOf(block))} does not follow on what was applied, ${formatZxid(this.#applied)}`,
+          `block ${formatZxid(endOf(block))} does not directly follow the last applied zxid, ${formatZxid(this.#applied)}`,
         );
       }
       const wanted = this.#options.resultsWanted(block);

@@ -136,7 +136,7 @@ export class ConsensusNode<R> {
    * Rejects, with nothing left running, when the log cannot be opened.
    */
   async start(): Promise<void> {
-    if (this.#lifecycle !== 'new') throw new Error('a node is started once');
+    if (this.#lifecycle !== 'new') throw new Error('a consensus node can be started only once');
     this.#lifecycle = 'running';
     const { logStore, transport, clock } = this.#options;
     const recovered = (this.#recovered = await logStore.open());

@@ -48,10 +48,10 @@ export function splitOperations(payload: Uint8Array): Uint8Array[] {
   const operations: Uint8Array[] = [];
   let at = 0;
   while (at < payload.byteLength) {
-    if (at + 4 > payload.byteLength) throw new RangeError('a payload ends within a length');
+    if (at + 4 > payload.byteLength) throw new RangeError('the block payload is truncated inside a length prefix');
     const length =
       payload[at]! + payload[at + 1]! * 0x100 + payload[at + 2]! * 0x1_0000 + payload[at + 3]! * 0x100_0000;
-    if (at + 4 + length > payload.byteLength) throw new RangeError('a payload ends within a write');
+    if (at + 4 + length > payload.byteLength) throw new RangeError('the block payload is truncated inside a write');
     operations.push(payload.subarray(at + 4, at + 4 + length));
     at += 4 + length;
   }

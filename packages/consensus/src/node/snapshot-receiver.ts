@@ -49,11 +49,11 @@ export class SnapshotReceiver {
 
   async receive(from: ServerId, attempt: number, zxid: Zxid, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     if (this.#current !== undefined || !this.#options.wanted(from, attempt)) {
-      throw new SnapshotRefused(`no snapshot is wanted from server ${from}`);
+      throw new SnapshotRefused(`this server is not expecting a snapshot from server ${from}`);
     }
     let cancel = (): void => undefined;
     const cancelled = new Promise<never>((_, reject) => {
-      cancel = () => reject(new SnapshotRefused('the attempt that asked for this snapshot is over'));
+      cancel = () => reject(new SnapshotRefused('the sync attempt that needed this snapshot was abandoned'));
     });
     cancelled.catch(() => undefined);
     this.#current = { from, attempt, cancel };

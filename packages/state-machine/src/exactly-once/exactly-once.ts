@@ -215,7 +215,7 @@ export class ExactlyOnce {
   #recall(reply: number): Result {
     const { replies } = this;
     const result = decodeResult(replies.bytes(reply), replies.offset(reply), replies.length(reply));
-    assert(result !== undefined, 'a kept reply does not decode');
+    assert(result !== undefined, 'a stored reply cannot be decoded');
     return result;
   }
 

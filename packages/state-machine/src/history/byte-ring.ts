@@ -11,7 +11,7 @@ export class ByteRing {
 
   /** @param size - At most 2^30, so that marks tell what is older. Memory is taken as it is first used. */
   constructor(size: number) {
-    assert(size >= 1 && size <= 2 ** 30, 'a ring of an impossible size');
+    assert(size >= 1 && size <= 2 ** 30, 'the size of a ring buffer must be from 1 to 2^30 bytes');
     this.size = size;
     this.bytes = new Uint8Array(size);
   }

@@ -209,7 +209,7 @@ describe('the history of changes', () => {
   });
 
   it('refuses sizes it cannot have', () => {
-    expect(() => new ChangeHistory({ changesMax: 0 })).toThrow('impossible size');
-    expect(() => new ChangeHistory({ bytesMax: 2 ** 31 })).toThrow('impossible size');
+    expect(() => new ChangeHistory({ changesMax: 0 })).toThrow('must hold at least one change');
+    expect(() => new ChangeHistory({ bytesMax: 2 ** 31 })).toThrow('must be from 1 to 2^30 bytes');
   });
 });

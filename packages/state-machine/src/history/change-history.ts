@@ -85,7 +85,7 @@ export class ChangeHistory {
   constructor(options: ChangeHistoryOptions = {}) {
     this.#changesMax = options.changesMax ?? 100_000;
     const bytesMax = options.bytesMax ?? 1 << 26;
-    assert(this.#changesMax >= 1, 'a history of an impossible size');
+    assert(this.#changesMax >= 1, 'the change history must hold at least one change');
     this.#rows = new Int32Array(this.#changesMax * c.STRIDE);
     this.#ring = new ByteRing(bytesMax);
     this.#reachBytes = Math.floor(bytesMax * REACH);

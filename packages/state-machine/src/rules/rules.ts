@@ -88,7 +88,7 @@ export class Rules {
       case 'raiseLevel':
         assert(
           command.level <= LEVEL_MAX,
-          `the log rises to level ${command.level}, and this release knows ${LEVEL_MAX}`,
+          `the log raises the feature level to ${command.level}, but this release supports levels up to ${LEVEL_MAX}`,
         );
         if (!arePossible(command.limits)) return 'BAD_ARGUMENTS';
         // A leader may not know that the one before it has raised the level.

@@ -29,7 +29,8 @@ export class FrameReader {
 
   #frameBytes(): number {
     const body = this.#view.getUint32(0, true);
-    if (body > CHUNK_BYTES_MAX - FRAME_BYTES) throw new SnapshotDamagedError('a chunk is longer than it may be');
+    if (body > CHUNK_BYTES_MAX - FRAME_BYTES)
+      throw new SnapshotDamagedError('a snapshot chunk exceeds the maximum length');
     return FRAME_BYTES + body;
   }
 
@@ -38,7 +39,7 @@ export class FrameReader {
     this.#frame.fill(0, this.#length, (this.#length + 3) & ~3);
     this.#hasher.hash(this.#words, FRAME_BYTES >> 2, (body + 3) >> 2, body, 0, 0);
     if (this.#hasher.a !== this.#view.getInt32(4, true))
-      throw new SnapshotDamagedError('a chunk does not match its checksum');
+      throw new SnapshotDamagedError('a snapshot chunk does not match its checksum');
     const end = this.#length;
     this.#length = 0;
     onBody(this.#frame.subarray(FRAME_BYTES, end));

@@ -40,7 +40,7 @@ export class NodeRestorer {
 
   /** All slots are below `end`, and no value is larger than `valueBytesMax`. */
   begin(end: number, valueBytesMax: number): void {
-    if (end < 1 || end > SLOTS_MAX) throw new SnapshotDamagedError('it names an impossible number of nodes');
+    if (end < 1 || end > SLOTS_MAX) throw new SnapshotDamagedError('the snapshot has an invalid znode count');
     this.#end = end;
     this.#valueBytesMax = valueBytesMax;
     this.#known = new Uint8Array(end);
@@ -69,9 +69,10 @@ export class NodeRestorer {
     const isRoot = slot === f.ROOT_SLOT;
     const isPlace = slot < this.#end && parent < this.#end && (isRoot ? parent === slot : parent !== slot);
     const isName = isRoot ? nameLength === 0 : nameLength > 0 && nameLength < this.#limits.pathBytesMax;
-    if (!isPlace || !isName) throw new SnapshotDamagedError('a node has an impossible place or name');
+    if (!isPlace || !isName)
+      throw new SnapshotDamagedError('a znode in the snapshot has an invalid slot, parent or name');
     const isData = dataLength >= -1 && dataLength <= this.#valueBytesMax;
-    if (!isData) throw new SnapshotDamagedError('the data of a node have an impossible length');
+    if (!isData) throw new SnapshotDamagedError('a znode in the snapshot has an invalid data length');
   }
 
   #add(
@@ -86,7 +87,7 @@ export class NodeRestorer {
     const { table } = this.#store;
     const { rows } = table;
     rows.reserve(Math.max(slot, parent));
-    if (table.isLive(slot)) throw new SnapshotDamagedError('a node is there twice');
+    if (table.isLive(slot)) throw new SnapshotDamagedError('a znode appears twice in the snapshot');
     rows.chunk(slot).set(this.#image, rows.at(slot) + f.IMAGE);
     table.makeRecord(slot, bytes, nameStart, nameStart + nameLength, dataLength);
     table.putValue(slot, bytes, dataStart, dataLength);
@@ -125,7 +126,7 @@ export class NodeRestorer {
   /** After the last node: every one has all its ancestors. */
   finish(): void {
     if (this.#known[f.ROOT_SLOT] !== 1 || this.#waiting.size > 0)
-      throw new SnapshotDamagedError('nodes lack their parents');
+      throw new SnapshotDamagedError('the snapshot contains znodes without a parent');
     this.#store.table.rows.adopt(this.#end, (slot) => this.#store.table.isLive(slot));
     for (const [slot, special] of this.#specials) this.#makeSpecial(slot, special);
     this.#store.quotas.recount((slot) => this.#store.table.isLive(slot), this.#end);
@@ -135,9 +136,10 @@ export class NodeRestorer {
     const { extras, quotas } = this.#store;
     if (mode !== 0) {
       const isKnown = mode === MODE_EPHEMERAL || mode === MODE_CONTAINER || mode === MODE_TTL;
-      if (!isKnown || slot === f.ROOT_SLOT) throw new SnapshotDamagedError('a node is of an impossible kind');
+      if (!isKnown || slot === f.ROOT_SLOT)
+        throw new SnapshotDamagedError('a znode in the snapshot has an invalid kind');
       const isOwned = mode !== MODE_EPHEMERAL || extras.sessions.find(a >>> 0, b >>> 0) !== NO_SLOT;
-      if (!isOwned) throw new SnapshotDamagedError('an ephemeral lacks its session');
+      if (!isOwned) throw new SnapshotDamagedError('the snapshot contains an ephemeral znode without its session');
       extras.endow(slot, mode, a, b);
     }
     if (quota !== undefined) quotas.set(slot, quota);

@@ -72,7 +72,7 @@ export class OtherLimitsError extends SnapshotDamagedError {
   constructor(made: StateLimits, own: StateLimits) {
     const differences = LIMITS_IN_ORDER.filter((key) => made[key] !== own[key]);
     super(
-      `it was made under other limits: ${differences.map((key) => `${key} ${made[key]}, here ${own[key]}`).join('; ')}`,
+      `the snapshot was taken with different limits than this server has: ${differences.map((key) => `${key} ${made[key]}, here ${own[key]}`).join('; ')}`,
     );
     this.made = made;
     this.own = own;

@@ -74,7 +74,7 @@ export class SnapshotReader {
   finish(): State {
     const promised = this.#promised;
     if (!this.#isEnded || promised === undefined || !this.#frames.isEmpty)
-      throw new SnapshotDamagedError('it is cut off');
+      throw new SnapshotDamagedError('the snapshot is truncated');
     this.#nodes.finish();
     const state = this.#state;
     state.exactlyOnce.clients.restoreOrder();
@@ -82,10 +82,10 @@ export class SnapshotReader {
       state.store.count === promised.nodes &&
       state.exactlyOnce.clients.count === promised.clients &&
       state.store.extras.sessions.count === promised.sessions;
-    if (!isWhole) throw new SnapshotDamagedError('records are missing');
+    if (!isWhole) throw new SnapshotDamagedError('snapshot records are missing');
     const { a, b } = state.digest();
     if (a !== promised.digest.a || b !== promised.digest.b)
-      throw new SnapshotDamagedError('the state does not match its digest');
+      throw new SnapshotDamagedError("the restored state does not match the snapshot's digest");
     return state;
   }
 
@@ -96,7 +96,8 @@ export class SnapshotReader {
     while (this.#readRecord(reader)) consumed = reader.at;
     this.#pending.copyWithin(0, consumed, this.#pendingLength);
     this.#pendingLength -= consumed;
-    if (this.#isEnded && this.#pendingLength > 0) throw new SnapshotDamagedError('something follows its end');
+    if (this.#isEnded && this.#pendingLength > 0)
+      throw new SnapshotDamagedError('the snapshot has data after its end record');
   }
 
   #append(body: Uint8Array): void {
@@ -130,17 +131,19 @@ export class SnapshotReader {
         this.#isEnded = true;
         return true;
       default:
-        throw new SnapshotDamagedError('a record is of no known kind');
+        throw new SnapshotDamagedError('a snapshot record has an unknown kind');
     }
   }
 
   #readHeader(reader: ByteReader): boolean {
     if (reader.end - reader.at < HEADER_BYTES) return false;
     const state = this.#state;
-    if (reader.u32() !== MAGIC) throw new SnapshotDamagedError('it is no snapshot of zkl');
+    if (reader.u32() !== MAGIC) throw new SnapshotDamagedError('the data is not a zkl snapshot');
     const version = reader.u32();
     if (version !== FORMAT_LEVEL_0 && version !== FORMAT_VERSION)
-      throw new SnapshotDamagedError(`it is of format ${version}, and this is ${FORMAT_VERSION}`);
+      throw new SnapshotDamagedError(
+        `the snapshot has format ${version}, but this release reads formats ${FORMAT_LEVEL_0} and ${FORMAT_VERSION}`,
+      );
     const hasRules = version !== FORMAT_LEVEL_0;
     if (hasRules && reader.end - reader.at < HEADER_BYTES - 8 + RULES_BYTES) return false;
     const made = readLimits(reader);
@@ -159,7 +162,7 @@ export class SnapshotReader {
     this.#nodes.begin(reader.u32(), hasRules ? VALUE_BYTES_LIMIT_MAX : made.valueBytesMax);
     this.#promised = { digest, nodes: reader.u32(), clients: reader.u32(), sessions: reader.u32() };
     if (hasRules) state.rules.set(readRules(reader, made));
-    if (reader.failed) throw new SnapshotDamagedError('its header is malformed');
+    if (reader.failed) throw new SnapshotDamagedError('the snapshot header is malformed');
     return true;
   }
 
@@ -170,7 +173,7 @@ export class SnapshotReader {
     if (reader.failed) return false;
     const { sessions } = this.#state.store.extras;
     const isNew = epoch > 0 && counter > 0 && sessions.find(epoch, counter) === NO_SLOT;
-    if (!isNew || words[0]! < 1) throw new SnapshotDamagedError('a session is there twice, or impossible');
+    if (!isNew || words[0]! < 1) throw new SnapshotDamagedError('a session in the snapshot is duplicated or invalid');
     sessions.add(epoch, counter, (i) => words[i]!);
     return true;
   }
@@ -180,7 +183,7 @@ export class SnapshotReader {
     const start = reader.skip(length);
     if (reader.failed) return false;
     if (length === 0 || length > CALLER_BYTES_MAX || this.#state.rules.current.level < LEVEL_OF_CALLERS) {
-      throw new SnapshotDamagedError('a client has an impossible caller');
+      throw new SnapshotDamagedError('a client in the snapshot has an invalid caller name');
     }
     const client = this.#readClient(reader);
     if (client !== NO_SLOT) this.#state.exactlyOnce.clients.setOwner(client, reader.bytes, start, length);
@@ -195,7 +198,8 @@ export class SnapshotReader {
     if (reader.failed) return NO_SLOT;
     // Before anything is waited for: all that comes until the record is whole is kept in memory.
     const isPossible = idLength <= 4 * CLIENT_ID_CHARS_MAX && kept <= this.#state.rules.limits.repliesPerClientMax;
-    if (!isPossible) throw new SnapshotDamagedError('a client has an impossible id, or too many replies');
+    if (!isPossible)
+      throw new SnapshotDamagedError('a client in the snapshot has an invalid id or too many stored replies');
     const idStart = reader.skip(idLength);
     const repliesStart = reader.at;
     // The record is taken in only once it is whole.
@@ -226,7 +230,7 @@ export class SnapshotReader {
     const { clients } = exactlyOnce;
     const isId = countCodePoints(reader.bytes, idStart, idStart + idLength) > 0;
     const isNew = isId && clients.find(reader.bytes, idStart, idStart + idLength) < 0;
-    if (!isNew) throw new SnapshotDamagedError('a client is there twice, or has no id');
+    if (!isNew) throw new SnapshotDamagedError('a client in the snapshot is duplicated or has no id');
     const client = clients.allocate();
     clients.name(client, reader.bytes, idStart, idStart + idLength);
     words.forEach((word, i) => clients.rows.set(client, c.ANSWERED_LOW + i, word));
@@ -237,7 +241,7 @@ export class SnapshotReader {
       const length = replies.u32();
       const start = replies.skip(length);
       const isReply = requestId > last && decodeResult(reader.bytes, start, length) !== undefined;
-      if (!isReply) throw new SnapshotDamagedError('a kept reply is malformed or out of order');
+      if (!isReply) throw new SnapshotDamagedError('a stored reply in the snapshot is malformed or out of order');
       exactlyOnce.keep(client, requestId, reader.bytes, start, length);
       last = requestId;
     }
@@ -257,11 +261,11 @@ function readRules(reader: ByteReader, limits: ClusterLimits): ClusterRules {
   const parentId = readId(reader);
   if (level > LEVEL_MAX)
     throw new SnapshotDamagedError(
-      `it is of level ${level}, and release ${LEVEL_RELEASES[LEVEL_MAX]} knows ${LEVEL_MAX}`,
+      `the snapshot has feature level ${level}, but release ${LEVEL_RELEASES[LEVEL_MAX]} supports levels up to ${LEVEL_MAX}`,
     );
   const isPossible =
     level >= 1 && plan !== undefined && bits <= (RULES_PLAN | RULES_NAMED | RULES_RESTORED) && arePossible(limits);
-  if (!isPossible) throw new SnapshotDamagedError('it has impossible rules');
+  if (!isPossible) throw new SnapshotDamagedError('the snapshot has an invalid feature level, level plan or limits');
   return {
     level,
     limits: pick(limits),

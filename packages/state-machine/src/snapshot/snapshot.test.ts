@@ -212,7 +212,7 @@ describe('a snapshot that is damaged', () => {
 
   it('is refused under other limits', async () => {
     const chunks = Array.from(grown().machine.snapshot(), (chunk) => chunk.slice());
-    await expect(restored(chunks, { limits: { clientsMax: 7 } })).rejects.toThrow('other limits');
+    await expect(restored(chunks, { limits: { clientsMax: 7 } })).rejects.toThrow('different limits');
   });
 
   it('never hangs or throws anything else on random bytes', async () => {

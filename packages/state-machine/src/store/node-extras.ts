@@ -91,7 +91,7 @@ export class NodeExtras {
 
   #own(slot: number): void {
     const session = this.sessions.find(this.table.get(slot, x.PARAM_A) >>> 0, this.table.get(slot, x.PARAM_B) >>> 0);
-    assert(session !== NO_SLOT, 'an ephemeral of no session');
+    assert(session !== NO_SLOT, 'the session of an ephemeral znode does not exist');
     this.table.set(slot, x.SESSION, session + 1);
     this.sessions.setFirst(session, this.table.link(slot, this.sessions.first(session)), 1);
   }

@@ -14,7 +14,7 @@ export interface RemovedNode {
 
 /** A node came back to another slot than it had: nothing noted about it would hold. */
 export function assertSameSlot(slot: number, expected: number): void {
-  assert(slot === expected, 'a node came back to another slot');
+  assert(slot === expected, 'a rollback restored a znode to a different slot');
 }
 
 /** Is told of each change before it is made, so that it can be taken back. */
