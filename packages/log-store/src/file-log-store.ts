@@ -1,4 +1,10 @@
-// over 400 lines: the one place where segments, snapshots, hard state and notes change together; each stands alone.
+// A server acknowledges a write only once it is on disk, so its log must survive a crash at any
+// moment, and recovery must distinguish an unfinished write from corruption of acknowledged data.
+// This store keeps the log in preallocated, checksummed segment files, and orders every change to
+// them so that a crash between any two steps is recoverable.
+//
+// This file is over 400 lines because it is the one place where segments, snapshots, hard state and
+// metadata change together. Each of those has its own file.
 import type { Block, EpochMark, LogRead, LogStore, LogWrite, RecoveredLog, SnapshotReader, Zxid } from '@zkl/consensus';
 import { DamageMemory } from './damage-memory.js';
 import { EntryCache } from './entry-cache.js';
@@ -20,7 +26,7 @@ import { SnapshotShelf } from './snapshot-shelf.js';
 import { type Survey, surveyFolder } from './survey.js';
 import { compareZxid, endOf, follows, maxZxid, minZxid, sameZxid, ZXID_ZERO } from './zxid.js';
 
-/** What exists only while the store is open. */
+/** The components that exist only while the store is open. */
 interface Parts {
   readonly writer: LogWriter;
   readonly hardState: HardStateFile;
@@ -29,16 +35,16 @@ interface Parts {
 }
 
 /**
- * The log of one server in files. docs/internals/data-format.md tells the layout and the rules of
- * recovery.
+ * A `LogStore` that keeps one server's log and snapshots in files. docs/internals/data-format.md
+ * describes the layout and the recovery rules.
  *
- * Durability: `write` resolves when all of it is durable. Blocks alone are exactly one write to a
- * file opened with O_DSYNC.
+ * Durability: `write` resolves once everything in it is durable. Appending blocks takes exactly one
+ * write to a file opened with O_DSYNC.
  *
- * Errors: DISK_FULL rejects a `write` that needs a new segment, before anything of it is written;
- * it may be tried again, and truncations and hard states still succeed. Every other error of the
- * disk is DISK_FAILED, and the store takes no further writes: what is durable is unknown then, and
- * trying again would only make it look well.
+ * Errors: a `write` that needs a new segment on a full disk rejects with DISK_FULL before anything
+ * is written, and may be retried. Truncations and hard state updates still succeed then. Every
+ * other disk error is DISK_FAILED, after which the store accepts no more writes: it is unknown what
+ * reached the disk, and a retry could report success for data that was lost.
  */
 export class FileLogStore implements LogStore {
   readonly #settings: StoreSettings;
@@ -47,15 +53,17 @@ export class FileLogStore implements LogStore {
   readonly #marks = new EpochMarks();
   readonly #notes: Notes;
   readonly #format: FolderFormat;
-  /** Guards what renames and removes files. */
+  /** Serializes the operations that rename or remove files. */
   readonly #files = new Mutex();
-  /** Those that hold log, in order; the active one is the last. */
+  /** The segments that contain log data, oldest first. The last is the one being appended to. */
   #segments: SegmentFile[] = [];
   #parts: Parts | undefined;
   #closed = false;
   #failure: Error | undefined;
   #isWriting = false;
-  /** Changes when blocks leave the log: a read that ran meanwhile is done again. */
+  /**
+   * Incremented whenever blocks are removed from the log, so that a concurrent read knows to retry.
+   */
   #generation = 0;
   #saving: { readonly zxid: Zxid; overtaken: boolean } | undefined;
 
@@ -113,8 +121,9 @@ export class FileLogStore implements LogStore {
   }
 
   /**
-   * What needs a log that can be written: whole blocks of a broken frame, the mark, and what is
-   * obsolete.
+   * Finishes the recovery steps that need a writable log: appends the intact blocks salvaged from a
+   * broken frame, resets the log end that the hard state records if it is invalid, and removes
+   * obsolete files.
    */
   async #settle({ writer, hardState }: Parts, recovery: Recovery): Promise<void> {
     const { disk, folder } = this.#settings;
@@ -159,7 +168,7 @@ export class FileLogStore implements LogStore {
     }
   }
 
-  /** Room for the write. A full disk shows here, before anything is written. */
+  /** Reserves space for the write, so that a full disk is detected before anything is written. */
   #plan(writer: LogWriter, blocks: readonly Block[], truncateTo: Zxid | undefined): WritePlan | Promise<WritePlan> {
     const noted = (error: unknown): never => {
       const typed = diskError('allocating space for the log', error);
@@ -177,8 +186,8 @@ export class FileLogStore implements LogStore {
   async #commit(parts: Parts, plan: WritePlan, write: LogWrite, truncateTo: Zxid | undefined): Promise<void> {
     if (plan.length > 0) await this.#append(parts.writer, plan);
     if (truncateTo !== undefined) {
-      // The truncation is in the log by now. A crash before the files are gone is no harm: recovery
-      // sees that they are older than it.
+      // The truncation is already durable in the log. A crash before the snapshots beyond it are
+      // removed is harmless, because recovery sees that they predate the truncation.
       if (this.#saving !== undefined && compareZxid(this.#saving.zxid, truncateTo) > 0) this.#saving.overtaken = true;
       await this.#files.run(() => parts.shelf.removeWhere((info) => compareZxid(info.zxid, truncateTo) > 0));
     }
@@ -205,7 +214,10 @@ export class FileLogStore implements LogStore {
     });
   }
 
-  /** Nothing to do when the log ends there; otherwise it must be the end of a block. */
+  /**
+   * Returns the zxid to truncate to, which must be the end of a block, or undefined if the log
+   * already ends there.
+   */
   async #checkTruncation(to: Zxid | undefined): Promise<Zxid | undefined> {
     if (to === undefined || sameZxid(to, this.#map.last)) return undefined;
     const answer = await this.read(to, 1);
@@ -239,8 +251,8 @@ export class FileLogStore implements LogStore {
         const read = await readFromDisk(this.#settings.disk, this.#map, after, maxBytes);
         if (generation === this.#generation) return read;
       } catch (error) {
-        // Files vanish when the log is purged or replaced while they are read: then the question is
-        // asked anew.
+        // A concurrent purge or snapshot installation may have removed the file. In that case the
+        // generation has changed, and the loop retries the read.
         if (generation === this.#generation) throw diskError('reading the log', error);
       }
     }
@@ -255,8 +267,9 @@ export class FileLogStore implements LogStore {
   }
 
   /**
-   * Rejects with SNAPSHOT_OVERTAKEN when the log is cut before it or replaced meanwhile; with
-   * DISK_FULL, which leaves all as it was.
+   * Saves a snapshot, then purges the snapshots and segments that are not needed any more. Rejects
+   * with SNAPSHOT_OVERTAKEN if the log is replaced, or truncated to before `zxid`, in the meantime.
+   * Rejects with DISK_FULL, and changes nothing, if the snapshot does not fit.
    */
   async saveSnapshot(zxid: Zxid, chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Promise<void> {
     const { shelf, writer } = this.#running();
@@ -277,7 +290,7 @@ export class FileLogStore implements LogStore {
       await this.#files.run(async () => {
         if (saving.overtaken) return shelf.discard(pending);
         await this.#fatal('renaming a finished snapshot', () => shelf.publish(pending));
-        // Overtaken while it got its name: the truncation did not see it on the shelf.
+        // A truncation during the rename could not see this snapshot yet, so remove it here.
         if (saving.overtaken) await shelf.removeWhere((info) => info === pending.info);
         else await this.#fatal('purging the log', () => this.#purge(shelf));
       });
@@ -288,8 +301,8 @@ export class FileLogStore implements LogStore {
   }
 
   /**
-   * Removes snapshots beyond the number to keep, then segments that nothing needs any more, the
-   * oldest first.
+   * Removes all but the newest `snapshotsKept` snapshots, and then, oldest first, the segments that
+   * neither those snapshots nor `logRetainedBytes` require.
    */
   async #purge(shelf: SnapshotShelf): Promise<void> {
     const { disk, folder, snapshotsKept, logRetainedBytes } = this.#settings;
@@ -307,7 +320,8 @@ export class FileLogStore implements LogStore {
       this.#marks.purge(this.#map.base);
       this.#generation += 1;
       await disk.remove(segment.path);
-      // One by one: were two removals to be lost in another order, the log would have a hole.
+      // Sync after each removal. If a crash undid an earlier removal but not a later one, the log
+      // would have a gap.
       await disk.syncFolder(folder);
     }
   }
@@ -315,7 +329,8 @@ export class FileLogStore implements LogStore {
   async openSnapshot(): Promise<SnapshotReader | undefined> {
     const newest = this.#running().shelf.newest;
     if (newest === undefined) return undefined;
-    // Behind what removes files: the newest stays until it is open.
+    // Take the file lock, so that a concurrent purge cannot remove the snapshot while it is being
+    // opened.
     return this.#files.run(() => openSnapshotFile(this.#settings.disk, newest));
   }
 
@@ -345,8 +360,8 @@ export class FileLogStore implements LogStore {
   }
 
   /**
-   * Publishing is the moment at which the snapshot takes the place of everything: a crash after it
-   * is completed by recovery.
+   * Replaces the log and all snapshots with a received snapshot. Publishing (renaming) the snapshot
+   * is the commit point: after a crash beyond it, recovery completes the replacement.
    */
   async #replaceBy(parts: Parts, pending: Parameters<SnapshotShelf['publish']>[0], fresh: SegmentFile): Promise<void> {
     const { disk, folder } = this.#settings;
@@ -362,9 +377,9 @@ export class FileLogStore implements LogStore {
     for (const { path } of old) await disk.remove(path);
     await parts.shelf.removeWhere((info) => info !== pending.info);
     await disk.syncFolder(folder);
-    // Damage is not forgotten here: blocks behind the snapshot that were acknowledged may still be
-    // missing (simulation, seed 16). They are there once the epoch's history has come whole, and
-    // then `write` says so.
+    // The damage marker stays, because acknowledged blocks after the snapshot may still be missing
+    // (simulation, seed 16). It is cleared by a `write` with `repaired`, once the leader has sent
+    // the epoch's whole history.
   }
 
   get epochMarks(): readonly EpochMark[] {
@@ -376,12 +391,13 @@ export class FileLogStore implements LogStore {
   }
 
   /**
-   * Behind what names and removes files: a snapshot that is saved meanwhile gets its name after it.
+   * Updates metadata entries durably. It holds the file lock, so a snapshot that is being saved
+   * concurrently is published only after this update.
    */
   async note(changes: Readonly<Record<string, string | undefined>>): Promise<void> {
     this.#running();
     const noted = this.#files.run(() => this.#notes.change(changes));
-    // A full disk leaves the notes as they were.
+    // If the disk is full, the entries are unchanged and the store stays usable.
     await this.#noted(noted.catch(typed('saving the cluster metadata')));
   }
 
@@ -389,7 +405,10 @@ export class FileLogStore implements LogStore {
     return this.#format.value;
   }
 
-  /** When there is no room, nothing has changed: it may be tried again. */
+  /**
+   * Raises the format version of the data directory. On a full disk nothing changes, and the call
+   * may be retried.
+   */
   raiseFormat(format: number): Promise<void> {
     this.#running();
     return this.#files.run(() =>
@@ -407,7 +426,10 @@ export class FileLogStore implements LogStore {
     return files.reduce((sum, segment) => sum + segment.sizeBytes, this.#parts?.shelf.sizeBytes ?? 0);
   }
 
-  /** A write under way is waited for by the caller; a snapshot that is being saved is given up. */
+  /**
+   * Closes the store and abandons a snapshot that is being saved. The caller must first wait for
+   * any pending `write`.
+   */
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
@@ -428,7 +450,9 @@ export class FileLogStore implements LogStore {
     return this.#parts;
   }
 
-  /** Runs what must not fail halfway: if it does, the store is done for. */
+  /**
+   * Runs an operation that must not fail halfway. If it does, the store rejects all later writes.
+   */
   async #fatal(doing: string, work: () => Promise<void>): Promise<void> {
     try {
       await work();
@@ -440,7 +464,7 @@ export class FileLogStore implements LogStore {
     }
   }
 
-  /** Remembers a failure of the disk, and passes every error on. */
+  /** Rethrows any error of `work`. After DISK_FAILED, the store also rejects all later writes. */
   async #noted<T>(work: Promise<T>): Promise<T> {
     try {
       return await work;

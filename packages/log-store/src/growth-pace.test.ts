@@ -43,5 +43,5 @@ it('ends the work when nobody needs it any more', async () => {
   const pace = new GrowthPace(0, 1_000);
   const work = pace.reaches(0.5);
   pace.abandon();
-  await expect(work).rejects.toThrow('ends');
+  await expect(work).rejects.toThrow('closed before its next segment');
 });

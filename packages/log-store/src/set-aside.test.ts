@@ -79,7 +79,9 @@ describe('data that are set aside', () => {
     await store.close();
     const again = await openAndRead(device, { onNotice: (notice) => notices.push(notice) });
     expectEmpty(again, 'after the start');
-    expect(notices).toEqual([`all data are in ${FOLDER}/set-aside-1 now, and this server begins anew: ${REASON}`]);
+    expect(notices).toEqual([
+      `moved all data to ${FOLDER}/set-aside-1, and this server resyncs from the cluster: ${REASON}`,
+    ]);
     expect(device.files).not.toContain(`${FOLDER}/${DAMAGE_FILE}`);
     const aside = device.files.filter((path) => path.includes('set-aside-1')).map((path) => path.split('/').at(-1));
     expect(aside.toSorted()).toEqual(names.map((path) => path.split('/').at(-1)).toSorted());

@@ -1,33 +1,54 @@
 /**
- * Bounds that decide results, and so are part of the replicated state: **every server of a cluster must run with the same ones.**
- * A snapshot names the limits it was made under and is refused under others. The options exist for tests and for private
- * builds; a cluster in service is changed by stopping it whole.
+ * Limits that determine whether a write succeeds, so **every server of a cluster must use the same
+ * values**.
+ *
+ * From feature level 1 on, `valueBytesMax` and `sessionsMax` are part of the replicated state, and
+ * the `setLimits` command changes them in a running cluster. The others are fixed, and can be
+ * overridden only for tests and custom builds. A snapshot records its limits, and a server whose
+ * fixed limits differ rejects it. At level 0 that applies to all limits.
  */
 export interface StateLimits {
-  /** Bytes of one value. Default 1 MiB, which is ZooKeeper's. */
+  /** The maximum size of a value in bytes. Default 1 MiB, as in ZooKeeper. */
   readonly valueBytesMax: number;
-  /** Bytes of one path in UTF-8. Default and upper bound 4,096. */
+  /**
+   * The maximum length of a path in UTF-8 bytes. Default 4,096, which is also the highest allowed.
+   */
   readonly pathBytesMax: number;
-  /** Replies kept for one client: requests applied and not yet known to be answered. Default 4,096. */
+  /**
+   * The maximum number of stored replies that one client has not acknowledged yet. Default 4,096.
+   */
   readonly repliesPerClientMax: number;
-  /** Clients remembered at a time. Default 250,000. */
+  /** The maximum number of clients in the exactly-once table. Default 250,000. */
   readonly clientsMax: number;
-  /** Bytes of all kept replies together; above it only clients that keep no other reply get a new one. Default 256 MiB. */
+  /**
+   * The maximum total size of stored replies. Above it, only clients without a stored reply may
+   * write. Default 256 MiB.
+   */
   readonly replyBytesMax: number;
-  /** A client that wrote nothing for this long, by the steady time of the log (see ExactlyOnce), is forgotten. Default 10 minutes. */
+  /**
+   * A client that has not written for this long is dropped from the exactly-once table. Measured in
+   * monotonic log time (see ExactlyOnce). Default 10 minutes.
+   */
   readonly clientRetentionMs: number;
   /**
-   * Nodes that one recursive delete may remove. Default 100,000. A new quota counts COUNT_NODES_MAX at
-   * most; what a session owns has no bound here, since the leader ends large ones in steps.
+   * The maximum number of znodes that one recursive delete may remove. Default 100,000. It does not
+   * limit a session's ephemeral znodes, which the leader deletes in steps if there are many, or the
+   * subtree of a new quota, which COUNT_NODES_MAX limits.
    */
   readonly recursiveNodesMax: number;
-  /** Comparisons of a transaction, and operations of each of its branches. Default 1,024. */
+  /**
+   * The maximum number of comparisons in a transaction, and of operations in each branch. Default
+   * 1,024.
+   */
   readonly transactionOperationsMax: number;
-  /** Bytes that a transaction may answer with, and bytes of what it replaces or removes. Default 16 MiB. */
+  /**
+   * The maximum size of a transaction's results, and of the data that it replaces or deletes.
+   * Default 16 MiB.
+   */
   readonly transactionBytesMax: number;
-  /** Sessions open at a time. Default 100,000. */
+  /** The maximum number of open sessions. Default 100,000. */
   readonly sessionsMax: number;
-  /** Quotas at a time. Default 10,000. */
+  /** The maximum number of quotas. Default 10,000. */
   readonly quotasMax: number;
 }
 
@@ -45,21 +66,30 @@ export const DEFAULT_LIMITS: StateLimits = {
   quotasMax: 10_000,
 };
 
-/** What passes between two blocks at most, in the steady time of the log: a wall clock that jumps makes nobody old. */
+/**
+ * The most that monotonic log time advances between two blocks, so that a jump of the leader's wall
+ * clock does not expire clients.
+ */
 export const STEADY_STEP_MS_MAX = 10_000;
 
-/** Clients forgotten by one write at most, so that a write after a long silence does not stall. */
+/**
+ * The maximum number of idle clients that one write drops, so that the first write after a long
+ * pause does not stall.
+ */
 export const CLIENTS_DROPPED_PER_WRITE_MAX = 4;
 
-/** Children in one answer of `children`. */
+/** The maximum number of children in one page of `children`. */
 export const PAGE_CHILDREN_MAX = 10_000;
 export const PAGE_CHILDREN_DEFAULT = 1_000;
-/** Bytes in one answer of `children`: names, data and a flat charge for each stat. */
+/** The default size limit of a page of `children`: names, data, and a fixed amount per stat. */
 export const PAGE_BYTES_DEFAULT = 1_048_576;
 
-/** The znode that carries the register, and its parent. Both are made by the first write of the register. */
+/** The parent of the znode that stores the register. The register's first write creates both. */
 export const REGISTER_PARENT_PATH = '/zkl';
 export const REGISTER_PATH = '/zkl/register';
 
-/** Nodes that `count` walks over before it gives up. The counts of the root and of nodes with a quota need no walk. */
+/**
+ * The number of znodes that `count` walks before it fails. Counting the root, or a znode with a
+ * quota, needs no walk.
+ */
 export const COUNT_NODES_MAX = 1_000_000;

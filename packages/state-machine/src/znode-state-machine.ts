@@ -1,3 +1,13 @@
+/**
+ * Consensus gives every server the same log. This state machine turns that log into the same tree
+ * of znodes on every server, so nothing here may depend on a local clock, randomness or I/O.
+ * Clients retry writes whose response was lost, so the state also includes the results of recent
+ * writes: a retry gets the original result instead of being applied twice.
+ *
+ * This file is over 400 lines because it documents the package's whole interface. The logic is in
+ * the subdirectories.
+ */
+
 import {
   CommandReader,
   LEVEL_OF_CALLERS,
@@ -41,33 +51,50 @@ import { zxidOf } from './rules/tree-writer.js';
 import { WriteApplier, type Applied } from './rules/write-applier.js';
 import type { Moment } from './store/znode-store.js';
 
+/** Options of {@link ZnodeStateMachine}. */
 export interface ZnodeStateMachineOptions {
-  /** Must be the same on all servers. Default: DEFAULT_LIMITS. */
+  /** Overrides of DEFAULT_LIMITS. They must be the same on all servers. */
   readonly limits?: Partial<StateLimits> | undefined;
-  /** Seeds the hash tables, so that nobody can choose names that collide. A random uint32; it shows in no answer and no digest. Default 0. */
+  /**
+   * A random uint32 that seeds the hash tables, so that clients cannot choose names that collide.
+   * It affects neither results nor digests. Default 0.
+   */
   readonly hashSeed?: number | undefined;
-  /** Is told of every change of a node, and reset by `restore`. A new one, that no other machine feeds. Default: none. */
+  /**
+   * Records every change to a znode, for watches, and is reset by `restore`. It must be new, and
+   * not shared with another state machine. Default: none.
+   */
   readonly history?: ChangeHistory | undefined;
-  /** Slots that one step of a snapshot looks at, at most. Default 16,384; tests take fewer. */
+  /**
+   * The maximum number of znode slots that one step of a snapshot visits. Default 16,384; tests use
+   * fewer.
+   */
   readonly snapshotSlotsPerStep?: number | undefined;
-  /** Znodes from which on `apply` reads ahead what the writes of a block need. Default 16,384; tests take fewer. */
+  /**
+   * The number of znodes from which `apply` prefetches the memory that a block's writes will
+   * access. Default 16,384; tests use fewer.
+   */
   readonly lookaheadZnodesMin?: number | undefined;
 }
 
-/** What a node takes beside its name and value: its row, and its place in the index. */
+/** The approximate memory of a znode apart from its name and value: its row and its index entry. */
 const NODE_BYTES = 150;
 
 /**
- * The replicated state: the tree of znodes, the register, and the table that applies each named write once.
- * Implements StateMachine<Result> of @zkl/consensus. Deterministic: no clock, no randomness, no I/O.
+ * The replicated state: the tree of znodes, sessions, the register, and the table that makes writes
+ * with a write id exactly-once. Implements `StateMachine<Result>` of @zkl/consensus.
  */
 export class ZnodeStateMachine {
   /**
-   * The owner's steady clock, set before `apply`. It is in no result and no digest: it says when a
-   * TTL node is worth a look.
+   * The server's monotonic clock in milliseconds, which the caller sets before `apply`. It only
+   * determines when a TTL znode is next checked for expiry, and affects neither results nor
+   * digests.
    */
   passedMs = 0;
-  /** At level 0. */
+  /**
+   * The configured limits. From feature level 1 on, the replicated `rules.limits` override two of
+   * them.
+   */
   #limits: StateLimits;
   readonly #seed: number;
   readonly #history: ChangeHistory | undefined;
@@ -96,19 +123,24 @@ export class ZnodeStateMachine {
     this.#stateReader = new StateReader(this.#state, this.#reader);
   }
 
-  /** The level of the cluster, its limits in force, and the name of its history. The same object until a write changes them. */
+  /**
+   * The cluster's feature level, current limits and UUID. Returns the same object until they
+   * change.
+   */
   get rules(): ClusterRules {
     return this.#state.rules.current;
   }
 
-  /** What the log is read with up to where it rises to level 1. */
+  /** The limits with which the log is applied until the cluster reaches feature level 1. */
   get firstLimits(): ClusterLimits {
     return pick(this.#limits);
   }
 
   /**
-   * Tells what the state of a cluster of level 0 does not hold, and its owner keeps elsewhere: the name of the history once it is committed,
-   * when the level is to rise, and under which limits its log is to be applied. What is left out stays. From level 1 on it changes nothing.
+   * Supplies the settings that the state does not contain at feature level 0, and that the server
+   * therefore stores separately: the committed cluster UUID, the feature level plan, and the limits
+   * with which to apply the log. Omitted fields keep their values. From level 1 on, the current
+   * rules are part of the state and are not changed.
    */
   recall({ limits, historyId, parentId, plan }: RecalledRules): void {
     const { rules } = this.#state;
@@ -122,56 +154,73 @@ export class ZnodeStateMachine {
     });
   }
 
-  /** Makes this state the beginning of another history. Only for a state that no log leads to. */
+  /**
+   * Gives this state a new cluster UUID, as a restore does. Use it only on a state that no log
+   * leads to, because replaying a log would not repeat the change.
+   */
   renameHistory({ id, parent }: HistoryName): void {
     this.#state.rules.set({ historyId: id, parentId: parent });
   }
 
-  /** The last write applied; zero before the first. */
+  /** The zxid of the last applied write, or zero before the first. */
   get appliedZxid(): Zxid {
     return { epoch: this.#state.epoch, counter: this.#state.counter };
   }
 
-  /** The time of the log, milliseconds since 1970: never goes back. */
+  /**
+   * The highest block timestamp applied so far, in milliseconds since the Unix epoch. It never
+   * decreases.
+   */
   get timeMs(): number {
     return this.#state.timeMs;
   }
 
-  /** Nodes in the tree, the root included. */
+  /** The number of znodes, including the root. */
   get znodeCount(): number {
     return this.#state.store.count;
   }
 
-  /** Bytes of all that it holds, about: names and values, kept replies, and 150 for each node. */
+  /** The approximate size of the state: names, values, stored replies, and 150 bytes per znode. */
   get dataBytes(): number {
     const { store, exactlyOnce } = this.#state;
     return store.table.arena.liveBytes + NODE_BYTES * store.count + exactlyOnce.replies.chargedBytes;
   }
 
-  /** Whether a named write was applied: sent again, it gets its first answer, or is refused. */
+  /**
+   * Whether the write with this id was already applied, so that a retry would get the original
+   * result or be rejected.
+   */
   isAnswered({ clientId, requestId }: Pick<WriteId, 'clientId' | 'requestId'>): boolean {
     return this.#state.exactlyOnce.isAnswered(clientId, requestId);
   }
 
-  /** Clients in the exactly-once table. */
+  /** The number of clients in the exactly-once table. */
   get clientCount(): number {
     return this.#state.exactlyOnce.clients.count;
   }
 
-  /** A digest of the whole state, 16 hexadecimal digits: equal on all servers at equal zxids. O(1). */
+  /**
+   * A hash of the whole state, as 16 hexadecimal digits. Equal on all servers at equal zxids. O(1).
+   */
   get digest(): string {
     return hexOf(this.#state.digest());
   }
 
-  /** The same as numbers, for who notes many and shows few: making the text is most of what a digest costs. */
+  /**
+   * The digest as numbers, for callers that record many digests and display few. Formatting the
+   * text is most of the cost of `digest`.
+   */
   get digestLanes(): DigestLanes {
     return this.#state.digest();
   }
 
   /**
-   * Applies a committed block: one result for each write, in order. What is malformed in it gives MARSHALLING_ERROR as the result. With
-   * `resultsWanted` false nothing is answered, which costs less; the state becomes the same.
-   * @throws StateMachineFault when the block does not follow on `appliedZxid`: the caller is at fault, and the run ends.
+   * Applies a committed block and returns one result per write, in order. A malformed write gets
+   * the result MARSHALLING_ERROR. If `resultsWanted` is false, the state changes in the same way
+   * but no results are built, which is faster.
+   *
+   * @throws StateMachineFault if the block does not directly follow `appliedZxid`. That is a bug in
+   *   the caller, and the server must stop.
    */
   apply(block: CommittedBlock, resultsWanted = true): readonly Result[] {
     const state = this.#state;
@@ -195,7 +244,7 @@ export class ZnodeStateMachine {
       const applied = this.#applyWrite(payload, at + 4, end, block.leader);
       if (resultsWanted)
         results.push(typeof applied === 'number' ? this.#applier.resultOfSet(applied, moment) : applied);
-      // From a write that is cut off, all that follow are too.
+      // After a truncated write, the remaining writes of the block are treated as truncated too.
       at = end < 0 ? payload.length : end;
     }
     state.epoch = block.epoch;
@@ -210,7 +259,8 @@ export class ZnodeStateMachine {
     const { exactlyOnce } = this.#state;
     exactlyOnce.expire();
     const isRead = end >= 0 && command.read(payload, start, end);
-    // Below its level `as` is what it is to servers that do not know it.
+    // Below its feature level, treat the `as` wrapper (which names the caller) as malformed. Older
+    // servers do so, and all servers must produce the same result.
     if (!isRead || (command.callerLength >= 0 && this.rules.level < LEVEL_OF_CALLERS)) {
       return { kind: 'error', zxid: zxidOf(moment), code: 'MARSHALLING_ERROR', path: undefined };
     }
@@ -234,105 +284,121 @@ export class ZnodeStateMachine {
     return new Lookahead(this.#state.store, this.#limits, this.#seed, this.#lookaheadZnodesMin);
   }
 
-  /** A node's data and stat, at `appliedZxid`. Errors: BAD_ARGUMENTS, NO_NODE. */
+  /** Returns a znode's data and stat at `appliedZxid`. Errors: BAD_ARGUMENTS, NO_NODE. */
   get(path: string): NodeAnswer | ReadError {
     return this.#reader.get(path);
   }
 
-  /** A node's stat, or that there is none. Errors: BAD_ARGUMENTS. */
+  /** Returns a znode's stat, or reports that the znode does not exist. Errors: BAD_ARGUMENTS. */
   exists(path: string): ExistsAnswer | ReadError {
     return this.#reader.exists(path);
   }
 
-  /** A page of a node's children, in the order of their names' UTF-8 bytes. Errors: BAD_ARGUMENTS, NO_NODE. */
+  /**
+   * Returns a page of a znode's children, sorted by the UTF-8 bytes of their names. Errors:
+   * BAD_ARGUMENTS, NO_NODE.
+   */
   children(path: string, options: ChildrenOptions = {}): ChildrenAnswer | ReadError {
     return this.#reader.children(path, options);
   }
 
-  /** How many nodes there are below one. O(1) for the root and for a node with a quota; else a walk over at most 1,000,000. Errors: BAD_ARGUMENTS, NO_NODE, TOO_MANY_NODES. */
+  /**
+   * Counts a znode's descendants. O(1) for the root and for a znode with a quota; otherwise it
+   * walks up to 1,000,000 znodes. Errors: BAD_ARGUMENTS, NO_NODE, TOO_MANY_NODES.
+   */
   count(path: string): CountAnswer | ReadError {
     return this.#stateReader.count(path);
   }
 
-  /** A node's quota, and what its subtree uses. Errors: BAD_ARGUMENTS, NO_NODE. */
+  /** Returns a znode's quota and the usage of its subtree. Errors: BAD_ARGUMENTS, NO_NODE. */
   quota(path: string): QuotaAnswer | ReadError {
     return this.#stateReader.quota(path);
   }
 
-  /** Nodes that `count` has gone over: who answers many questions at once bounds them by it. */
+  /**
+   * The total number of znodes that `count` has walked. Callers use it to limit the work of a batch
+   * of reads.
+   */
   get nodesWalked(): number {
     return this.#stateReader.walked;
   }
 
-  /** Sessions that are open. */
+  /** The number of open sessions. */
   get sessionCount(): number {
     return this.#state.store.extras.sessions.count;
   }
 
-  /** An open session, or undefined. */
+  /** Returns the session with this id, or undefined if it is not open. */
   session(id: SessionId): SessionAnswer | undefined {
     return this.#stateReader.session(id);
   }
 
-  /** All open sessions, in no order. Ends what it can promise with the next `apply`. */
+  /**
+   * Iterates over all open sessions, in no particular order. The next `apply` invalidates the
+   * iterator.
+   */
   sessions(): IterableIterator<SessionAnswer> {
     return this.#stateReader.sessions();
   }
 
-  /** The paths of a session's ephemerals, in the order in which they were made. */
+  /** Returns the paths of a session's ephemeral znodes, in order of creation. */
   ephemerals(id: SessionId): string[] {
     return this.#stateReader.ephemerals(id);
   }
 
   /**
-   * What a session owns, from the last made to the first, by its state at the first `next`. Blocks
-   * may be applied between two of them: what went meanwhile is left out.
+   * Iterates over the ephemeral znodes that a session owns at the first `next` call, newest first.
+   * Blocks may be applied between calls; znodes that are deleted in the meantime are skipped.
    */
   newestEphemerals(id: SessionId): IterableIterator<NodeRefAnswer> {
     return this.#stateReader.newestEphemerals(id);
   }
 
   /**
-   * Up to `limit` containers that had children and have none: what the leader proposes to reap.
-   * O(answer).
+   * Returns up to `limit` containers whose last child was deleted, for the leader to reap. The cost
+   * is proportional to the size of the result.
    *
-   * @param isDue - Whether a container is empty for long enough whose last child was removed by
-   *   this write. Those that are empty for longest are asked about first, up to one that is not.
+   * @param isDue - Receives the zxid that deleted a container's last child, and returns whether the
+   *   container has been empty for long enough. Containers are tested longest-empty first, and the
+   *   search stops at the first false.
    */
   emptyContainers(limit: number, isDue: (pzxid: Zxid) => boolean = () => true): NodeRefAnswer[] {
     return this.#stateReader.emptyContainers(limit, isDue);
   }
 
-  /** Nodes with a TTL. */
+  /** The number of znodes with a TTL. */
   get ttlCount(): number {
     return this.#state.store.extras.ttlCount;
   }
 
   /**
-   * Up to `limit` nodes without children that were not modified for their TTL, by the owner's
-   * clock. O(answer * log n), but for the first searches after a restore.
+   * Returns up to `limit` childless znodes that have not been modified for their TTL, according to
+   * `clock`. O(log n) per result, except for the first searches after a restore.
    */
   expiredTtl(clock: TtlClock, limit: number): ExpiredNodeAnswer[] {
     return this.#stateReader.expiredTtl(clock, limit);
   }
 
   /**
-   * The reaps that were proposed in the name of a client and whose answers are kept, in the order
-   * of their request ids.
+   * Returns the reap commands that were proposed under this client id and whose results are still
+   * stored, ordered by request id.
    */
   namedReaps(clientId: string): NamedReap[] {
     return this.#stateReader.namedReaps(clientId);
   }
 
-  /** The register and its counters. */
+  /** Returns the register's value and its counters. */
   register(): RegisterAnswer {
     return this.#state.register.read();
   }
 
   /**
-   * A consistent cut at the moment of the call, in chunks of at most 256 KiB, each about a millisecond of work. A chunk's bytes are good until the next is asked
-   * for. Blocks may be applied between chunks. One at a time; the iterator's `return` ends it and frees what it holds.
-   * @throws StateMachineFault while another one is being taken.
+   * Returns a consistent snapshot of the state at the time of the call, in chunks of at most 256
+   * KiB that each take about a millisecond to produce. Blocks may be applied between chunks. A
+   * chunk's bytes are valid only until the next chunk is requested. Call the iterator's `return` to
+   * abandon the snapshot and free its memory.
+   *
+   * @throws StateMachineFault if another snapshot is still in progress.
    */
   snapshot(): IterableIterator<Uint8Array> {
     assert(this.#snapshot === undefined, 'a snapshot is already being taken');
@@ -350,9 +416,12 @@ export class ZnodeStateMachine {
   }
 
   /**
-   * Replaces the whole state by that of a snapshot, whose chunks may be cut anywhere.
-   * @throws SnapshotDamagedError when it is damaged, cut off or of another version, OtherLimitsError when it was made under other limits.
-   * The state is as it was then, but no longer what the cluster agreed on: the run ends.
+   * Replaces the whole state with a snapshot. The chunks may be split at any byte. On an error the
+   * previous state is kept, but it is not the state that the cluster agreed on, so the server must
+   * stop.
+   *
+   * @throws SnapshotDamagedError if the snapshot is corrupt, truncated or in an unsupported format.
+   * @throws OtherLimitsError if the snapshot was taken with different limits.
    */
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const reader = new SnapshotReader(this.#limits, this.#seed);
@@ -360,7 +429,7 @@ export class ZnodeStateMachine {
     const { historyId, parentId, plan } = this.rules;
     this.#state = reader.finish();
     this.recall({ historyId, parentId, plan });
-    // One that was being taken goes on over the old state, which changes no more.
+    // A snapshot in progress continues to read the old state, which will not change again.
     this.#snapshot = undefined;
     this.#history?.reset(this.appliedZxid);
     this.#applier = this.#makeApplier();

@@ -1,21 +1,34 @@
+/**
+ * The write commands that the replicated log can contain, as TypeScript types.
+ *
+ * All servers must reach the same state from the same log. zkl logs the client's request itself,
+ * not its effect, and every server applies it deterministically. A command is therefore checked
+ * when it is applied: one that fails, with BAD_VERSION for example, still has a zxid, and fails in
+ * the same way on every server. `command-reader.ts` describes the byte layout, and `results.ts` has
+ * the results.
+ */
+
 import type { RuleCommand } from './rule-commands.js';
 import type { SessionId, Zxid } from './stat.js';
 
-/** A write's name, by which it is applied once however often it is sent. */
+/** Identifies a write, so that the cluster applies it only once however often it is retried. */
 export interface WriteId {
-  /** 1 to 64 characters, unique to the client. */
+  /** A unique id of the client: 1 to 64 characters. */
   readonly clientId: string;
-  /** 1, 2, 3, ... below 2^53: the same number for every retry of a write. */
+  /** 1, 2, 3, ..., below 2^53. Every retry of a write uses the same number. */
   readonly requestId: number;
-  /** Every request up to this number was answered and will not be retried; 0 for none. */
+  /**
+   * The client has received the responses to all requests up to this number and will not retry
+   * them, so the cluster can drop their stored results. 0 if there are none yet.
+   */
   readonly answeredThrough: number;
 }
 
-/** ZooKeeper's create modes; their place in CREATE_MODES is ZooKeeper's number. */
+/** ZooKeeper's create modes. */
 export type CreateMode =
   'persistent' | 'ephemeral' | 'persistentSequential' | 'ephemeralSequential' | 'container' | 'ttl' | 'ttlSequential';
 
-/** All create modes, at the index that is ZooKeeper's number. */
+/** All create modes. The index of each mode is ZooKeeper's number for it. */
 export const CREATE_MODES: readonly CreateMode[] = [
   'persistent',
   'ephemeral',
@@ -27,55 +40,61 @@ export const CREATE_MODES: readonly CreateMode[] = [
 ];
 
 /**
- * Makes a node. In a sequential mode `path` is a prefix that the parent's counter of creates is
- * appended to.
+ * Creates a znode. In a sequential mode `path` is a prefix, and the server appends a sequence
+ * number: the parent's count of created children.
  */
 export interface CreateCommand {
   readonly kind: 'create';
   readonly path: string;
-  /** Null and empty are different, and both are kept. */
+  /** Null and empty data are stored as different values. */
   readonly data: Uint8Array | null;
-  /** An ephemeral mode needs a session beside the command. */
+  /** An ephemeral mode requires that the command is encoded with a session (`CommandTags`). */
   readonly mode: CreateMode;
-  /** Of the modes with a TTL, and of no others: 1 .. 2^40 - 1 milliseconds. */
+  /** The time to live, from 1 to 2^40 - 1 milliseconds. Only for the TTL modes. */
   readonly ttlMs?: number | undefined;
   /**
-   * Take a node that exists for the answer (`created: false`), in place of NODE_EXISTS. Not for
-   * sequential modes. Default false.
+   * If the znode exists, returns it with `created: false` instead of failing with NODE_EXISTS. Not
+   * allowed with sequential modes. Default false.
    */
   readonly ifAbsent?: boolean | undefined;
 }
 
-/** Replaces a node's data. */
+/** Replaces a znode's data. */
 export interface SetCommand {
   readonly kind: 'set';
   readonly path: string;
   readonly data: Uint8Array | null;
-  /** An int32; -1 for any. */
+  /** The version that the znode must have (an int32), or -1 for any version. */
   readonly expectedVersion: number;
 }
 
-/** Removes a node that has no children. */
+/** Deletes a znode that has no children. */
 export interface DeleteCommand {
   readonly kind: 'delete';
   readonly path: string;
-  /** An int32; -1 for any. */
+  /** The version that the znode must have (an int32), or -1 for any version. */
   readonly expectedVersion: number;
 }
 
-/** Removes a node and everything below it, in one zxid; all or nothing (TOO_MANY_NODES). */
+/**
+ * Deletes a znode and all its descendants atomically, in one zxid. Fails with TOO_MANY_NODES if the
+ * subtree exceeds the limit.
+ */
 export interface DeleteRecursiveCommand {
   readonly kind: 'deleteRecursive';
   readonly path: string;
-  /** Of the node at the top. An int32; -1 for any. */
+  /** The version that the subtree's root must have (an int32), or -1 for any version. */
   readonly expectedVersion: number;
 }
 
-/** How a comparison holds a node's field against its operand. */
+/**
+ * The operator of a {@link Compare}. The znode's field is on the left, the operand on the right.
+ */
 export type CompareOperator = '=' | '!=' | '<' | '>';
 
 /**
- * Holds a node's field against an operand. On a node that does not exist only `exists` can hold.
+ * A condition of a transaction: compares one field of a znode with an operand. If the znode does
+ * not exist, only an `exists` comparison can be true.
  */
 export type Compare = {
   readonly path: string;
@@ -83,14 +102,14 @@ export type Compare = {
 } & (
   | { readonly target: 'version' | 'cversion'; readonly operand: number }
   | { readonly target: 'czxid' | 'mzxid'; readonly operand: Zxid }
-  /** Bytes in their order; null is before empty, and equal to nothing else. */
+  /** Compares the data byte by byte. Null sorts before empty data and equals only null. */
   | { readonly target: 'value'; readonly operand: Uint8Array | null }
   | { readonly target: 'exists'; readonly operand: boolean }
 );
 
 /**
- * Refuses the transaction unless the node has this version (BAD_VERSION); -1: unless it exists
- * (NO_NODE).
+ * Fails the transaction with NO_NODE if the znode does not exist, and with BAD_VERSION if it has a
+ * different version. With `expectedVersion` -1, only existence is checked.
  */
 export interface CheckOperation {
   readonly kind: 'check';
@@ -99,8 +118,8 @@ export interface CheckOperation {
 }
 
 /**
- * `checkAbsent` refuses the transaction when the node exists (NODE_EXISTS); `get` and `exists`
- * answer with what the steps before have left.
+ * `checkAbsent` fails the transaction with NODE_EXISTS if the znode exists. `get` and `exists` read
+ * the znode, and see the effects of the earlier steps.
  */
 export interface PathOperation {
   readonly kind: 'checkAbsent' | 'get' | 'exists';
@@ -112,8 +131,8 @@ export type TransactionOperation =
   CreateCommand | SetCommand | DeleteCommand | DeleteRecursiveCommand | CheckOperation | PathOperation;
 
 /**
- * When all comparisons hold `then` is done, else `else`: in one zxid, all or nothing. Later steps
- * see earlier ones.
+ * Runs the `then` operations if all comparisons are true, and the `else` operations otherwise. The
+ * transaction is atomic and has one zxid. Each step sees the effects of the earlier steps.
  */
 export interface TransactionCommand {
   readonly kind: 'transaction';
@@ -122,7 +141,11 @@ export interface TransactionCommand {
   readonly else: readonly TransactionOperation[];
 }
 
-/** Bounds of a subtree, its top included. Absent means no bound. Whole numbers from 0. */
+/**
+ * Limits on the number of znodes and on the bytes in a subtree, including its root. Each is a
+ * non-negative integer, or absent for no limit. A write that would exceed a hard limit fails with
+ * QUOTA_EXCEEDED. Soft limits are only stored and reported.
+ */
 export interface Quota {
   readonly countSoft?: number | undefined;
   readonly countHard?: number | undefined;
@@ -130,7 +153,7 @@ export interface Quota {
   readonly bytesHard?: number | undefined;
 }
 
-/** Puts a quota on a node, or takes it away (null). */
+/** Sets the quota of a subtree, or removes it if `quota` is null. */
 export interface SetQuotaCommand {
   readonly kind: 'setQuota';
   readonly path: string;
@@ -138,8 +161,8 @@ export interface SetQuotaCommand {
 }
 
 /**
- * A node by its path and by the write that made it, so that a later node of the same path is not
- * meant.
+ * Identifies a znode by its path and the zxid that created it, so that a znode that was recreated
+ * at the same path does not match.
  */
 export interface NodeRef {
   readonly path: string;
@@ -147,53 +170,59 @@ export interface NodeRef {
 }
 
 /**
- * Removes containers that became empty and TTL nodes whose time is over: each is looked at again
- * when this is applied. The leader's only.
+ * Deletes empty containers and expired TTL znodes. Only the leader proposes this command. Each
+ * znode is checked again when the command is applied, because it may have changed since.
  */
 export interface ReapCommand {
   readonly kind: 'reap';
   readonly nodes: readonly NodeRef[];
 }
 
-/** Replaces the value of the register. */
+/** Replaces the value of the register, the single demo value of `RegisterService`. */
 export interface RegisterWriteCommand {
   readonly kind: 'registerWrite';
   readonly value: Uint8Array;
 }
 
 /**
- * Asks whether the register holds this value, at a place in the order of all writes. Changes only
- * the counters of guesses and hits.
+ * Tests whether the register holds this value. It goes through the log, so that it is ordered with
+ * all writes, and changes only the counters of guesses and hits.
  */
 export interface RegisterGuessCommand {
   readonly kind: 'registerGuess';
   readonly value: Uint8Array;
 }
 
-/** Begins a session; its id is the zxid of this write. */
+/** Opens a session. The session id is the zxid of this write. */
 export interface SessionOpenCommand {
   readonly kind: 'sessionOpen';
   /**
-   * How long it outlives silence, in milliseconds: 1 .. SESSION_TIMEOUT_MS_MAX, granted by the
-   * server before it was proposed.
+   * The session timeout in milliseconds, from 1 to SESSION_TIMEOUT_MS_MAX. The server clamps the
+   * client's request to its configured range before it proposes the command.
    */
   readonly timeoutMs: number;
-  /** The SHA-256 of the session's secret: 32 bytes. */
+  /** The SHA-256 hash of the session's secret: 32 bytes. */
   readonly secretHash: Uint8Array;
 }
 
-/** Ends the session that stands beside the command; its ephemerals go in the same zxid. */
+/**
+ * Closes the session that the command is encoded with (`CommandTags`), and deletes its ephemeral
+ * znodes in the same zxid.
+ */
 export interface SessionCloseCommand {
   readonly kind: 'sessionClose';
 }
 
-/** Ends sessions nothing was heard of. All their ephemerals go in one zxid. The leader's only. */
+/**
+ * Expires sessions whose timeout passed without a heartbeat, and deletes all their ephemeral znodes
+ * in one zxid. Only the leader proposes this command.
+ */
 export interface SessionsExpireCommand {
   readonly kind: 'sessionsExpire';
   readonly sessions: readonly SessionId[];
 }
 
-/** A write as the log carries it: the request itself, applied deterministically by every server. */
+/** Any write that the log can contain. */
 export type Command =
   | CreateCommand
   | SetCommand
@@ -209,7 +238,7 @@ export type Command =
   | SessionsExpireCommand
   | RuleCommand;
 
-/** Whether a mode appends the parent's counter to the path. */
+/** Whether a create mode appends a sequence number to the path. */
 export function isSequential(mode: CreateMode): boolean {
   return mode === 'persistentSequential' || mode === 'ephemeralSequential' || mode === 'ttlSequential';
 }

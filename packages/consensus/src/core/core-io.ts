@@ -1,16 +1,30 @@
+/**
+ * The inputs and outputs of the consensus core.
+ *
+ * A consensus protocol is hard to test if it reads clocks, sockets and disks itself. The core
+ * therefore does no I/O, like etcd's Raft library: a driver passes every event to `step(input)`,
+ * then calls `takeReady()` and performs the work that the `Ready` describes. The real server and
+ * the deterministic simulator drive the same core in this way.
+ */
+
 import type { Block } from './block.js';
 import type { Message } from './messages.js';
 import type { ServerId } from './server-id.js';
 import type { Zxid } from './zxid.js';
 
-/** All that can happen to the core. Any number of `step(input)`, then one `takeReady()`. */
+/**
+ * An event for the core. The driver calls `step(input)` any number of times, then `takeReady()`.
+ */
 export type Input =
-  /** Time passed: one tick, at most one a turn. */
+  /** One tick of time has passed. The driver sends at most one per event loop iteration. */
   | { readonly kind: 'tick' }
   | { readonly kind: 'message'; readonly from: ServerId; readonly message: Message }
   | { readonly kind: 'peerUp'; readonly peer: ServerId }
   | { readonly kind: 'peerLost'; readonly peer: ServerId }
-  /** A batch of writes for one block. `ticket` comes back in `assigned` or `refused`. */
+  /**
+   * A batch of writes to append as one block. The core returns `ticket` in `Ready.assigned` or
+   * `Ready.refused`.
+   */
   | {
       readonly kind: 'propose';
       readonly ticket: number;
@@ -18,107 +32,126 @@ export type Input =
       readonly payload: Uint8Array;
       readonly timeMs: number;
     }
-  /** A linearizable read waits. `ticket` comes back in `reads` or `refused`. */
+  /**
+   * A linearizable read is waiting. The core returns `ticket` in `Ready.reads` or `Ready.refused`.
+   */
   | { readonly kind: 'read'; readonly ticket: number }
-  /** Persist batch `batch`, and so every earlier one, is durable. */
+  /** The `PersistBatch` with this number, and so every earlier one, is durable. */
   | { readonly kind: 'persisted'; readonly batch: number }
-  /** The state machine has applied up to here. */
+  /** The state machine has applied the log up to this zxid. */
   | { readonly kind: 'applied'; readonly zxid: Zxid }
-  /** What `readHistory` asked for. */
+  /** The result of a `Ready.readHistory` request. */
   | { readonly kind: 'history'; readonly to: ServerId; readonly attempt: number; readonly result: HistoryResult }
   /**
-   * The snapshot that `sendSnapshot` asked for has this zxid and arrived whole; or it did not
-   * (undefined).
+   * The result of a `Ready.sendSnapshot` request: the zxid of the snapshot that the learner
+   * received completely, or undefined if the transfer failed.
    */
   | { readonly kind: 'snapshotSent'; readonly to: ServerId; readonly attempt: number; readonly zxid: Zxid | undefined }
-  /** Part of a snapshot came in, or went out: the other side lives. */
+  /** A chunk of a snapshot was sent or received, which proves that the peer is alive. */
   | { readonly kind: 'snapshotProgress'; readonly peer: ServerId; readonly attempt: number }
-  /** A snapshot from the leader was installed: log and state are at this zxid. */
+  /** A snapshot from the leader was installed. The log and the state are now at this zxid. */
   | { readonly kind: 'snapshotInstalled'; readonly attempt: number; readonly zxid: Zxid }
   /**
-   * Stop in good order: refuse new writes; a leader finishes what it has and lets the others elect.
+   * Starts a graceful shutdown. New writes are rejected, and a leader commits its pending writes
+   * and then asks its followers to elect a new leader.
    */
   | { readonly kind: 'retire' };
 
+/**
+ * The result of reading the log after a zxid. `blocks`: the blocks that follow it. `diverged`: the
+ * log does not contain that zxid, and `at` is the last block end before it. `gone`: that part of
+ * the log was purged.
+ */
 export type HistoryResult =
   | { readonly kind: 'blocks'; readonly blocks: readonly Block[] }
   | { readonly kind: 'diverged'; readonly at: Zxid }
   | { readonly kind: 'gone' };
 
+/** Why a write or a read was rejected. A rejected write is never applied. */
 export type RefusalReason =
-  /** This server does not lead: send it to the one that does. Certainly not applied. */
+  /** This server is not the leader. Send the write to the leader. */
   | 'notLeader'
-  /** A leader without a synchronised quorum yet, or nobody leads. Certainly not applied. */
+  /** There is no leader, or the leader does not have a synchronized quorum yet. */
   | 'noQuorum'
-  /** This server is shutting down. Certainly not applied. */
+  /** This server is shutting down. */
   | 'leaving'
-  /** Too much is under way. Certainly not applied. */
+  /** Too many writes, or too many bytes, are pending. */
   | 'overloaded'
-  /**
-   * The leader's disk is full. Certainly not applied; reads go on, and writes do again once there
-   * is room.
-   */
+  /** The leader's disk is full. Reads still work, and writes resume once there is space. */
   | 'diskFull';
 
+/** A server's role in ZAB. `looking` means that it is taking part in a leader election. */
 export type Role = 'looking' | 'following' | 'leading';
 
+/** The core's view of its role and its leader. */
 export interface Status {
   readonly role: Role;
   /**
-   * True for a leader with a synchronised quorum, and for a follower that is up to date with such a
+   * True for a leader with a synchronized quorum, and for a follower that is up to date with such a
    * leader.
    */
   readonly serving: boolean;
-  /** The epoch in force (serving), or the last adopted. */
+  /** The current epoch while serving; otherwise the last epoch that this server adopted. */
   readonly epoch: number;
-  /** undefined while none is known. */
+  /** Undefined while no leader is known. */
   readonly leader: ServerId | undefined;
 }
 
+/** Changes that the driver must make durable, in this order: truncation, blocks, hard state. */
 export interface PersistBatch {
+  /** The sequence number to report in the `persisted` input. */
   readonly batch: number;
   readonly truncateTo: Zxid | undefined;
   readonly blocks: readonly Block[];
   readonly hardState: { readonly acceptedEpoch: number; readonly currentEpoch: number } | undefined;
+  /**
+   * True if a leader has repaired this server's damaged log, so the damage marker can be removed.
+   */
   readonly repaired: boolean;
   /**
-   * To be sent once all of the above is durable, and not before: "acknowledged before durable"
-   * cannot be written.
+   * Messages to send only after everything above is durable. Acknowledgements travel here, so the
+   * core cannot acknowledge data that is not on disk yet.
    */
   readonly release: readonly Envelope[];
 }
 
+/** A message and its recipient. */
 export interface Envelope {
   readonly to: ServerId;
   readonly message: Message;
 }
 
-/** All the work that the inputs caused. Its parts may proceed at the same time. */
+/** The work that results from the inputs so far. The driver may perform its parts concurrently. */
 export interface Ready {
-  /** When it changed. */
+  /** The new status, if it changed. */
   readonly status: Status | undefined;
-  /** At once. */
+  /** Messages to send immediately. */
   readonly send: readonly Envelope[];
   readonly persist: PersistBatch | undefined;
   /**
-   * When it moved: everything up to here is to be applied, in order, from memory (`blocksAfter`) or
-   * the log.
+   * The new commit point, if it advanced. The driver must apply all blocks up to it in order,
+   * reading them from memory (`blocksAfter`) or from the log.
    */
   readonly committed: Zxid | undefined;
-  /** The zxid of the first write of the batch, and the block that holds it. */
+  /**
+   * Accepted proposals, each with the block that holds its writes and so gives them their zxids.
+   */
   readonly assigned: readonly { readonly ticket: number; readonly block: Block }[];
   readonly refused: readonly { readonly ticket: number; readonly reason: RefusalReason }[];
-  /** May be served once applied >= zxid. */
+  /** Linearizable reads that may be served once the state machine has applied `zxid`. */
   readonly reads: readonly { readonly ticket: number; readonly zxid: Zxid }[];
-  /** Read the log for a learner that is behind what memory holds; answer with `history`. */
+  /**
+   * Requests to read the log from disk for a learner that needs blocks which are not in memory.
+   * Respond with a `history` input.
+   */
   readonly readHistory: readonly {
     readonly to: ServerId;
     readonly attempt: number;
     readonly after: Zxid;
     readonly maxBytes: number;
   }[];
-  /** Stream the newest snapshot to a learner; answer with `snapshotSent`. */
+  /** Requests to stream the newest snapshot to a learner. Respond with a `snapshotSent` input. */
   readonly sendSnapshot: readonly { readonly to: ServerId; readonly attempt: number }[];
-  /** True once a `retire` is complete: nothing more comes from this server. */
+  /** True once a graceful shutdown (`retire`) is complete. The core produces no more work. */
   readonly retired: boolean;
 }

@@ -1,4 +1,9 @@
-// over 400 lines: what a leader keeps of its epoch is one state machine; what sends to learners and counts quorums stands alone.
+// The leader's side of ZAB. A newly elected leader cannot accept writes right away: an older leader
+// may still be running, and the followers' logs may differ from its own. It must first fence off
+// older leaders with a new epoch, and then copy its log to a quorum.
+//
+// This file is over 400 lines because the three phases share the state of one epoch and form one
+// state machine. Sending to learners, read barriers and recovering members have their own files.
 import { assert } from './assert.js';
 import type { Block } from './block.js';
 import type { CoreContext } from './core-context.js';
@@ -24,17 +29,21 @@ import { COUNTER_MAX, compareZxid, maxZxid, sameZxid, ZXID_ZERO, type Zxid } fro
 
 const NOTHING = new Uint8Array(0);
 
-/** What a learner sends to its leader. */
+/** The messages that a learner sends to its leader. */
 export type FromLearner = FollowerInfo | AckEpoch | AckNewLeader | Ack | Pong | ReadRequest;
 
 /**
- * A server that leads: phases 1 to 3 from the leader's side (ZooKeeper's Leader and
- * LearnerHandler).
- * - discovery: a quorum follows, so an epoch is chosen; a quorum promises it, so this history is
- *   the one.
- * - synchronisation: each learner is brought to this history; a quorum holds it durably, so it is
- *   committed.
- * - broadcast: writes are proposed, and committed when a quorum holds them durably.
+ * The leader role, in phases 1 to 3 (ZooKeeper's Leader and LearnerHandler). A learner is a server
+ * that follows this leader, or is trying to.
+ *
+ * - Discovery: once a quorum has asked to follow, the leader chooses a new epoch. Once a quorum has
+ *   promised that epoch, the leader's log becomes the epoch's initial history.
+ * - Synchronization: the leader sends that history to each learner. Once a quorum has stored it
+ *   durably, all of it is committed.
+ * - Broadcast: the leader proposes writes, and commits each once a quorum has stored it durably.
+ *
+ * `ctx.look(reason)` steps down and returns to leader election. A `guest` is a recovering member: a
+ * server that may have lost its data, and does not count toward quorums until it is admitted.
  */
 export class Leader {
   readonly kind = 'leading';
@@ -46,11 +55,11 @@ export class Leader {
   readonly #electedWith: Vote;
   readonly #foundersUntil: number;
   #phase: 'discovery' | 'synchronisation' | 'broadcast' = 'discovery';
-  /** 0 until it is chosen. */
+  /** The epoch that this leader establishes. 0 until it is chosen. */
   #epoch = 0;
   /**
-   * The persist batches that make this server's own promise, and its own adoption of the epoch,
-   * durable.
+   * The numbers of the persist batches that store this server's own promise of the epoch
+   * (acceptedEpoch) and its adoption of the epoch (currentEpoch).
    */
   #promiseBatch = Infinity;
   #adoptBatch = Infinity;
@@ -83,8 +92,8 @@ export class Leader {
   }
 
   /**
-   * What it answers to one that looks: the election's vote until it serves, then a vote of the
-   * epoch in force.
+   * The vote that this server reports to a looking peer: the vote that elected it until it is
+   * serving, and afterwards its current epoch and last zxid.
    */
   get vote(): Vote {
     return this.serving ? { leader: this.#ctx.id, epoch: this.#epoch, zxid: this.#ctx.last } : this.#electedWith;
@@ -95,8 +104,8 @@ export class Leader {
   }
 
   /**
-   * Synchronised learners that count: for the epoch, for commits, and for the quorum that reads and
-   * leadership rest on.
+   * The learners that count toward quorums: those that are synchronized and are not recovering
+   * members.
    */
   #voting(): LearnerProgress[] {
     return [...this.#learners.values()].filter((learner) => learner.synced && !learner.guest);
@@ -106,7 +115,8 @@ export class Leader {
     const { now, ticks } = this.#ctx;
     if (this.#epoch === 0) this.#chooseEpoch();
     if (!this.serving && now >= this.#deadline) {
-      // Before the epoch is chosen, nobody waits for a disk.
+      // Allow more time for the next discovery, in case slow disks caused this timeout. Before the
+      // epoch is chosen no disk write is involved, so more time would not help.
       if (this.#phase === 'discovery' && this.#epoch !== 0) this.#ctx.onDiscoveryTimeout();
       return this.#ctx.look('no quorum followed in time');
     }
@@ -124,7 +134,10 @@ export class Leader {
     if (learner !== undefined) this.#learners.delete(peer);
   }
 
-  /** One that looks has a better history, and this one's is not yet in force: let it win. */
+  /**
+   * Steps down if, during discovery, a looking server votes for a more up-to-date log than this
+   * leader's, so that the better candidate can win.
+   */
   onLooking(message: Notification): void {
     if (this.#phase !== 'discovery' || !countsFor(message.standing, message.vote.epoch)) return;
     if (compareHistories(message.vote, this.#electedWith) > 0) this.#ctx.look('a server with a better history looks');
@@ -170,7 +183,10 @@ export class Leader {
     this.#ctx.outbox.assigned.push({ ticket: input.ticket, block });
   }
 
-  /** One zxid, no bytes, no change. */
+  /**
+   * Proposes an empty block, which takes one zxid and changes no state. A recovering member is
+   * admitted only after a new commit, so an idle cluster needs such a block.
+   */
   #proposeNothing(): void {
     if (!this.#leaving && this.#ctx.last.counter < COUNTER_MAX) this.#appendBlock(1, NOTHING, 0);
   }
@@ -231,14 +247,17 @@ export class Leader {
   }
 
   /**
-   * Stop in good order: no new writes; once everything is committed, the others are told to elect.
+   * Starts a graceful shutdown: rejects new writes and, once all pending writes are committed,
+   * notifies the learners so that they elect a new leader.
    */
   retire(): void {
     this.#leaving = true;
     if (!this.serving) this.#leave();
   }
 
-  /** What a turn gathered goes out: blocks, commits, read barriers. */
+  /**
+   * Sends what the inputs since the last flush have produced: blocks, commits and read barriers.
+   */
   flush(): void {
     this.#advanceCommit();
     if (this.serving && this.#guests.admit(this.#learners.values(), this.#epoch)) this.#proposeNothing();
@@ -279,11 +298,13 @@ export class Leader {
   #onFollowerInfo(from: ServerId, message: FollowerInfo): void {
     this.#ctx.epochSeen = Math.max(this.#ctx.epochSeen, message.acceptedEpoch);
     if (this.#epoch !== 0 && message.acceptedEpoch > this.#epoch) {
-      // It has promised a later epoch and can never follow this one.
+      // The learner has promised a later epoch, so it can never follow this leader. Step down, so
+      // that the next election establishes an epoch that it can join.
       this.#ctx.look('a learner has promised a later epoch');
       return;
     }
-    // Sent again because the answer was slow: the attempt is the same, and under way.
+    // The learner resent FollowerInfo because the response was slow. This attempt is already in
+    // progress.
     if (this.#current(from, message.attempt) !== undefined) return;
     const learner = new LearnerProgress(from, message.attempt, message.standing, message.acceptedEpoch, this.#ctx.now);
     if (this.#isGuest(learner)) this.#guests.receive(learner);
@@ -293,8 +314,8 @@ export class Leader {
   }
 
   /**
-   * Phase 1: with a quorum of followers, the next epoch begins; this server promises it first,
-   * durably, before anyone hears of it.
+   * Phase 1: once a quorum has asked to follow, chooses an epoch higher than any that its members
+   * have promised. The leader stores its own promise durably before it announces the epoch.
    */
   #chooseEpoch(): void {
     const counted = [...this.#learners.values()].filter((learner) => this.#counts(learner));
@@ -305,9 +326,9 @@ export class Leader {
   }
 
   /**
-   * Nobody hears of the epoch before its promise is durable. Once it is, the answer does not wait
-   * for the writes that the disk has before it: a learner that is not answered in time asks anew,
-   * and would do so until the disk has nothing to write.
+   * Announces the epoch to a learner, but not before the leader's own promise is durable. After
+   * that, the message is sent immediately instead of waiting behind pending disk writes. Otherwise
+   * a busy disk could delay it until the learner times out, on every attempt.
    */
   #sendLeaderInfo(learner: LearnerProgress): void {
     const { attempt } = learner;
@@ -322,8 +343,9 @@ export class Leader {
   }
 
   /**
-   * In a cluster without any history whoever is there founds it; those who come later are guests
-   * first, so a little patience is worth its while.
+   * Whether to delay the first epoch of a new cluster for reachable peers that have not asked to
+   * follow yet. Servers that are present now become initial members, whereas later ones must first
+   * go through admission as recovering members, so a short wait is worthwhile.
    */
   #waitsForFounders(): boolean {
     const { now, reachable } = this.#ctx;
@@ -331,7 +353,10 @@ export class Leader {
     return [...reachable].some((peer) => !this.#learners.has(peer));
   }
 
-  /** Damaged, or fresh and not a founder: it may have lost a promise. */
+  /**
+   * Whether the learner is a recovering member: damaged, or empty and not an initial member. Such a
+   * server may have lost a promise that it made to another leader.
+   */
   #isGuest(learner: LearnerProgress): boolean {
     if (learner.standing === 'damaged') return true;
     if (learner.standing !== 'fresh') return false;
@@ -345,7 +370,8 @@ export class Leader {
   #onAckEpoch(learner: LearnerProgress, message: AckEpoch): void {
     if (learner.stage !== 'info' || message.epoch !== this.#epoch) return;
     learner.lastZxid = message.lastZxid;
-    // A fresh one that did not promise takes itself for a guest, and so it is one.
+    // A fresh server that made no promise considers itself a recovering member, so the leader must
+    // treat it as one too.
     if (learner.standing === 'fresh' && !message.counts && !learner.guest) this.#guests.receive(learner);
     if (this.#phase === 'discovery' && this.#counts(learner)) {
       const theirs: Vote = { leader: this.#ctx.id, epoch: message.currentEpoch, zxid: message.lastZxid };
@@ -385,8 +411,8 @@ export class Leader {
   }
 
   /**
-   * Phase 2 ends: a quorum holds this history durably, so all of it is committed, and the leader
-   * serves.
+   * Ends phase 2 once a quorum has durably stored the leader's history. The whole history is then
+   * committed, and the leader starts serving.
    */
   #checkEstablished(): void {
     if (this.#phase !== 'synchronisation' || !this.#adopted) return;
@@ -410,14 +436,18 @@ export class Leader {
     this.#remember(learner);
   }
 
-  /** A guest keeps no promise before it is admitted. */
+  /**
+   * Records how much of the log the learner has stored, so that a later loss of its data can be
+   * detected. Recovering members are skipped, because they store no promise until they are
+   * admitted.
+   */
   #remember(learner: LearnerProgress): void {
     if (learner.synced && !learner.guest) this.#ctx.memory.onDurable(learner.id, this.#epoch, learner.durable);
   }
 
   /**
-   * Phase 3: what a quorum holds durably is committed. Only this epoch's blocks: older ones are,
-   * since the epoch was established.
+   * Phase 3: commits up to the highest zxid that a quorum has stored durably. Only blocks of this
+   * epoch are committed here; older blocks were committed when the epoch was established.
    */
   #advanceCommit(): void {
     if (!this.serving) return;
@@ -447,7 +477,9 @@ export class Leader {
     }
   }
 
-  /** A learner is told of commits only up to what it was sent. */
+  /**
+   * The commit point to report to a learner, which is never beyond the blocks sent to that learner.
+   */
   #committedFor(learner: LearnerProgress): Zxid {
     return compareZxid(this.#ctx.committed, learner.sent) <= 0 ? this.#ctx.committed : learner.committedSent;
   }
@@ -466,7 +498,10 @@ export class Leader {
     return 1 + this.#voting().filter((learner) => learner.barrier >= barrier).length;
   }
 
-  /** How many servers, this one included, are synchronised and were heard from since `tick`. */
+  /**
+   * The number of voting servers, including this one, that are synchronized and have sent a message
+   * after `tick`.
+   */
   #heardFrom(tick: number): number {
     return 1 + this.#voting().filter((learner) => learner.lastHeard > tick).length;
   }

@@ -1,3 +1,11 @@
+/**
+ * The follower's side of ZAB. After an election, a server's log may lack committed blocks, or end
+ * with blocks that an earlier leader never committed. Before the server may serve clients, it must
+ * promise the new epoch and make its log equal to the leader's. It acknowledges nothing that is not
+ * durable: `outbox.release` holds a message until the pending disk writes have finished, whereas
+ * `outbox.send` sends it immediately.
+ */
+
 import { endOf, endsAfter, follows, type Block } from './block.js';
 import type { CoreContext } from './core-context.js';
 import type {
@@ -15,13 +23,14 @@ import type {
 import type { ServerId } from './server-id.js';
 import { compareZxid, minZxid, sameZxid, type Zxid } from './zxid.js';
 
-/** What a leader sends to a learner. */
+/** The messages that a leader sends to a learner. */
 export type FromLeader =
   LeaderInfo | Sync | Append | NewLeader | UpToDate | Commit | Ping | ReadReply | Leaving | Refuse;
 
 /**
- * A server that follows: phases 1 to 3 from the learner's side (ZooKeeper's Learner and Follower).
- * It holds one attempt; whatever goes wrong ends the attempt, and the server looks again.
+ * The follower role, in phases 1 to 3 (ZooKeeper's Learner and Follower). One instance is one
+ * attempt to follow one leader. Any failure ends the attempt with `ctx.look(reason)`, which returns
+ * the server to leader election.
  */
 export class Learner {
   readonly kind = 'following';
@@ -31,25 +40,29 @@ export class Learner {
   #phase: 'discovery' | 'synchronisation' | 'broadcast' = 'discovery';
   #epoch = 0;
   /**
-   * Up to here this log is known to be the leader's. Commits are taken only up to it: what lies
-   * beyond may yet be cut off.
+   * The zxid up to which this log is known to match the leader's; undefined until Sync arrives. The
+   * commit point never passes it, because later blocks may still be truncated.
    */
   #matched: Zxid | undefined;
-  /** The leader takes this fresh server for one of those with whom the cluster begins. */
+  /** True if the leader has named this fresh server an initial member of a new cluster. */
   #isFounder = false;
   /**
-   * Fixed when the epoch is heard of: a repair of an earlier attempt may become durable in the
-   * middle of this one (simulation of nodes, seed 10152).
+   * Whether this server was a recovering member when it received the epoch. The value is fixed at
+   * that moment because a repair from an earlier attempt may become durable, and change the voting
+   * status, in the middle of this attempt (node simulation, seed 10152).
    */
   #cameAsGuest = false;
-  /** Up to here this guest acknowledged NEWLEADER without adopting the epoch. */
+  /**
+   * The zxid of the first NEWLEADER, which a recovering member acknowledges without adopting the
+   * epoch.
+   */
   #guestAt: Zxid | undefined;
   #deadline: number;
-  /** When the leader was heard of last, while this server serves. */
+  /** The tick of the last message from the leader. Updated only while this server is serving. */
   #heardAt: number;
   #infoAt: number;
   #ackDue = false;
-  /** A snapshot was installed under this attempt. */
+  /** True once a snapshot has been installed during this attempt. */
   #hasSnapshot = false;
   #waiting: number[] = [];
   #asked: { request: number; tickets: number[]; expires: number }[] = [];
@@ -76,7 +89,7 @@ export class Learner {
     return this.#deadline - this.#ctx.now;
   }
 
-  /** True while a snapshot for this attempt would be welcome. */
+  /** True while this attempt can accept a snapshot: after the epoch is known, and before Sync. */
   get awaitsSnapshot(): boolean {
     return this.#phase === 'synchronisation' && this.#matched === undefined;
   }
@@ -92,8 +105,8 @@ export class Learner {
       this.#ctx.look(this.serving ? 'the leader is silent' : 'synchronisation makes no progress');
       return;
     }
-    // The one elected may learn of it a little later than its followers, and a message to it may
-    // have been lost.
+    // Resend FollowerInfo: the elected server may learn that it won later than its followers do, or
+    // the first message may have been lost.
     if (this.#phase === 'discovery' && this.#epoch === 0 && now >= this.#infoAt) {
       this.#infoAt = now + ticks.resendMin;
       this.#sendInfo();
@@ -102,11 +115,12 @@ export class Learner {
   }
 
   /**
-   * Another server looks for a leader. One that has not heard of its own for the shortest election
-   * timeout looks with it, and does not wait for the end of its own: so a frozen leader is replaced
-   * when the first of a quorum has noticed, not the last. One that hears its leader stays.
+   * Called when another server starts an election. If this server's leader has also been silent for
+   * the minimum election timeout, it joins the election without waiting for its own randomized
+   * timeout. A frozen leader is then replaced as soon as the first server of a quorum times out,
+   * rather than the last. A server that still receives messages from its leader keeps following.
    *
-   * @returns True when it looks too.
+   * @returns True if this server joins the election.
    */
   onLooking(): boolean {
     if (!this.serving || this.#ctx.now - this.#heardAt < this.#ctx.ticks.election) return false;
@@ -155,7 +169,10 @@ export class Learner {
     if (from === this.leader && attempt === this.attempt) this.#progress();
   }
 
-  /** The log was replaced under this attempt: only the one that asked for it can go on. */
+  /**
+   * A snapshot has replaced the log. Only the attempt that was waiting for that snapshot can
+   * continue; any other has reported a log position to its leader that is now wrong.
+   */
   onSnapshotInstalled(attempt: number): void {
     if (attempt !== this.attempt || !this.awaitsSnapshot) {
       this.#ctx.look('a snapshot replaced the log');
@@ -165,7 +182,7 @@ export class Learner {
     this.#progress();
   }
 
-  /** What a turn gathered: one cumulative ack, one request for all reads that wait. */
+  /** Sends one cumulative ack for the new blocks, and one request for all waiting reads. */
   flush(): void {
     if (this.#ackDue) {
       this.#ackDue = false;
@@ -193,7 +210,8 @@ export class Learner {
   #onLeaderInfo(message: LeaderInfo): void {
     if (this.#phase !== 'discovery' || this.#epoch !== 0) return;
     this.#ctx.memory.onPromise(this.leader, message.epoch);
-    // A guest keeps no promise, but its log tells of epochs that have begun.
+    // A recovering member stores no promise, but the last epoch in its log also proves that older
+    // epochs are over.
     if (message.epoch < Math.max(this.#ctx.acceptedEpoch, this.#ctx.last.epoch)) {
       this.#ctx.look('the leader has an older epoch than was promised');
       return;
@@ -216,14 +234,15 @@ export class Learner {
   }
 
   /**
-   * A fresh server that the leader does not take for a founder: its promise counts for nothing, and
-   * is not kept. So a promise on disk tells the server that was there when the cluster began from
-   * the one that lost its disk: 1. of three fresh servers two promise epoch 1; 2. one of them
-   * adopts it, and all crash; 3. the other must count, or no quorum ever counts again (simulation,
-   * seed 6).
+   * Whether this server is a recovering member, whose promise is neither counted nor stored.
    *
-   * So is a damaged one: what it lost may have been its promises, and what it finds of them in its
-   * log is only the least that they can have been (story lost-promise-does-not-help-an-old-leader).
+   * A fresh server is one unless the leader named it an initial member. A stored promise therefore
+   * distinguishes a server that took part in the bootstrap from one that lost its disk. That
+   * matters when two of three fresh servers promise epoch 1, one of them adopts it, and all crash:
+   * the other must still count, or no quorum can ever form again (simulation, seed 6).
+   *
+   * A damaged server is one too. It may have lost its promises, and its log gives only a lower
+   * bound for them (testdata/lost-promise-does-not-help-an-old-leader.txt).
    */
   get #isGuest(): boolean {
     if (this.#ctx.standing === 'damaged') return true;
@@ -236,14 +255,15 @@ export class Learner {
 
   #onSync(message: Sync): void {
     if (this.#phase !== 'synchronisation' || this.#matched !== undefined) return;
-    // A snapshot has a connection of its own. It overtakes a TRUNC that the leader sent before it
-    // found that what follows on that was purged; what that says is about a log that is no more
-    // (simulation, seed 9027933).
+    // Snapshots travel on a separate connection, so a snapshot can overtake a TRUNC that the leader
+    // sent before it found that the following blocks were purged. That TRUNC refers to the log that
+    // the snapshot replaced, so ignore it (simulation, seed 9027933).
     if (this.#hasSnapshot && message.mode !== 'snap') return;
     this.#progress();
     if (message.mode === 'trunc' && this.#cameAsGuest && compareZxid(message.zxid, this.#ctx.committed) < 0) {
-      // A guest may happen upon a leader whose epoch is over, having promised nothing. Anybody else
-      // is beyond that (simulation, seed 25232).
+      // Only a deposed leader would truncate committed blocks. A recovering member can meet one,
+      // because it has no promise that rules out old epochs; a voter cannot (simulation, seed
+      // 25232).
       this.#ctx.look('a leader whose epoch is over');
       return;
     }
@@ -265,8 +285,8 @@ export class Learner {
   }
 
   /**
-   * False when the block leaves a gap. One that came before (by sync and by broadcast) is passed
-   * over.
+   * Appends a block to the log, or skips it if it has already arrived (once by synchronization and
+   * once by broadcast). Returns false, and ends the attempt, if the block would leave a gap.
    */
   #take(block: Block): boolean {
     if (!endsAfter(block, this.#matched!)) return true;
@@ -280,7 +300,10 @@ export class Learner {
     return true;
   }
 
-  /** History durable, then the epoch, then the ack: the order of the parts of a persist batch. */
+  /**
+   * Adopts the epoch. The history must be durable first, then the epoch, and only then may the ack
+   * be sent. A persist batch processes its parts in exactly that order.
+   */
   #onNewLeader(message: NewLeader): void {
     if (message.epoch === 0) {
       this.#isFounder = true;
@@ -292,8 +315,8 @@ export class Learner {
       return;
     }
     this.#progress();
-    // A guest takes the first NEWLEADER for a welcome, and a later one, which covers more, for its
-    // admission.
+    // A recovering member only acknowledges the first NEWLEADER. A later one with a higher zxid
+    // admits it as a voter, and only then does it adopt the epoch.
     if (!this.#cameAsGuest || (this.#guestAt !== undefined && compareZxid(message.zxid, this.#guestAt) > 0)) {
       this.#ctx.adopt(message.epoch, this.#cameAsGuest);
     } else {
@@ -313,8 +336,8 @@ export class Learner {
   }
 
   #onPing(message: Ping): void {
-    // Until it is synchronised only progress counts: a leader that pings and never gets on with it
-    // is left.
+    // Until this server is synchronized, pings do not extend the deadline. Otherwise it would wait
+    // forever for a leader that pings but makes no progress with the synchronization.
     if (!this.#isSynchronised) return;
     this.#progress();
     this.#commit(message.committed);

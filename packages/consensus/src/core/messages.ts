@@ -1,11 +1,26 @@
+/**
+ * The messages of ZAB, the protocol by which servers agree on one log despite crashes and lost
+ * connections. A learner is a server that follows a leader, or is trying to. The protocol has four
+ * phases:
+ *
+ * 0. Election: servers exchange Notifications until a quorum votes for the same server.
+ * 1. Discovery (FollowerInfo, LeaderInfo, AckEpoch): a quorum promises a new epoch, which means
+ *    that it will reject leaders of older epochs.
+ * 2. Synchronization (Sync, Append, NewLeader, AckNewLeader, UpToDate): the leader makes each
+ *    learner's log equal to its own.
+ * 3. Broadcast (Append, Ack, Commit, Ping, Pong): the leader replicates and commits new writes.
+ *
+ * See docs/internals/protocol.md for the full description.
+ */
+
 import type { Block } from './block.js';
 import type { ServerId } from './server-id.js';
 import type { Zxid } from './zxid.js';
 
 /**
- * The messages between servers, by phase. Every message between a learner and a leader carries the
- * number of the learner's attempt to follow: one that belongs to an older attempt dies in the
- * dispatcher.
+ * Any message between servers. Each time a learner starts to follow a leader it takes a new
+ * `attempt` number, and all messages between the two carry that number. The receiver discards
+ * delayed messages from an earlier attempt.
  */
 export type Message =
   | Notification
@@ -26,41 +41,48 @@ export type Message =
   | Leaving
   | Refuse;
 
-/** A vote: who should lead, and why. Compared by epoch, then zxid, then id. */
+/**
+ * A vote for a candidate, with the candidate's log position. Votes are ordered by epoch, then zxid,
+ * then server id.
+ */
 export interface Vote {
-  /** 0 is no vote. */
+  /** The candidate's id, or 0 for no vote. */
   readonly leader: ServerId;
-  /** currentEpoch of the one voted for; see `CoreContext.votedEpoch`. */
+  /** The candidate's currentEpoch; see `CoreContext.votedEpoch`. */
   readonly epoch: number;
-  /** The last *logged* zxid of the one voted for. */
+  /** The last zxid in the candidate's log, whether or not it is committed. */
   readonly zxid: Zxid;
 }
 
 /**
- * Whether a server's support counts. `fresh`: it never held any history, so it counts only in a
- * cluster where nobody does; otherwise a server that lost its disk could help to forget what it had
- * acknowledged. `damaged`: part of its log, or of its promises, is unreadable; it counts for
- * nothing until it is repaired and admitted.
+ * A server's voting status: whether it counts toward quorums.
+ *
+ * - `voter`: it counts.
+ * - `fresh`: it has no data, so it counts only while a new cluster is bootstrapped. Otherwise a
+ *   server that lost its disk could help elect a leader that lacks writes which it had
+ *   acknowledged.
+ * - `damaged`: part of its log or of its stored epochs is unreadable. It does not count until a
+ *   leader has repaired and admitted it.
  */
 export type Standing = 'voter' | 'fresh' | 'damaged';
 
 /**
- * Phase 0. Sent while looking, to all; and by a server that follows or leads, in answer to one that
- * looks.
+ * Phase 0. A looking server sends its vote to all peers. A follower or leader sends a Notification
+ * only in response to a looking server.
  */
 export interface Notification {
   readonly kind: 'notification';
   readonly state: 'looking' | 'following' | 'leading';
   readonly round: number;
   /**
-   * Looking: the sender's vote. Following and leading: the leader it has, and the epoch that leader
-   * established.
+   * From a looking server, its vote. From a follower or leader, the current leader and the epoch
+   * that this leader established.
    */
   readonly vote: Vote;
   readonly standing: Standing;
 }
 
-/** Phase 1, learner to leader: I follow you. */
+/** Phase 1, learner to leader: asks to follow, and reports the highest epoch promised so far. */
 export interface FollowerInfo {
   readonly kind: 'followerInfo';
   readonly attempt: number;
@@ -69,8 +91,8 @@ export interface FollowerInfo {
 }
 
 /**
- * Phase 1, leader to learner: the epoch that begins. Sent once the leader has made its own promise
- * durable.
+ * Phase 1, leader to learner: proposes the new epoch. Sent only after the leader has durably
+ * promised that epoch itself.
  */
 export interface LeaderInfo {
   readonly kind: 'leaderInfo';
@@ -78,14 +100,18 @@ export interface LeaderInfo {
   readonly epoch: number;
 }
 
-/** Phase 1, learner to leader: promised (durably), and this is my history. */
+/**
+ * Phase 1, learner to leader: confirms the epoch, after any promise is durable, and reports where
+ * the learner's log ends.
+ */
 export interface AckEpoch {
   readonly kind: 'ackEpoch';
   readonly attempt: number;
   readonly epoch: number;
   /**
-   * False when this epoch was promised before: it says where to sync from, and counts for no
-   * quorum.
+   * False if the learner made no new promise: it had already promised this epoch, possibly to
+   * another leader, or it is a recovering member. The leader then uses the message to synchronize
+   * the learner, but does not count it toward the quorum of promises.
    */
   readonly counts: boolean;
   readonly currentEpoch: number;
@@ -94,9 +120,12 @@ export interface AckEpoch {
 }
 
 /**
- * Phase 2, leader to learner: where the common history ends. `diff`: at the learner's last zxid.
- * `trunc`: before it; drop what follows. `snap`: at this zxid, after the snapshot that travels
- * beside the messages is installed. What follows comes as Append.
+ * Phase 2, leader to learner: the zxid from which the leader will send its log, in Append messages.
+ *
+ * - `diff`: the learner's log ends at this zxid and is a prefix of the leader's.
+ * - `trunc`: the learner must discard its blocks after this zxid.
+ * - `snap`: the learner has installed a snapshot at this zxid, which was sent on a separate
+ *   connection.
  */
 export interface Sync {
   readonly kind: 'sync';
@@ -105,10 +134,7 @@ export interface Sync {
   readonly zxid: Zxid;
 }
 
-/**
- * Phases 2 and 3, leader to learner: blocks that follow on what was sent before, and what is
- * committed.
- */
+/** Phases 2 and 3, leader to learner: the next blocks of the log, and the leader's commit point. */
 export interface Append {
   readonly kind: 'append';
   readonly attempt: number;
@@ -117,11 +143,14 @@ export interface Append {
 }
 
 /**
- * Phase 2, leader to learner: the history up to here is the one that this epoch starts from. A
- * fresh server in a cluster that has a history gets it twice: the first welcomes it as a guest,
- * which is served and does not count; the second admits it. One of epoch 0, ahead of LeaderInfo,
- * tells a fresh server that it is a founder: the cluster begins with this epoch, and it counts at
- * once.
+ * Phase 2, leader to learner: the log up to `zxid` is the initial history of this epoch. The
+ * learner makes it durable and adopts the epoch. There are two special cases:
+ *
+ * - A recovering member (a fresh or damaged server in an existing cluster) receives NewLeader
+ *   twice. After the first it serves clients but does not count toward quorums. The second admits
+ *   it as a voter.
+ * - A NewLeader with epoch 0, sent before LeaderInfo, notifies a fresh server that it is an initial
+ *   member of a new cluster, and so counts toward quorums immediately.
  */
 export interface NewLeader {
   readonly kind: 'newLeader';
@@ -131,8 +160,8 @@ export interface NewLeader {
 }
 
 /**
- * Phase 2, learner to leader: that history is durable, and so is the epoch. Not an Ack: the two
- * were once taken for one another.
+ * Phase 2, learner to leader: the initial history and the new epoch are durable. This is a separate
+ * message from Ack so that the leader cannot mistake an acknowledged block for an adopted epoch.
  */
 export interface AckNewLeader {
   readonly kind: 'ackNewLeader';
@@ -141,21 +170,23 @@ export interface AckNewLeader {
   readonly zxid: Zxid;
 }
 
-/** Phase 2, leader to learner: serve. */
+/** Phase 2, leader to learner: synchronization is complete, and the learner may serve clients. */
 export interface UpToDate {
   readonly kind: 'upToDate';
   readonly attempt: number;
   readonly committed: Zxid;
 }
 
-/** Learner to leader, cumulative: everything up to this zxid is durable here. */
+/**
+ * Learner to leader: all blocks up to this zxid are durable on the learner. Acks are cumulative.
+ */
 export interface Ack {
   readonly kind: 'ack';
   readonly attempt: number;
   readonly zxid: Zxid;
 }
 
-/** Phase 3, leader to learner, when no Append carries it. */
+/** Phase 3, leader to learner: the new commit point, when there is no Append to carry it. */
 export interface Commit {
   readonly kind: 'commit';
   readonly attempt: number;
@@ -163,8 +194,9 @@ export interface Commit {
 }
 
 /**
- * Phase 3, leader to learner. `barrier` numbers the read barriers; the answer tells that this
- * learner still followed when it was asked.
+ * Phase 3, leader to learner: a heartbeat. `barrier` is the number of the newest read barrier.
+ * Pongs from a quorum prove that the sender was still the leader after that barrier's reads
+ * arrived.
  */
 export interface Ping {
   readonly kind: 'ping';
@@ -173,6 +205,7 @@ export interface Ping {
   readonly committed: Zxid;
 }
 
+/** Learner to leader: the response to a Ping, with the same `barrier`. */
 export interface Pong {
   readonly kind: 'pong';
   readonly attempt: number;
@@ -180,8 +213,8 @@ export interface Pong {
 }
 
 /**
- * Learner to leader: up to which zxid must I have applied for a read that waits here to be
- * linearizable?
+ * Learner to leader: asks which zxid the learner must have applied before it can serve its waiting
+ * linearizable reads (ReadIndex in Raft).
  */
 export interface ReadRequest {
   readonly kind: 'readRequest';
@@ -189,6 +222,9 @@ export interface ReadRequest {
   readonly request: number;
 }
 
+/**
+ * Leader to learner: the response to a ReadRequest, sent after a quorum has confirmed the leader.
+ */
 export interface ReadReply {
   readonly kind: 'readReply';
   readonly attempt: number;
@@ -196,13 +232,15 @@ export interface ReadReply {
   readonly zxid: Zxid;
 }
 
-/** Leader to learners: I stop in good order; elect another. */
+/** Leader to learners: the leader is shutting down gracefully, so start an election immediately. */
 export interface Leaving {
   readonly kind: 'leaving';
   readonly attempt: number;
 }
 
-/** Leader or former leader to a learner: I do not lead you (any more); look again. */
+/**
+ * To a learner: the sender is not its leader, or has dropped it. The learner returns to election.
+ */
 export interface Refuse {
   readonly kind: 'refuse';
   readonly attempt: number;

@@ -1,4 +1,9 @@
-// over 400 lines: the one place where core, log, state machine and links meet, in the turn and the life of one node; queues, persisting, applying and snapshots stand alone.
+// The consensus core is a pure function that does no I/O. This driver turns it into a running
+// server: it feeds the core with messages, ticks and writes, and performs the resulting disk
+// writes, sends and state machine calls in an order that is safe.
+//
+// This file is over 400 lines because it is the one place where the core, the log, the state
+// machine and the transport meet. Queues, persisting, applying and snapshots have their own files.
 import { ConsensusCore } from '../core/consensus-core.js';
 import type { Input, PersistBatch, Ready, RefusalReason } from '../core/core-io.js';
 import type { Remembered } from '../core/remembered.js';
@@ -31,12 +36,12 @@ import { asError } from './as-error.js';
 type Lifecycle = 'new' | 'running' | 'stopping' | 'stopped' | 'failed';
 
 /**
- * The driver: it brings the pure core together with a log store, a transport, a state machine and a
- * clock. Inputs gather; once a turn of the event loop the core takes them all, with every write
- * that waits as one batch, and the work that results is handed out. Nothing is kept waiting by a
- * timer.
+ * One member of a consensus cluster: connects the core to a log store, a transport, a state machine
+ * and a clock. Inputs are queued and processed together in one turn, which runs at most once per
+ * event loop iteration. All writes that are waiting at that moment are proposed as one batch, so
+ * batching needs no timer and adds no delay.
  *
- * Callbacks are called from such turns and must not throw.
+ * Callbacks run inside a turn and must not throw.
  */
 export class ConsensusNode<R> {
   readonly #options: NodeOptions<R>;
@@ -59,13 +64,18 @@ export class ConsensusNode<R> {
   #tickDue = false;
   #turnDue = false;
   #frozen = false;
-  /** The disk has answered, or a tick has passed: what is committed waits no longer. */
+  /**
+   * Set when a disk write finishes or a tick passes: committed blocks must be applied in the next
+   * turn.
+   */
   #applyDue = false;
   #diskFull = false;
   #stopTicking: () => void = () => undefined;
   #onRetired: () => void = () => undefined;
   #announced: Announcement | undefined;
-  /** What was committed when this server began to serve. */
+  /**
+   * The commit point when this server started serving. It is caught up once it has applied this.
+   */
   #servesFrom: Zxid = ZXID_ZERO;
 
   constructor(options: NodeOptions<R>) {
@@ -132,8 +142,8 @@ export class ConsensusNode<R> {
   }
 
   /**
-   * Opens the log, restores the state, starts the transport and begins to look for a leader.
-   * Rejects, with nothing left running, when the log cannot be opened.
+   * Opens the log, restores the state, starts the transport and joins the leader election. If the
+   * log cannot be opened, it rejects and leaves nothing running.
    */
   async start(): Promise<void> {
     if (this.#lifecycle !== 'new') throw new Error('a consensus node can be started only once');
@@ -171,8 +181,9 @@ export class ConsensusNode<R> {
   }
 
   /**
-   * Stops. Graceful (the default): a leader first commits what it has and lets the others elect,
-   * for at most `timeoutMs` (default 2,000). Writes that are then still open end as `unknown`.
+   * Stops the node. In a graceful stop (the default), a leader first commits its pending writes and
+   * asks its followers to elect a new leader, for at most `timeoutMs` (default 2,000). Writes that
+   * are still pending after that finish with the outcome `unknown`.
    */
   async stop(options: { readonly graceful?: boolean; readonly timeoutMs?: number } = {}): Promise<void> {
     if (this.#lifecycle === 'stopped' || this.#lifecycle === 'new') {
@@ -191,9 +202,10 @@ export class ConsensusNode<R> {
   }
 
   /**
-   * Submits a write. On the leader it is proposed with everything else that waits in this turn;
-   * elsewhere it is refused (`notLeader`). `done` is called exactly once. `applied`: it is durable
-   * on a quorum, and the state machine here has applied it. The bytes must not change afterwards.
+   * Submits a write. The leader proposes it together with the other writes of this turn; any other
+   * server rejects it with `notLeader`. `done` is called exactly once. The outcome `applied` means
+   * that the write is durable on a quorum and that the local state machine has applied it. The
+   * caller must not modify `operation` afterwards.
    */
   propose(operation: Uint8Array, done: Done<R>): void {
     const refusal = this.#refusal(operation.byteLength);
@@ -206,8 +218,9 @@ export class ConsensusNode<R> {
   }
 
   /**
-   * Calls `done` without a refusal once everything that was acknowledged, to anybody, before this
-   * call has been applied here. All reads of a turn share one question to a quorum.
+   * Waits until a linearizable read is safe: calls `done` once this server has applied every write
+   * that was acknowledged to any client before this call. If that cannot be confirmed, `done`
+   * receives the reason. All reads of a turn share one round trip to a quorum.
    */
   readBarrier(done: ReadDone): void {
     if (this.#lifecycle !== 'running') {
@@ -218,54 +231,67 @@ export class ConsensusNode<R> {
     this.#schedule();
   }
 
-  /** Calls `done` once `zxid` is applied here: at once if it is. Returns what cancels it. */
+  /**
+   * Calls `done` once this server has applied `zxid`, synchronously if it already has. Returns a
+   * function that cancels the wait.
+   */
   whenApplied(zxid: Zxid, done: () => void): () => void {
     if (compareZxid(zxid, this.#applier.applied) <= 0) {
       done();
       return () => undefined;
     }
-    // What is committed may be held back because nobody waited for it.
+    // Applying committed blocks may have been deferred because nothing was waiting for them.
     if (this.#applier.isBehind) this.#schedule();
     return this.#waiters.add(zxid, done);
   }
 
-  /** What another server is known to have promised and kept: it is told when it comes back. */
+  /**
+   * What a peer is known to have promised and stored. It is sent to that peer when it reconnects,
+   * so that the peer can detect that it has lost data.
+   */
   remembered(server: ServerId): Remembered | undefined {
     return this.#core?.remembered(server);
   }
 
-  /** What is known of another server is about a folder that it no longer has. */
+  /** Discards what is remembered about a peer, because its data directory has been replaced. */
   forget(server: ServerId): void {
     this.#core?.forget(server);
   }
 
-  /** Another server is known to have the log of this epoch durably up to here. */
+  /** Records that a peer has durably stored the log of `epoch` up to the zxid `durable`. */
   onDurable(server: ServerId, epoch: number, durable: Zxid): void {
     this.#core?.onDurable(server, epoch, durable);
   }
 
-  /** Bytes of the writes that were taken and are not applied yet. */
+  /** The total size of the writes that were accepted but are not applied yet. */
   get pendingBytes(): number {
     return this.#pending.bytes + this.#writes.bytes;
   }
 
-  /** `due`: a write that is proposed now shares a round. `underWay`: it would come after one. */
+  /**
+   * The state of replication, for callers that batch writes. `due`: writes are queued for the next
+   * turn, and a new write would join their batch. `underWay`: a batch is being replicated, and a
+   * new write would start another. `none`: no writes are pending.
+   */
   get round(): 'due' | 'underWay' | 'none' {
     if (this.#writes.count > 0) return 'due';
     return this.#pending.count > 0 ? 'underWay' : 'none';
   }
 
-  /** True once the log is read and this server takes part. */
+  /** True once the log has been recovered and this server takes part in the protocol. */
   get isTakingPart(): boolean {
     return this.#core !== undefined;
   }
 
-  /** For backups. It is there once this server takes part. */
+  /**
+   * Access to the snapshot and the committed log, for backups. Available once `isTakingPart` is
+   * true.
+   */
   get copySource(): CopySource {
     return copySourceOf(this.#core!, this.#options.logStore, this.#snapshots, this.#pacer);
   }
 
-  /** Where its log ended when it was opened. */
+  /** The last zxid in the log when it was opened. */
   get recoveredEnd(): Zxid {
     return this.#recovered?.lastZxid ?? ZXID_ZERO;
   }
@@ -303,8 +329,8 @@ export class ConsensusNode<R> {
   }
 
   /**
-   * Calls `listener` whenever role, serving, epoch, leader, standing or the disk's state changes.
-   * Returns what ends it.
+   * Calls `listener` whenever the role, serving state, epoch, leader, voting status or disk-full
+   * state changes. Returns a function that removes the listener.
    */
   onStatus(listener: (status: NodeStatus) => void): () => void {
     this.#listeners.add(listener);
@@ -364,8 +390,8 @@ export class ConsensusNode<R> {
   }
 
   /**
-   * Messages first, then time: after a stall, what waited in the sockets is heard before anybody is
-   * taken for silent.
+   * Processes messages before the tick. After a stall of the event loop, heartbeats that waited in
+   * the sockets are then seen before any peer is timed out.
    */
   #stepAll(core: ConsensusCore): void {
     for (const input of this.#inputs.take()) core.step(input);
@@ -387,7 +413,10 @@ export class ConsensusNode<R> {
     }
   }
 
-  /** Ahead of the writes that wait: whatever is committed has it before it. */
+  /**
+   * Proposes `options.firstWrite` ahead of the queued writes, so that it is the first entry in the
+   * log of a new cluster.
+   */
   #proposeFirst(core: ConsensusCore, timeMs: number): void {
     const operation = this.#options.firstWrite?.();
     if (operation === undefined) return;
@@ -403,7 +432,8 @@ export class ConsensusNode<R> {
     for (const { ticket, block } of ready.assigned) this.#pending.assign(ticket, block);
     for (const { ticket, reason } of ready.refused) this.#refuse(ticket, reason);
     this.#apply(ready);
-    // After the commits of the turn: what was committed is answered, not abandoned.
+    // Handle a role change after this turn's commits, so that committed writes get their results
+    // instead of the outcome `unknown`.
     if (ready.status !== undefined) this.#onRoleChanged();
     for (const { ticket, zxid } of ready.reads) this.#serveRead(ticket, zxid);
     for (const request of ready.readHistory) this.#readHistory(request);
@@ -414,10 +444,14 @@ export class ConsensusNode<R> {
   }
 
   /**
-   * Applying takes as long as all else that a turn does, so whoever is waited for goes first. A
-   * leader's followers wait for what it sends: it applies in the next turn, when that has left. A
-   * follower's leader waits for the follower's disk: unless somebody waits here, it applies when
-   * the disk has answered, and a disk that does not answer holds it up for a tick.
+   * Decides when to apply committed blocks. Applying costs as much as the rest of a turn, so work
+   * that other servers are waiting for goes first.
+   *
+   * - A leader with new blocks applies in the next turn, after the blocks have been sent to its
+   *   followers.
+   * - A follower applies after its pending disk write has finished, because the leader is waiting
+   *   for that ack. It applies sooner if a local caller is waiting, and at the next tick at the
+   *   latest.
    */
   #apply({ committed, persist, status }: Ready): void {
     if (committed !== undefined) this.#applier.commitTo(committed);
@@ -456,8 +490,9 @@ export class ConsensusNode<R> {
   }
 
   /**
-   * What a learner missed goes at the pace of snapshots, lest writers feel it; without a quorum
-   * there are none, and all wait for the learner.
+   * Reads the log for a learner that is catching up, at the same limited rate as snapshots, so that
+   * client writes are not slowed down. The limit is lifted while this server is not serving: there
+   * are no writes then, and the quorum may be waiting for this learner.
    */
   async #readAtAPace(after: Zxid, maxBytes: number): Promise<LogRead> {
     const read = await this.#options.logStore.read(after, maxBytes);
@@ -476,7 +511,8 @@ export class ConsensusNode<R> {
   #onApplied(applied: Zxid): void {
     this.#core?.step({ kind: 'applied', zxid: applied });
     this.#waiters.onApplied(applied);
-    // Whether that was all of it is told at the end of a turn, like everything else.
+    // Schedule a turn, because status changes such as `caughtUp` are announced only at the end of
+    // one.
     if (this.#announced?.serving === true && !this.#announced.caughtUp) this.#schedule();
   }
 
@@ -488,7 +524,8 @@ export class ConsensusNode<R> {
   }
 
   /**
-   * Nothing was replaced when the snapshot was found to be bad; a disk that failed ends the run.
+   * A disk failure during the installation of a snapshot is fatal. After any other error, such as a
+   * corrupt snapshot, nothing was replaced and the node continues.
    */
   #onInstallFailed(error: unknown): void {
     this.#frozen = false;
@@ -510,7 +547,7 @@ export class ConsensusNode<R> {
       };
       this.#input({ kind: 'retire' });
     });
-    // What the last turn released is on its way only once the sockets had their turn.
+    // Wait one more event loop iteration, so that the sockets can send the last turn's messages.
     await new Promise<void>((resolve) => clock.nextTurn(resolve));
   }
 

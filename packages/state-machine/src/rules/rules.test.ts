@@ -66,7 +66,7 @@ describe('the rules of a cluster at level 0', () => {
     const error = await copyOf(machine).catch((reason: unknown) => reason);
     expect(error).toBeInstanceOf(OtherLimitsError);
     expect(error).toMatchObject({
-      message: 'it was made under other limits: valueBytesMax 2048, here 1048576',
+      message: 'the snapshot was taken with different limits than this server has: valueBytesMax 2048, here 1048576',
       made: { valueBytesMax: 2048 },
       own: { valueBytesMax: 1_048_576 },
     });

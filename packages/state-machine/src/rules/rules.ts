@@ -14,36 +14,48 @@ import { type DigestLanes, WordHasher } from '../store/hash.js';
 import type { StateLimits } from '../limits.js';
 import { highWord, lowWord } from '../store/node-fields.js';
 
-/** Tells the digest of the rules from those of all else. */
+/** Distinguishes the hash of the rules from the hashes of other parts of the state. */
 const RULES_TAG = 105;
 const NO_DIGEST: DigestLanes = { a: 0, b: 0 };
 
-/** What all servers of a cluster go by. */
+/** The cluster-wide settings that all servers apply. */
 export interface ClusterRules {
-  /** What may stand in the log and in snapshots: see `levels.ts` of @zkl/wire. */
+  /**
+   * The feature level, which determines what the log and snapshots may contain. See `levels.ts` of
+   * @zkl/wire.
+   */
   readonly level: number;
-  /** In force. At level 0 they are this server's own options, else part of the state. */
+  /**
+   * The current limits: this server's own options at level 0, and replicated state from level 1 on.
+   */
   readonly limits: ClusterLimits;
-  /** Undefined while the history has no name, or when only a snapshot of level 0 had it: see `recall`. */
+  /**
+   * The cluster UUID. Undefined until one is assigned, and after loading a level 0 snapshot, which
+   * does not contain it (see `ZnodeStateMachine.recall`).
+   */
   readonly historyId: Uint8Array | undefined;
-  /** The history that this one was restored from. */
+  /** The UUID of the cluster that this one was restored from. */
   readonly parentId: Uint8Array | undefined;
-  /** When the cluster rises to the next level. */
+  /** When the cluster moves to the next feature level. */
   readonly plan: LevelPlan;
 }
 
-/** What snapshots of level 0 do not hold of the rules. */
+/** The rules that level 0 snapshots do not contain, and that the server stores separately. */
 export type RecalledRules = Partial<Omit<ClusterRules, 'level'>>;
 
-/** Limits that `Rules` changes, for all who hold them. */
+/**
+ * A mutable view of the limits. `Rules` updates the object in place, so all its holders see
+ * changes.
+ */
 type ChangingLimits = { -readonly [K in keyof StateLimits]: StateLimits[K] };
 
 /**
- * The rules of the cluster as part of the state. Release 0.1 knows none of them: so at level 0 they are in
- * no digest and in no snapshot, and each server has them from its log and its options.
+ * Holds the cluster's rules as part of the state. Release 0.1 does not know them, so at level 0
+ * they are left out of digests and snapshots, and each server derives them from its log and its
+ * options.
  */
 export class Rules {
-  /** In force: to be read each time, since a write may change them. */
+  /** The current limits. Do not cache the values, because a write may change them. */
   readonly limits: StateLimits;
   readonly #limits: ChangingLimits;
   #current: ClusterRules;
@@ -65,12 +77,12 @@ export class Rules {
     return this.#current;
   }
 
-  /** Nothing at level 0. */
+  /** The hash of the rules. Zero at level 0. */
   get digest(): DigestLanes {
     return this.#digest;
   }
 
-  /** Takes rules in as they are. */
+  /** Updates the rules without validating them. */
   set(changed: Partial<ClusterRules>): void {
     const rules = { ...this.#current, ...changed };
     Object.assign(this.#limits, pick(rules.limits));
@@ -79,8 +91,10 @@ export class Rules {
   }
 
   /**
-   * Applies a command: why it is refused, if it is.
-   * @throws StateMachineFault for a level that this release does not know: with any other state it would part from the others.
+   * Applies a command. Returns an error code if the command is rejected.
+   *
+   * @throws StateMachineFault if this release does not support the new level. Continuing would make
+   *   this server's state diverge from the others.
    */
   apply(command: RuleCommand): ErrorCode | undefined {
     const { level, limits } = this.#current;
@@ -91,7 +105,7 @@ export class Rules {
           `the log raises the feature level to ${command.level}, but this release supports levels up to ${LEVEL_MAX}`,
         );
         if (!arePossible(command.limits)) return 'BAD_ARGUMENTS';
-        // A leader may not know that the one before it has raised the level.
+        // A new leader may propose a level that its predecessor has already raised the cluster to.
         if (command.level > level)
           this.set({ level: command.level, limits: command.limits, ...named(command.history), plan: 'wait' });
         return undefined;
@@ -112,14 +126,17 @@ export class Rules {
     }
   }
 
-  /** A log begins with the first name in it. One that was restored goes on, and begins a history whose parent is the one so far. */
+  /**
+   * Whether a `nameHistory` command takes effect. The first UUID in a log wins. A restored cluster
+   * continues the log, so a later UUID is accepted only if its parent is the current UUID.
+   */
   #beginsWith({ parent }: HistoryName): boolean {
     const { historyId } = this.#current;
     return historyId === undefined || (parent !== undefined && parent.every((byte, i) => byte === historyId[i]));
   }
 }
 
-/** Whether a cluster can have these limits. */
+/** Whether these limits are within the allowed ranges. */
 export function arePossible({ valueBytesMax, sessionsMax }: ClusterLimits): boolean {
   const isValue = valueBytesMax >= 1 && valueBytesMax <= VALUE_BYTES_LIMIT_MAX;
   return isValue && sessionsMax >= 1 && sessionsMax <= SESSIONS_LIMIT_MAX;
@@ -129,7 +146,7 @@ function named({ id, parent }: HistoryName): Pick<ClusterRules, 'historyId' | 'p
   return { historyId: id, parentId: parent };
 }
 
-/** The limits that a cluster can change, out of all. */
+/** Selects the limits that a running cluster can change. */
 export function pick({ valueBytesMax, sessionsMax }: ClusterLimits): ClusterLimits {
   return { valueBytesMax, sessionsMax };
 }
@@ -151,7 +168,7 @@ function digestOf({ level, limits, historyId, parentId, plan }: ClusterRules): D
   return { a: hasher.a, b: hasher.b };
 }
 
-/** The same on machines of either byte order. */
+/** Converts a UUID to four words, independently of the machine's byte order. */
 function wordsOf(id: Uint8Array | undefined): readonly number[] {
   if (id === undefined) return [0, 0, 0, 0];
   const view = new DataView(id.buffer, id.byteOffset, id.byteLength);
