@@ -21,20 +21,19 @@ import { nodeDisk } from './node-disk.js';
 import type { FileLogStoreOptions } from './options.js';
 import { endSteps } from './swap-data.js';
 
-/** Whose folder it is, and how it is to be kept. */
+/** The cluster and server that a data directory must belong to, and the options of its store. */
 export interface DataFolderOptions extends FolderIdentity, Omit<FileLogStoreOptions, 'folder' | 'disk' | 'release'> {
   /**
-   * Told, in a sentence, when nothing keeps a server in another container off the folder. Default:
-   * nobody.
+   * Receives a warning if the lock cannot keep a server in another container out of the directory.
    */
   readonly onUnguarded?: ((notice: string) => void) | undefined;
 }
 
 /**
- * Opens the data folder of one server, creating it when it is missing, and locks it until the store
- * is closed. The store itself is opened by its user.
+ * Opens a server's data directory, creates it if it is missing, and locks it until the store is
+ * closed. The caller must still call `open` on the returned store.
  *
- * Errors, all of them before anything in the folder is changed: FOLDER_IN_USE,
+ * These errors are thrown before anything in the directory is changed: FOLDER_IN_USE,
  * FOLDER_OF_OTHER_SERVER, FOLDER_OF_OTHER_CLUSTER, FOLDER_NOT_A_FOLDER, FOLDER_NOT_WRITABLE,
  * FOLDER_FOREIGN, FOLDER_FORMAT_UNKNOWN, FOLDER_DAMAGED.
  */
@@ -134,7 +133,7 @@ async function identify(folder: string, { clusterId, serverId }: FolderIdentity)
   if (await exists(`${folder}/${RESTORE_FILE}`)) await endSteps(disk, folder);
 }
 
-/** @throws LogStoreError FOLDER_FOREIGN when files of these names are half of a restore. */
+/** @throws LogStoreError FOLDER_FOREIGN if the file names show that a restore was interrupted. */
 export function refuseUnfinishedRestore(folder: string, names: readonly string[]): void {
   if (names.includes(META_FILE) || !(names.includes(RESTORE_FILE) || names.includes(RESTORE_FOLDER))) return;
   throw new LogStoreError('FOLDER_FOREIGN', `A restore into ${folder} was interrupted: run that restore again.`);

@@ -15,7 +15,7 @@ export type DiskOperationKind =
 export interface DiskOperation {
   readonly kind: DiskOperationKind;
   readonly path: string;
-  /** For reads and writes. */
+  /** The file offset of a read or a write. */
   readonly position?: number;
   readonly bytes?: number;
 }

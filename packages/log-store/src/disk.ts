@@ -1,51 +1,51 @@
 /**
- * The store's only access to files. Implemented by `nodeDisk` for production and by `MemoryDisk`
- * for simulation and crash tests. Errors carry a `code` as the operating system names it: ENOENT,
- * EEXIST, ENOSPC, EIO, ... . Paths are given whole, with `/` between their parts.
+ * The file system interface of the store. `nodeDisk` implements it for production, and `MemoryDisk`
+ * for simulation and crash tests. Errors carry a system `code` such as ENOENT, EEXIST, ENOSPC or
+ * EIO. Paths are complete and use `/` as the separator.
  */
 export interface Disk {
   open(path: string, mode: OpenMode): Promise<DiskFile>;
   /**
-   * Names of the files and folders in `folder`, in no order. Rejects with ENOENT when there is no
-   * such folder.
+   * Lists the names in a directory, in no particular order. Rejects with ENOENT if it does not
+   * exist.
    */
   list(folder: string): Promise<readonly string[]>;
-  /** Creates the folder and those above it; nothing happens when it is there. */
+  /** Creates a directory and its parents. Does nothing if it exists. */
   makeFolder(folder: string): Promise<void>;
-  /** Replaces `to` atomically. Durable after `syncFolder` of both folders. */
+  /** Replaces `to` atomically. Durable after `syncFolder` of both directories. */
   rename(from: string, to: string): Promise<void>;
   /** Removes a file. Durable after `syncFolder`. */
   remove(path: string): Promise<void>;
-  /** Makes creations, renames and removals in this folder durable. */
+  /** Makes all creations, renames and removals in this directory durable. */
   syncFolder(folder: string): Promise<void>;
 }
 
 /**
- * `read`: an existing file, to be read. `create`: a new file, empty (an old one of that name is
- * emptied), to be read and written. `durable`: an existing file, to be read and written; each
- * `write` resolves when it is durable (O_DSYNC).
+ * How to open a file. `read`: an existing file, read-only. `create`: a new or truncated file, for
+ * reading and writing. `durable`: an existing file for reading and writing, in which each `write`
+ * resolves only once it is durable (O_DSYNC).
  */
 export type OpenMode = 'read' | 'create' | 'durable';
 
-/** An open file. Reads may overlap; at most one write, sync or truncate is under way at a time. */
+/** An open file. Reads may overlap, but at most one write, sync or truncate runs at a time. */
 export interface DiskFile {
   size(): Promise<number>;
   /**
-   * Fills `target` from `position` on; resolves with how many bytes there were, fewer only at the
-   * end of the file.
+   * Reads into `target`, starting at `position` in the file. Resolves with the number of bytes
+   * read, which is less than requested only at the end of the file.
    */
   read(target: Uint8Array, position: number): Promise<number>;
   /**
-   * Writes all of `source`. It must not change meanwhile. Durable only in mode `durable`, else
-   * after `sync`.
+   * Writes all of `source`, which must not change until the call resolves. The data is durable
+   * immediately in mode `durable`, and otherwise after `sync`.
    */
   write(source: Uint8Array, position: number): Promise<void>;
   /**
-   * Makes everything written to the file, and its size, durable. A failure must never be retried:
-   * the pages count as clean after it.
+   * Makes the file's contents and size durable. Never retry a failed sync: the kernel marks the
+   * pages as clean, so the retry would succeed without writing them.
    */
   sync(): Promise<void>;
-  /** Cuts the file. Durable after `sync`. */
+  /** Truncates the file. Durable after `sync`. */
   truncate(size: number): Promise<void>;
   close(): Promise<void>;
 }

@@ -1,49 +1,52 @@
-/** What kind of trouble it is; the server's exit code follows from it. */
+/** The category of an error, which determines the server's exit code. */
 export type LogStoreErrorKind = 'configuration' | 'disk' | 'damage' | 'input';
 
 const KINDS = {
-  /** A live process (or this one) has the folder open. */
+  /** A running process, possibly this one, has the data directory open. */
   FOLDER_IN_USE: 'configuration',
-  /** The folder belongs to a server with another id. */
+  /** The data directory belongs to a server with another id. */
   FOLDER_OF_OTHER_SERVER: 'configuration',
-  /** The folder belongs to another cluster. */
+  /** The data directory belongs to another cluster. */
   FOLDER_OF_OTHER_CLUSTER: 'configuration',
-  /** The path exists and is no folder. */
+  /** The path exists but is not a directory. */
   FOLDER_NOT_A_FOLDER: 'configuration',
-  /** The folder cannot be created, read or written by this user. */
+  /** This user cannot create, read or write the data directory. */
   FOLDER_NOT_WRITABLE: 'configuration',
-  /** The folder holds files that are not zkl's. */
+  /** The directory contains files that do not belong to zkl. */
   FOLDER_FOREIGN: 'configuration',
-  /** The folder was written by a version with another format. */
+  /** The data directory has a format that this release does not support. */
   FOLDER_FORMAT_UNKNOWN: 'configuration',
-  /** The identity of the folder is unreadable. */
+  /** The file that identifies the data directory is unreadable. */
   FOLDER_DAMAGED: 'damage',
   /**
-   * No room for the next segment or snapshot. Nothing was written; it may be tried again, and reads
-   * go on.
+   * There is no space for the next segment or snapshot. Nothing was written, the operation may be
+   * retried, and reads still work.
    */
   DISK_FULL: 'disk',
   /**
-   * A write, sync or rename failed: what is durable is unknown, so the store takes no further
-   * writes. Never retried.
+   * A write, sync or rename failed. It is unknown what reached the disk, so the operation is never
+   * retried and the store accepts no more writes.
    */
   DISK_FAILED: 'disk',
-  /** A block of the log that was readable before is not any more. Nothing wrong was served. */
+  /** A block that was readable earlier has become corrupt. No corrupt data was returned. */
   LOG_DAMAGED: 'damage',
-  /** A snapshot is unreadable. Nothing wrong was served. */
+  /** A snapshot is corrupt. No corrupt data was returned. */
   SNAPSHOT_DAMAGED: 'damage',
-  /** A snapshot that is being saved was overtaken by a truncation or an installation. */
+  /**
+   * The log was truncated or replaced while a snapshot was being saved, so that snapshot is
+   * obsolete.
+   */
   SNAPSHOT_OVERTAKEN: 'input',
-  /** Bytes that should be a record are none. */
+  /** The bytes are not a valid record. */
   RECORD_INVALID: 'input',
   /** The store was closed. */
   STORE_CLOSED: 'input',
 } as const satisfies Record<string, LogStoreErrorKind>;
 
-/** Stable: programs may compare it; the sentence beside it may change. */
+/** A stable code that applications may match on. The error's message may change. */
 export type LogStoreErrorCode = keyof typeof KINDS;
 
-/** Every expected failure of this package. */
+/** The error type for every expected failure of this package. */
 export class LogStoreError extends Error {
   override readonly name = 'LogStoreError';
   readonly code: LogStoreErrorCode;
@@ -58,8 +61,8 @@ export class LogStoreError extends Error {
   }
 
   /**
-   * The exit code of a server that ends because of it: 2 configuration, 3 disk, 4 damage, 1 for the
-   * rest.
+   * The exit code of a server that stops because of this error: 2 for configuration, 3 for disk, 4
+   * for damage, and 1 otherwise.
    */
   get exitCode(): 1 | 2 | 3 | 4 {
     const codes = { configuration: 2, disk: 3, damage: 4, input: 1 } as const;
@@ -67,18 +70,18 @@ export class LogStoreError extends Error {
   }
 }
 
-/** The code that the operating system (or a Disk) gave an error: ENOENT, ENOSPC, EIO, ... . */
+/** Returns the system error code, such as ENOENT, ENOSPC or EIO, if the error has one. */
 export function systemCodeOf(error: unknown): string | undefined {
   if (typeof error !== 'object' || error === null || !('code' in error)) return undefined;
   return typeof error.code === 'string' ? error.code : undefined;
 }
 
-/** What systems say when a disk is full, or its user's share of it. */
+/** The system error codes for a full disk and for an exhausted disk quota. */
 export const NO_ROOM: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT']);
 
 /**
- * Turns an error of the disk into a typed one. Typed ones pass unchanged, and so does what is no
- * error of the disk: a bug, an abort.
+ * Converts a system error to a LogStoreError. A LogStoreError, or an error without a system code (a
+ * bug or an abort), is returned unchanged.
  */
 export function diskError(doing: string, cause: unknown): Error {
   const code = systemCodeOf(cause);
@@ -103,7 +106,8 @@ export function isDiskFull(error: unknown): boolean {
 }
 
 /**
- * For what must never happen. On in production: a store that is wrong about itself must not go on.
+ * Checks a condition that must always hold. It stays enabled in production, because a store with
+ * inconsistent state must not continue.
  */
 export function invariant(condition: boolean, message: string): asserts condition {
   if (!condition) throw new Error(`log-store invariant broken: ${message}`);

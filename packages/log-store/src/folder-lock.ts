@@ -6,9 +6,11 @@ import { LogStoreError, NO_ROOM, systemCodeOf } from './errors.js';
 import { raiseFlag, type FolderFlag } from './folder-flag.js';
 import { LOCK_FILE } from './format.js';
 
-/** Held as long as the folder is open. */
+/** The lock on a data directory, held for as long as the directory is open. */
 export interface FolderLock {
-  /** Set when a server in another container could open the folder all the same: why. */
+  /**
+   * If a server in another container could open the directory despite this lock, the reason why.
+   */
   readonly weakness: string | undefined;
   release(): Promise<void>;
 }
@@ -25,15 +27,17 @@ interface Holder {
 }
 
 /**
- * Makes sure that nobody else on this machine has the folder open, in this process, in another one,
- * or in another container. A killed process leaves nothing behind that would have to be removed by
- * hand.
+ * Locks a data directory against other users on this machine: in this process, in another process,
+ * or in another container. A killed process leaves no stale lock to remove by hand.
  *
- * Three things are taken, each of which ends with the process. 1. A name that the system gives to
- * one process at a time, made of the folder's device and inode: a socket in the abstract namespace
- * on Linux, where it holds within one network namespace, and a named pipe on Windows. Older
- * releases take it too. 2. A flag in the folder (`raiseFlag`), which other containers see. 3. A
- * file that names the holder: for people, and where there is neither name nor flag.
+ * The lock has three parts, and none of them outlasts the process:
+ *
+ * 1. A system-wide name derived from the directory's device and inode. On Linux it is an abstract
+ *    socket, which is exclusive within one network namespace; on Windows it is a named pipe. Older
+ *    releases take this lock too.
+ * 2. A socket inside the directory (`raiseFlag`), which other containers can see.
+ * 3. A file that names the holder, for operators and as a fallback where neither of the others is
+ *    available.
  */
 export async function lockFolder(folder: string): Promise<FolderLock> {
   const name = await takeName(folder);

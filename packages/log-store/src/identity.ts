@@ -4,7 +4,7 @@ import { type Disk, readWhole, writeAtomically } from './disk.js';
 import { LogStoreError, systemCodeOf } from './errors.js';
 import { FORMAT_MAX, FORMAT_VERSION, META_FILE } from './format.js';
 
-/** Whose data it is: never changed. */
+/** The cluster and the server that a data directory belongs to. They never change. */
 export interface FolderIdentity {
   readonly clusterId: string;
   readonly serverId: ServerId;

@@ -14,22 +14,23 @@ import { surveyFolder } from './survey.js';
 export interface InspectedSegment {
   readonly name: string;
   readonly sizeBytes: number;
-  /** Groups that were written together. */
+  /** The number of frames. A frame is a group of blocks that were written together. */
   readonly frames: number;
   readonly blocks: number;
   readonly writes: number;
   /**
-   * The first and last write in the file; a truncation further on may have dropped some of them.
+   * The zxid of the first write in the file (`last` is the last). A later truncation may have
+   * discarded some of these writes.
    */
   readonly first: Zxid | undefined;
   readonly last: Zxid | undefined;
   readonly epochs: readonly number[];
   /**
-   * `clean`: zeros follow. `torn`: an interrupted append follows. `damaged`: something that may
-   * have been acknowledged follows.
+   * What follows the last good frame. `clean`: zeros. `torn`: an interrupted append. `damaged`:
+   * unreadable data that may have been acknowledged.
    */
   readonly tail: 'clean' | 'torn' | 'damaged';
-  /** Where that tail begins in the file. */
+  /** The offset in the file at which that tail starts. */
   readonly tailOffset: number;
   readonly reason: string | undefined;
 }
@@ -38,58 +39,61 @@ export interface InspectedSnapshot {
   readonly name: string;
   readonly zxid: Zxid;
   readonly origin: 'saved' | 'installed' | undefined;
-  /** Bytes of state. */
+  /** The size of the serialized state, in bytes. */
   readonly stateBytes: number | undefined;
-  /** `stale`: overtaken by a truncation or an installed snapshot; the next start removes it. */
+  /**
+   * `stale` means that a truncation or an installed snapshot made it obsolete. The next start
+   * removes it.
+   */
   readonly state: 'whole' | 'damaged' | 'stale';
   readonly reason: string | undefined;
 }
 
 export interface FolderInspection {
   readonly folder: string;
-  /** undefined when the folder has none, or it is unreadable: see `faults`. */
+  /** Undefined if the identity file is missing or unreadable; see `faults`. */
   readonly identity: FolderIdentity | undefined;
-  /** What counts. */
+  /** The hard state that a server would start with. */
   readonly hardState: HardState | undefined;
-  /** Both slots; undefined for one that is unreadable. */
+  /** The two copies in the hard state file. An unreadable copy is undefined. */
   readonly hardStateSlots: readonly (
     (HardState & { readonly number: number; readonly logEnd: LogPosition }) | undefined
   )[];
   readonly segments: readonly InspectedSegment[];
   readonly snapshots: readonly InspectedSnapshot[];
-  /** The history that a start would find: after `firstZxid`, up to `lastZxid`. */
+  /** The log that a server would recover starts after `firstZxid` and ends at `lastZxid`. */
   readonly firstZxid: Zxid;
   readonly lastZxid: Zxid;
   readonly committedZxid: Zxid;
-  /** Damage that an earlier start noted, and that was not repaired yet. */
+  /** Damage that an earlier start recorded, and that has not been repaired yet. */
   readonly notedDamage: string | undefined;
-  /** What is wrong now: each may have cost something that was acknowledged. */
+  /** The problems found by this inspection. Each may mean that acknowledged data was lost. */
   readonly faults: readonly string[];
-  /** Files that were never finished. */
+  /** Temporary files that were never completed. */
   readonly temporary: readonly string[];
 }
 
-/** How a data folder is inspected. */
+/** Options of {@link inspectFolder}. */
 export interface InspectOptions {
-  /** Default: the machine's own. */
+  /** The file system to use. Default: the real one. */
   readonly disk?: Disk | undefined;
   /**
-   * Told each block in the order of the log. Its payload is a view that holds until the call
-   * returns.
+   * Called for each block, in log order. The payload is a view that is valid only during the call.
    */
   readonly onBlock?: ((block: Block) => void) | undefined;
   /**
-   * Told each truncation where it stands in the log: of the blocks told before, those after this
-   * zxid no longer count.
+   * Called for each truncation, at its position in the log. Blocks after this zxid that were
+   * already reported are discarded.
    */
   readonly onTruncate?: ((to: Zxid) => void) | undefined;
 }
 
 /**
- * Reads a data folder and says what is in it, without changing anything. Reads one segment at a
- * time, so large folders are no trouble. The server should be stopped: of a running one, the end of
- * the log may look torn.
- * @throws LogStoreError DISK_FAILED when the folder cannot be read.
+ * Reports the contents of a data directory without changing it. It reads one segment at a time, so
+ * large directories need little memory. Stop the server first, or the end of its log may appear
+ * torn.
+ *
+ * @throws LogStoreError DISK_FAILED if the directory cannot be read.
  */
 export async function inspectFolder(folder: string, options: InspectOptions = {}): Promise<FolderInspection> {
   const disk = options.disk ?? nodeDisk();

@@ -4,26 +4,25 @@ import { type CrashFate, MemoryFile } from './memory-file.js';
 
 export interface MemoryDiskOptions {
   /**
-   * When an operation completes: it must call `run` once, later or at once. Default: in a
-   * microtask. This is where latency comes from.
+   * Decides when an operation completes, to simulate latency. It must call `run` exactly once,
+   * immediately or later. Default: in a microtask.
    */
   readonly schedule?: ((operation: DiskOperation, run: () => void) => void) | undefined;
   /**
-   * Asked before each operation takes effect: a code (EIO, ENOSPC, ...) makes it fail with that. A
-   * write that fails is seen all the same, because it is in the system's cache, and may or may not
-   * be found after a crash; what a failed sync should have made durable never is made so by a later
-   * one.
+   * Called before each operation takes effect. Return a code such as EIO or ENOSPC to make the
+   * operation fail. A failed write is still visible to reads, as it would be in the page cache, and
+   * may or may not survive a crash. Data of a failed sync is never made durable by a later sync.
    */
   readonly fault?: ((operation: DiskOperation) => string | undefined) | undefined;
-  /** Room for files, in bytes; beyond it writes fail with ENOSPC. Default: without bound. */
+  /** The capacity in bytes. Writes beyond it fail with ENOSPC. Default: unlimited. */
   readonly capacityBytes?: number | undefined;
 }
 
 /**
- * A disk in memory that forgets what was not synced, for simulations and crash tests. It is the
- * device: `attach` gives a process's view of it, and `crash` ends all views; what they still wait
- * for never settles, as for a process that is gone. Deterministic: it uses no clock and no
- * randomness but what it is given.
+ * An in-memory disk that loses unsynced data in a crash, for simulations and crash tests. It models
+ * the device: `attach` returns one process's view of it, and `crash` invalidates all views. Their
+ * pending operations never settle, as if the process had died. It is deterministic, and uses no
+ * clock and only the randomness that it is given.
  */
 export class MemoryDisk {
   readonly #options: MemoryDiskOptions;
@@ -39,7 +38,7 @@ export class MemoryDisk {
     this.#capacityBytes = options.capacityBytes ?? Number.POSITIVE_INFINITY;
   }
 
-  /** A process's view of the disk, until the next crash. */
+  /** Returns a process's view of the disk, valid until the next crash. */
   attach(): Disk {
     const life = this.#life;
     const run = <T>(operation: DiskOperation, work: () => T, fail?: () => void): Promise<T> =>
@@ -55,9 +54,9 @@ export class MemoryDisk {
   }
 
   /**
-   * Loses power. What was synced stays. Of the rest `random` (a number from 0 to below 1, like
-   * Math.random) decides what is found: names up to some change; of each write nothing, all, any of
-   * its sectors, or its bytes up to some point.
+   * Simulates a power failure. Synced data survives. For the rest, `random` (like `Math.random`)
+   * decides what survives: a prefix of the directory changes and, of each write, nothing,
+   * everything, any subset of its sectors, or a prefix of its bytes.
    */
   crash(random: () => number): void {
     this.#life += 1;
@@ -69,8 +68,8 @@ export class MemoryDisk {
   }
 
   /**
-   * Loses power while a write to `path` is under way, as `fate` says. Nothing is drawn: for trying
-   * every place.
+   * Simulates a power failure during a write to `path`, with the outcome given by `fate`. It uses
+   * no randomness, so a test can try every crash point.
    */
   crashAt(path: string, fate: CrashFate): void {
     this.#life += 1;
@@ -83,16 +82,18 @@ export class MemoryDisk {
   }
 
   /**
-   * The processes die, but the operating system lives: everything written is kept, durable or not.
-   * Of a write under way `random` decides whether it got as far as the system's cache: then it is
-   * seen, and not durable. Without it none did.
+   * Simulates killing the processes while the operating system keeps running: all completed writes
+   * stay visible, durable or not. For a write in progress, `random` decides whether it reached the
+   * page cache, where it is visible but not durable. Without `random`, none did.
    */
   kill(random?: () => number): void {
     this.#life += 1;
     for (const file of this.#names.values()) file.kill(random);
   }
 
-  /** A copy of the disk as it is now, unsynced parts included, with the same options. */
+  /**
+   * Returns a copy of the disk, including unsynced data. By default the copy has the same options.
+   */
   fork(options: MemoryDiskOptions = this.#options): MemoryDisk {
     const copy = new MemoryDisk(options);
     const files = new Map<MemoryFile, MemoryFile>();
@@ -108,17 +109,17 @@ export class MemoryDisk {
     return copy;
   }
 
-  /** Paths of all files. */
+  /** The paths of all files. */
   get files(): readonly string[] {
     return [...this.#names.keys()].sort();
   }
 
-  /** What a reader would find in the file; a copy. */
+  /** Returns a copy of the file's contents as a reader would see them. */
   contents(path: string): Uint8Array {
     return this.#need(path).contents();
   }
 
-  /** Replaces a file's contents, durably; undefined removes it. */
+  /** Durably replaces a file's contents, or removes the file if `contents` is undefined. */
   plant(path: string, contents: Uint8Array | undefined): void {
     for (const names of [this.#names, this.#durableNames]) names.delete(path);
     if (contents === undefined) return;
@@ -127,7 +128,7 @@ export class MemoryDisk {
     for (const names of [this.#names, this.#durableNames]) names.set(path, file);
   }
 
-  /** Flips one bit (0 .. 7) of a byte, durably: rot. */
+  /** Durably flips one bit (0 to 7) of a byte, to simulate bit rot. */
   flipBit(path: string, offset: number, bit: number): void {
     this.#need(path).flipBit(offset, bit);
   }

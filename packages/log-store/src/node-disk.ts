@@ -3,12 +3,11 @@ import * as fsp from 'node:fs/promises';
 import type { Disk, DiskFile, OpenMode } from './disk.js';
 
 /**
- * Real files, through the thread pool: nothing here blocks the event loop.
+ * Returns a `Disk` for real files. It uses the thread pool and never blocks the event loop.
  *
- * Durable writes use a descriptor opened with O_DSYNC, which saves a round through the pool
- * compared with write + fdatasync. Where that flag is missing (Windows) or does not reach the
- * platter (macOS, where only F_FULLFSYNC does, which Node's fsync uses), each write is followed by
- * a sync instead.
+ * Durable writes use a descriptor opened with O_DSYNC, which saves one trip through the pool
+ * compared with write + fdatasync. Each write is followed by a sync instead on Windows, which lacks
+ * that flag, and on macOS, where only F_FULLFSYNC (which Node's fsync uses) reaches stable storage.
  */
 export function nodeDisk(): Disk {
   return {

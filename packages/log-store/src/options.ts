@@ -6,41 +6,40 @@ import { nodeDisk } from './node-disk.js';
 
 export interface FileLogStoreOptions {
   /**
-   * The data folder; created when it is missing. Nobody else may have it open: `openDataFolder`
-   * sees to that.
+   * The data directory, which is created if it is missing. No other store may have it open;
+   * `openDataFolder` enforces that with a lock.
    */
   readonly folder: string;
-  /** Access to files. Default: the operating system's. */
+  /** The file system to use. Default: the real one. */
   readonly disk?: Disk | undefined;
   /**
-   * A random whole number, 0 .. 2^32 - 1: the salts that tell one use of a file from another.
-   * Default: from node:crypto.
+   * Returns a random integer from 0 to 2^32 - 1, for the salts that distinguish a file's current
+   * contents from stale ones. Default: uses node:crypto.
    */
   readonly random?: (() => number) | undefined;
-  /** Size of a segment of the log, in bytes. Default 16 MiB; at least 4 KiB. */
+  /** The size of a log segment in bytes, at least 4 KiB. Default 16 MiB. */
   readonly segmentBytes?: number | undefined;
-  /** The newest blocks are kept in memory up to this many bytes. Default 1 MiB; 0 for none. */
+  /**
+   * The size of the in-memory cache of the newest blocks, in bytes; 0 disables it. Default 1 MiB.
+   */
   readonly cacheBytes?: number | undefined;
-  /** How many snapshots are kept. Default 2; at least 1. */
+  /** The number of snapshots to keep, at least 1. Default 2. */
   readonly snapshotsKept?: number | undefined;
   /**
-   * At least this many bytes of log are kept behind the newest snapshot, if there were so many, for
-   * learners that lag. Default 64 MiB.
+   * The minimum bytes of log to keep before the newest snapshot, so that a lagging follower can
+   * catch up without a snapshot. Default 64 MiB.
    */
   readonly logRetainedBytes?: number | undefined;
-  /** Distance of entries in the log's index, in bytes. Default 64 KiB. */
+  /** The distance between entries of the log's index, in bytes. Default 64 KiB. */
   readonly indexEveryBytes?: number | undefined;
-  /**
-   * Called at the end of `close`, whatever happened before: gives back what the folder was taken
-   * with. Default: nothing.
-   */
+  /** Called at the end of `close`, even after an error, to release the lock on the directory. */
   readonly release?: (() => Promise<void>) | undefined;
   /**
-   * Told, in a sentence, of what recovery did: a torn tail cut, a bad snapshot set aside. Default:
-   * nobody.
+   * Receives a message for each action of recovery, such as discarding an incomplete write or
+   * setting a corrupt snapshot aside.
    */
   readonly onNotice?: ((notice: string) => void) | undefined;
-  /** Is told how long each write of blocks took, with its sync. Default: nobody. */
+  /** Receives the duration of each write of blocks, including its sync. */
   readonly onSynced?: ((durationMs: number) => void) | undefined;
 }
 

@@ -22,14 +22,15 @@ const TIME_MS_MAX = 8.64e15;
 
 export interface DecodedRecord {
   /**
-   * Its `payload` and `record` are views on the bytes given; copy them if those are to be reused.
+   * The block's `payload` and `record` are views of the input. Copy them before reusing that
+   * buffer.
    */
   readonly block: Block;
-  /** Where the next record begins. */
+  /** The offset at which the next record starts. */
   readonly end: number;
 }
 
-/** Encodes a block afresh. Prefer `recordOf`, which does it once a block. */
+/** Encodes a block as a record. Prefer `recordOf`, which caches the result. */
 export function encodeRecord(block: Block): Uint8Array {
   const payload = block.payload;
   const inPlace = takeRoomBefore(payload, RECORD_HEADER_BYTES);
@@ -51,15 +52,15 @@ export function encodeRecord(block: Block): Uint8Array {
   return record;
 }
 
-/** The block's record, made on the first call and kept on the block. */
+/** Returns the block's record, which is encoded on the first call and cached in the block. */
 export function recordOf(block: Block): Uint8Array {
   block.record ??= encodeRecord(block);
   return block.record;
 }
 
 /**
- * The length that the record at `offset` says it has, unchecked; undefined when its header is not
- * all there or is none.
+ * Returns the length in the header of the record at `offset`, without verifying the record. Returns
+ * undefined if the header is incomplete or invalid.
  */
 export function recordBytesAt(bytes: Uint8Array, offset: number): number | undefined {
   if (offset + RECORD_HEADER_BYTES > bytes.byteLength) return undefined;
@@ -69,9 +70,10 @@ export function recordBytesAt(bytes: Uint8Array, offset: number): number | undef
 }
 
 /**
- * Decodes and checks the record at `offset`.
- * @throws LogStoreError RECORD_INVALID when it is short, its checksum is wrong, or it could not be
- *   a block.
+ * Decodes and verifies the record at `offset`.
+ *
+ * @throws LogStoreError RECORD_INVALID if the record is truncated, fails its checksum, or has
+ *   invalid fields.
  */
 export function decodeRecord(bytes: Uint8Array, offset = 0): DecodedRecord {
   const size = recordBytesAt(bytes, offset);

@@ -15,7 +15,7 @@ import { swapData, undoBrokenSwap } from './swap-data.js';
 /** Subfolders with data that this folder had earlier. */
 const EARLIER_DATA = /^(?:before-restore|set-aside)-\d+$/;
 
-/** All that a restored folder holds: one snapshot, and an empty log behind it. */
+/** The contents of a restored data directory: one snapshot, followed by an empty log. */
 export interface RestoredData {
   readonly zxid: Zxid;
   readonly chunks: Iterable<Uint8Array>;
@@ -25,7 +25,7 @@ export interface RestoredData {
   readonly segmentBytes: number;
 }
 
-/** A data folder whose data are being replaced. It is locked until it is closed. */
+/** A data directory whose data is being replaced by a restore. It stays locked until `close`. */
 export class RestoreTarget {
   readonly folder: string;
   readonly #identity: FolderIdentity;
@@ -39,9 +39,9 @@ export class RestoreTarget {
   }
 
   /**
-   * Takes the folder, and undoes what an interrupted restore has left. Its data may be damaged.
+   * Locks the directory, and rolls back an interrupted restore. The existing data may be damaged.
    *
-   * @throws LogStoreError as `openDataFolder` does.
+   * @throws LogStoreError with the same codes as `openDataFolder`.
    */
   static async open(path: string, identity: FolderIdentity): Promise<RestoreTarget> {
     const folder = resolve(path);
@@ -57,7 +57,10 @@ export class RestoreTarget {
     }
   }
 
-  /** Its history, and the latest epoch that it tells of, also in data that were set aside. */
+  /**
+   * Returns the directory's cluster UUID and the highest epoch recorded in it, including in data
+   * that was set aside.
+   */
   async past(): Promise<{ readonly history: string | undefined; readonly epochMax: number }> {
     const found = await readStoppedFolder(this.folder);
     let { epochMax } = found;
@@ -69,7 +72,7 @@ export class RestoreTarget {
     return { history: found.notes.get('history'), epochMax };
   }
 
-  /** Writes the new data beside the old ones, durably, and reads them back. */
+  /** Durably writes the new data next to the old data, and reads it back to verify it. */
   async prepare({ zxid, chunks, hardState, notes, format, segmentBytes }: RestoredData): Promise<void> {
     await this.#discard();
     const folder = join(this.folder, RESTORE_FOLDER);
@@ -85,7 +88,10 @@ export class RestoreTarget {
     await writeIdentity(this.#disk, folder, this.#identity, format);
   }
 
-  /** The prepared data take the place of the old ones. Resolves with where those are now. */
+  /**
+   * Replaces the old data with the prepared data. Resolves with the path that the old data was
+   * moved to.
+   */
   async commit(): Promise<string | undefined> {
     const aside = await swapData(this.#disk, this.folder);
     // The folder itself may be new. A user who may not read the one above has not made it.
@@ -106,7 +112,7 @@ export class RestoreTarget {
   }
 }
 
-/** Whether files of these names make a data folder, perhaps a damaged or half restored one. */
+/** Whether these file names belong to a data directory, even a damaged or partly restored one. */
 export function isDataFolder(names: readonly string[]): boolean {
   return names.some(
     (name) =>

@@ -14,8 +14,8 @@ export interface SegmentFile {
 }
 
 /**
- * A place in the log's files. Later writes have later positions, for ever: segments are numbered
- * and never reused.
+ * A position in the log's files. Later writes always have later positions, because segment numbers
+ * are never reused.
  */
 export interface LogPosition {
   readonly sequence: number;

@@ -14,29 +14,32 @@ import { compareZxid, endOf, follows, maxZxid, ZXID_ZERO } from './zxid.js';
 const READ_BYTES = 4 * 1024 * 1024;
 const INDEX_EVERY_BYTES = 65_536;
 
-/** What a start would find in the data folder of a stopped server. */
+/** The data that a stopped server would recover from its data directory. */
 export interface StoppedFolder {
   /** Undefined when `meta` is missing or damaged. */
   readonly identity: FolderIdentity | undefined;
   readonly hardState: HardState | undefined;
   readonly notes: ReadonlyMap<string, string>;
-  /** The latest epoch that anything in the folder tells of. */
+  /** The highest epoch recorded anywhere in the directory. */
   readonly epochMax: number;
-  /** The log begins after this zxid. */
+  /** The log starts after this zxid. */
   readonly firstZxid: Zxid;
   readonly committedZxid: Zxid;
-  /** Each may have cost something that was acknowledged. */
+  /** The problems found. Each may mean that acknowledged data was lost. */
   readonly damage: readonly string[];
-  /** The newest first. */
+  /** Newest first. */
   readonly snapshots: readonly { readonly zxid: Zxid; open(): Promise<SnapshotReader> }[];
-  /** The readable blocks that follow on a snapshot, or on zero. None when the log begins later. */
+  /**
+   * Iterates over the readable blocks after a snapshot's zxid, or after zero. Yields nothing if the
+   * log starts later.
+   */
   blocksAfter(zxid: Zxid): AsyncIterable<Block>;
 }
 
 /**
- * Reads a data folder without changing anything.
+ * Reads a data directory without changing it.
  *
- * @throws LogStoreError FOLDER_FORMAT_UNKNOWN, and errors of the system.
+ * @throws LogStoreError FOLDER_FORMAT_UNKNOWN, or a system error.
  */
 export async function readStoppedFolder(folder: string, disk: Disk = nodeDisk()): Promise<StoppedFolder> {
   const identity = await readableIdentity(disk, folder);

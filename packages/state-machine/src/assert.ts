@@ -1,4 +1,7 @@
-/** A contract of the state machine was broken by its caller or by itself: the state is no longer to be trusted. Ends the run. */
+/**
+ * An invariant of the state machine was violated, by its caller or by a bug. The state cannot be
+ * trusted, so the server must stop.
+ */
 export class StateMachineFault extends Error {
   override readonly name = 'StateMachineFault';
 }

@@ -1,15 +1,15 @@
-/** What `apply` needs of a block; a Block of @zkl/consensus has it. */
+/** The fields of a block that `apply` needs. A `Block` of @zkl/consensus satisfies it. */
 export interface CommittedBlock {
   readonly epoch: number;
-  /** The server that led that epoch. */
+  /** The leader that proposed the block. */
   readonly leader: number;
   /** The counter of the first write. */
   readonly firstCounter: number;
-  /** How many writes it holds. */
+  /** The number of writes. */
   readonly count: number;
-  /** The leader's wall clock, milliseconds since 1970. */
+  /** The leader's wall clock, in milliseconds since the Unix epoch. */
   readonly timeMs: number;
-  /** For each write its length as a little-endian uint32, then that many bytes. */
+  /** The writes, each prefixed with its length as a little-endian uint32. */
   readonly payload: Uint8Array;
 }
 

@@ -1,10 +1,11 @@
 import { KIND_AS, KIND_MASK } from './command-reader.js';
 
 /**
- * Puts the name of its caller before a command that has a write id.
+ * Prefixes an encoded command, which must have a write id, with the name of its authenticated
+ * caller.
  *
  * @param caller - Up to CALLER_BYTES_MAX bytes; empty for a client without credentials.
- * @param allocate - Gives the room, which need not be cleared.
+ * @param allocate - Returns the buffer for the result, which need not be zeroed.
  */
 export function asCaller(
   caller: Uint8Array,
@@ -19,7 +20,10 @@ export function asCaller(
   return named;
 }
 
-/** The tag of a command, behind the name of its caller if it has one; 0 when there is none. */
+/**
+ * Returns the tag byte of an encoded command, skipping any caller prefix. Returns 0 if there is no
+ * tag.
+ */
 export function tagOf(command: Uint8Array): number {
   const first = command[0] ?? 0;
   return (first & KIND_MASK) === KIND_AS ? (command[2 + (command[1] ?? 0)] ?? 0) : first;

@@ -8,8 +8,8 @@ const SPARE_BYTES = 64;
 const SHORT_TEXT_MAX = 42;
 
 /**
- * Scalars into a buffer that grows, little-endian. Reused: `reset` begins anew, and `bytes` up to
- * `length` are the content.
+ * Writes little-endian values into a growing buffer. The content is `bytes` up to `length`. Call
+ * `reset` to reuse the writer.
  */
 export class ByteWriter {
   bytes: Uint8Array;
@@ -25,7 +25,7 @@ export class ByteWriter {
     this.length = 0;
   }
 
-  /** Makes room for `count` more bytes. */
+  /** Ensures that there is space for `count` more bytes. */
   reserve(count: number): void {
     const needed = this.length + count;
     if (needed <= this.bytes.length) return;
@@ -45,43 +45,43 @@ export class ByteWriter {
     this.word(value);
   }
 
-  /** As `u32`, into room that was reserved before. */
+  /** Like `u32`, but the space must already be reserved. */
   word(value: number): void {
     this.#view.setInt32(this.length, value, true);
     this.length += 4;
   }
 
-  /** A whole number below 2^53 in eight bytes. */
+  /** Writes an integer below 2^53 as eight bytes. */
   u53(value: number): void {
     this.u32(value | 0);
     this.u32((value / 4_294_967_296) | 0);
   }
 
-  /** A whole number below 2^53, in one to eight bytes. */
+  /** Writes an integer below 2^53 as one to eight bytes. */
   varint(value: number): void {
     this.reserve(8);
     this.length = writeVarint(value, this.bytes, this.length);
   }
 
-  /** An int32, as a varint in zigzag form. */
+  /** Writes an int32 as a zigzag varint. */
   int32(value: number): void {
     this.varint(zigzag(value));
   }
 
-  /** As two varints. */
+  /** Writes a zxid as two varints. */
   zxid(zxid: Zxid): void {
     this.varint(zxid.epoch);
     this.varint(zxid.counter);
   }
 
-  /** Bytes as they are, without their length. */
+  /** Writes bytes without a length prefix. */
   raw(bytes: Uint8Array): void {
     this.reserve(bytes.length);
     this.bytes.set(bytes, this.length);
     this.length += bytes.length;
   }
 
-  /** A text, its length in bytes as a varint before it. */
+  /** Writes a string as UTF-8, prefixed with its length in bytes as a varint. */
   text(text: string): void {
     if (text.length <= SHORT_TEXT_MAX) {
       this.reserve(1 + 3 * text.length);
@@ -96,15 +96,17 @@ export class ByteWriter {
     this.length = writeUtf8(text, this.bytes, this.length);
   }
 
-  /** Bytes or null: a varint 0 for null, else the length + 1, and the bytes. */
+  /**
+   * Writes nullable bytes: the varint 0 for null, or else the length plus 1 followed by the bytes.
+   */
   data(data: Uint8Array | null): void {
     this.varint(data === null ? 0 : data.length + 1);
     if (data !== null) this.raw(data);
   }
 
   /**
-   * Begins a part whose length is to stand before it, as a varint: answers with what `endPart`
-   * wants.
+   * Starts a section that will be prefixed with its length as a varint. Pass the result to
+   * `endPart`.
    */
   beginPart(): number {
     this.u8(0);
@@ -112,8 +114,8 @@ export class ByteWriter {
   }
 
   /**
-   * Ends a part. A length of more than one byte moves the part, so large parts are better written
-   * with their length known.
+   * Finishes a section. If its length needs more than one byte, the section is moved, so write
+   * large sections with a known length instead.
    */
   endPart(start: number): void {
     const length = this.length - start;
@@ -130,8 +132,8 @@ export class ByteWriter {
 }
 
 /**
- * Reads what ByteWriter wrote. Reading past the end gives zeros and sets `failed`, so that callers
- * check once.
+ * Reads what ByteWriter wrote. Reading past the end returns zeros and sets `failed`, so callers
+ * need to check only once.
  */
 export class ByteReader {
   failed = false;
@@ -166,12 +168,12 @@ export class ByteReader {
     return high * 4_294_967_296 + low;
   }
 
-  /** Passes over `count` bytes and answers with where they begin. */
+  /** Skips `count` bytes and returns the offset at which they start. */
   skip(count: number): number {
     return this.#take(count) ? this.at - count : this.at;
   }
 
-  /** True when everything was read and nothing was missing. */
+  /** True if all bytes were consumed and no read went past the end. */
   get done(): boolean {
     return !this.failed && this.at === this.end;
   }

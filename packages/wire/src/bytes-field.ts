@@ -8,8 +8,8 @@
 const tagOf = (field: number): number => (field << 3) | 2;
 
 /**
- * The bytes of this field, as a view of the message, when there is nothing else in it; undefined
- * for every other message.
+ * If a Protobuf message contains only this bytes field, returns a view of its content. Otherwise
+ * returns undefined.
  */
 export function onlyBytesField(field: number, message: Uint8Array): Uint8Array | undefined {
   if (message[0] !== tagOf(field)) return undefined;
@@ -26,11 +26,11 @@ export function onlyBytesField(field: number, message: Uint8Array): Uint8Array |
 }
 
 /**
- * A message that has this field and nothing else: the bytes that the schema makes, made in one
- * piece.
+ * Encodes a Protobuf message that contains only this bytes field. The result equals that of the
+ * generated code, but takes a single allocation.
  *
  * @param content - At least one byte, and less than 2^28.
- * @param headroom - Bytes to leave free before the message.
+ * @param headroom - The number of bytes to leave free before the message.
  */
 export function encodeBytesField(field: number, content: Uint8Array, headroom = 0): Uint8Array {
   let lengthBytes = 1;

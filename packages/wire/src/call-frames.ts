@@ -3,41 +3,42 @@ import { Cursor } from './cursor.js';
 import { countCodePoints, readUtf8 } from './utf8.js';
 
 /**
- * Calls as plain frames on a TCP connection, as zkl's own clients send them: see
- * docs/internals/wire-protocols.md. A frame is one byte for its kind, its length as a big-endian
- * uint32, and that many bytes. A message of gRPC looks the same, so a message goes by both
- * protocols unchanged. Other numbers are varints, and texts are UTF-8 with their length before
- * them.
+ * The framing of direct connections, on which zkl's own clients send calls over plain TCP to avoid
+ * the cost of HTTP/2. See docs/internals/wire-protocols.md.
+ *
+ * A frame is one byte for its kind, its length as a big-endian uint32, and the payload. gRPC frames
+ * messages in the same way, so the same bytes work with both protocols. Other numbers are varints,
+ * and strings are length-prefixed UTF-8.
  */
 
 /**
- * What a client begins with. The first byte is no letter, so no HTTP; and not that of TLS, nor of
- * ZooKeeper.
+ * The first bytes that a client sends. The first byte cannot start HTTP, TLS or ZooKeeper's
+ * protocol, so all can share one port.
  */
 export const CALL_MAGIC: Uint8Array = new Uint8Array([0x89, 0x5a, 0x4b, 0x4c, 0x43, 0x41, 0x4c, 0x4c]); // 0x89 "ZKLCALL"
 /**
- * What a server answers with. Something else, so that nobody who sends back what it gets is taken
- * for one.
+ * The server's response to CALL_MAGIC. It differs from it, so that an echo service is not mistaken
+ * for a server.
  */
 export const CALL_GREETING: Uint8Array = new Uint8Array([0x89, 0x5a, 0x4b, 0x4c, 0x48, 0x45, 0x52, 0x45]); // 0x89 "ZKLHERE"
 
-/** A message of the call that was named last by its side. */
+/** A message of the call that the sender selected last. */
 export const FRAME_MESSAGE = 0x00;
-/** Client: begins a call, and names it. */
+/** From the client: starts a call and selects it. */
 export const FRAME_CALL = 0x10;
-/** Names the call that messages are of from here on. */
+/** Selects the call that the following messages belong to. */
 export const FRAME_SELECT = 0x11;
-/** Client: says no more on a call, or gives it up. */
+/** From the client: finishes sending on a call, or cancels it. */
 export const FRAME_CLOSE = 0x12;
-/** Server: a call is over. */
+/** From the server: a call has finished. */
 export const FRAME_END = 0x13;
-/** Asks for a sign of life, which is the same number back. */
+/** A heartbeat. The receiver returns the same number in a FRAME_PONG. */
 export const FRAME_PING = 0x14;
 export const FRAME_PONG = 0x15;
-/** Server: takes no new calls on this connection. */
+/** From the server: it accepts no new calls on this connection. */
 export const FRAME_GOING = 0x16;
 
-/** The kind and the length. */
+/** The size of a frame header: the kind and the length. */
 export const FRAME_HEAD_BYTES = 5;
 
 const PATH_BYTES_MAX = 256;
@@ -45,28 +46,30 @@ const PATH_BYTES_MAX = 256;
 const MESSAGE_CHARS_MAX = 2_048;
 const UINT32_MAX = 0xffff_ffff;
 
-/** What begins a call. */
+/** The payload of FRAME_CALL. */
 export interface CallStart {
-  /** 1 to 2^32 - 1, and of no other call that is under way on the connection. */
+  /** From 1 to 2^32 - 1, and unique among the open calls of the connection. */
   readonly id: number;
-  /** How long the answer is waited for; undefined for no limit. Above 49 days it is none. */
+  /**
+   * How long the client waits for the response. Undefined, or more than 49 days, means no limit.
+   */
   readonly timeoutMs: number | undefined;
-  /** `/zkl.v1.ZnodeService/Create` */
+  /** The method, such as `/zkl.v1.ZnodeService/Create`. */
   readonly path: string;
 }
 
-/** How a call ended: well, or refused. */
+/** The payload of FRAME_END: whether a call succeeded or failed. */
 export interface CallEnd {
   readonly id: number;
   readonly refusal: CallRefusal | undefined;
 }
 
-/** Why a call was refused. */
+/** Why a call failed. */
 export interface CallRefusal {
-  /** Connect's name of the code: `not_found`, `unavailable`. */
+  /** The name of the Connect code, such as `not_found` or `unavailable`. */
   readonly code: string;
   readonly message: string;
-  /** A zkl.v1.ErrorDetail; empty for none. */
+  /** An encoded zkl.v1.ErrorDetail, or empty. */
   readonly detail: Uint8Array;
 }
 
@@ -81,7 +84,7 @@ function frame(kind: number, write: (writer: ByteWriter) => void): Uint8Array {
   return bytes;
 }
 
-/** Writes the head of a frame to the front of `bytes`. */
+/** Writes a frame header at the start of `bytes`. */
 export function writeFrameHead(bytes: Uint8Array, kind: number, length: number): void {
   bytes[0] = kind;
   bytes[1] = length >>> 24;
@@ -100,7 +103,7 @@ export function encodeCallStart({ id, timeoutMs, path }: CallStart): Uint8Array 
   });
 }
 
-/** Undefined when it is none. */
+/** Returns undefined if the payload is malformed. */
 export function decodeCallStart(payload: Uint8Array): CallStart | undefined {
   const cursor = cursorOf(payload);
   const id = cursor.uint32();
@@ -114,14 +117,14 @@ export function encodeSelect(id: number): Uint8Array {
   return frame(FRAME_SELECT, (writer) => writer.varint(id));
 }
 
-/** The call's number; undefined when it is none. */
+/** Returns the call id, or undefined if the payload is malformed. */
 export function decodeSelect(payload: Uint8Array): number | undefined {
   const cursor = cursorOf(payload);
   const id = cursor.uint32();
   return cursor.done && id !== 0 ? id : undefined;
 }
 
-/** `gaveUp`: nobody waits for an answer; else the client has only said all it had to say. */
+/** If `gaveUp` is true, the call is cancelled. Otherwise the client has only finished sending. */
 export function encodeClose(id: number, gaveUp: boolean): Uint8Array {
   return frame(FRAME_CLOSE, (writer) => {
     writer.varint(id);
@@ -129,7 +132,7 @@ export function encodeClose(id: number, gaveUp: boolean): Uint8Array {
   });
 }
 
-/** Undefined when it is none. */
+/** Returns undefined if the payload is malformed. */
 export function decodeClose(payload: Uint8Array): { readonly id: number; readonly gaveUp: boolean } | undefined {
   const cursor = cursorOf(payload);
   const id = cursor.uint32();
@@ -149,7 +152,7 @@ export function encodeCallEnd({ id, refusal }: CallEnd): Uint8Array {
   });
 }
 
-/** Undefined when it is none. */
+/** Returns undefined if the payload is malformed. */
 export function decodeCallEnd(payload: Uint8Array): CallEnd | undefined {
   const cursor = cursorOf(payload);
   const id = cursor.uint32();
@@ -162,19 +165,19 @@ export function decodeCallEnd(payload: Uint8Array): CallEnd | undefined {
   return { id, refusal: { code, message, detail: payload.subarray(start, start + length) } };
 }
 
-/** `number`: any uint32. */
+/** Encodes a ping or a pong. `number` may be any uint32. */
 export function encodePing(kind: typeof FRAME_PING | typeof FRAME_PONG, number: number): Uint8Array {
   return frame(kind, (writer) => writer.varint(number));
 }
 
-/** The number of a ping or a pong; undefined when it is none. */
+/** Returns the number of a ping or a pong, or undefined if the payload is malformed. */
 export function decodePing(payload: Uint8Array): number | undefined {
   const cursor = cursorOf(payload);
   const number = cursor.uint32();
   return cursor.done ? number : undefined;
 }
 
-/** Says that no new calls are taken on this connection. */
+/** Encodes the notice that the server accepts no new calls on this connection. */
 export function encodeGoing(): Uint8Array {
   return frame(FRAME_GOING, () => undefined);
 }

@@ -17,24 +17,24 @@ const SCRATCH_BYTES = 16_384;
 /** What `encodeCommand` writes to before it knows how long the command is. */
 let scratch: ByteWriter | undefined;
 
-/** What stands beside a command. */
+/** The optional fields that are encoded together with a command. */
 export interface CommandTags {
-  /** The write's name. Default: none, and the write is applied as often as it is sent. */
+  /** Makes the write exactly-once. Without a write id, it is applied each time it is sent. */
   readonly writeId?: WriteId | undefined;
   /**
-   * In whose name it is: it is refused (SESSION_EXPIRED) when that session is gone. Default:
-   * nobody's.
+   * The session that the write belongs to. The write fails with SESSION_EXPIRED if that session is
+   * not open. Default: none.
    */
   readonly session?: SessionId | undefined;
   /**
-   * The write is refused (OUT_OF_ORDER) unless its request id is one more than the highest seen of
-   * its client, so that pipelined writes keep their order through retries. Needs a write id.
-   * Default false.
+   * If true, the write fails with OUT_OF_ORDER unless its request id is one more than the highest
+   * that the cluster has seen from this client. This keeps pipelined writes in order across
+   * retries. Needs a write id. Default false.
    */
   readonly ordered?: boolean | undefined;
 }
 
-/** Whether a write id is one that the log can carry: see WriteId. */
+/** Whether a write id is within the ranges that {@link WriteId} documents. */
 export function isValidWriteId(writeId: WriteId): boolean {
   const { clientId, requestId, answeredThrough } = writeId;
   if (clientId.length < 1 || clientId.length > 2 * CLIENT_ID_CHARS_MAX) return false;
@@ -44,10 +44,11 @@ export function isValidWriteId(writeId: WriteId): boolean {
 }
 
 /**
- * The bytes of one write, as they stand in a block: see CommandReader for the layout.
- * @throws RangeError for what the layout cannot carry: a write id that `isValidWriteId` denies, a
- *   version that is no int32, a zxid or session that is none, a TTL without its mode. Paths, the
- *   size of data and the like are not looked at: `apply` answers for them.
+ * Encodes one write as it is stored in a block. `command-reader.ts` describes the layout. Paths,
+ * data sizes and similar limits are not checked here: the state machine checks them in `apply`.
+ *
+ * @throws RangeError for a value that the layout cannot represent: an invalid write id, a version
+ *   that is not an int32, an invalid zxid or session id, or a TTL without a TTL mode.
  */
 export function encodeCommand(command: Command, tags: CommandTags = {}): Uint8Array {
   // A writer for each would cost as much as what it writes.
@@ -60,7 +61,7 @@ export function encodeCommand(command: Command, tags: CommandTags = {}): Uint8Ar
   return writer.content();
 }
 
-/** Appends the bytes of one write to a writer: see `encodeCommand`. */
+/** Like `encodeCommand`, but appends the bytes to a writer. */
 export function writeCommand(command: Command, tags: CommandTags, writer: ByteWriter): void {
   const { writeId, session, ordered = false } = tags;
   if (ordered && writeId === undefined) throw new RangeError('an ordered write needs a write id');

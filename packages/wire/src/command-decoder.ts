@@ -18,7 +18,7 @@ import { SECRET_HASH_BYTES } from './limits.js';
 import type { SessionId, Zxid } from './stat.js';
 import { countCodePoints, readUtf8 } from './utf8.js';
 
-/** A command with what stood beside it, as read from the log. */
+/** A command and its tags, as decoded from the log. */
 export interface DecodedCommand {
   readonly command: Command;
   readonly writeId: WriteId | undefined;
@@ -26,7 +26,7 @@ export interface DecodedCommand {
   readonly ordered: boolean;
 }
 
-/** Reads one write; undefined when it is malformed. Data are views of `bytes`. */
+/** Decodes one write, or returns undefined if it is malformed. Data fields are views of `bytes`. */
 export function decodeCommand(
   bytes: Uint8Array,
   offset = 0,

@@ -8,7 +8,7 @@ import { countCodePoints } from './utf8.js';
  * The layout of a command, version 1:
  *
  * ```
- * as        may stand first: 1 byte 27, 1 byte length, the caller's name; a write id must follow
+ * as        optional prefix: 1 byte 27, 1 byte length, the caller's name; a write id must follow
  * tag       1 byte: the kind in the low five bits; 0x20 ordered (only with a write id), 0x40 a session follows, 0x80 a write id follows
  * write id  varint length and bytes of the client id, varint request id, varint answeredThrough
  * session   zxid
@@ -16,15 +16,15 @@ import { countCodePoints } from './utf8.js';
  *           set:                           int32 expected version, path, data
  *           delete, deleteRecursive:       int32 expected version, path
  *           transaction:                   varint count and comparisons, varint count and operations (then), the same (else)
- *           setQuota:                      path, 1 byte: 0 removes, else 0x10 and a bit for each bound; a varint for each bit from the lowest
+ *           setQuota:                      path, 1 byte: 0 removes, else 0x10 and a bit for each limit; a varint for each bit from the lowest
  *           reap:                          varint count, then for each path, zxid
  *           registerWrite, registerGuess:  the value, to the end
  *           sessionOpen:                   varint timeout in milliseconds, 32 bytes
- *           sessionClose:                  nothing; it names the session, so there is one
+ *           sessionClose:                  nothing; the session field is required
  *           sessionsExpire:                varint count, then for each zxid
- *           raiseLevel:                    varint level, greatest bytes of a value, sessions; history
+ *           raiseLevel:                    varint level, maximum bytes of a value, sessions; history
  *           setLimits:                     1 byte: 1 bytes of a value, 2 sessions; a varint for each bit from the lowest
- *           planLevel:                     1 byte: its place in LEVEL_PLANS
+ *           planLevel:                     1 byte: its index in LEVEL_PLANS
  *           nameHistory:                   history
  * history   16 bytes id, 1 byte: 1 when the 16 bytes of its parent follow, else 0
  * operation 1 byte kind: create, set, delete, deleteRecursive as above, with sized data; check (8): as delete;
@@ -34,10 +34,10 @@ import { countCodePoints } from './utf8.js';
  * path      varint length and bytes
  * data      1 byte: 0 for null, 1 for a value, to the end
  * sized     varint: 0 for null, else length + 1, and the bytes
- * zxid      varint epoch, varint counter, both below 2^32
- * int32     a varint in zigzag form
- * ```
- *
+ * Kinds 23 to 26 have neither a write id nor a session. Kinds 12 to 15 are reserved for the tree
+ * (access control lists), 18 and 19 for the register, and 28 to 31 for future use. An unknown kind
+ * results in MARSHALLING_ERROR and changes nothing. `levels.ts` lists the feature level that each
+ * kind needs. In the layout, `history` is the cluster UUID.
  * Kinds 23 to 26 have neither a write id nor a session. Kinds 12 to 15 are kept for the tree
  * (access control lists), 18 and 19 for the register, 28 to 31 for what nobody has thought of. An
  * unknown kind is a MARSHALLING_ERROR and changes nothing; `levels.ts` says from which level on a
@@ -50,7 +50,7 @@ export const KIND_DELETE_RECURSIVE = 4;
 export const KIND_TRANSACTION = 5;
 export const KIND_SET_QUOTA = 6;
 export const KIND_REAP = 7;
-/** Operations of a transaction only; as a command on their own they are malformed. */
+/** These kinds are valid only inside a transaction. As standalone commands they are malformed. */
 export const KIND_CHECK = 8;
 export const KIND_CHECK_ABSENT = 9;
 export const KIND_GET = 10;
@@ -89,8 +89,8 @@ const NODE_REF_BYTES_MIN = 3;
 const ZXID_BYTES_MIN = 2;
 
 /**
- * Reads a command, or an operation of a transaction, without making anything: its fields are
- * offsets into `bytes`. Holds the last one read; fields that its kind does not have keep their
+ * Parses a command, or an operation of a transaction, without allocating. Its fields describe the
+ * last one read, mostly as offsets into `bytes`. Fields that do not apply to that kind have their
  * defaults.
  */
 export class CommandReader {
@@ -98,36 +98,36 @@ export class CommandReader {
   kind = 0;
   ordered = false;
   hasWriteId = false;
-  /** The name that `as` has put before the command; length -1 without it. */
+  /** The offset of the caller's name in the `as` prefix. Without that prefix, the length is -1. */
   callerStart = 0;
   callerLength = -1;
   clientStart = 0;
   clientEnd = 0;
-  /** Code points of the client id. */
+  /** The length of the client id in code points. */
   clientChars = 0;
   requestId = 0;
   answeredThrough = 0;
-  /** Zeros when there is no session. */
+  /** Zero if the command has no session. */
   sessionEpoch = 0;
   sessionCounter = 0;
   hasPath = false;
   pathStart = 0;
   pathEnd = 0;
-  /** ZooKeeper's number of the create mode. */
+  /** ZooKeeper's number for the create mode. */
   mode = MODE_PERSISTENT;
   sequential = false;
   ifAbsent = false;
   ttlMs = 0;
   expectedVersion = -1;
   dataStart = 0;
-  /** -1 for null. */
+  /** -1 if the data is null. */
   dataLength = -1;
-  /** Of sessionOpen. */
+  /** The session timeout of a sessionOpen command. */
   timeoutMs = 0;
   hashStart = 0;
   /**
-   * Of reap and sessionsExpire: how many, and where the first one begins. Of a transaction: the
-   * comparisons.
+   * The number of list items: znodes of a reap, sessions of a sessionsExpire, or comparisons of a
+   * transaction. The next field is the offset of the first item.
    */
   listCount = 0;
   listStart = 0;
@@ -136,23 +136,26 @@ export class CommandReader {
   elseCount = 0;
   elseStart = 0;
   /**
-   * Of setQuota: the bounds present, as bits, and where the first stands; -1 when the quota is to
-   * be removed.
+   * For setQuota: one bit for each limit that is present, or -1 to remove the quota. The next field
+   * is the offset of the first limit.
    */
   quotaBits = -1;
   quotaStart = 0;
-  /** The command itself, when it is one that changes the rules of the cluster. */
+  /** The decoded command, if it is a {@link RuleCommand}. */
   rule: RuleCommand | undefined;
   readonly #in = new Cursor();
   #operation: CommandReader | undefined;
   #compare: CompareReader | undefined;
 
-  /** Whether a session stands beside the command. */
+  /** Whether the command is encoded with a session. */
   get hasSession(): boolean {
     return this.sessionCounter !== 0;
   }
 
-  /** False when bytes `first` to `end` are no command. Paths are not looked into. */
+  /**
+   * Parses the bytes from `first` to `end`. Returns false if they are malformed. Paths are not
+   * validated.
+   */
   read(bytes: Uint8Array, first: number, end: number): boolean {
     const isNamed = first < end && bytes[first] === KIND_AS;
     this.callerStart = first + 2;
@@ -171,8 +174,8 @@ export class CommandReader {
   }
 
   /**
-   * Reads the operation of a transaction that begins at `start`: the offset after it, or -1 when it
-   * is malformed.
+   * Parses the transaction operation at `start`. Returns the offset after it, or -1 if it is
+   * malformed.
    */
   readOperation(bytes: Uint8Array, start: number, end: number): number {
     if (start >= end) return -1;
@@ -312,7 +315,7 @@ export class CommandReader {
     for (let i = 0; i < QUOTA_BOUNDS; i++) if (this.quotaBits > 0 && (this.quotaBits & (1 << i)) !== 0) cursor.varint();
   }
 
-  /** The bound of a quota that stands at a bit: undefined when it is absent. */
+  /** Returns the quota limit for a bit of `quotaBits`, or undefined if that limit is absent. */
   quotaBound(bit: number): number | undefined {
     if (this.quotaBits < 0 || (this.quotaBits & (1 << bit)) === 0) return undefined;
     const cursor = this.#in;
@@ -374,7 +377,7 @@ export function isSequentialMode(mode: number): boolean {
   return mode === MODE_PERSISTENT_SEQUENTIAL || mode === MODE_EPHEMERAL_SEQUENTIAL || mode === MODE_TTL_SEQUENTIAL;
 }
 
-/** Whether a node of this mode belongs to a session. */
+/** Whether a znode of this create mode is owned by a session. */
 export function isEphemeralMode(mode: number): boolean {
   return mode === MODE_EPHEMERAL || mode === MODE_EPHEMERAL_SEQUENTIAL;
 }

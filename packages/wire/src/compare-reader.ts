@@ -2,9 +2,9 @@ import { Cursor } from './cursor.js';
 import { countCodePoints } from './utf8.js';
 
 /**
- * The layout of a comparison: 1 byte target, 1 byte operator, path, operand. The operand of
- * `version` and `cversion` is an int32, of `czxid` and `mzxid` a zxid, of `value` sized data, of
- * `exists` 1 byte, 0 or 1.
+ * The layout of a comparison: 1 byte target, 1 byte operator, path, operand. The operand is an
+ * int32 for `version` and `cversion`, a zxid for `czxid` and `mzxid`, sized data for `value`, and 1
+ * byte (0 or 1) for `exists`.
  */
 export const TARGET_VERSION = 1;
 export const TARGET_CVERSION = 2;
@@ -18,26 +18,26 @@ export const OPERATOR_NOT_EQUAL = 2;
 export const OPERATOR_LESS = 3;
 export const OPERATOR_GREATER = 4;
 
-/** Reads a comparison of a transaction without making anything. Holds the last one read. */
+/**
+ * Parses a comparison of a transaction without allocating. Its fields describe the last one read.
+ */
 export class CompareReader {
   bytes: Uint8Array = new Uint8Array(0);
   target = 0;
   operator = 0;
   pathStart = 0;
   pathEnd = 0;
-  /** Of `version` and `cversion`; of `exists` 0 or 1. */
+  /** The operand of `version` and `cversion`, or 0 or 1 for `exists`. */
   number = 0;
-  /** Of `czxid` and `mzxid`. */
+  /** The operand of `czxid` and `mzxid`, together with `counter`. */
   epoch = 0;
   counter = 0;
-  /** Of `value`; length -1 for null. */
+  /** The offset of the operand of `value`. Its length is -1 for null. */
   valueStart = 0;
   valueLength = -1;
   readonly #in = new Cursor();
 
-  /**
-   * Reads the comparison that begins at `start`: the offset after it, or -1 when it is malformed.
-   */
+  /** Parses the comparison at `start`. Returns the offset after it, or -1 if it is malformed. */
   read(bytes: Uint8Array, start: number, end: number): number {
     const cursor = this.#in;
     cursor.reset(bytes, start, end);

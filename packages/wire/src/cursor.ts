@@ -3,9 +3,9 @@ const VARINT_BYTES_MAX = 8;
 const VERSION_MAX = 0xffff_ffff;
 
 /**
- * Goes over a range of bytes without making anything. Past the end, and for what is malformed, it
- * gives 0 and sets `failed`, so that callers check once. Nothing is ever taken from a length before
- * the bytes are known to be there.
+ * Reads a range of untrusted bytes without allocating. Past the end, or on malformed input, it
+ * returns 0 and sets `failed`, so callers need to check only once. A length is never trusted until
+ * that many bytes are known to be present.
  */
 export class Cursor {
   bytes: Uint8Array = new Uint8Array(0);
@@ -13,7 +13,7 @@ export class Cursor {
   end = 0;
   failed = false;
 
-  /** Begins with bytes `start` to `end`, which lie within `bytes`. */
+  /** Starts reading the range from `start` to `end`, which must lie within `bytes`. */
   reset(bytes: Uint8Array, start: number, end: number): void {
     this.bytes = bytes;
     this.at = start;
@@ -21,12 +21,12 @@ export class Cursor {
     this.failed = false;
   }
 
-  /** True when everything was read and nothing was missing. */
+  /** True if all bytes were consumed without a failure. */
   get done(): boolean {
     return !this.failed && this.at === this.end;
   }
 
-  /** What the caller found malformed. Answers with 0, so that it can be returned. */
+  /** Marks the input as malformed. Returns 0, so that callers can write `return cursor.fail()`. */
   fail(): 0 {
     this.failed = true;
     return 0;
@@ -36,14 +36,14 @@ export class Cursor {
     return this.at < this.end ? this.bytes[this.at++]! : this.fail();
   }
 
-  /** A byte that is 0 or 1. */
+  /** Reads a byte that must be 0 or 1. */
   flag(): boolean {
     const value = this.u8();
     if (value > 1) this.failed = true;
     return value === 1;
   }
 
-  /** A whole number below 2^53, in its shortest form. */
+  /** Reads a varint below 2^53, which must be in its shortest form. */
   varint(): number {
     if (this.at >= this.end) return this.fail();
     const { bytes, end } = this;
@@ -60,19 +60,19 @@ export class Cursor {
     return this.fail();
   }
 
-  /** A whole number below 2^32. */
+  /** Reads a varint below 2^32. */
   uint32(): number {
     const value = this.varint();
     return value > VERSION_MAX ? this.fail() : value;
   }
 
-  /** An int32 in zigzag form. */
+  /** Reads an int32 in zigzag form. */
   int32(): number {
     const value = this.uint32();
     return (value >>> 1) ^ -(value & 1);
   }
 
-  /** Passes over `count` bytes and answers with where they begin. */
+  /** Skips `count` bytes and returns the offset at which they start. */
   skip(count: number): number {
     if (count > this.end - this.at) return this.fail();
     this.at += count;
@@ -80,8 +80,8 @@ export class Cursor {
   }
 
   /**
-   * How many things follow, when each takes at least `bytesMin` bytes: more than could be there is
-   * refused before anything is made for them.
+   * Reads the length of a list whose items take at least `bytesMin` bytes each. It fails if that
+   * many items cannot fit in the remaining bytes, so a bad count never causes a large allocation.
    */
   count(bytesMin: number): number {
     const value = this.varint();

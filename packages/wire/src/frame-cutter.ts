@@ -3,16 +3,16 @@ import { FRAME_HEAD_BYTES } from './call-frames.js';
 const NOTHING = new Uint8Array(0);
 
 /**
- * Cuts a stream of bytes into its frames, wherever it was cut on its way: for each one byte that
- * says its kind, its length as a big-endian uint32, and so many bytes. Pieces are joined only when
- * a frame is whole, once: a frame in one piece is a view of it.
+ * Splits a byte stream into frames, however the stream was chunked. A frame is one byte for its
+ * kind, its length as a big-endian uint32, and the payload. Chunks are joined only once, when a
+ * frame is complete, and a frame within a single chunk is returned as a view of it.
  */
 export class FrameCutter {
   readonly #bytesMax: number;
-  /** Of the frame that `next` came to. */
+  /** The kind of the current frame, set by `next`. */
   kind = 0;
   payload: Uint8Array = NOTHING;
-  /** Set when the next frame is larger than allowed: nothing after it can be read. */
+  /** Set if the next frame exceeds the limit. Nothing after it can be read. */
   isTooLarge = false;
   /** What is looked at, and from where; and what came after it. */
   #bytes: Uint8Array = NOTHING;
@@ -22,17 +22,17 @@ export class FrameCutter {
   /** How many bytes there must be before anything can be done. */
   #wanted = FRAME_HEAD_BYTES;
 
-  /** @param bytesMax - The largest payload. */
+  /** @param bytesMax - The maximum size of a payload. */
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
   }
 
-  /** Bytes that wait for the rest of their frame, once `next` has answered false. */
+  /** After `next` has returned false: the number of buffered bytes of an incomplete frame. */
   get held(): number {
     return this.#bytes.byteLength - this.#at + this.#moreBytes;
   }
 
-  /** Takes the next bytes, which must not change any more. */
+  /** Adds the next chunk, which the caller must not modify afterwards. */
   push(chunk: Uint8Array): void {
     if (this.#at === this.#bytes.byteLength && this.#moreBytes === 0) {
       this.#bytes = chunk;
@@ -43,7 +43,7 @@ export class FrameCutter {
     }
   }
 
-  /** Goes to the next frame. False when there is no whole one. */
+  /** Advances to the next frame. Returns false if no complete frame is buffered. */
   next(): boolean {
     if (this.isTooLarge || this.held < this.#wanted) {
       // What it was a view of is not kept for its sake.

@@ -2,29 +2,32 @@ import * as k from './command-reader.js';
 import { KIND_NAME_HISTORY, KIND_PLAN_LEVEL, KIND_RAISE_LEVEL, KIND_SET_LIMITS } from './rule-commands.js';
 
 /**
- * A *level* says what may stand in the log and in snapshots. A cluster rises to the next one when all of
- * its servers know it, and never goes back.
+ * The release that introduced each *feature level*. During a rolling upgrade, all servers must
+ * still apply the log identically, so the feature level determines what the log and snapshots may
+ * contain. A cluster moves to the next level once all its servers support it, and never moves back.
  *
- * | level | release | brings |
+ * | level | release | adds |
  * |---|---|---|
- * | 0 | 0.1.0 | all commands up to kind 22, snapshot format 3; raiseLevel, planLevel and nameHistory, which release 0.1 takes for empty writes |
- * | 1 | 0.2.0 | limits and the id of the history as part of the state, setLimits, snapshot format 4 |
- * | 2 | 0.2.0 | `as`, and the callers of client ids as part of the state |
+ * | 0 | 0.1.0 | all commands up to kind 22, snapshot format 3; raiseLevel, planLevel and nameHistory, which release 0.1 treats as empty writes |
+ * | 1 | 0.2.0 | limits and the cluster UUID as part of the state, setLimits, snapshot format 4 |
+ * | 2 | 0.2.0 | the `as` prefix, and the caller of each client id as part of the state |
  */
 export const LEVEL_RELEASES: readonly string[] = ['0.1.0', '0.2.0', '0.2.0'];
 
-/** From this level on a client id belongs to the caller that used it first. */
+/** From this feature level on, a client id belongs to the caller that used it first. */
 export const LEVEL_OF_CALLERS = 2;
 
-/** A cluster that enforces no policy has no use for more, and does not rise beyond this. */
+/**
+ * The highest feature level that a cluster without an enforced access policy needs, and moves to.
+ */
 export const LEVEL_WITHOUT_POLICY = 1;
 
-/** The highest level that this release knows. */
+/** The highest feature level that this release supports. */
 export const LEVEL_MAX = LEVEL_RELEASES.length - 1;
 
 /**
- * The kinds of command that each level brings. Those that are operations of a transaction alone are
- * malformed commands at every level.
+ * The command kinds that each level adds. Kinds that are valid only inside a transaction are
+ * malformed as standalone commands at every level.
  */
 const KINDS_OF_LEVELS: readonly (readonly number[])[] = [
   [
@@ -44,8 +47,8 @@ const LEVEL_OF_KIND: readonly (number | undefined)[] = Array.from({ length: k.KI
 });
 
 /**
- * The level that a cluster must have before a command of this kind may stand in its log; undefined
- * for a kind that this release does not know, and so must not propose.
+ * Returns the feature level that a cluster needs before its log may contain this kind of command.
+ * Returns undefined for a kind that this release does not know, and so must not propose.
  */
 export function levelOfKind(kind: number): number | undefined {
   return LEVEL_OF_KIND[kind];

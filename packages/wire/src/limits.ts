@@ -1,36 +1,36 @@
-/** Characters (code points) of a client id: 1 to this. */
+/** The maximum length of a client id, in code points. */
 export const CLIENT_ID_CHARS_MAX = 64;
 
-/** Bytes of the name of a caller. */
+/** The maximum length of a caller's name, in bytes. */
 export const CALLER_BYTES_MAX = 64;
 
-/** Request ids and answeredThrough stay below 2^53. */
+/** The highest request id and `answeredThrough`: 2^53 - 1. */
 export const REQUEST_ID_MAX = Number.MAX_SAFE_INTEGER;
 
-/** Bytes of one path in UTF-8, unless a limit is lower. */
+/** The maximum length of a path in UTF-8 bytes, unless a lower limit is configured. */
 export const PATH_BYTES_MAX = 4_096;
 
-/** The longest time to live: 2^40 - 1 milliseconds, ZooKeeper's bound. The shortest is 1. */
+/** The maximum time to live: 2^40 - 1 milliseconds, as in ZooKeeper. The minimum is 1. */
 export const TTL_MS_MAX = 2 ** 40 - 1;
 
-/** Bytes of the hash of a session's secret: SHA-256. */
+/** The length of the SHA-256 hash of a session's secret, in bytes. */
 export const SECRET_HASH_BYTES = 32;
 
-/** Bytes of the id of a history. */
+/** The length of a cluster UUID, in bytes. */
 export const HISTORY_ID_BYTES = 16;
 
-/** The greatest limits that a cluster can be given; the least is 1. */
+/** The highest value to which a cluster's `valueBytesMax` can be set. The lowest is 1. */
 export const VALUE_BYTES_LIMIT_MAX = 16_777_216;
 export const SESSIONS_LIMIT_MAX = 1_000_000;
 
 /**
- * The longest timeout of a session that a command can carry, in milliseconds: a day. Servers grant
+ * The longest session timeout that a command can carry: one day, in milliseconds. Servers grant
  * less.
  */
 export const SESSION_TIMEOUT_MS_MAX = 86_400_000;
 
 /**
- * The longest time that a timer of JavaScript waits, in milliseconds: 24.8 days. One that is asked
- * for more ends at once.
+ * The longest delay of a JavaScript timer: 24.8 days, in milliseconds. A timer with a longer delay
+ * fires immediately.
  */
 export const TIMER_MS_MAX = 2 ** 31 - 1;

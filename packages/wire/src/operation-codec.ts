@@ -7,8 +7,8 @@ import { ZXID_ZERO } from './stat.js';
 import { checkedCount, checkedZxid } from './transaction-codec.js';
 
 /**
- * Appends a write to the operations of a session stream: its length, its class and the bytes of its
- * command, as they go to the log.
+ * Appends a write to the operations of a session stream: its length, its class, and its command in
+ * the encoding of the log.
  */
 export function appendWrite(command: Command, tags: CommandTags, writer: ByteWriter): void {
   const start = writer.beginPart();
@@ -17,7 +17,7 @@ export function appendWrite(command: Command, tags: CommandTags, writer: ByteWri
   writer.endPart(start);
 }
 
-/** Appends a write whose command was encoded before: for sending it again. */
+/** Appends a write whose command is already encoded, such as for a retry. */
 export function appendEncodedWrite(command: Uint8Array, writer: ByteWriter): void {
   writer.varint(command.length + 1);
   writer.u8(o.CLASS_WRITE);
@@ -25,9 +25,9 @@ export function appendEncodedWrite(command: Uint8Array, writer: ByteWriter): voi
 }
 
 /**
- * Appends any other operation to the operations of a session stream: see OperationReader for the
- * layout.
- * @throws RangeError for what the layout cannot carry.
+ * Appends an operation other than a write. `operation-reader.ts` describes the layout.
+ *
+ * @throws RangeError for a value that the layout cannot represent.
  */
 export function appendOperation(operation: StreamOperation, writer: ByteWriter): void {
   const start = writer.beginPart();

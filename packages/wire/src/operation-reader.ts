@@ -10,7 +10,7 @@ import { countCodePoints, readUtf8 } from './utf8.js';
  *            write (0):         the bytes of a command, as they go to the log: see CommandReader
  *            read (1):          1 byte consistency (1 linearizable, 2 local), zxid that must have been applied (zeros: none), query
  *            watch (2):         varint id, 1 byte scope, 1 byte types, 1 byte flags, varint progress interval in milliseconds,
- *                               zxid to begin after (with the flag 0x10), text path
+ *                               zxid to start after (with the flag 0x10), text path
  *            cancel watch (3):  varint id
  *            sync (4):          nothing
  *            progress (5):      varint id
@@ -62,9 +62,9 @@ export const TYPES_ALL = TYPE_CREATED | TYPE_SET | TYPE_DELETED;
 const QUERY_BYTES_MIN = 2;
 
 /**
- * Goes over the operations of one message of a session stream without making anything: its fields
- * are numbers and offsets into `bytes`, and hold the operation that `next` came to last. Fields
- * that its class does not have keep what they had.
+ * Iterates over the operations in one message of a session stream without allocating. Its fields
+ * describe the current operation, as numbers and offsets into `bytes`. Fields that do not apply to
+ * the operation's class keep their previous values.
  *
  * ```ts
  * reader.reset(message.operations);
@@ -74,35 +74,32 @@ const QUERY_BYTES_MIN = 2;
  */
 export class OperationReader {
   bytes: Uint8Array = new Uint8Array(0);
-  /** True once something malformed was met: nothing after it can be read. */
+  /** True after a malformed operation. Nothing after it can be read. */
   failed = false;
   operationClass = CLASS_WRITE;
-  /** Of a write: its command is bytes `bodyStart` to `bodyEnd`. */
+  /** For a write: the command is in `bytes` from `bodyStart` to `bodyEnd`. */
   bodyStart = 0;
   bodyEnd = 0;
-  /** Of a read. */
+  /** For a read: whether it must be linearizable. */
   linearizable = true;
   atLeastEpoch = 0;
   atLeastCounter = 0;
-  /**
-   * The kind of query; of a multi-read QUERY_MULTI, until `nextQuery` comes to the first of its
-   * queries.
-   */
+  /** The kind of query. For a multi-read it is QUERY_MULTI until the first call to `nextQuery`. */
   query = QUERY_GET;
-  /** Queries of a multi-read that `nextQuery` has not come to. */
+  /** The number of queries of a multi-read that `nextQuery` has not reached yet. */
   queriesLeft = 0;
-  /** Of a query or a watch. */
+  /** For a query or a watch: the offset of its path. */
   pathStart = 0;
   pathEnd = 0;
   pageSize = 0;
   startAfterStart = 0;
   startAfterEnd = 0;
-  /** WITH_STAT and the like, of children and of a watch. */
+  /** For a children query or a watch: WITH_STAT and the other flags. */
   flags = 0;
   watchId = 0;
   scope = SCOPE_NODE;
   types = TYPES_ALL;
-  /** Of a watch with HAS_FROM in its flags. */
+  /** For a watch with the flag HAS_FROM: the epoch of the zxid to start after. */
   fromEpoch = 0;
   fromCounter = 0;
   progressIntervalMs = 0;
@@ -110,14 +107,17 @@ export class OperationReader {
   #queriesAt = 0;
   readonly #in = new Cursor();
 
-  /** Begins with the operations of another message. */
+  /** Starts reading the operations of a new message. */
   reset(bytes: Uint8Array): void {
     this.bytes = bytes;
     this.#at = 0;
     this.failed = false;
   }
 
-  /** Goes to the next operation; false when there is none, or when it is malformed (`failed`). */
+  /**
+   * Advances to the next operation. Returns false at the end, or if the operation is malformed
+   * (`failed`).
+   */
   next(): boolean {
     if (this.failed || this.#at >= this.bytes.length) return false;
     const cursor = this.#in;
@@ -139,12 +139,12 @@ export class OperationReader {
     return readUtf8(this.bytes, this.pathStart, this.pathEnd);
   }
 
-  /** Of children: names after this one. */
+  /** For a children query: only names after this one are returned. */
   get startAfter(): string {
     return readUtf8(this.bytes, this.startAfterStart, this.startAfterEnd);
   }
 
-  /** Goes to the next query of a multi-read; false after the last. */
+  /** Advances to the next query of a multi-read. Returns false after the last. */
   nextQuery(): boolean {
     if (this.queriesLeft === 0) return false;
     this.queriesLeft--;

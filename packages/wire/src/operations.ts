@@ -1,82 +1,85 @@
 import type { Stat, Zxid } from './stat.js';
 
-/** What a read of the session stream must see. */
+/** Which writes a read on a session stream must see. */
 export interface ReadGuarantee {
   /**
-   * True: every write that was acknowledged, to anyone, before the read was sent. False: what the
-   * server has applied. Default true.
+   * If true (the default), the read sees every write that was acknowledged to any client before it
+   * was sent. If false, it sees what the server has applied.
    */
   readonly linearizable?: boolean | undefined;
   /** The read waits until the server has applied this zxid. Default: none. */
   readonly atLeast?: Zxid | undefined;
 }
 
-/** Asks for a page of a node's children. */
+/** Reads a page of a znode's children. */
 export interface ChildrenQuery {
   readonly kind: 'children';
   readonly path: string;
-  /** Children a page: 1 to 10,000; 0 for the server's default. */
+  /** The maximum number of children, from 1 to 10,000, or 0 for the server's default. */
   readonly pageSize: number;
-  /** Only names after this one, in the order of their UTF-8 bytes; empty for all. */
+  /**
+   * Returns only names that sort after this one by their UTF-8 bytes. Empty starts with the first
+   * child.
+   */
   readonly startAfter: string;
   readonly withStat: boolean;
   readonly withData: boolean;
 }
 
-/** Asks for a node, its stat, the number of its descendants, its quota. */
+/** Reads a znode's data, its stat, its number of descendants, or its quota. */
 export interface PathQuery {
   readonly kind: 'get' | 'exists' | 'count' | 'quota';
   readonly path: string;
 }
 
-/** Asks for the register. */
+/** Reads the register. */
 export interface RegisterQuery {
   readonly kind: 'register';
 }
 
-/** Asks for several things in one and the same state. */
+/** Runs several queries against the same state. */
 export interface MultiQuery {
   readonly kind: 'multi';
   readonly reads: readonly SingleQuery[];
 }
 
-/** What a multi-read may hold. */
+/** A query that a multi-read may contain. */
 export type SingleQuery = PathQuery | ChildrenQuery;
 
-/** What a read asks for. */
+/** Any query of a read. */
 export type Query = SingleQuery | RegisterQuery | MultiQuery;
 
-/** What of a tree a watch looks at: the node, its direct children too, everything below it too. */
+/** What a watch covers: one znode, the znode and its direct children, or its whole subtree. */
 export type WatchScope = 'node' | 'children' | 'subtree';
 
-/** What happened to a node. */
+/** The type of a change to a znode. */
 export type ChangeType = 'created' | 'set' | 'deleted';
 
-/** A watch as its stream knows it. */
+/** The parameters of a watch on a session stream. */
 export interface WatchOptions {
-  /** The client's name of it, unique on its stream: 1 .. 2^32 - 1. */
+  /** An id that the client chooses, unique within the stream: 1 to 2^32 - 1. */
   readonly id: number;
   readonly path: string;
   readonly scope: WatchScope;
-  /** Only these. Default, and when empty: all. */
+  /** The types of change to report. Absent or empty means all. */
   readonly types?: readonly ChangeType[] | undefined;
-  /** Changes after this zxid. Default: from now on. */
+  /** Reports the changes after this zxid. Default: starts now. */
   readonly from?: Zxid | undefined;
   readonly withData?: boolean | undefined;
   readonly withStat?: boolean | undefined;
   readonly withPreviousData?: boolean | undefined;
-  /** Begin with a snapshot, whatever history there is. */
+  /** Starts with a snapshot of the scope, even if the change history would suffice. */
   readonly withSnapshot?: boolean | undefined;
   /**
-   * A progress mark at least this often while nothing happens, in milliseconds; 0 for the server's
-   * default. Default 0.
+   * The maximum interval between progress marks on an idle watch, in milliseconds. 0 (the default)
+   * selects the server's default.
    */
   readonly progressIntervalMs?: number | undefined;
 }
 
 /**
- * An operation of the session stream, as a client says it. Writes are appended as the bytes of
- * their command: `appendWrite`.
+ * An operation that a client sends on a session stream, other than a write. For writes, see
+ * `appendWrite`.
  */
 export type StreamOperation =
   | ({ readonly kind: 'read'; readonly query: Query } & ReadGuarantee)
@@ -89,10 +92,10 @@ export type StreamOperation =
    */
   | { readonly kind: 'sync' };
 
-/** A child in a page. */
+/** One child in a page of children. */
 export interface ChildAnswer {
   readonly name: string;
   readonly stat: Stat | undefined;
-  /** Undefined when it was not asked for. */
+  /** Undefined unless the data was requested. */
   readonly data: Uint8Array | null | undefined;
 }

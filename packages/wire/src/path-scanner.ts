@@ -8,8 +8,8 @@ const DOT = 0x2e;
 const COMPONENTS_AT_FIRST = 16;
 
 /**
- * A name among the children of a node: bytes `start` to `end`, and their `nameHash`. Reused from
- * call to call.
+ * The name of a child znode: the bytes from `start` to `end`, and their `nameHash`. The object is
+ * reused between calls.
  */
 export interface Name {
   bytes: Uint8Array;
@@ -18,12 +18,12 @@ export interface Name {
   hash: number;
 }
 
-/** One more byte into the hash of a name. */
+/** Adds one byte to the hash of a name. */
 export function nameHashStep(hash: number, byte: number): number {
   return Math.imul(hash ^ byte, 0x01000193);
 }
 
-/** The hash of a name in bytes `start` to `end`. */
+/** Returns the hash of the name in `bytes` from `start` to `end`. */
 export function nameHash(bytes: Uint8Array, start: number, end: number, seed: number): number {
   let hash = seed;
   for (let at = start; at < end; at++) hash = nameHashStep(hash, bytes[at]!);
@@ -31,11 +31,14 @@ export function nameHash(bytes: Uint8Array, start: number, end: number, seed: nu
 }
 
 /**
- * Checks a path and finds its components and their hashes, in one pass over its bytes and without
- * making anything. Holds the last path scanned. Rules: docs of `checkPath`.
+ * Validates a path and finds its components and their hashes, in one pass and without allocating.
+ * Its fields describe the last path scanned. `isValidPath` documents the rules.
  */
 export class PathScanner {
-  /** Components of the path; 0 for the root. The last of a sequential prefix may be empty. */
+  /**
+   * The number of components; 0 for the root. The last component of a sequential prefix may be
+   * empty.
+   */
   count = 0;
   readonly #seed: number;
   readonly #bytesMax: number;
@@ -49,7 +52,8 @@ export class PathScanner {
   }
 
   /**
-   * False when the path is not allowed. With `sequential` it is a prefix, to which ten digits come.
+   * Returns false if the path is invalid. With `sequential`, the path is a prefix to which ten
+   * digits will be appended.
    */
   scan(bytes: Uint8Array, start: number, end: number, sequential: boolean): boolean {
     this.count = 0;
@@ -80,7 +84,7 @@ export class PathScanner {
     return true;
   }
 
-  /** Points `name` at a component of `bytes`, the bytes that were scanned. */
+  /** Points `name` at one component. `bytes` must be the bytes that were scanned. */
   component(index: number, bytes: Uint8Array, name: Name): void {
     name.bytes = bytes;
     name.start = this.#starts[index]!;

@@ -3,11 +3,14 @@ import { PathScanner } from './path-scanner.js';
 import { utf8Length, writeUtf8 } from './utf8.js';
 
 /**
- * Whether a path is allowed; with `sequential`, whether it is allowed as the prefix of a sequential
- * node. The rules are ZooKeeper's (`PathUtils.validatePath`): it starts with `/` and does not end
- * with one, except as a sequential prefix; no component is empty, `.` or `..`; no U+0000-001F,
- * 007F-009F, D800-F8FF, FFF0-FFFF, and so nothing beyond U+FFFF. zkl adds a bound: `pathBytesMax`.
- * @throws never; a path that is too long is refused without being looked at.
+ * Whether a path is valid or, with `sequential`, valid as the prefix of a sequential znode. Never
+ * throws. The rules are ZooKeeper's (`PathUtils.validatePath`), plus the length limit
+ * `pathBytesMax`:
+ *
+ * - It starts with `/`, and does not end with `/` unless it is the root or a sequential prefix.
+ * - No component is empty, `.` or `..`.
+ * - It contains none of U+0000-001F, U+007F-009F, U+D800-F8FF and U+FFF0-FFFF, and so nothing above
+ *   U+FFFF.
  */
 export function isValidPath(path: string, sequential = false, pathBytesMax = PATH_BYTES_MAX): boolean {
   if (path.length > pathBytesMax) return false;

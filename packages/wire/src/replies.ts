@@ -20,37 +20,37 @@ export interface NodeReply extends At {
 
 export interface ExistsReply extends At {
   readonly kind: 'exists';
-  /** Undefined when there is no such node. */
+  /** Undefined if the znode does not exist. */
   readonly stat: Stat | undefined;
 }
 
 export interface ChildrenReply extends At {
   readonly kind: 'children';
   readonly children: readonly ChildAnswer[];
-  /** True when names remain. */
+  /** True if there are more children. */
   readonly more: boolean;
-  /** The parent's own. */
+  /** The stat of the parent znode. */
   readonly stat: Stat;
 }
 
 export interface CountReply extends At {
   readonly kind: 'count';
-  /** Descendants; the node itself is not counted. */
+  /** The number of descendants, not including the znode itself. */
   readonly count: number;
 }
 
 export interface QuotaReply extends At {
   readonly kind: 'quota';
-  /** Undefined when there is none at this path; then the usage is 0. */
+  /** Undefined if this path has no quota, in which case the usage is 0. */
   readonly quota: Quota | undefined;
-  /** What the subtree uses now. */
+  /** The number of znodes in the subtree. `bytes` is the size of their data. */
   readonly count: number;
   readonly bytes: number;
 }
 
 export interface RegisterReply extends At {
   readonly kind: 'register';
-  /** Undefined while nothing was ever written. */
+  /** Undefined if the register has never been written. */
   readonly value: Uint8Array | undefined;
   readonly version: number;
   readonly mzxid: Zxid;
@@ -58,18 +58,18 @@ export interface RegisterReply extends At {
   readonly hits: number;
 }
 
-/** An operation was not done, or a read has no answer. The hint stands in ERROR_CODES. */
+/** An operation was rejected, or a read failed. ERROR_CODES has the advice for each code. */
 export interface RefusedReply extends At {
   readonly kind: 'refused';
   readonly code: ErrorCode;
   readonly outcome: ErrorOutcome;
   readonly retryable: boolean;
   readonly path: string | undefined;
-  /** The leader that the server knows of; 0 when none. */
+  /** The current leader according to the server, or 0 if it knows of none. */
   readonly leaderId: number;
 }
 
-/** One answer of a multi-read; its zxid is the multi-read's. */
+/** The reply to one query. Within a multi-read, all have the zxid of the multi-read. */
 export type SingleReply = NodeReply | ExistsReply | ChildrenReply | CountReply | QuotaReply | RefusedReply;
 
 export interface MultiReply extends At {
@@ -78,19 +78,17 @@ export interface MultiReply extends At {
 }
 
 /**
- * The watch stands: every change after this zxid, or after `from` where that is less, will come.
+ * The watch is registered, and will report every change after this zxid, or after `from` if that is
+ * lower.
  */
 export interface WatchingReply extends At {
   readonly kind: 'watching';
 }
 
-/** The answer to a sync, to the end of a watch, to a demand for progress. */
+/** The reply to a sync, to cancelling a watch, or to a progress request. */
 export interface DoneReply extends At {
   readonly kind: 'done';
 }
 
-/**
- * The reply to one operation of a session stream: the result of a write, the answer to a read, or
- * why there is none.
- */
+/** The reply to one operation of a session stream: the result of a write or a read, or an error. */
 export type Reply = Result | SingleReply | RegisterReply | MultiReply | WatchingReply | DoneReply;

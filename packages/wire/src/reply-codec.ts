@@ -78,7 +78,10 @@ export function appendReply(reply: Reply, writer: ByteWriter): void {
   writer.endPart(start);
 }
 
-/** Appends a result that is encoded already, as a forwarded one comes. */
+/**
+ * Appends a result that is already encoded, such as one that the leader returned for a forwarded
+ * write.
+ */
 export function appendEncodedResult(result: Uint8Array, writer: ByteWriter): void {
   writer.varint(result.length);
   writer.raw(result);
@@ -156,8 +159,8 @@ function writeRegister(reply: RegisterReply, writer: ByteWriter): void {
 }
 
 /**
- * Reads the replies of one message of a session stream, in order; undefined when any of them is
- * malformed. Data are views of `bytes`.
+ * Decodes the replies in one message of a session stream, in order. Returns undefined if any is
+ * malformed. Data fields are views of `bytes`.
  */
 export function decodeReplies(bytes: Uint8Array): Reply[] | undefined {
   const cursor = new Cursor();
@@ -174,7 +177,8 @@ export function decodeReplies(bytes: Uint8Array): Reply[] | undefined {
 }
 
 /**
- * Reads one reply, without its length; undefined when it is malformed. Data are views of `bytes`.
+ * Decodes one reply without its length prefix. Returns undefined if it is malformed. Data fields
+ * are views of `bytes`.
  */
 export function decodeReply(bytes: Uint8Array, offset: number, length: number): Reply | undefined {
   if (offset < 0 || length < 1 || offset + length > bytes.length) return undefined;

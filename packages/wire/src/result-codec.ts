@@ -64,7 +64,7 @@ const KINDS: Readonly<Record<Result['kind'] | OperationResult['kind'], number>> 
   rulesSet: KIND_RULES_SET,
 };
 
-/** The bytes of one result. */
+/** Encodes the result of one write. */
 export function encodeResult(result: Result): Uint8Array {
   const writer = new ByteWriter();
   writeResult(result, writer);
@@ -132,7 +132,9 @@ function writeTransaction(result: TransactionResult, writer: ByteWriter): void {
   }
 }
 
-/** Reads one result; undefined when it is malformed. Data are views of `bytes`. */
+/**
+ * Decodes one result, or returns undefined if it is malformed. Data fields are views of `bytes`.
+ */
 export function decodeResult(bytes: Uint8Array, offset = 0, length = bytes.length - offset): Result | undefined {
   if (offset < 0 || length < 0 || offset + length > bytes.length) return undefined;
   const reader = new ByteReader(bytes, offset, offset + length);

@@ -7,13 +7,14 @@ const BUFFER_BYTES = 1 << 16;
 const FULL_BYTES = BUFFER_BYTES - (1 << 10);
 
 /**
- * Encodes results one after the other into shared buffers of 64 KiB: a tenth of the price of a
- * buffer each. What was handed out is never written to again; one that is kept keeps its buffer.
+ * Encodes consecutive results into shared 64 KiB buffers, which costs a tenth as much as one buffer
+ * per result. Returned bytes are never overwritten, but holding a result keeps its whole buffer
+ * alive.
  */
 export class ResultEncoder {
   #writer = new ByteWriter(BUFFER_BYTES);
 
-  /** The bytes of one result, as `encodeResult` gives them: a view. */
+  /** Returns the same bytes as `encodeResult`, as a view of a shared buffer. */
   encode(result: Result): Uint8Array {
     if (this.#writer.length > FULL_BYTES) this.#writer = new ByteWriter(BUFFER_BYTES);
     const writer = this.#writer;

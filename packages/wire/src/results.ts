@@ -8,10 +8,13 @@ interface Ordered {
 
 export interface CreatedResult extends Ordered {
   readonly kind: 'created';
-  /** The full path, with the suffix of a sequential node. */
+  /** The full path, including the suffix of a sequential znode. */
   readonly path: string;
   readonly stat: Stat;
-  /** False when `ifAbsent` found the node there: path and stat are that node's. */
+  /**
+   * False if `ifAbsent` was set and the znode already existed. The path and stat are then those of
+   * that znode.
+   */
   readonly created: boolean;
 }
 
@@ -26,38 +29,44 @@ export interface DeletedResult extends Ordered {
 
 export interface DeletedRecursiveResult extends Ordered {
   readonly kind: 'deletedRecursive';
-  /** Nodes removed, the one at the top among them. */
+  /** The number of znodes deleted, including the subtree's root. */
   readonly count: number;
 }
 
-/** A `get` in a transaction. */
+/** The result of a `get` in a transaction. */
 export interface GotResult extends Ordered {
   readonly kind: 'got';
   readonly data: Uint8Array | null;
   readonly stat: Stat;
 }
 
-/** An `exists` in a transaction. */
+/** The result of an `exists` in a transaction. */
 export interface ExistedResult extends Ordered {
   readonly kind: 'existed';
-  /** Undefined when there was no such node. */
+  /** Undefined if the znode did not exist. */
   readonly stat: Stat | undefined;
 }
 
-/** A check that held, or an operation before one that failed. */
+/**
+ * The result of a check that passed, or of an operation that was rolled back because a later one
+ * failed.
+ */
 export interface OkResult extends Ordered {
   readonly kind: 'ok';
 }
 
 export interface TransactionResult extends Ordered {
   readonly kind: 'transaction';
-  /** Which list was done. */
+  /** The branch that the comparisons selected. */
   readonly branch: 'then' | 'else';
-  /** True when every operation of it took effect; false when one failed, and none did. */
+  /**
+   * True if all operations of the branch took effect. False if one failed, in which case none took
+   * effect.
+   */
   readonly committed: boolean;
   /**
-   * One for each operation. When one failed: `ok` before it, its error, RUNTIME_INCONSISTENCY after
-   * it.
+   * One result per operation. If an operation failed, it has its error, the operations before it
+   * have `ok`, and those after it have RUNTIME_INCONSISTENCY.
    */
   readonly results: readonly OperationResult[];
 }
@@ -68,47 +77,45 @@ export interface QuotaSetResult extends Ordered {
 
 export interface ReapedResult extends Ordered {
   readonly kind: 'reaped';
-  /** Nodes removed. */
+  /** The number of znodes deleted. */
   readonly count: number;
 }
 
 export interface RegisterWrittenResult extends Ordered {
   readonly kind: 'registerWritten';
-  /** The register's version after this write: 1 for the first. */
+  /** The register's version after this write. The first write returns 1. */
   readonly version: number;
 }
 
 export interface GuessedResult extends Ordered {
   readonly kind: 'guessed';
   readonly matched: boolean;
-  /** The version of the value it was held against; 0 when there was none. */
+  /** The version of the value that the guess was compared with, or 0 if there was no value. */
   readonly version: number;
-  /** The server that ordered it. */
+  /** The leader that ordered the guess. */
   readonly leader: number;
 }
 
 export interface SessionOpenedResult extends Ordered {
   readonly kind: 'sessionOpened';
-  /** The zxid of this write. */
+  /** The session id, which is the zxid of this write. */
   readonly session: SessionId;
   readonly timeoutMs: number;
 }
 
 export interface SessionClosedResult extends Ordered {
   readonly kind: 'sessionClosed';
-  /** Ephemeral nodes that went with it. */
+  /** The number of ephemeral znodes that were deleted with the session. */
   readonly deleted: number;
 }
 
 export interface SessionsExpiredResult extends Ordered {
   readonly kind: 'sessionsExpired';
-  /** Sessions that were there still, and are not now. */
+  /** The number of sessions that were still open and that this command expired. */
   readonly count: number;
 }
 
-/**
- * The rules of the cluster are as the command says: its level, limits, or the id of its history.
- */
+/** A command that sets the cluster's feature level, limits or UUID was applied. */
 export interface RulesSetResult extends Ordered {
   readonly kind: 'rulesSet';
 }
@@ -116,11 +123,11 @@ export interface RulesSetResult extends Ordered {
 export interface ErrorResult extends Ordered {
   readonly kind: 'error';
   readonly code: ErrorCode;
-  /** The path that the error speaks of, when it speaks of one. */
+  /** The path that the error refers to, if any. */
   readonly path: string | undefined;
 }
 
-/** The result of one operation of a transaction; its zxid is the transaction's. */
+/** The result of one operation of a transaction. It has the zxid of the transaction. */
 export type OperationResult =
   | CreatedResult
   | SetResult

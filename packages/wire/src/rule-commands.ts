@@ -7,26 +7,26 @@ export const KIND_SET_LIMITS = 24;
 export const KIND_PLAN_LEVEL = 25;
 export const KIND_NAME_HISTORY = 26;
 
-/** Limits that the servers of a cluster share, and that can be changed while it serves. */
+/** The limits that all servers share, and that can be changed in a running cluster. */
 export interface ClusterLimits {
-  /** Bytes of one value. */
+  /** The maximum size of a value, in bytes. */
   readonly valueBytesMax: number;
-  /** Sessions open at a time. */
+  /** The maximum number of open sessions. */
   readonly sessionsMax: number;
 }
 
-/** Which history a log belongs to. */
+/** The identity of a cluster's data. */
 export interface HistoryName {
-  /** HISTORY_ID_BYTES random bytes. */
+  /** The cluster UUID: HISTORY_ID_BYTES random bytes. */
   readonly id: Uint8Array;
-  /** The id of the history that this one was restored from. Default: none. */
+  /** The UUID of the cluster that this one was restored from. Default: none. */
   readonly parent?: Uint8Array | undefined;
 }
 
 /**
- * From its zxid on the log may hold what this level brings. It names all rules that count then, so
- * that the state follows from the log alone: before level 1 they are in no snapshot. The leader's
- * only.
+ * Raises the feature level: from this zxid on, the log may contain the commands of the new level.
+ * It also carries the limits and the cluster UUID, because level 0 snapshots do not contain them
+ * and the state must follow from the log alone. Only the leader proposes this command.
  */
 export interface RaiseLevelCommand {
   readonly kind: 'raiseLevel';
@@ -35,7 +35,7 @@ export interface RaiseLevelCommand {
   readonly history: HistoryName;
 }
 
-/** Changes limits for all servers at one zxid. One that is left out stays. */
+/** Changes the limits on all servers at one zxid. An omitted limit is left unchanged. */
 export interface SetLimitsCommand {
   readonly kind: 'setLimits';
   readonly valueBytesMax?: number | undefined;
@@ -43,35 +43,36 @@ export interface SetLimitsCommand {
 }
 
 /**
- * When a cluster rises to the next level: `wait`, by itself, once all of its servers have known
- * that for some time; `now`, as soon as all of them know it; `hold`, not before this is changed.
- * Their places are the numbers in the log.
+ * When a cluster moves to the next feature level. `wait`: automatically, once all servers have
+ * supported it for some time. `now`: as soon as all servers support it. `hold`: not until the plan
+ * is changed. The log stores a plan as its index in this array.
  */
 export const LEVEL_PLANS = ['wait', 'now', 'hold'] as const;
 
 export type LevelPlan = (typeof LEVEL_PLANS)[number];
 
-/** Says when the cluster rises to the next level. Each raise takes it back to `wait`. */
+/** Sets when the cluster moves to the next feature level. Each raise resets the plan to `wait`. */
 export interface PlanLevelCommand {
   readonly kind: 'planLevel';
   readonly plan: LevelPlan;
 }
 
 /**
- * Gives the history of this log its id. The first one in a log counts, and one whose parent is the
- * id so far. The leader's only.
+ * Assigns the cluster UUID. It takes effect if it is the first in the log or, after a restore, if
+ * its parent is the current UUID. Only the leader proposes this command.
  */
 export interface NameHistoryCommand extends HistoryName {
   readonly kind: 'nameHistory';
 }
 
 /**
- * What changes the rules of a cluster and not its data. These commands have neither a write id nor
- * a session: release 0.1 takes them for malformed, and so remembers none of them.
+ * A command that changes cluster-wide settings rather than data. These commands have no write id
+ * and no session: release 0.1 treats them as malformed and would not store their results, so its
+ * state would diverge.
  */
 export type RuleCommand = RaiseLevelCommand | SetLimitsCommand | PlanLevelCommand | NameHistoryCommand;
 
-/** Whether a command of this kind changes the rules of the cluster. */
+/** Whether this is the kind of a {@link RuleCommand}. */
 export function isRuleKind(kind: number): boolean {
   return kind >= KIND_RAISE_LEVEL && kind <= KIND_NAME_HISTORY;
 }

@@ -5,20 +5,20 @@ import { STAT_BYTES } from './stat-codec.js';
 export const SET_RESULT_KIND = 2;
 
 /**
- * A set's result after its kind, as uint32 in the order of the layout: its zxid, then the stat as
- * `writeStat` writes it.
+ * The number of uint32 words in the result of a set, after its kind byte: the zxid, then the stat
+ * as `writeStat` writes it.
  */
 export const SET_RESULT_WORDS = 2 + STAT_BYTES / 4;
 
-/** Bytes of a set's result. */
+/** The size of the encoded result of a set, in bytes. */
 export const SET_RESULT_BYTES = 1 + 4 * SET_RESULT_WORDS;
 
 const LITTLE_ENDIAN = new Uint8Array(new Uint32Array([1]).buffer)[0] === 1;
 
 /**
- * Puts a set's result into `target` from word `at` on: the bytes that `writeResult` gives, without
- * an object on the way. `words` are the SET_RESULT_WORDS of it. Of the last word that it touches,
- * what comes after the result is zero.
+ * Writes the result of a set into `target`, starting at word `at`. It produces the same bytes as
+ * `writeResult` without creating a result object. `words` holds the result's SET_RESULT_WORDS
+ * words. The last word written is padded with zeros.
  */
 export function packSetResult(words: Int32Array, target: Int32Array, at: number): void {
   // The kind is one byte: each word begins in the last bytes of one, and ends in the first byte of
@@ -34,8 +34,8 @@ export function packSetResult(words: Int32Array, target: Int32Array, at: number)
 }
 
 /**
- * Where an encoded result says that it was ordered, when it is a set's and whole; else undefined.
- * Reads no more of it.
+ * Returns the zxid of an encoded result if it is a complete result of a set, and otherwise
+ * undefined. It does not decode the rest.
  */
 export function zxidOfSetResult(bytes: Uint8Array): Zxid | undefined {
   if (bytes.length !== SET_RESULT_BYTES || bytes[0] !== SET_RESULT_KIND) return undefined;

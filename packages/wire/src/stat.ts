@@ -1,46 +1,51 @@
-/** A place in the total order of writes; the same shape as in @zkl/consensus. */
+/** A position in the total order of writes. It has the same shape as the type in @zkl/consensus. */
 export interface Zxid {
   readonly epoch: number;
   readonly counter: number;
 }
 
 /**
- * A session is named by the zxid that created it; zero is no session. At the API's edge it is epoch
- * << 32 | counter.
+ * A session id is the zxid that created the session; zero means no session. The public API
+ * represents it as `epoch << 32 | counter`.
  */
 export type SessionId = Zxid;
 
-/** The zxid before all writes, which is also the name of no session. */
+/** The zxid before all writes. As a session id it means no session. */
 export const ZXID_ZERO: Zxid = Object.freeze({ epoch: 0, counter: 0 });
 
-/** Negative, 0 or positive, as `a` is before, at or after `b`. */
+/**
+ * Returns a negative number if `a` is before `b`, 0 if they are equal, and a positive number
+ * otherwise.
+ */
 export function compareZxids(a: Zxid, b: Zxid): number {
   return a.epoch - b.epoch || a.counter - b.counter;
 }
 
-/** ZooKeeper's eleven fields, with the same meaning. */
+/** The metadata of a znode. It has the same eleven fields as ZooKeeper's Stat. */
 export interface Stat {
-  /** The write that created the node. */
+  /** The zxid that created the znode. */
   readonly czxid: Zxid;
-  /** The write that last changed its data. */
+  /** The zxid that last changed the znode's data. */
   readonly mzxid: Zxid;
   /**
-   * When it was created, and when its data last changed: time of the log, milliseconds since 1970.
+   * When the znode was created, in milliseconds since the Unix epoch by the timestamps in the log.
+   * `mtimeMs` is when its data last changed.
    */
   readonly ctimeMs: number;
   readonly mtimeMs: number;
   /**
-   * Changes of the data, of the children, of the access control list: int32, from 0, skipping -1
-   * when they wrap.
+   * The number of changes to the data. `cversion` counts changes to the children, and `aversion` to
+   * the access control list. All are int32 values that start at 0 and skip -1 when they wrap
+   * around.
    */
   readonly version: number;
   readonly cversion: number;
   readonly aversion: number;
-  /** The session that owns an ephemeral node; zero for every other node. */
+  /** The session that owns an ephemeral znode, or zero for any other znode. */
   readonly ephemeralOwner: SessionId;
-  /** 0 for null data too. */
+  /** The length of the data in bytes; 0 if the data is null. */
   readonly dataLength: number;
   readonly numChildren: number;
-  /** The write that last created or deleted a child. */
+  /** The zxid that last created or deleted a child. */
   readonly pzxid: Zxid;
 }

@@ -1,7 +1,7 @@
 // What client and server use of OpenTelemetry. It is declared here, so that their types compile
 // for programs that do not have @opentelemetry/api.
 
-/** Attributes of a span or a measurement. Those that are undefined are left out. */
+/** The attributes of a span or a measurement. Undefined values are omitted. */
 export type TelemetryAttributes = Record<string, string | number | boolean | undefined>;
 
 /** The part of OpenTelemetry's `Span` that zkl uses. */
@@ -43,13 +43,19 @@ export interface TelemetryMeter {
   removeBatchObservableCallback(callback: BatchCallback, instruments: unknown[]): void;
 }
 
-/** Where spans and metrics go. They never hold values, credentials or write ids. */
+/**
+ * The OpenTelemetry destinations for spans and metrics, which never contain values, credentials or
+ * write ids.
+ */
 export interface Telemetry {
   /** Such as `trace.getTracer('zkl')` of `@opentelemetry/api`. Default: no spans. */
   readonly tracer?: TelemetryTracer | undefined;
   /** Such as `metrics.getMeter('zkl')` of `@opentelemetry/api`. Default: no metrics. */
   readonly meter?: TelemetryMeter | undefined;
-  /** Puts paths on spans. They may name your customers. Default: false. */
+  /**
+   * Records znode paths on spans. Paths may contain sensitive data, such as customer names.
+   * Default: false.
+   */
   readonly paths?: boolean | undefined;
 }
 
@@ -59,13 +65,16 @@ export const DURATION_BUCKETS_S = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.
 /** OpenTelemetry's `SpanStatusCode.ERROR`. */
 const STATUS_ERROR = 2;
 
-/** Marks a span as failed. It gets no message, because messages name paths. */
+/** Marks a span as failed. The error message is not recorded, because it may contain paths. */
 export function failSpan(span: TelemetrySpan, code: string): void {
   span.setAttributes({ 'error.type': code });
   span.setStatus({ code: STATUS_ERROR });
 }
 
-/** Calls a tracer or a meter. What that throws must not break the work that it observes. */
+/**
+ * Calls a tracer or a meter and ignores any exception, so that telemetry cannot break the operation
+ * that it observes.
+ */
 export function quietly<T>(work: () => T): T | undefined {
   try {
     return work();
@@ -74,7 +83,10 @@ export function quietly<T>(work: () => T): T | undefined {
   }
 }
 
-/** What is wrong with something that was given as {@link Telemetry}; undefined when nothing is. */
+/**
+ * Validates a {@link Telemetry} option. Returns a description of the problem, or undefined if it is
+ * valid.
+ */
 export function telemetryProblem(given: unknown, moreNames: readonly string[] = []): string | undefined {
   if (typeof given !== 'object' || given === null) return 'telemetry must be an object';
   const names = ['tracer', 'meter', 'paths', ...moreNames];

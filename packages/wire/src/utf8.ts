@@ -1,11 +1,11 @@
 /**
- * UTF-8 by hand: TextEncoder and TextDecoder are not part of ECMAScript, and for the short strings
- * of the hot path crossing into native code costs more than the loop.
+ * A UTF-8 codec in plain JavaScript. TextEncoder and TextDecoder are not part of ECMAScript, and
+ * for the short strings on the hot path a call into native code costs more than the loop.
  */
 
 /**
- * Bytes that `text` takes. A lone surrogate counts as U+FFFD, which is what `writeUtf8` makes of
- * it.
+ * Returns the length of `text` in UTF-8 bytes. A lone surrogate counts as U+FFFD, which is how
+ * `writeUtf8` encodes it.
  */
 export function utf8Length(text: string): number {
   let length = text.length;
@@ -22,8 +22,8 @@ export function utf8Length(text: string): number {
 }
 
 /**
- * Writes `text` at `offset` of `target`, which has room for it, and answers with the offset after
- * it.
+ * Writes `text` into `target` at `offset`, and returns the offset after it. `target` must have
+ * enough space.
  */
 export function writeUtf8(text: string, target: Uint8Array, offset: number): number {
   let at = offset;
@@ -63,7 +63,7 @@ function isLowSurrogate(unit: number): boolean {
 /** Units made into a string at a time: below the argument limits of every engine. */
 const UNITS_PER_CALL = 4_096;
 
-/** The text in bytes `start` to `end`, which are valid UTF-8. */
+/** Decodes the bytes from `start` to `end`, which must be valid UTF-8. */
 export function readUtf8(bytes: Uint8Array, start: number, end: number): string {
   const units: number[] = [];
   let text = '';
@@ -96,8 +96,8 @@ export function readUtf8(bytes: Uint8Array, start: number, end: number): string 
 }
 
 /**
- * The code points in bytes `start` to `end`, or -1 when they are not well-formed UTF-8 (Unicode,
- * table 3-7).
+ * Counts the code points in the bytes from `start` to `end`. Returns -1 if they are not well-formed
+ * UTF-8 (Unicode, table 3-7).
  */
 export function countCodePoints(bytes: Uint8Array, start: number, end: number): number {
   let at = start;

@@ -1,8 +1,8 @@
 import { formatZxid, type Zxid } from './zxid.js';
 
 /**
- * A rule of the protocol was broken: going on could lose data, so the run ends. Never caught inside
- * consensus.
+ * A protocol invariant was violated. Continuing could lose data, so the server must stop. The
+ * consensus code never recovers from it.
  */
 export class ConsensusFault extends Error {
   override readonly name = 'ConsensusFault';
@@ -10,11 +10,11 @@ export class ConsensusFault extends Error {
 }
 
 /**
- * The leader asks to cut what was committed: the servers that elected it have lost that, which
- * takes an older copy of a data folder, or an emptied one.
+ * The leader asked this server to truncate committed blocks. The servers that elected it must have
+ * lost those blocks, because a data directory was wiped or replaced with an older copy.
  */
 export class CommittedLost extends ConsensusFault {
-  /** Up to where the leader has what this server has. */
+  /** The last zxid that this server's log shares with the leader's. */
   readonly kept: Zxid;
   readonly committed: Zxid;
 

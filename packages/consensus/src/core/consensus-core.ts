@@ -9,13 +9,13 @@ import type { Remembered } from './remembered.js';
 import type { ServerId } from './server-id.js';
 import type { Zxid } from './zxid.js';
 
-/** What a leader knows of a peer. */
+/** A peer's replication progress, as the leader sees it. */
 export interface PeerProgress {
   readonly id: ServerId;
   readonly synced: boolean;
   /**
-   * False for one that came without its memory, until the others have committed a write that was
-   * proposed after it came.
+   * Whether the peer counts toward quorums. False for a recovering member, until the other servers
+   * have committed a write that was proposed after it joined.
    */
   readonly counts: boolean;
   readonly durable: Zxid;
@@ -23,9 +23,10 @@ export interface PeerProgress {
 }
 
 /**
- * One server's part in ZAB, as a function: `step(input)` any number of times, then one
- * `takeReady()`, which holds all the work that these inputs caused. It knows no clock, no socket
- * and no disk, keeps no promise, and given the same inputs and the same `random` it does the same.
+ * One server's side of ZAB, as a pure state machine. Call `step(input)` any number of times, then
+ * `takeReady()`, which returns all the work that these inputs caused. The core is synchronous and
+ * uses no clock, socket or disk, so the same inputs and the same `random` always produce the same
+ * output.
  */
 export class ConsensusCore {
   readonly #ctx: CoreContext;
@@ -74,40 +75,39 @@ export class ConsensusCore {
   }
 
   /**
-   * True for a leader that serves and whose log is empty: whatever it proposes next is the first
-   * write of the history.
+   * True for a serving leader with an empty log, whose next proposal is the cluster's first write.
    */
   get beginsHistory(): boolean {
     const role = this.#role;
     return role instanceof Leader && role.serving && !this.#retiring && this.#ctx.last.epoch === 0;
   }
 
-  /** What another server is known to have promised and kept. */
+  /** What a peer is known to have promised and stored. */
   remembered(server: ServerId): Remembered | undefined {
     return this.#ctx.memory.of(server);
   }
 
-  /** What is known of another server is about a folder that it no longer has. */
+  /** Discards what is remembered about a peer, because its data directory has been replaced. */
   forget(server: ServerId): void {
     this.#ctx.memory.forget(server);
   }
 
-  /** Another server is known to have the log of this epoch durably up to here. */
+  /** Records that a peer has durably stored the log of `epoch` up to the zxid `durable`. */
   onDurable(server: ServerId, epoch: number, durable: Zxid): void {
     this.#ctx.memory.onDurable(server, epoch, durable);
   }
 
-  /** Why this server last began to look for a leader, for logs. */
+  /** Why this server last started a leader election, for log messages. */
   get lookingBecause(): string {
     return this.#lookingBecause;
   }
 
-  /** How long this learner would still wait for a silent leader; undefined in other roles. */
+  /** The ticks until this follower gives up on a silent leader. Undefined in other roles. */
   get patienceTicks(): number | undefined {
     return this.#role instanceof Learner ? this.#role.patienceTicks : undefined;
   }
 
-  /** What this leader knows of its peers; empty elsewhere. */
+  /** The progress of each peer. Empty unless this server is the leader. */
   get peers(): PeerProgress[] {
     if (!(this.#role instanceof Leader)) return [];
     return [...this.#role.learners.values()].map((learner) => ({
@@ -120,31 +120,31 @@ export class ConsensusCore {
   }
 
   /**
-   * Memory holds the log after this zxid. What is on disk up to here is the log; what is on disk
-   * after it may be a tail that is about to be cut off. So whoever applies from disk notes the
-   * lesser of this and of what is committed before it begins to read, and applies no further.
+   * The zxid after which the log is held in memory. The disk is authoritative only up to this zxid:
+   * after it, the disk may still hold blocks that are about to be truncated. A caller that applies
+   * blocks from disk must therefore record the minimum of this zxid and the commit point before it
+   * reads, and apply no further. Otherwise this can happen (simulation, seed 7):
    *
-   * 1. A learner's log ends in blocks that nobody else has.
-   * 2. Its leader cuts them off, sends others, and says that these are committed.
-   * 3. While the cut is on its way to the disk, the state machine, which is behind, reads the old
-   *    blocks. (Simulation, seed 7.)
+   * 1. A learner's log ends with blocks that no other server has.
+   * 2. The leader truncates them, sends other blocks, and reports those as committed.
+   * 3. Before the truncation reaches the disk, the lagging state machine reads the old blocks.
    */
   get memoryStart(): Zxid {
     return this.#ctx.window.base;
   }
 
-  /** Committed blocks that follow on `after`, from memory: for applying. */
+  /** Returns the committed blocks that follow `after`, from memory, so that they can be applied. */
   blocksAfter(after: Zxid, maxBytes: number): HistoryResult {
     return this.#ctx.window.read(after, maxBytes);
   }
 
-  /** Whether a snapshot from this server, for this attempt, would be installed. */
+  /** Whether this server is waiting for a snapshot from `from` for this attempt. */
   awaitsSnapshot(from: ServerId, attempt: number): boolean {
     const role = this.#role;
     return role instanceof Learner && role.leader === from && role.attempt === attempt && role.awaitsSnapshot;
   }
 
-  /** Whether this leader synchronises that learner, in that attempt. */
+  /** Whether this server is the leader and is synchronizing `learner` in this attempt. */
   isSynchronising(learner: ServerId, attempt: number): boolean {
     if (!(this.#role instanceof Leader)) return false;
     const progress = this.#role.learners.get(learner);

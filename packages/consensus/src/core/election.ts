@@ -31,10 +31,10 @@ export function compareHistories(a: Vote, b: Vote): number {
 }
 
 /**
- * Phase 0: fast leader election. Each server votes for the best history it has heard of; when a
- * quorum holds the same vote, the one voted for leads. A server that already follows or leads
- * answers with the leader it has, so one that returns joins without disturbing anybody. Source:
- * ZooKeeper's FastLeaderElection; zab.md, phase 0.
+ * Phase 0: fast leader election, as in ZooKeeper's FastLeaderElection. Each server votes for the
+ * most up-to-date log that it knows of, and a candidate leads once a quorum votes for it. A server
+ * that already follows or leads responds with its current leader, so a restarted server joins
+ * without forcing a new election. See docs/internals/protocol.md.
  */
 export class Election {
   readonly kind = 'looking';

@@ -1,11 +1,11 @@
 import type { ServerId } from './server-id.js';
 import { compareZxid, ZXID_ZERO, type Zxid } from './zxid.js';
 
-/** What one server is known to have promised and kept, at the least. */
+/** A lower bound on what a peer has promised and stored, used to detect that it has lost data. */
 export interface Remembered {
-  /** The latest epoch that it is known to have promised, durably. */
+  /** The latest epoch that the peer is known to have promised durably. */
   readonly epoch: number;
-  /** Up to here it had the log of that epoch durably; zero when nothing of it is known. */
+  /** The zxid up to which the peer had durably stored the log of that epoch; zero if unknown. */
   readonly durable: Zxid;
 }
 
@@ -41,8 +41,9 @@ export class Memory {
 }
 
 /**
- * Whether a server that comes back with these promises and this log has forgotten something. One
- * that has promised a later epoch may have cut its log since.
+ * Whether a returning server has lost data, judging by the epochs and the log that it reports. A
+ * shorter log is no proof if the server has since promised a later epoch, whose leader may have
+ * truncated it.
  */
 export function hasForgotten(
   found: { readonly acceptedEpoch: number; readonly lastZxid: Zxid },

@@ -1,6 +1,6 @@
 /**
- * Names a server in its cluster: a whole number, 1 .. 65,535, unique, and never reused for another
- * data folder. An address is not an identity.
+ * Identifies a server within its cluster: a unique integer from 1 to 65,535. Never reuse an id for
+ * another data directory. A server is identified by its id, not by its address.
  */
 export type ServerId = number;
 

@@ -1,7 +1,7 @@
 /**
- * A zxid names a place in the total order of writes: the epoch of the leader that proposed it, and
- * a counter within that epoch. Two flat numbers here, because this is the hot path; one 64-bit
- * integer (`epoch << 32 | counter`) only at the public edge. Source: Zab (DSN 2011), section 4.
+ * A position in the total order of writes: the epoch of the leader that proposed the write, and a
+ * counter within that epoch. It is two numbers here, for speed; only the public API uses one 64-bit
+ * integer (`epoch << 32 | counter`). See Zab (DSN 2011), section 4.
  */
 export interface Zxid {
   /** 0 .. 2^32 - 1. */
@@ -10,16 +10,18 @@ export interface Zxid {
   readonly counter: number;
 }
 
-/** Before the first write of all. */
+/** The position before the first write. */
 export const ZXID_ZERO: Zxid = { epoch: 0, counter: 0 };
 
 /**
- * The last counter of an epoch: a leader that has used it up steps down, so that a new epoch
- * begins.
+ * The highest counter of an epoch. A leader that reaches it steps down, so that a new epoch starts.
  */
 export const COUNTER_MAX = 0xffff_ffff;
 
-/** Negative when `a` is before `b`, 0 when they are the same, positive when `a` is after `b`. */
+/**
+ * Returns a negative number if `a` is before `b`, 0 if they are equal, and a positive number
+ * otherwise.
+ */
 export function compareZxid(a: Zxid, b: Zxid): number {
   return a.epoch - b.epoch || a.counter - b.counter;
 }
@@ -36,7 +38,7 @@ export function maxZxid(a: Zxid, b: Zxid): Zxid {
   return compareZxid(a, b) >= 0 ? a : b;
 }
 
-/** As the field prints it: `0x100000002` is epoch 1, counter 2. */
+/** Formats a zxid as ZooKeeper does: `0x100000002` is epoch 1, counter 2. */
 export function formatZxid(zxid: Zxid): string {
   if (zxid.epoch === 0) return `0x${zxid.counter.toString(16)}`;
   return `0x${zxid.epoch.toString(16)}${zxid.counter.toString(16).padStart(8, '0')}`;

@@ -3,19 +3,19 @@ import type { ServerId } from '../core/server-id.js';
 import type { PeerEvents, PeerTransport, SnapshotReader } from '../node/ports.js';
 
 /**
- * Servers in one process, connected without sockets: for users' tests. Messages arrive in order, in
- * a later turn of the event loop. Links can be cut and mended, each pair for itself.
+ * Connects servers within one process, without sockets, for tests. Messages arrive in order, in a
+ * later event loop iteration. Each pair of servers can be disconnected and reconnected.
  */
 export class LoopbackNetwork {
   readonly #ends = new Map<ServerId, LoopbackTransport>();
   readonly #cut = new Set<string>();
 
-  /** The transport of one server; made anew for each run of it. */
+  /** Creates the transport of one server. Create a new one each time the server restarts. */
   transport(id: ServerId): PeerTransport {
     return new LoopbackTransport(id, this);
   }
 
-  /** Ends the connection between two servers, and every try to connect, until `mend`. */
+  /** Disconnects two servers, and keeps them disconnected until `mend` is called. */
   cut(a: ServerId, b: ServerId): void {
     if (this.#cut.has(pair(a, b))) return;
     const connected = this.peer(a, b) !== undefined;
@@ -31,7 +31,7 @@ export class LoopbackNetwork {
     this.#ends.get(b)?.up(a);
   }
 
-  /** Cuts one server off from all others. */
+  /** Disconnects one server from all others. */
   isolate(id: ServerId): void {
     for (const other of this.#ends.keys()) if (other !== id) this.cut(id, other);
   }

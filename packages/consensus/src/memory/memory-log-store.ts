@@ -3,14 +3,13 @@ import { compareZxid, maxZxid, sameZxid, ZXID_ZERO, type Zxid } from '../core/zx
 import type { HardState, LogRead, LogStore, LogWrite, RecoveredLog, SnapshotReader } from '../node/ports.js';
 
 export interface MemoryLogStoreOptions {
-  /** Log bytes kept behind the newest snapshot. Default 1 MiB. */
+  /** The bytes of log to keep before the newest snapshot. Default 1 MiB. */
   readonly retainBytes?: number;
 }
 
 /**
- * A log store without a disk: for users' tests, where servers start in a moment and nothing
- * survives the process. What it holds survives `close` and `open`, as a disk would, so a server can
- * be restarted on it.
+ * An in-memory `LogStore` for tests. Its contents survive `close` and `open`, as on a disk, so a
+ * server can be restarted on the same instance.
  */
 export class MemoryLogStore implements LogStore {
   readonly #retainBytes: number;

@@ -5,18 +5,21 @@ import type { Pacer } from './pacer.js';
 import type { LogStore, SnapshotReader } from './ports.js';
 import type { Snapshots } from './snapshots.js';
 
-/** What a running node hands out to somebody who copies its committed data. */
+/** Read access to the committed data of a running node, for backups. */
 export interface CopySource {
-  /** The newest snapshot. It stays readable when newer ones take its place. */
+  /** Opens the newest snapshot. It stays readable even if newer snapshots replace it. */
   openSnapshot(): Promise<SnapshotReader | undefined>;
-  /** See `Snapshots.takeNow`. */
+  /**
+   * Takes a snapshot now. `onCut` is called while the state equals the snapshot's. If the disk is
+   * full, it resolves without a snapshot.
+   */
   takeSnapshot(onCut: () => void): Promise<void>;
   /**
-   * The next blocks between `after` and `applied`, a zxid that was applied here. Undefined when the
-   * log does not lead from the one to the other.
+   * Returns the next blocks after `after`, up to `applied`, a zxid that this server has applied.
+   * Returns undefined if the log does not cover that range.
    */
   read(after: Zxid, applied: Zxid, maxBytes: number): Promise<readonly Block[] | undefined>;
-  /** Waits for as long as so many bytes take at the pace of snapshots. */
+  /** Waits as long as this many bytes take at the rate limit for snapshots. */
   pace(bytes: number): Promise<void>;
 }
 

@@ -3,17 +3,20 @@ import type { Input } from '../core/core-io.js';
 type Installed = Extract<Input, { kind: 'snapshotInstalled' }>;
 
 /**
- * What happened since the core's last turn, in its order; but for a snapshot that replaced the log.
- * The core hears of that first, because what came while it was put in place may build on it.
- * Several may have been installed before one turn, when the process stood still: only the last one
- * is the log on disk, and only that one is told.
+ * The inputs since the core's last turn, in order of arrival. The exception is an installed
+ * snapshot, which is delivered first, because messages that arrived during the installation may
+ * build on it. If the process stalled and several snapshots were installed, only the last is
+ * delivered, because it is the one on disk.
  */
 export class InputQueue {
   readonly #tellsEach: boolean;
   #inputs: Input[] = [];
   #installed: readonly Installed[] = [];
 
-  /** `tellsEach`: for tests only, the mistake of telling each of them, the newest first. */
+  /**
+   * @param tellsEach - For tests only: plants the bug of delivering every installed snapshot,
+   *   newest first.
+   */
   constructor(tellsEach = false) {
     this.#tellsEach = tellsEach;
   }
@@ -23,7 +26,7 @@ export class InputQueue {
     else this.#inputs.push(input);
   }
 
-  /** Everything, for one turn of the core. */
+  /** Removes and returns all inputs, for one turn of the core. */
   take(): readonly Input[] {
     const inputs = this.#installed.length === 0 ? this.#inputs : [...this.#installed, ...this.#inputs];
     this.#inputs = [];

@@ -4,42 +4,45 @@ import type { Standing } from '../core/messages.js';
 import type { ServerId } from '../core/server-id.js';
 import type { Zxid } from '../core/zxid.js';
 
-/** What a node looks like from outside, at one moment. */
+/** The status of a consensus node at one moment. */
 export interface NodeStatus {
   readonly role: Role;
   /**
-   * True for a leader with a synchronised quorum, and for a follower that is up to date with such a
+   * True for a leader with a synchronized quorum, and for a follower that is up to date with such a
    * leader.
    */
   readonly serving: boolean;
   /**
-   * Serving, and everything that was committed when that began is applied here: from now on a
-   * request waits for no replay.
+   * True once the node is serving and has applied everything that was committed when it started
+   * serving, so that requests do not wait for a replay of the log.
    */
   readonly caughtUp: boolean;
   readonly epoch: number;
   readonly leader: ServerId | undefined;
   /**
-   * The end of the log; the part of it that is on disk; what is known to be committed; what the
-   * state machine has applied.
+   * The last zxid in the log. The next three fields are the last zxid that is on disk, that is
+   * known to be committed, and that the state machine has applied.
    */
   readonly lastLogged: Zxid;
   readonly durable: Zxid;
   readonly committed: Zxid;
   readonly applied: Zxid;
   readonly standing: Standing;
-  /** Why part of the log is unreadable, until it is repaired. */
+  /** Why part of the log is unreadable. Set until a leader has repaired it. */
   readonly damage: string | undefined;
-  /** Known to a leader only. */
+  /** The progress of each peer. Empty unless this node is the leader. */
   readonly peers: readonly PeerProgress[];
   readonly snapshotZxid: Zxid | undefined;
-  /** Bytes of log and snapshots on disk. */
+  /** The total size of the log and the snapshots on disk, in bytes. */
   readonly logBytes: number;
-  /** Set while writes are refused for want of room on the disk. */
+  /** Set while writes are rejected because the disk is full. */
   readonly writesRefused: string | undefined;
-  /** Set while there is no room for a snapshot: the log is kept, and grows. */
+  /**
+   * Set while the disk has no space for a snapshot. The log cannot be purged then, and keeps
+   * growing.
+   */
   readonly snapshotsRefused: string | undefined;
-  /** Why this server last began to look for a leader. */
+  /** Why this server last started a leader election. */
   readonly lookingBecause: string;
 }
 

@@ -4,24 +4,24 @@ import type { Zxid } from '../core/zxid.js';
 import type { Clock, LogStore, PeerTransport, RecoveredLog, StateMachine } from './ports.js';
 
 /**
- * Waits, in milliseconds. They are counted in ticks, at most one a turn of the event loop, so a
- * stall of the process is not taken for silence of the others.
+ * Timeouts and intervals, in milliseconds. They are counted in ticks, with at most one tick per
+ * event loop iteration, so a stall of this process is not mistaken for silence of its peers.
  */
 export interface TimingOptions {
-  /** The grain of all other waits. Default 25; 5 .. 1,000. */
+  /** The resolution of all other timeouts, from 5 to 1,000. Default 25. */
   readonly tickMs: number;
-  /** Between a leader's pings. Default 100. */
+  /** The interval between a leader's heartbeats. Default 100. */
   readonly heartbeatMs: number;
   /**
-   * The least time of silence after which a follower looks for a leader (drawn up to twice as long)
-   * and a leader without a quorum steps down. Default 500.
+   * The election timeout. A follower starts an election after a random silence of one to two times
+   * this value, and a leader steps down after this long without a quorum. Default 500.
    */
   readonly electionTimeoutMs: number;
-  /** Time without progress after which an attempt to synchronise is given up. Default 2,000. */
+  /** A synchronization attempt is abandoned after this long without progress. Default 2,000. */
   readonly syncTimeoutMs: number;
   /**
-   * How long an election waits for the votes of servers that can be reached and have not voted.
-   * Default 50.
+   * How long an election waits for the votes of reachable servers that have not voted yet. Default
+   * 50.
    */
   readonly settleMs: number;
 }
@@ -34,32 +34,34 @@ export const DEFAULT_TIMING: TimingOptions = {
   settleMs: 50,
 };
 
-/** Bounds, in bytes unless the name says otherwise. */
+/** Limits of a consensus node, in bytes unless the name says otherwise. */
 export interface NodeLimits {
-  /** Payload of one block. Default 1 MiB; a single larger write gets a block of its own. */
+  /** The maximum payload of a block. A single larger write gets its own block. Default 1 MiB. */
   readonly blockBytesMax: number;
   /**
-   * Writes accepted and not yet applied; beyond it writes are refused (`overloaded`). Default 64
-   * MiB.
+   * The maximum size of the writes that are accepted but not yet applied. Further writes are
+   * rejected with `overloaded`. Default 64 MiB.
    */
   readonly pendingBytesMax: number;
-  /** The same, in writes. Default 200,000. */
+  /** The maximum number of such writes. Default 200,000. */
   readonly pendingWritesMax: number;
   /**
-   * Log bytes after which a snapshot is taken, or half the newest one's size if that is more; up to
-   * 30 % earlier, by chance. Default 64 MiB.
+   * A snapshot is taken after this much log, or after half the size of the newest snapshot if that
+   * is more. Random jitter makes it up to 30% earlier. Default 64 MiB.
    */
   readonly snapshotEveryBytes: number;
   /**
-   * How fast snapshots are saved and sent together while the log grows, a second; four times as
-   * fast when it rests. What the log grows by comes on top. Default 24 MiB.
+   * The combined rate limit for saving and sending snapshots while the log is growing, to which the
+   * log's own growth is added. It is four times higher while the log is idle. Default 24 MiB.
    */
   readonly snapshotBytesPerSecond: number;
-  /** Log bytes kept in memory, at most, while a learner needs them. Default 32 MiB. */
+  /**
+   * The maximum amount of log to keep in memory for learners that still need it. Default 32 MiB.
+   */
   readonly windowBytes: number;
-  /** Log bytes kept in memory though no learner needs them. Default 1 MiB. */
+  /** The amount of recent log to keep in memory even if no learner needs it. Default 1 MiB. */
   readonly recentBytes: number;
-  /** Log bytes on their way to one learner. Default 16 MiB. */
+  /** The maximum amount of unacknowledged log sent to one learner. Default 16 MiB. */
   readonly inflightBytes: number;
 }
 
@@ -76,43 +78,48 @@ export const DEFAULT_LIMITS: NodeLimits = {
 
 export interface NodeOptions<R> {
   readonly id: ServerId;
-  /** Every voter, this server included. */
+  /** The ids of all voters, including this server. */
   readonly voters: readonly ServerId[];
   readonly logStore: LogStore;
   readonly transport: PeerTransport;
   readonly stateMachine: StateMachine<R>;
   readonly clock: Clock;
-  /** 0 <= random() < 1. */
+  /** Returns a number from 0 up to but excluding 1, like `Math.random`. */
   readonly random: () => number;
   readonly timing?: Partial<TimingOptions> | undefined;
   readonly limits?: Partial<NodeLimits> | undefined;
   /**
-   * Default `auto`: a server with an empty folder votes only in a cluster where nobody has any
-   * history.
+   * Whether a server with an empty data directory may vote. With `auto` (the default), it votes
+   * only in a cluster in which no server has data.
    */
   readonly emptyFolderVotes?: 'auto' | 'always' | undefined;
   /**
-   * For a history whose epochs are all above 1: whether a log that ends here came from a leader.
-   * Then that history has begun, even if this server has adopted no epoch, and servers with empty
-   * folders cannot elect this one. Default: no.
+   * For a restored cluster, whose epochs are all above 1: returns whether a log that ends at `last`
+   * was received from a leader. If so, the cluster has already started, even if this server has
+   * adopted no epoch, and servers with empty data directories cannot elect this server. Default:
+   * false.
    */
   readonly isReceived?: ((last: Zxid) => boolean) | undefined;
   /**
-   * Whether a log that ends here, on any server, may have been made by a restore and not by a
-   * leader. Servers with empty folders elect no other server that has a log. Default: no.
+   * Returns whether a log that ends at `last`, on any server, may have been created by a restore
+   * rather than by a leader. Among servers that have a log, those with empty data directories elect
+   * only such a restored one. Default: false.
    */
   readonly isRestored?: ((last: Zxid) => boolean) | undefined;
   /**
-   * Called when the log is read, before this server takes part in anything. Resolves with what it
-   * has forgotten, in a sentence, if others remember more than it does: it counts for nothing then
-   * until a leader has repaired it. What it rejects with ends the start.
+   * Called after the log is recovered and before this server joins the protocol. If peers remember
+   * more of this server's data than it has, resolve with a sentence that describes the loss: the
+   * server then does not count toward quorums until a leader has repaired it. If the promise
+   * rejects, `start` fails.
    */
   readonly beforeVoting?: ((found: RecoveredLog) => Promise<string | undefined>) | undefined;
-  /** What a leader with an empty log proposes ahead of all other writes. Default: nothing. */
+  /**
+   * Returns the write that a leader with an empty log proposes before all others. Default: none.
+   */
   readonly firstWrite?: (() => Uint8Array | undefined) | undefined;
   /**
-   * The run is over (the disk failed, or a rule of the protocol was broken): nothing more is
-   * acknowledged. The owner ends the process, or the server.
+   * Called when the node has stopped because the disk failed or a protocol invariant was violated.
+   * It acknowledges nothing more, and the application should shut the server down.
    */
   readonly onFatal: (error: Error) => void;
   /** @deprecated It has no effect: see `plantedBugs` of CoreOptions. */

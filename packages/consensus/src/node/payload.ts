@@ -6,8 +6,7 @@ const LARGE_BYTES = 65_536;
 const roomy = new WeakSet<ArrayBufferLike>();
 
 /**
- * Puts writes into a block's payload: for each its length as a little-endian uint32, then its
- * bytes.
+ * Builds a block's payload from writes, each prefixed with its length as a little-endian uint32.
  */
 export function joinOperations(operations: readonly Uint8Array[], bytes: number): Uint8Array {
   const payload = newPayload(bytes + 4 * operations.length);
@@ -32,8 +31,8 @@ function newPayload(bytes: number): Uint8Array {
 }
 
 /**
- * A payload with so many free bytes before it, in one piece: a head is put before it without a
- * copy. Undefined when there is no such room, or somebody has taken it.
+ * Returns a view of `payload` with `headBytes` free bytes in front, so that a header can be added
+ * without copying. Returns undefined if there is no such space, or it was already taken.
  */
 export function takeRoomBefore(payload: Uint8Array, headBytes: number): Uint8Array | undefined {
   const { buffer, byteOffset, byteLength } = payload;
@@ -43,7 +42,7 @@ export function takeRoomBefore(payload: Uint8Array, headBytes: number): Uint8Arr
   return new Uint8Array(buffer, ROOM_BYTES - headBytes, headBytes + byteLength);
 }
 
-/** The writes in a payload, as views. Throws a RangeError when the lengths do not add up. */
+/** Returns the writes in a payload, as views. Throws a RangeError if the payload is truncated. */
 export function splitOperations(payload: Uint8Array): Uint8Array[] {
   const operations: Uint8Array[] = [];
   let at = 0;

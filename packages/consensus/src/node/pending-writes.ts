@@ -1,12 +1,14 @@
 import type { Block } from '../core/block.js';
 import type { RefusalReason } from '../core/core-io.js';
 
-/** What became of a write. */
+/** The outcome of a proposed write. */
 export type ProposalOutcome<R> =
   | { readonly kind: 'applied'; readonly result: R }
-  /** Certainly not applied. */
+  /** The write was not applied and never will be. */
   | { readonly kind: 'refused'; readonly reason: RefusalReason }
-  /** The role ended, or the node stopped, before it was committed: it may yet be applied. */
+  /**
+   * The server lost leadership or stopped before the write was committed. It may still be applied.
+   */
   | { readonly kind: 'unknown' };
 
 export type Done<R> = (outcome: ProposalOutcome<R>) => void;

@@ -4,16 +4,20 @@ import type { ServerId } from '../core/server-id.js';
 import type { Zxid } from '../core/zxid.js';
 
 /**
- * The ports of a node: what the driver needs from the world. Each has an implementation for
- * production (@zkl/log-store, @zkl/server, @zkl/state-machine) and one in memory
- * (@zkl/consensus/memory), and each implementation runs the port's suite (@zkl/consensus/testing).
+ * The ports of a consensus node: the interfaces through which the driver reaches the disk, the
+ * network, the state machine and the clock. They let the same driver run in production
+ * (@zkl/log-store, @zkl/server, @zkl/state-machine) and in memory (@zkl/consensus/memory).
+ * @zkl/consensus/testing has the test suites that an implementation must pass.
  */
 
-/** The epochs a server has promised and adopted: one record, replaced atomically. */
+/**
+ * The epochs that a server has promised and adopted. They are stored as one record, which is
+ * replaced atomically.
+ */
 export interface HardState {
-  /** The last NEWEPOCH promised. */
+  /** The last epoch that this server promised (NEWEPOCH in the Zab paper). */
   readonly acceptedEpoch: number;
-  /** The last epoch whose history was adopted; 0 for a server that never held any. */
+  /** The epoch of the last leader whose history this server adopted; 0 if there was none. */
   readonly currentEpoch: number;
 }
 
@@ -21,46 +25,50 @@ export interface HardState {
 export interface RecoveredLog {
   readonly hardState: HardState;
   /**
-   * The end of the log: the last block that is whole and linked, or the snapshot's zxid when no
-   * block follows it.
+   * The end of the last intact block that follows without a gap, or the snapshot's zxid if no block
+   * follows the snapshot.
    */
   readonly lastZxid: Zxid;
-  /** Reading may start after this zxid, and not before it: zero for a log that was never purged. */
+  /** The lowest zxid that `read` can start after. Zero if the log was never purged. */
   readonly firstZxid: Zxid;
-  /** The newest snapshot that is whole; undefined when there is none. */
+  /** The zxid of the newest intact snapshot, or undefined if there is none. */
   readonly snapshotZxid: Zxid | undefined;
   /**
-   * The highest commit position that any block in the log tells of: safe to apply before any leader
-   * is known.
+   * The highest commit point recorded in any block of the log. The log can be applied up to it
+   * before a leader is known.
    */
   readonly committedZxid: Zxid;
   /**
-   * Set when something that may have been acknowledged is unreadable: the log ends at the last good
-   * block before the damage (`lastZxid`), the damaged bytes are kept, and this server must not vote
-   * until a leader has repaired it. It stays set, across restarts, until `write` is called with
-   * `repaired: true`; an installed snapshot alone does not end it.
+   * A description of the damage, if data that may have been acknowledged is unreadable. The log
+   * then ends at the last good block (`lastZxid`), the damaged bytes are preserved, and this server
+   * must not vote until a leader has repaired it. It stays set across restarts until `write` is
+   * called with `repaired: true`. Installing a snapshot does not clear it.
    */
   readonly damage: string | undefined;
 }
 
-/** One durable step. Its parts take effect in this order, and all before `write` resolves. */
+/**
+ * One durable update. Its parts take effect in the order of the fields, all before `write`
+ * resolves.
+ */
 export interface LogWrite {
   /**
-   * Drop every block that ends after this zxid, and every snapshot after it. It is the end of a
-   * block, or of a snapshot.
+   * Removes all blocks and snapshots after this zxid, which must be the end of a block or the zxid
+   * of a snapshot.
    */
   readonly truncateTo?: Zxid | undefined;
-  /** To be appended: each follows on the one before it. */
+  /** The blocks to append. Each must directly follow the previous one. */
   readonly blocks: readonly Block[];
   /** Written after the blocks are durable. */
   readonly hardState?: HardState | undefined;
-  /** The log is whole again: forget the damage. */
+  /** True if the log is complete again, which clears `RecoveredLog.damage`. */
   readonly repaired?: boolean | undefined;
 }
 
 /**
- * `diverged`: `after` is no block end of this log; `at` is the last block end before it. `gone`:
- * only a snapshot can tell.
+ * The result of `LogStore.read`. `diverged`: no block of this log ends at `after`, and `at` is the
+ * last block end before it. `gone`: that part of the log was purged, so the reader needs a
+ * snapshot.
  */
 export type LogRead =
   | { readonly kind: 'blocks'; readonly blocks: readonly Block[] }
@@ -68,8 +76,8 @@ export type LogRead =
   | { readonly kind: 'gone' };
 
 /**
- * A snapshot that is being read. `chunks` may be iterated once, and each chunk's bytes are good
- * until the next is asked for; `close` frees what it holds, iterated or not.
+ * An open snapshot. `chunks` can be iterated once, and each chunk's bytes are valid until the next
+ * is requested. Always call `close`, even if `chunks` was not iterated.
  */
 export interface SnapshotReader {
   readonly zxid: Zxid;
@@ -79,9 +87,9 @@ export interface SnapshotReader {
 }
 
 /**
- * How an epoch began, as far as a log tells: who led it, and the time of its first block that has
- * one (0 while there is none). Two servers whose marks of one epoch differ have different
- * histories.
+ * Identifies the start of an epoch in a log: its leader, and the timestamp of its first block that
+ * has one (0 if there is none yet). If two servers have different marks for the same epoch, their
+ * logs have diverged.
  */
 export interface EpochMark {
   readonly epoch: number;
@@ -89,135 +97,149 @@ export interface EpochMark {
   readonly timeMs: number;
 }
 
-/** The durable log of one server. Calls of `write` do not overlap; reads may run at any time. */
+/** The durable log of one server. Calls to `write` never overlap; reads may run at any time. */
 export interface LogStore {
-  /** Reads and repairs what is on disk (a torn tail is cut). Called once, before anything else. */
+  /**
+   * Recovers the log from disk, discarding an incomplete last write. Called once, before any other
+   * method.
+   */
   open(): Promise<RecoveredLog>;
   /**
-   * Resolves when everything in it is durable. A failure ends the run of the process: it is never
-   * retried.
+   * Resolves once the whole update is durable. A failure is fatal for the server and is not
+   * retried, except for the code DISK_FULL, which means that nothing was written.
    */
   write(write: LogWrite): Promise<void>;
   /**
-   * Blocks that follow on `after`, in order: at least one if there is any, about `maxBytes` at
-   * most. Sees what was written by resolved writes.
+   * Returns the blocks that follow `after`, in order: up to about `maxBytes`, but at least one if
+   * any exists. It sees every `write` that has resolved.
    */
   read(after: Zxid, maxBytes: number): Promise<LogRead>;
   /**
-   * Saves a snapshot of the state at `zxid`; purges what it makes dispensable. The chunks are read
-   * at the store's pace.
+   * Saves a snapshot of the state at `zxid`, and purges the data that the snapshot makes
+   * unnecessary. The store pulls the chunks at its own pace.
    */
   saveSnapshot(zxid: Zxid, chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Promise<void>;
-  /** The newest whole snapshot. */
+  /** Opens the newest intact snapshot, if there is one. */
   openSnapshot(): Promise<SnapshotReader | undefined>;
   /**
-   * Takes a snapshot from a leader: writes it beside the present state, checks it, and only then
-   * replaces log and snapshots by it. The log is empty after it and goes on from `zxid`. A failure
-   * or an abort leaves all as it was. Not called while a `write` is under way.
+   * Installs a snapshot from the leader: writes it next to the existing data, verifies it, and only
+   * then replaces the log and all snapshots. Afterwards the log is empty and continues from `zxid`.
+   * A failure or an abort changes nothing. Never called during a `write`.
    */
   installSnapshot(zxid: Zxid, chunks: AsyncIterable<Uint8Array>): Promise<void>;
   /**
-   * Marks of the newest epochs whose first block is in this log, the newest last. Of others it says
-   * nothing: logs are purged at different places.
+   * The marks of the newest epochs whose first block is in this log, newest last. A missing mark
+   * proves nothing, because servers purge their logs at different points.
    */
   readonly epochMarks?: readonly EpochMark[];
-  /** What the owner keeps beside the log, by name; there once the log is open. */
+  /**
+   * Named metadata entries that the application stores with the log. Available once the store is
+   * open.
+   */
   readonly notes?: ReadonlyMap<string, string>;
   /**
-   * Keeps notes, or drops one (undefined). Resolves when that is durable; a snapshot that is saved
-   * meanwhile gets its name after it.
+   * Sets metadata entries, or removes those whose value is undefined. Resolves once the change is
+   * durable. A snapshot that is being saved concurrently is published after the change.
    */
   note?(changes: Readonly<Record<string, string | undefined>>): Promise<void>;
   /**
-   * The format of what is stored, as the owner has raised it: 1 at first. There once the log is
-   * open.
+   * The format version of the stored data: 1 until `raiseFormat` is called. Available once the
+   * store is open.
    */
   readonly format?: number;
-  /** Resolves when releases that do not know this format refuse to open the store. */
+  /**
+   * Raises the format version. Once it resolves, releases that do not support this format refuse to
+   * open the store.
+   */
   raiseFormat?(format: number): Promise<void>;
   /**
-   * Notes, durably, that something is forgotten here which others count on. From the next `open` on
-   * there is `damage` with this reason, until `write` is called with `repaired: true`.
+   * Durably records that this server has lost data that its peers rely on. Every later `open`
+   * reports `reason` as `damage`, until `write` is called with `repaired: true`.
    */
   noteDamage?(reason: string): Promise<void>;
   /**
-   * Notes, durably, that nothing of what is stored counts any more. The next `open` puts log,
-   * snapshots, notes and hard state aside, and finds an empty store. Until then this one works as
-   * before. With `damage`, the empty store has that, as after `noteDamage`.
+   * Durably marks all stored data as invalid. The next `open` moves the log, snapshots, metadata
+   * and hard state aside and starts empty; until then the store works as before. If `damage` is
+   * given, the empty store reports it, as after `noteDamage`.
    */
   setAside?(reason: string, damage?: string): Promise<void>;
-  /** Bytes of log on disk after the newest snapshot: when to take the next one. */
+  /**
+   * The bytes of log after the newest snapshot. The driver uses it to schedule the next snapshot.
+   */
   readonly bytesSinceSnapshot: number;
-  /** Bytes of log and snapshots on disk. */
+  /** The total size of the log and the snapshots on disk, in bytes. */
   readonly sizeBytes: number;
   close(): Promise<void>;
 }
 
-/** What the driver tells the transport's owner to do with messages from peers. */
+/**
+ * The callbacks through which a transport reports messages and connection changes to the driver.
+ */
 export interface PeerEvents {
   onMessage(from: ServerId, message: Message): void;
   /** Messages can now be exchanged with this peer. */
   onPeerUp(peer: ServerId): void;
-  /** A connection to or from this peer ended: messages may have been lost. */
+  /** A connection to or from this peer was closed, so messages may have been lost. */
   onPeerLost(peer: ServerId): void;
   /**
-   * A snapshot comes from a peer, for this attempt. Rejecting refuses it; `chunks` ends or throws
-   * with the stream.
+   * A peer has started to send a snapshot for this attempt. Reject the promise to refuse it.
+   * `chunks` ends when the stream ends, and throws if the stream fails.
    */
   onSnapshot(from: ServerId, attempt: number, zxid: Zxid, chunks: AsyncIterable<Uint8Array>): Promise<void>;
 }
 
 /**
- * Carries messages between servers: in order and at most once while a connection lasts, else not at
- * all.
+ * Carries messages between servers. While a connection lasts, messages arrive in order and at most
+ * once. Without a connection they are dropped.
  */
 export interface PeerTransport {
   start(events: PeerEvents): Promise<void>;
   /**
-   * Sends, or drops when there is no connection. Never throws and never waits; messages of one turn
-   * travel together.
+   * Sends a message, or drops it if there is no connection. Never throws or blocks. Messages from
+   * one event loop iteration are sent together.
    */
   send(to: ServerId, message: Message): void;
   /**
-   * Streams a snapshot with back-pressure, beside the messages. Rejects when it did not arrive
-   * whole.
+   * Streams a snapshot with backpressure, separately from the messages. Rejects unless the whole
+   * snapshot arrived.
    */
   sendSnapshot(to: ServerId, attempt: number, snapshot: SnapshotReader, signal: AbortSignal): Promise<void>;
   stop(): Promise<void>;
 }
 
 /**
- * The replicated state machine. `R` is the result of one write. Deterministic: the same blocks give
- * the same state and results everywhere.
+ * The replicated state machine. `R` is the result of one write. It must be deterministic: the same
+ * blocks produce the same state and results on every server.
  */
 export interface StateMachine<R> {
   /**
-   * Applies a committed block; answers with one result per write, in order. Blocks come in order,
-   * without gaps. Never throws for bad input: that is a result. With `resultsWanted` false nobody
-   * here waits for any of them, as for most blocks on a follower: the answer is not looked at and
-   * need hold none, and what becomes of the state is the same.
+   * Applies a committed block and returns one result per write, in order. Blocks arrive in order
+   * and without gaps. Invalid input must produce an error result, never an exception. If
+   * `resultsWanted` is false, as for most blocks on a follower, the return value is ignored and may
+   * be empty, but the state must change in the same way.
    */
   apply(block: Block, resultsWanted: boolean): readonly R[];
   /**
-   * Begins a snapshot: a consistent cut at the moment of the call. Each step of the iterator does
-   * about a millisecond of work, and blocks may be applied between steps. A chunk's bytes are good
-   * until the next step. At most one at a time; returning early ends it.
+   * Starts a consistent snapshot of the state at the time of the call. Each step of the iterator
+   * should take about a millisecond, and blocks may be applied between steps. A chunk's bytes need
+   * to stay valid only until the next step. At most one snapshot runs at a time; the iterator's
+   * `return` abandons it.
    */
   snapshot(): IterableIterator<Uint8Array>;
-  /** Replaces the whole state. A failure leaves the state unusable, and ends the run. */
+  /** Replaces the whole state with a snapshot. A failure is fatal for the server. */
   restore(chunks: AsyncIterable<Uint8Array>): Promise<void>;
 }
 
 /**
- * Time as the driver needs it: only `monotonicMs` decides anything; `wallMs` is stamped on blocks.
+ * The driver's source of time. All decisions use `monotonicMs`; `wallMs` only timestamps blocks.
  */
 export interface Clock {
-  /** Milliseconds from an arbitrary start; never goes back. */
+  /** Milliseconds since an arbitrary start. Never decreases. */
   monotonicMs(): number;
-  /** Milliseconds since 1970. */
+  /** Milliseconds since the Unix epoch. */
   wallMs(): number;
   /** Calls `callback` every `periodMs` until the returned function is called. */
   every(periodMs: number, callback: () => void): () => void;
-  /** Calls `callback` in a later turn of the event loop, after what the sockets have delivered. */
+  /** Calls `callback` in a later event loop iteration, after pending socket events. */
   nextTurn(callback: () => void): void;
 }

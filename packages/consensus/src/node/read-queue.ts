@@ -1,6 +1,6 @@
 import type { RefusalReason } from '../core/core-io.js';
 
-/** Told without a refusal when the read may be served. */
+/** Called with undefined when the read may be served, or with the reason why it was rejected. */
 export type ReadDone = (refusal: RefusalReason | undefined) => void;
 
 /**

@@ -1,6 +1,6 @@
 import type { Clock } from './ports.js';
 
-/** The machine's clocks and the event loop. */
+/** A `Clock` that uses the system's clocks and the event loop. */
 export const systemClock: Clock = {
   monotonicMs: () => performance.now(),
   wallMs: () => Date.now(),

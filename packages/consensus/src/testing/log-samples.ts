@@ -2,7 +2,7 @@ import type { Block } from '../core/block.js';
 import { endOf } from '../core/block.js';
 import { type Zxid, ZXID_ZERO } from '../core/zxid.js';
 
-/** Makes blocks that follow on each other, with contents that tell them apart. */
+/** Generates consecutive blocks with distinguishable contents. */
 export class BlockMaker {
   #last: Zxid;
   #made = 0;
@@ -15,7 +15,7 @@ export class BlockMaker {
     return this.#last;
   }
 
-  /** What follows goes on from here: after a truncation, or a snapshot. */
+  /** Makes the next block follow `last`, as after a truncation or a snapshot. */
   goOnFrom(last: Zxid): void {
     this.#last = last;
   }
@@ -51,14 +51,14 @@ export class BlockMaker {
   }
 }
 
-/** Bytes that depend on `seed` and their place, none of them zero. */
+/** Generates non-zero bytes that depend on `seed` and on their offset. */
 export function pattern(length: number, seed: number): Uint8Array {
   return Uint8Array.from({ length }, (_, at) => 1 + ((at * 31 + seed * 17) % 255));
 }
 
 /**
- * A block to be compared: without its record, which a store may or may not bring along, and with a
- * digest for its payload.
+ * A block in a form that tests can compare: without the optional cached record, and with a hash
+ * instead of the payload.
  */
 export interface ComparableBlock extends Omit<Block, 'payload' | 'record'> {
   readonly payload: string;
@@ -69,7 +69,10 @@ export function comparableBlock(block: Block): ComparableBlock {
   return { ...rest, payload: digest(block.payload) };
 }
 
-/** Length and FNV-1a hash: comparing large arrays element by element takes test runners seconds. */
+/**
+ * Returns the length and the FNV-1a hash. Test runners take seconds to compare large arrays
+ * directly.
+ */
 export function digest(bytes: Uint8Array): string {
   let hash = 0x811c_9dc5;
   for (const byte of bytes) hash = Math.imul(hash ^ byte, 0x0100_0193);

@@ -4,9 +4,11 @@ import { type Zxid, ZXID_ZERO } from '../core/zxid.js';
 import type { LogStore, RecoveredLog } from '../node/ports.js';
 import { BlockMaker, type ComparableBlock, comparableBlock, digest } from './log-samples.js';
 
-/** Data to try stores on: empty at first, and kept from one store to the next. */
+/**
+ * The storage for one test of the suite. It starts empty, and persists from one store to the next.
+ */
 export interface LogStoreData {
-  /** Makes a store over the data, not opened. The one before it was closed. */
+  /** Creates an unopened store on this storage. The previous store has been closed. */
   create(): LogStore;
   /** Called at the end of each test, after the last store was closed. */
   dispose(): Promise<void>;

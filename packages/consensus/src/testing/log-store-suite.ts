@@ -8,8 +8,8 @@ import { Bench, joinBytes, type LogStoreData } from './log-store-bench.js';
 import { walkAtRandom } from './log-store-walk.js';
 
 /**
- * What every LogStore must do. To be called in a vitest file, with a function that makes empty
- * data.
+ * Defines the tests that every LogStore must pass. Call it in a Vitest file, with a function that
+ * creates empty storage.
  *
  * @example
  * logStoreSuite('FileLogStore', async () => dataInTemporaryFolder());

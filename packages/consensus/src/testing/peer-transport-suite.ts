@@ -5,21 +5,21 @@ import type { Zxid } from '../core/zxid.js';
 import type { PeerEvents, PeerTransport, SnapshotReader } from '../node/ports.js';
 import { comparable, sampleMessages } from './sample-messages.js';
 
-/** Servers to try a transport with. */
+/** The set of transports that one test of the suite uses. */
 export interface PeerTransportCluster {
-  /** Made, not started. */
+  /** One transport per server, not started yet. */
   readonly transports: ReadonlyMap<ServerId, PeerTransport>;
-  /** Ends the connection between two servers, once: they may connect again. */
+  /** Closes the connection between two servers once. They may reconnect. */
   disconnect(a: ServerId, b: ServerId): void;
-  /** Called at the end of each test, after `stop` of each transport. */
+  /** Called at the end of each test, after all transports are stopped. */
   close(): Promise<void>;
 }
 
 const DEADLINE_MS = 10_000;
 
 /**
- * What every PeerTransport must do. To be called in a vitest file, with a function that makes the
- * servers of the given ids.
+ * Defines the tests that every PeerTransport must pass. Call it in a Vitest file, with a function
+ * that creates transports for the given server ids.
  *
  * @example
  * peerTransportSuite('MyTransport', async (ids) => makeCluster(ids));

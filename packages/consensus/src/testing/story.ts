@@ -84,7 +84,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   },
 };
 
-/** A story under way: `play` takes one scene after the other. */
+/** Runs a scripted test of the protocol (see `testdata`), one scene per call to `play`. */
 export class Story {
   lines: string[] = [];
   #cluster: StoryCluster | undefined;
@@ -112,7 +112,7 @@ export class Story {
     for (const other of this.cluster.servers.keys()) if (other !== id) action(other);
   }
 
-  /** The scene again, with what really came of it. */
+  /** Runs a scene, and returns its text with the actual output in place of the expected output. */
   play(scene: string): string {
     const all = scene.split('\n');
     const end = all.indexOf('----');

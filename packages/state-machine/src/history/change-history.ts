@@ -12,9 +12,12 @@ const REACH = 1 / 4;
 const WRITES_SHARE_MAX = 1 / 8;
 
 export interface ChangeHistoryOptions {
-  /** Changes that are kept at most. Default 100,000. */
+  /** The maximum number of changes to keep. Default 100,000. */
   readonly changesMax?: number | undefined;
-  /** Bytes that are kept at most of paths and data, with the writes that brought them. Default 64 MiB. Memory is taken as it is first used. */
+  /**
+   * The maximum bytes to keep for paths, data and the writes that contain them. Memory is allocated
+   * on first use. Default 64 MiB.
+   */
   readonly bytesMax?: number | undefined;
 }
 
@@ -42,19 +45,22 @@ interface Place {
 const NO_BYTES = new Uint8Array(0);
 
 /**
- * What was changed of late, in order: the base of watches. A bounded ring of rows of integers and a ring of bytes, so that a change makes no
- * object. Given to the state machine as its option `history`, which feeds it.
+ * The recent changes to znodes, in order, from which watches are served and resumed. It consists of
+ * a fixed-size ring of integer rows and a ring of bytes, so recording a change allocates no object.
+ * Pass it to the state machine as the option `history`.
  *
- * Nearly all bytes that a change speaks of were written already, so they are not written again for each. The writes of a block are copied whole, once,
- * and changes point at the paths and data in them; and the data that a change replaced stand where the change before it of the same node points.
+ * Paths and data are rarely copied per change. The writes of a block are copied once, as a whole,
+ * and changes point into that copy. The data that a change replaced is usually found through the
+ * previous change of the same znode.
  *
- * A change is named by its *position*: a whole number that only grows (below 2^53), also over a restore. Kept are the positions from `first` to `end`,
- * `end` not included. The history is complete for every zxid after `floor`.
+ * Each change has a *position*: an integer below 2^53 that only increases, even across a restore.
+ * The history holds the positions from `first` up to but excluding `end`, and contains every change
+ * after the zxid `floor`.
  *
  * ```ts
  * const view = new ChangeView();
- * let position = history.positionAfter(zxid); // undefined: gone, begin with a snapshot
- * while (position < history.end) if (history.read(position++, view)) tell(view.type, view.path, view.zxid);
+ * let position = history.positionAfter(zxid); // undefined: too old, start with a snapshot
+ * while (position < history.end) if (history.read(position++, view)) send(view.type, view.path, view.zxid);
  * ```
  */
 export class ChangeHistory {
@@ -91,27 +97,33 @@ export class ChangeHistory {
     this.#reachBytes = Math.floor(bytesMax * REACH);
   }
 
-  /** Every change after this zxid is kept. Grows as the oldest are dropped. */
+  /**
+   * The history contains every change after this zxid. It advances as the oldest changes are
+   * dropped.
+   */
   get floor(): Zxid {
     return { epoch: this.#floorEpoch, counter: this.#floorCounter };
   }
 
-  /** The last zxid applied, whether or not it changed any node. */
+  /** The last zxid applied, whether or not it changed a znode. */
   get last(): Zxid {
     return this.#last;
   }
 
-  /** The position of the oldest change kept. */
+  /** The position of the oldest change in the history. */
   get first(): number {
     return this.#first;
   }
 
-  /** The position after the newest change: the next one's. */
+  /** The position that the next change will get. */
   get end(): number {
     return this.#end;
   }
 
-  /** The position of the first change after a zxid (`end` when there is none yet); undefined when the zxid is before the floor. */
+  /**
+   * Returns the position of the first change after `zxid`, or `end` if there is none yet. Returns
+   * undefined if `zxid` is before `floor`.
+   */
   positionAfter(zxid: Zxid): number | undefined {
     if (compareZxids(zxid, this.floor) < 0) return undefined;
     let low = this.#first;
@@ -128,14 +140,20 @@ export class ChangeHistory {
     return low;
   }
 
-  /** Points a view at a change; false when it is not kept, any more or yet. The view holds until the state machine applies again. */
+  /**
+   * Points `view` at the change at `position`. Returns false if that position is not in the
+   * history. The view is valid until the state machine applies the next block.
+   */
   read(position: number, view: ChangeView): boolean {
     if (position < this.#first || position >= this.#end) return false;
     view.point(this.#rows, this.#at(position), this.#ring.bytes);
     return true;
   }
 
-  /** The position of the newest change of a path before a position; undefined when none is kept. */
+  /**
+   * Returns the position of the newest change to `path` before the position `before`, or undefined
+   * if the history has none.
+   */
   lastOf(path: Uint8Array, before: number): number | undefined {
     const rows = this.#rows;
     const { bytes } = this.#ring;
@@ -161,15 +179,19 @@ export class ChangeHistory {
     return next === this.#rows.length ? 0 : next;
   }
 
-  /** What is applied from here on comes from these writes, until `advance`. For the state machine alone, as is all below. */
+  /**
+   * Starts a block: the changes until `advance` come from these writes. Only the state machine
+   * calls this method and those below.
+   */
   begin(writes: Uint8Array): void {
     this.#writes = writes.length <= this.#ring.size * WRITES_SHARE_MAX ? writes : NO_BYTES;
     this.#writesAt = -1;
   }
 
   /**
-   * Where the data stand that a change has written: the one at a position, given modulo 2^32, if it is of this zxid. -1 when it is not, or not kept any
-   * more, or too far back for the next change to point there.
+   * Returns the offset in the byte ring of the data that a change wrote. The change is given by its
+   * position modulo 2^32, and must have this zxid. Returns -1 if it does not, if it was dropped, or
+   * if it is too old for the next change to refer to.
    */
   locateData(position: number, epoch: number, counter: number): number {
     const rows = this.#rows;
@@ -182,8 +204,8 @@ export class ChangeHistory {
   }
 
   /**
-   * Adds a change. Copied is what does not stand in the writes that are being applied, and `previous` if `previousAt`, which is what `locateData` says of it,
-   * is -1.
+   * Records a change. It copies only bytes that are not part of the current block's writes, and
+   * copies `previous` only if `previousAt` (the result of `locateData`) is -1.
    */
   append(
     type: ChangeType,
@@ -259,7 +281,7 @@ export class ChangeHistory {
     ring.bytes.set(this.#writes, this.#writesAt);
   }
 
-  /** Fills in the stat of the newest change from a node's row. */
+  /** Fills in the stat of the newest change from the znode's row. */
   describe(row: Int32Array, at: number, owner: Zxid): void {
     const rows = this.#rows;
     const to = (this.#endAt === 0 ? rows.length : this.#endAt) - c.STRIDE;
@@ -269,13 +291,16 @@ export class ChangeHistory {
     rows[to + c.OWNER_COUNTER] = owner.counter;
   }
 
-  /** Where `rollback` goes back to. */
+  /** Returns the current position, for a later `rollback`. */
   mark(): Place {
     const { offset, mark } = this.#ring;
     return { end: this.#end, ring: [offset, mark], writesAt: this.#writesAt };
   }
 
-  /** Forgets what was added since a place. What was dropped to make room stays dropped. */
+  /**
+   * Removes the changes recorded since `mark`. Old changes that were dropped to make space are not
+   * restored.
+   */
   rollback({ end, ring, writesAt }: Place): void {
     this.#end = Math.max(end, this.#first);
     this.#endAt = this.#at(this.#end);
@@ -284,14 +309,20 @@ export class ChangeHistory {
     if (writesAt !== this.#writesAt) this.#writesAt = -1;
   }
 
-  /** Everything up to this zxid was applied. After a change that found no room at all the history begins anew. */
+  /**
+   * Records that everything up to `zxid` has been applied. If a change was too large to fit at all,
+   * the history is reset.
+   */
   advance(zxid: Zxid): void {
     if (this.#isBroken) this.reset(zxid);
     this.#last = zxid;
     this.#writes = NO_BYTES;
   }
 
-  /** Forgets everything: the history begins after this zxid. Positions go on, and one is left out: whoever was at the end is not there any more. */
+  /**
+   * Clears the history, which then starts after `zxid`. Positions continue but skip one, so that a
+   * reader that was at the end notices the gap.
+   */
   reset(zxid: Zxid): void {
     this.#end += 1;
     this.#first = this.#end;

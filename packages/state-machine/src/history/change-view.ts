@@ -2,13 +2,16 @@ import { readUtf8, ZXID_ZERO, type ChangeType, type Stat, type Zxid } from '@zkl
 import * as c from './change-fields.js';
 import * as f from '../store/node-fields.js';
 
-/** A change, as `ChangeHistory.read` points it at one. Reused; what it gives out as text, stat or zxid is the caller's own, data are views. */
+/**
+ * A reusable view of one change; see `ChangeHistory.read`. The caller may keep the strings, stats
+ * and zxids that it returns. Byte arrays are views into the history.
+ */
 export class ChangeView {
   #rows = new Int32Array(c.STRIDE);
   #at = 0;
   #bytes = new Uint8Array(0);
 
-  /** For ChangeHistory alone. */
+  /** Only ChangeHistory calls this. */
   point(rows: Int32Array, at: number, bytes: Uint8Array): void {
     this.#rows = rows as Int32Array<ArrayBuffer>;
     this.#at = at;
@@ -31,12 +34,12 @@ export class ChangeView {
     return { epoch: this.epoch, counter: this.counter };
   }
 
-  /** The number of the change within its zxid, from 0. */
+  /** The index of this change among those of its zxid, starting at 0. */
   get index(): number {
     return this.#rows[this.#at + c.INDEX]!;
   }
 
-  /** The path in UTF-8: a view. */
+  /** A view of the path in UTF-8. */
   get pathBytes(): Uint8Array {
     return this.#view(this.#rows[this.#at + c.PATH]!, this.#rows[this.#at + c.PATH_LENGTH]!);
   }
@@ -46,7 +49,7 @@ export class ChangeView {
     return readUtf8(this.#bytes, start, start + this.#rows[this.#at + c.PATH_LENGTH]!);
   }
 
-  /** After the change; of a deleted node before it. */
+  /** The znode's stat after the change or, for a deletion, before it. */
   get stat(): Stat {
     const rows = this.#rows;
     const row = this.#at + c.IMAGE - f.BIRTH;
@@ -66,13 +69,15 @@ export class ChangeView {
     };
   }
 
-  /** The node's data after the change: a view; null for null, and for a deleted node. */
+  /** A view of the data after the change. Null if the data is null or the znode was deleted. */
   get data(): Uint8Array | null {
     const length = this.#rows[this.#at + c.DATA_LENGTH]!;
     return length < 0 ? null : this.#view(this.#rows[this.#at + c.DATA]!, length);
   }
 
-  /** The node's data before the change: a view; null for null, and for a created node. */
+  /**
+   * A view of the data before the change. Null if the data was null or the znode was just created.
+   */
   get previousData(): Uint8Array | null {
     const length = this.#rows[this.#at + c.PREVIOUS_LENGTH]!;
     return length < 0 ? null : this.#view(this.#rows[this.#at + c.PREVIOUS]!, length);

@@ -2,37 +2,42 @@ import { compareZxids, utf8Length, writeUtf8, ZXID_ZERO, type Stat, type Zxid } 
 import type { ChangeHistory } from './change-history.js';
 import { ChangeView } from './change-view.js';
 
-/** What a node held from one zxid on, until that of the next version. */
+/** The content of a znode from one zxid until the zxid of its next version. */
 export interface PastVersion {
-  /** 0:0 when it is not known: then the version is older than what the history keeps. */
+  /**
+   * The zxid that wrote this version. Zero if it is unknown because it predates the change history.
+   */
   readonly zxid: Zxid;
-  /** undefined: there was no node. Without a known zxid `mzxid` and `mtimeMs` are 0 too. */
+  /**
+   * Undefined if the znode did not exist. If the zxid is unknown, `mzxid` and `mtimeMs` are 0 too.
+   */
   readonly stat: Stat | undefined;
-  /** The caller's own. */
+  /** A copy, which the caller may keep. */
   readonly data: Uint8Array | null;
 }
 
-/** Which versions are wanted. */
+/** Selects the versions that {@link pastVersions} returns. */
 export interface PastVersionsOptions {
-  /** Only what was there at this zxid, and before. */
+  /** Returns only the version at this zxid and older ones. */
   readonly until: Zxid | undefined;
   readonly limit: number;
-  /** No more of them once their data are this long, but one in any case. */
+  /** Stops once the data of the versions reaches this size, but always returns at least one. */
   readonly bytesMax: number;
 }
 
-/** Some versions of a node, the newest first. */
+/** A page of a znode's versions, newest first. */
 export interface PastVersions {
   readonly versions: readonly PastVersion[];
-  /** There may be older ones. */
+  /** True if there may be older versions. */
   readonly more: boolean;
 }
 
 /**
- * What a node held before, as far as the history of changes tells. The oldest change that is kept
- * also tells what it replaced, and of a node without any the present state is the only version.
+ * Returns the versions of a znode, as far back as the change history reaches. The oldest recorded
+ * change also yields the version that it replaced. If the znode has no recorded change, its current
+ * state is the only version.
  *
- * @param present - The node as it is now, if there is one.
+ * @param present - The znode's current state, if it exists.
  */
 export function pastVersions(
   history: Pick<ChangeHistory, 'end' | 'lastOf' | 'read'>,

@@ -1,6 +1,6 @@
 import type { ErrorCode, Quota, SessionId, Stat, Zxid } from '@zkl/wire';
 
-/** A read that has no answer. Codes: NO_NODE, BAD_ARGUMENTS. */
+/** The result of a failed read, with a code such as NO_NODE or BAD_ARGUMENTS. */
 export interface ReadError {
   readonly kind: 'error';
   readonly code: ErrorCode;
@@ -9,31 +9,37 @@ export interface ReadError {
 
 export interface NodeAnswer {
   readonly kind: 'node';
-  /** A copy, the caller's own. */
+  /** A copy, which the caller may keep. */
   readonly data: Uint8Array | null;
   readonly stat: Stat;
 }
 
 export interface ExistsAnswer {
   readonly kind: 'exists';
-  /** Undefined when there is no such node. */
+  /** Undefined if the znode does not exist. */
   readonly stat: Stat | undefined;
 }
 
 export interface ChildEntry {
   readonly name: string;
-  /** Present when asked for. */
+  /** Set if it was requested. */
   readonly stat: Stat | undefined;
-  /** Present when asked for; a copy, the caller's own. */
+  /** Set if it was requested. A copy, which the caller may keep. */
   readonly data: Uint8Array | null | undefined;
 }
 
 export interface ChildrenOptions {
-  /** Only names after this one, in the order of their UTF-8 bytes; it need not exist. Default: from the first. */
+  /**
+   * Returns only names that sort after this one by their UTF-8 bytes. It need not exist. Default:
+   * starts with the first child.
+   */
   readonly startAfter?: string | undefined;
-  /** Children in the answer, 1 .. 10,000. Default 1,000. */
+  /** The maximum number of children, from 1 to 10,000. Default 1,000. */
   readonly limit?: number | undefined;
-  /** The answer ends before it outgrows this many bytes, but holds at least one child. Default 1 MiB. */
+  /**
+   * The maximum size of the page in bytes, except that a page has at least one child. Default 1
+   * MiB.
+   */
   readonly maxBytes?: number | undefined;
   readonly withStat?: boolean | undefined;
   readonly withData?: boolean | undefined;
@@ -41,59 +47,62 @@ export interface ChildrenOptions {
 
 export interface ChildrenAnswer {
   readonly kind: 'children';
-  /** In the order of the names' UTF-8 bytes. */
+  /** Sorted by the UTF-8 bytes of their names. */
   readonly children: readonly ChildEntry[];
-  /** True when names remain. */
+  /** True if there are more children. */
   readonly more: boolean;
-  /** The parent's own. */
+  /** The stat of the parent znode. */
   readonly stat: Stat;
 }
 
 export interface RegisterAnswer {
-  /** Undefined while nothing was ever written; a copy, the caller's own. */
+  /** A copy of the value, or undefined if the register has never been written. */
   readonly value: Uint8Array | undefined;
-  /** 0 while nothing was ever written. */
+  /** 0 if the register has never been written. */
   readonly version: number;
-  /** The write that is read; zero while nothing was ever written. */
+  /** The zxid of the write that stored the value, or zero if there was none. */
   readonly mzxid: Zxid;
-  /** How many guesses were made, and how many of them matched. */
+  /** The number of guesses so far. `hits` is the number that matched. */
   readonly guesses: number;
   readonly hits: number;
 }
 
 export interface SessionAnswer {
-  /** The zxid that made it. */
+  /** The zxid that created the session. */
   readonly id: SessionId;
   readonly timeoutMs: number;
-  /** The SHA-256 of its secret: a copy, the caller's own. */
+  /** A copy of the SHA-256 hash of the session's secret. */
   readonly secretHash: Uint8Array;
-  /** How many ephemerals it owns. */
+  /** The number of ephemeral znodes that the session owns. */
   readonly ephemerals: number;
 }
 
-/** A node that may be reaped: what a reap command names. */
+/** Identifies a znode for a reap command. */
 export interface NodeRefAnswer {
   readonly path: string;
   readonly czxid: Zxid;
 }
 
-/** A node whose TTL is over, as it was found: another write has made it another. */
+/**
+ * A znode whose TTL has expired, with its state at that time. A later write to the znode
+ * invalidates the finding.
+ */
 export interface ExpiredNodeAnswer extends NodeRefAnswer {
   readonly mzxid: Zxid;
 }
 
-/** How old nodes are, as their owner measures it. */
+/** The server's measure of how long ago znodes were modified. */
 export interface TtlClock {
-  /** The clock that `passedMs` is set to. */
+  /** The current time on the clock that `ZnodeStateMachine.passedMs` is set from. */
   readonly nowMs: number;
   /**
-   * How long ago, at least, a node was modified by the write `mzxid`, which the log dates
+   * Returns a lower bound on the time since the write `mzxid`, whose timestamp in the log is
    * `mtimeMs`.
    */
   readonly ageMs: (mzxid: Zxid, mtimeMs: number) => number;
 }
 
-/** A reap that was proposed under a name, and where it was ordered. */
+/** A reap command that was proposed with a write id, and its position in the log. */
 export interface NamedReap {
   readonly requestId: number;
   readonly zxid: Zxid;
@@ -101,15 +110,15 @@ export interface NamedReap {
 
 export interface CountAnswer {
   readonly kind: 'count';
-  /** Descendants; the node itself is not counted. */
+  /** The number of descendants, not including the znode itself. */
   readonly count: number;
 }
 
 export interface QuotaAnswer {
   readonly kind: 'quota';
-  /** Undefined when there is none at this path; then the usage is 0. */
+  /** Undefined if this path has no quota, in which case the usage is 0. */
   readonly quota: Quota | undefined;
-  /** What the subtree uses now, its top included: nodes, and bytes of data. */
+  /** The number of znodes in the subtree, including its root. `bytes` is the size of their data. */
   readonly count: number;
   readonly bytes: number;
 }

@@ -57,15 +57,18 @@ export const LIMITS_IN_ORDER: readonly (keyof StateLimits)[] = [
   'quotasMax',
 ];
 
-/** A snapshot cannot be used. */
+/** A snapshot cannot be loaded: it is corrupt, truncated or in an unsupported format. */
 export class SnapshotDamagedError extends Error {
   override readonly name: string = 'SnapshotDamagedError';
 }
 
-/** A snapshot is whole, but was made under other limits than this server has: with them the same log gives another state. */
+/**
+ * A snapshot is intact, but was taken with different limits than this server has. With different
+ * limits, the same log could produce a different state.
+ */
 export class OtherLimitsError extends SnapshotDamagedError {
   override readonly name = 'OtherLimitsError';
-  /** What the snapshot was made under. */
+  /** The limits that the snapshot was taken with. */
   readonly made: StateLimits;
   readonly own: StateLimits;
 

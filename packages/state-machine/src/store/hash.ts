@@ -81,13 +81,13 @@ export class WordHasher {
   }
 }
 
-/** A digest: two lanes of 32 bits. */
+/** A 64-bit digest, as two 32-bit halves (lanes). */
 export interface DigestLanes {
   readonly a: number;
   readonly b: number;
 }
 
-/** Two lanes as 16 hexadecimal digits. */
+/** Formats a digest as 16 hexadecimal digits. */
 export function hexOf({ a, b }: DigestLanes): string {
   return (a >>> 0).toString(16).padStart(8, '0') + (b >>> 0).toString(16).padStart(8, '0');
 }
