@@ -3,16 +3,21 @@ import type { LearnerProgress } from './learner-progress.js';
 import { compareZxid, maxZxid, sameZxid, type Zxid } from './zxid.js';
 
 /**
- * Fresh servers in a cluster that has a history, and damaged ones: synchronised and served, but
- * counted for nothing until they are admitted, by a second NEWLEADER, once the others alone have
- * committed a block that was proposed after they came.
+ * Admits recovering members ("guests"): damaged servers, and fresh servers in an existing cluster.
+ * They are synchronized and serve clients, but do not count toward quorums. A second NEWLEADER
+ * admits one after the other servers alone have committed a block that was proposed after it
+ * joined.
  *
- * 1. Server 2 promises epoch 2, to itself or another, and loses its disk. 2. It comes back, and the
- *    leader of epoch 1 is still there. 3. Were it to count there at once, epoch 1 could commit
- *    behind the back of epoch 2, which rests on that promise (simulation, seed 10239; story
- *    guest-does-not-help-an-old-leader). A quorum of others that acknowledges a later block has not
- *    promised epoch 2; and whoever of them does so afterwards has a better history than the one who
- *    asks, which then steps down.
+ * The delay prevents this (simulation, seed 10239; testdata/guest-does-not-help-an-old-leader.txt):
+ *
+ * 1. Server 2 promises epoch 2, and then loses its disk.
+ * 2. It returns, and joins the leader of epoch 1, which is still running.
+ * 3. If it counted immediately, epoch 1 could commit writes that epoch 2, which relies on that
+ *    promise, never sees.
+ *
+ * A quorum of other servers that acknowledges a later block has not promised epoch 2. Any of them
+ * that is asked to do so afterwards has a more up-to-date log than the would-be leader, which then
+ * steps down.
  */
 export class Guests {
   readonly #ctx: CoreContext;
@@ -31,15 +36,16 @@ export class Guests {
   }
 
   /**
-   * Admits whom it may. True when a guest waits and nobody has written since it came: then the
-   * leader proposes an empty block.
+   * Admits the recovering members that are ready. Returns true if one is waiting and nothing has
+   * been proposed since it joined, in which case the leader proposes an empty block.
    */
   admit(learners: Iterable<LearnerProgress>, epoch: number): boolean {
     const { last } = this.#ctx;
     let needsBlock = false;
     for (const learner of learners) {
       if (!learner.guest || !learner.synced || learner.admission !== undefined) continue;
-      // Later than the first NEWLEADER too, so that the two acks cannot be taken for one another.
+      // The admission must also have a later zxid than the first NEWLEADER, so that the leader can
+      // distinguish the two acks.
       const since = maxZxid(learner.guestSince, learner.syncTarget!);
       if (last.epoch !== epoch || compareZxid(last, since) <= 0) needsBlock = true;
       else this.#admitIfCommitted(learner, epoch, since);

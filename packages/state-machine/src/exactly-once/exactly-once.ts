@@ -16,37 +16,44 @@ import { ReplyTable } from './reply-table.js';
 import { NO_SLOT } from '../store/slot-index.js';
 import type { Moment } from '../store/znode-store.js';
 
-/** `apply` the write and `remember` its result; or its result of the first time; or the code it is refused with. */
+/**
+ * The decision about a write: `apply` it and `remember` its result; return this stored result,
+ * because it is a retry; or reject it with this code.
+ */
 export type Admission = 'apply' | Result | ErrorCode;
 
 /**
- * The table that applies each named write once. For each client it keeps the results of the requests that were applied and are
- * not known to be answered; a request that comes again gets the first result again, and changes nothing.
+ * A client that loses a response cannot know whether its write was applied, so it retries. This
+ * table makes that safe. For each client it stores the results of the writes that were applied but
+ * whose responses the client has not acknowledged. A retry gets the stored result and changes
+ * nothing.
  *
- * Why a client is never forgotten to make room for another: a retry of a forgotten write would be applied a second time. So a new client is
- * refused when the table is full, and only one that was silent for the whole retention is dropped. If that one comes back and
- * says that it had answers before, it is told so (CLIENT_FORGOTTEN) rather than believed. At most a few are dropped for each write, so all servers
- * drop the same ones at the same zxid.
+ * A client is never evicted to make space for another, because a retry of a forgotten write would
+ * be applied twice. When the table is full, new clients are rejected. Only a client that was idle
+ * for the whole retention period is dropped; if it returns and claims earlier responses, it gets
+ * CLIENT_FORGOTTEN. Each write drops at most a few clients, so all servers drop the same ones at
+ * the same zxid.
  *
- * The time that counts is the *steady* time of the log: the sum of what passed from block to block by the leader's wall clock, of which a step back is
- * nothing and a step ahead STEADY_STEP_MS_MAX at most. By the wall clock itself this could happen: a client's write is applied, and the answer is
- * lost; the leader's clock is set an hour ahead, or a server leads whose clock is; anybody's write drops the client as silent for an hour; and the retry
- * is applied a second time.
+ * Idle time is measured in *monotonic log time*: the sum of the steps of the leader's wall clock
+ * from block to block, where a step back counts as 0 and a step forward as at most
+ * STEADY_STEP_MS_MAX. With the plain wall clock, a leader whose clock is an hour ahead would drop a
+ * client that is about to retry, and the retry would be applied twice.
  *
- * An ordered write is applied only when the one numbered before it was: writes that a client has sent one after the other without waiting keep their
- * order, however they are lost, repeated and overtaken on the way. What is refused before it is applied (TOO_MANY_REQUESTS, say) holds up those after it.
+ * An ordered write is applied only after the write with the previous request id. Pipelined writes
+ * therefore keep their order even if they are lost, repeated or reordered in transit. A write that
+ * is rejected before it is applied, with TOO_MANY_REQUESTS for example, blocks the later ones.
  */
 export class ExactlyOnce {
   readonly clients: ClientTable;
   readonly replies = new ReplyTable();
   readonly #limits: StateLimits;
   readonly #writer = new ByteWriter();
-  /** The client of the write that was admitted last. */
+  /** The slot of the client whose write was admitted last. */
   #client = NO_SLOT;
   #beforeChange: ((slot: number) => void) | undefined;
   /** The leader's wall clock at the last block. */
   blockMs = 0;
-  /** Milliseconds since the cluster's first block, about: see above. */
+  /** Monotonic log time: roughly the milliseconds since the cluster's first block. */
   steadyMs = 0;
 
   constructor(limits: StateLimits, seed: number) {
@@ -54,7 +61,7 @@ export class ExactlyOnce {
     this.clients = new ClientTable(seed);
   }
 
-  /** Sets or ends what is called before each change of a client or its replies. */
+  /** Sets or removes the callback that runs before a client or its replies change. */
   observe(beforeChange: ((slot: number) => void) | undefined): void {
     this.#beforeChange = beforeChange;
   }
@@ -65,7 +72,10 @@ export class ExactlyOnce {
     this.blockMs = blockMs;
   }
 
-  /** Drops clients that were silent too long: called for every write, named or not. */
+  /**
+   * Drops clients that have been idle for too long. Called for every write, with or without a write
+   * id.
+   */
   expire(): void {
     const deadlineMs = this.steadyMs - this.#limits.clientRetentionMs;
     for (let i = 0; i < CLIENTS_DROPPED_PER_WRITE_MAX; i++) {
@@ -75,13 +85,14 @@ export class ExactlyOnce {
     }
   }
 
-  /** Decides about a named write. `reader` holds it. */
+  /** Decides what to do with the write in `reader`, which has a write id. */
   admit(reader: CommandReader, moment: Moment): Admission {
     const client = this.clients.find(reader.bytes, reader.clientStart, reader.clientEnd);
     if (client === NO_SLOT) return this.#admitNew(reader, moment);
     const owner = reader.callerLength < 0 ? undefined : this.clients.ownerOf(client);
-    // Before the row is touched, or a stranger could say that the owner's requests are answered.
-    // A caller that was renamed comes here too: it may repeat what was applied, and needs a new id.
+    // Check the owner before changing the row, or another caller could acknowledge the owner's
+    // requests. A renamed caller is rejected here too: its write may be a retry, and it needs a new
+    // client id.
     if (owner !== undefined && !isCaller(owner, reader)) return 'CLIENT_FORGOTTEN';
     this.#client = client;
     this.#beforeChange?.(client);
@@ -92,22 +103,22 @@ export class ExactlyOnce {
     if (requestId <= answered) return 'STALE_REQUEST';
     const last = this.clients.rows.get(client, c.LAST);
     const newest = last === 0 ? 0 : this.replies.requestId(last - 1);
-    // A request above all that are kept is new: the usual case.
+    // The usual case: a request id above all stored ones is new, and needs no search.
     const reply = requestId > newest ? NO_SLOT : this.#findReply(client, requestId);
     if (reply !== NO_SLOT) return this.#recall(reply);
-    // After the highest request that was applied, or is said to have been answered.
+    // An ordered write must directly follow the highest request that was applied or acknowledged.
     if (reader.ordered && requestId !== Math.max(answered, newest) + 1) return 'OUT_OF_ORDER';
     return this.#hasRoom(client) ? 'apply' : 'TOO_MANY_REQUESTS';
   }
 
-  /** Keeps the result of the write that was admitted just before. */
+  /** Stores the result of the write that was just admitted. */
   remember(requestId: number, result: Result): void {
     this.#writer.reset();
     writeResult(result, this.#writer);
     this.keep(this.#client, requestId, this.#writer.bytes, 0, this.#writer.length);
   }
 
-  /** As `remember`, of a set's result given as the words that `packSetResult` takes. */
+  /** Like `remember`, for the result of a set in the form that `packSetResult` takes. */
   rememberSet(requestId: number, words: Int32Array): void {
     const client = this.#client;
     const { rows } = this.clients;
@@ -116,8 +127,8 @@ export class ExactlyOnce {
   }
 
   /**
-   * One that comes again is looked for from the nearer end of the client's list: an index would cost every write, and a client keeps few replies
-   * (`repliesPerClientMax`) and seldom asks twice.
+   * Finds a stored reply by scanning from the nearer end of the client's list. An index would slow
+   * down every write, whereas lists are short (`repliesPerClientMax`) and retries are rare.
    */
   #findReply(client: number, requestId: number): number {
     const { replies } = this;
@@ -134,7 +145,7 @@ export class ExactlyOnce {
 
   #admitNew(reader: CommandReader, moment: Moment): Admission {
     if (reader.answeredThrough > 0) return 'CLIENT_FORGOTTEN';
-    // Nothing of this client is known to have been applied: its first write is number 1.
+    // No write of this client has been applied, so its first ordered write must be number 1.
     if (reader.ordered && reader.requestId !== 1) return 'OUT_OF_ORDER';
     if (this.clients.count >= this.#limits.clientsMax) return 'TOO_MANY_CLIENTS';
     if (this.replies.chargedBytes >= this.#limits.replyBytesMax) return 'TOO_MANY_CLIENTS';
@@ -147,12 +158,14 @@ export class ExactlyOnce {
     return 'apply';
   }
 
-  /** An id without an owner takes the first name that comes. */
+  /** Assigns a client id that has no owner to the first named caller that uses it. */
   #claim(client: number, { bytes, callerStart, callerLength }: CommandReader): void {
     if (callerLength > 0) this.clients.setOwner(client, bytes, callerStart, callerLength);
   }
 
-  /** A write of a client has come: it is the newest now, and the replies it has answers to go. */
+  /**
+   * Marks the client as the most recently active, and drops the replies that it has acknowledged.
+   */
   #hear(client: number, answeredThrough: number, moment: Moment): void {
     const row = this.clients.rows.chunk(client);
     const at = this.clients.rows.at(client);
@@ -179,7 +192,7 @@ export class ExactlyOnce {
     return joinWords(rows.get(client, c.SEEN_LOW), rows.get(client, c.SEEN_HIGH));
   }
 
-  /** Whether a request was applied, by its reply that is kept, or by what its client has said. */
+  /** Whether a request was applied: its reply is stored, or the client has acknowledged it. */
   isAnswered(clientId: string, requestId: number): boolean {
     const client = this.#clientOf(clientId);
     if (client === NO_SLOT) return false;
@@ -194,7 +207,7 @@ export class ExactlyOnce {
     return this.clients.find(id.bytes, id.length - utf8Length(clientId), id.length);
   }
 
-  /** The replies that are kept for a client, in the order of their requests. */
+  /** Returns a client's stored replies, ordered by request id. */
   repliesOf(clientId: string): { readonly requestId: number; readonly result: Result }[] {
     const replies: { requestId: number; result: Result }[] = [];
     const client = this.#clientOf(clientId);
@@ -208,7 +221,8 @@ export class ExactlyOnce {
   #hasRoom(client: number): boolean {
     const kept = this.clients.rows.get(client, c.KEPT);
     if (kept >= this.#limits.repliesPerClientMax) return false;
-    // One reply is always allowed, so that a client that waits for each answer gets on whatever the others do.
+    // One reply is always allowed, so that a client which sends one write at a time makes progress
+    // even if other clients have used up the space.
     return kept === 0 || this.replies.chargedBytes < this.#limits.replyBytesMax;
   }
 
@@ -219,7 +233,7 @@ export class ExactlyOnce {
     return result;
   }
 
-  /** Keeps the bytes of a result, in the order of request ids: nearly always at the end. */
+  /** Stores an encoded result in order of request id, which nearly always means at the end. */
   keep(client: number, requestId: number, bytes: Uint8Array, start: number, length: number): void {
     const { rows } = this.clients;
     const idA = rows.get(client, c.ID_A);
@@ -227,7 +241,7 @@ export class ExactlyOnce {
     this.#file(client, requestId, reply + 1);
   }
 
-  /** Puts a reply, given as slot + 1, into its client's list. */
+  /** Inserts a reply, given as its slot + 1, into its client's list. */
   #file(client: number, requestId: number, reply: number): void {
     const { replies } = this;
     const row = this.clients.rows.chunk(client);

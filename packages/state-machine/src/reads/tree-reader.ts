@@ -4,18 +4,21 @@ import type { ChildEntry, ChildrenAnswer, ChildrenOptions, ExistsAnswer, NodeAns
 import { NO_SLOT } from '../store/slot-index.js';
 import type { ZnodeStore } from '../store/znode-store.js';
 
-/** What a child in a page is charged beyond its name and data. */
+/** The bytes that each child adds to the size of a page, in addition to its name and data. */
 const ENTRY_CHARGE_BYTES = 16;
 const STAT_CHARGE_BYTES = 96;
-/** `find` answers with a slot, NO_SLOT, or this. */
+/** What `find` returns for an invalid path. */
 const NOT_ALLOWED = -2;
 
-/** Reads of the tree. They use no zxid and change nothing. */
+/**
+ * Serves reads from the local tree. Reads do not go through the log, so they take no zxid and must
+ * not change the state.
+ */
 export class TreeReader {
   readonly #store: ZnodeStore;
   readonly #scanner: PathScanner;
   readonly #name: Name = { bytes: new Uint8Array(0), start: 0, end: 0, hash: 0 };
-  /** The path in UTF-8: up to three bytes for each unit of a string that is not too long. */
+  /** A buffer for the path in UTF-8, with up to three bytes per UTF-16 code unit. */
   readonly #bytes = new Uint8Array(PATH_BYTES_MAX * 3);
 
   constructor(store: ZnodeStore, limits: StateLimits, seed: number) {
@@ -47,7 +50,7 @@ export class TreeReader {
     const node = this.find(path);
     if (node < 0) return notFound(node, path);
     const end = writeUtf8(startAfter, this.#bytes, 0);
-    // One more than asked for tells whether any remain.
+    // Fetch one extra child to find out whether there is another page.
     const slots = this.#store.childrenAfter(node, this.#bytes, 0, end, limit + 1);
     const children = this.#page(slots, limit, maxBytes, options);
     return { kind: 'children', children, more: children.length < slots.length, stat: this.#store.stat(node) };
@@ -73,7 +76,10 @@ export class TreeReader {
     return children;
   }
 
-  /** The node at a path: its slot, NO_SLOT or NOT_ALLOWED. The path is checked before anything is looked up. */
+  /**
+   * Validates the path, then returns the znode's slot, NO_SLOT if it does not exist, or
+   * NOT_ALLOWED.
+   */
   find(path: string): number {
     if (path.length > PATH_BYTES_MAX) return NOT_ALLOWED;
     const bytes = this.#bytes;

@@ -31,10 +31,17 @@ import { errorAt, TreeWriter, zxidOf } from './tree-writer.js';
 import type { Moment } from '../store/znode-store.js';
 import { measureSubtree } from './measure-subtree.js';
 
-/** What came of a write: its result; or the node that it has set, of which `resultOfSet` and `wordsOfSet` make one for whoever wants it. */
+/**
+ * The outcome of a write: its result or, for a successful set, the slot of the znode. Sets are the
+ * hot path, so `resultOfSet` or `wordsOfSet` builds their result only when it is needed.
+ */
 export type Applied = Result | number;
 
-/** Gives each kind of write to the rules that it goes by. */
+/**
+ * Every server must accept or reject a write for the same reason and make the same changes. The
+ * files in this directory define those checks and changes, and this class dispatches each command
+ * to the rules for its kind.
+ */
 export class WriteApplier {
   readonly #store: ColumnStore;
   readonly #register: Register;
@@ -58,7 +65,10 @@ export class WriteApplier {
     this.#transactions = new TransactionApplier(store, limits, this.#tree, history);
   }
 
-  /** Applies the write that `reader` holds. One in the name of a session that is not open is refused before all else. */
+  /**
+   * Applies the write in `reader`. If it names a session that is not open, it is rejected before
+   * any other check.
+   */
   apply(reader: CommandReader, moment: Moment, leader: number): Applied {
     if (reader.sessionCounter !== 0 && !this.#isOpen(reader)) return this.refuse('SESSION_EXPIRED', reader, moment);
     switch (reader.kind) {
@@ -77,12 +87,15 @@ export class WriteApplier {
     }
   }
 
-  /** The result of a set, while nothing else was applied. */
+  /** Builds the result of a set. Call it before the next write is applied. */
   resultOfSet(node: number, moment: Moment): Result {
     return this.#tree.resultOfSet(node, moment);
   }
 
-  /** The same as the words that `packSetResult` takes. They hold until the next call. */
+  /**
+   * The same result in the form that `packSetResult` takes. The words are valid until the next
+   * call.
+   */
   wordsOfSet(node: number, moment: Moment): Int32Array {
     const words = this.#words;
     words[0] = moment.epoch;
@@ -134,7 +147,7 @@ export class WriteApplier {
     return { kind: 'guessed', zxid: zxidOf(moment), matched, version: this.#register.version(), leader };
   }
 
-  /** A new quota counts what there is below the node: the cost of this write. */
+  /** Setting a new quota counts the znode's subtree, which dominates the cost of this write. */
   #setQuota(reader: CommandReader, moment: Moment): Result {
     const { quotas } = this.#store;
     const node = this.#tree.find(reader.bytes, reader.pathStart, reader.pathEnd);
@@ -152,7 +165,10 @@ export class WriteApplier {
     return { kind: 'quotaSet', zxid: zxidOf(moment) };
   }
 
-  /** An error that speaks of the command's path; one that is too long, or no text, is left out. */
+  /**
+   * Builds an error result with the command's path, unless that path is too long or is not valid
+   * UTF-8.
+   */
   refuse(code: ErrorCode, reader: CommandReader, moment: Moment): ErrorResult {
     return this.#tree.refuse(code, reader, moment);
   }

@@ -21,12 +21,16 @@ import {
 } from './snapshot-format.js';
 import type { State } from '../state.js';
 
-/** Slots looked at in one step at most: about a millisecond when most of them are free. */
+/**
+ * The maximum number of slots that one step visits: about a millisecond of work if most are free.
+ */
 const SLOTS_PER_STEP_MAX = 1 << 14;
 
 /**
- * A snapshot being taken: a walk over the slots of nodes and then of clients, a step for each chunk. What is about to change before
- * the walk has come to it is written first, as it was at the cut; a mark in its row says so, and the walk passes over it.
+ * A snapshot must show the state at one zxid, but a server cannot pause writes while it serializes
+ * a large tree. This writer walks the slots of the znodes and then of the clients, one step per
+ * chunk, while writes continue. If a row is about to change before the walk has reached it, its old
+ * content is written first, and the row is marked so that the walk skips it.
  */
 export class SnapshotWriter implements IterableIterator<Uint8Array> {
   readonly #state: State;
@@ -43,7 +47,10 @@ export class SnapshotWriter implements IterableIterator<Uint8Array> {
   #sessionCursor = 0;
   #isWalked = false;
 
-  /** `mark` differs from that of every snapshot before; `onEnd` is called when no more rows need to be saved. */
+  /**
+   * `mark` must differ from that of every earlier snapshot. `onEnd` is called once no more rows
+   * need saving.
+   */
   constructor(state: State, mark: number, onEnd: () => void, slotsPerStep = SLOTS_PER_STEP_MAX) {
     this.#state = state;
     this.#mark = mark;
@@ -62,7 +69,7 @@ export class SnapshotWriter implements IterableIterator<Uint8Array> {
     return this;
   }
 
-  /** A chunk's bytes are good until the next call. */
+  /** Returns the next chunk, whose bytes are valid until the next call. */
   next(): IteratorResult<Uint8Array, undefined> {
     if (!this.#isWalked && !this.#chunks.hasChunk) this.#step();
     if (this.#chunks.hasChunk) return { done: false, value: this.#chunks.take() };
@@ -75,7 +82,10 @@ export class SnapshotWriter implements IterableIterator<Uint8Array> {
     return { done: true, value: undefined };
   }
 
-  /** Walks on until a chunk is full, or for long enough. Leaves at least one chunk. */
+  /**
+   * Continues the walk until a chunk is full or the step's slots are used up. Produces at least one
+   * chunk.
+   */
   #step(): void {
     let budget = this.#slotsPerStep;
     while (!this.#chunks.hasChunk && budget-- > 0) {
@@ -165,7 +175,7 @@ export class SnapshotWriter implements IterableIterator<Uint8Array> {
     this.#chunks.write(bytes, table.valueOffset(slot), Math.max(0, row[at + f.DATA_LENGTH]!));
   }
 
-  /** What a node is beyond a plain one, and its quota. */
+  /** Writes the extra fields of an ephemeral, container or TTL znode, and the znode's quota. */
   #writeSpecial(slot: number, hasExtra: boolean): void {
     const { extras, quotas } = this.#state.store;
     const out = this.#scratch;

@@ -13,8 +13,11 @@ import { nextVersion, type Moment, type ZnodeStore } from './znode-store.js';
 const NO_BYTES = new Uint8Array(0);
 
 /**
- * The tree in typed arrays off the heap: a row of integers for each znode, names and values in an arena, an index of
- * (parent, name), a treap of each node's children. The garbage collector sees a few hundred large buffers, whatever the number of znodes.
+ * With one JavaScript object per znode, garbage collection would take longer as the tree grows.
+ * This store keeps the tree in typed arrays outside the heap instead: a row of integers per znode,
+ * names and values in an arena, a hash index by (parent, name), and a treap of each znode's
+ * children. The garbage collector sees a few hundred large buffers, regardless of the number of
+ * znodes.
  */
 export class ColumnStore implements ZnodeStore {
   readonly root = f.ROOT_SLOT;
