@@ -17,8 +17,8 @@ export interface Application extends AsyncDisposable {
  * Starts an HTTP application that stores notes (`PUT /name`, `GET /name`) in a zkl server running
  * in the same process. With the `members` option, several such applications would form one cluster.
  */
-export async function startApplication(dataFolder: string): Promise<Application> {
-  const node = await createServer({ dataFolder, port: 0, logger: false });
+export async function startApplication(dataDir: string): Promise<Application> {
+  const node = await createServer({ dataDir, port: 0, logger: false });
   await node.ready;
   const client = createClient({ endpoints: [`127.0.0.1:${node.address.port}`] });
 

@@ -10,14 +10,14 @@ import { createServer } from '@zkl/server';
 export async function openCluster(): Promise<{ readonly endpoints: readonly string[] } & AsyncDisposable> {
   const given = process.env.ZKL_ENDPOINTS;
   if (given) return { endpoints: given.split(','), [Symbol.asyncDispose]: () => Promise.resolve() };
-  const dataFolder = await mkdtemp(join(tmpdir(), 'zkl-example-'));
-  const server = await createServer({ dataFolder, port: 0, logger: false });
+  const dataDir = await mkdtemp(join(tmpdir(), 'zkl-example-'));
+  const server = await createServer({ dataDir, port: 0, logger: false });
   await server.ready;
   return {
     endpoints: [`127.0.0.1:${server.address.port}`],
     [Symbol.asyncDispose]: async () => {
       await server[Symbol.asyncDispose]();
-      await rm(dataFolder, { recursive: true });
+      await rm(dataDir, { recursive: true });
     },
   };
 }

@@ -10,7 +10,7 @@ export interface ReplicaOptions {
   /** The address of each replica, by id. Must be the same on every replica. */
   readonly members: Readonly<Record<number, string>>;
   /** Must be on a disk that survives a restart of the replica. */
-  readonly dataFolder: string;
+  readonly dataDir: string;
 }
 
 /** A running replica. */
@@ -27,10 +27,10 @@ export interface Replica {
  * of the cluster, and only the elected replica issues invoices.
  */
 export async function startReplica(
-  { id, members, dataFolder }: ReplicaOptions,
+  { id, members, dataDir }: ReplicaOptions,
   onInvoice: (number: bigint) => void,
 ): Promise<Replica> {
-  const server = await createServer({ serverId: id, members, dataFolder, logger: false });
+  const server = await createServer({ serverId: id, members, dataDir, logger: false });
   const client = createClient({ endpoints: Object.values(members) });
   const stopping = new AbortController();
 

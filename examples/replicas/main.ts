@@ -40,7 +40,7 @@ try {
 /** Starts a replica in a child process. Resolves when the replica is ready. */
 async function start(id: number): Promise<void> {
   const program = fileURLToPath(new URL('replica.ts', import.meta.url));
-  const replica = fork(program, [JSON.stringify({ id, members, dataFolder: join(folder, String(id)) })]);
+  const replica = fork(program, [JSON.stringify({ id, members, dataDir: join(folder, String(id)) })]);
   replicas.set(id, replica);
   process.once('exit', () => replica.kill('SIGKILL'));
   await new Promise<void>((resolve, reject) => {

@@ -4,7 +4,7 @@ import { startReplica, type ReplicaOptions } from './application.js';
 /** A message from a replica: an invoice number (a string, because it has 64 bits), or readiness. */
 export type FromReplica = { readonly invoice: string } | { readonly isReady: true };
 
-/** The process of one replica: `node replica.ts '{"id":1,"members":{...},"dataFolder":"..."}'`. */
+/** The process of one replica: `node replica.ts '{"id":1,"members":{...},"dataDir":"..."}'`. */
 const options = JSON.parse(process.argv[2] ?? '') as ReplicaOptions;
 const report = (message: FromReplica): boolean | undefined => process.send?.(message);
 
