@@ -1,4 +1,4 @@
-/** Exercise 1: the learner's checker must notice planted bugs, without help from the others. */
+/** Exercise 1: the student's checker must detect planted bugs with all other checkers disabled. */
 import {
   ALL_CHECKERS,
   CoreCluster,

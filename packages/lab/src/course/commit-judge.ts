@@ -18,7 +18,10 @@ export function judgeCommit(seeds: number): Stage[] {
   ];
 }
 
-/** Storms ask for progress only when all is mended, so a leader that waits for all passes them. */
+/**
+ * Checks that commits continue during a fault. Random runs require progress only after all faults
+ * are repaired, so they would pass a leader that waits for every follower.
+ */
 function goesOn(link: string): Trial {
   const [from, to] = [2_400, 3_400];
   return () => {
@@ -33,7 +36,10 @@ function goesOn(link: string): Trial {
   };
 }
 
-/** Counting such a follower does harm so rarely that 1,000 storms may not show it. */
+/**
+ * Checks that an unsynced or recovering follower is not counted. Counting one loses a write so
+ * rarely that 1,000 random runs may miss it.
+ */
 function ignores(standing: 'voter' | 'fresh', what: string): Trial {
   return () => {
     const story = new Story();

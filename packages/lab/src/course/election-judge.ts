@@ -1,6 +1,7 @@
 /**
- * Exercise 3. The phases after an election make up for many a wrong one, so storms alone would let
- * it pass. Here one core is also given votes, and its decision is looked at.
+ * Exercise 3. The protocol phases after an election correct many wrong results, so random runs
+ * alone would pass a wrong solution. This judge also feeds fixed votes to one core and checks its
+ * decision.
  */
 import { ConsensusCore, formatZxid, ZXID_ZERO, type Standing, type Vote } from '@zkl/consensus';
 import { drawSettings } from '@zkl/simulator/core';
@@ -8,7 +9,7 @@ import { storms, type Stage } from './trial.js';
 
 interface Case {
   readonly claim: string;
-  /** The standing of server 3, which hears the ballots. */
+  /** Whether server 3, which receives the ballots, has lost its disk. */
   readonly isFresh?: boolean;
   readonly ballots: readonly (readonly [from: number, vote: Vote, standing?: Standing])[];
   /** What server 3 must do. */

@@ -8,10 +8,10 @@ export { judgeChecker } from './checker-judge.js';
 export { judgeCommit } from './commit-judge.js';
 export { judgeElection } from './election-judge.js';
 
-/** A link may be copied a little before the harm shows. */
+/** Extra simulated time, because a link may be copied shortly before the write is lost. */
 const GRACE_UNITS = 3_000;
 
-/** The first half of an exercise: in the run of this link, these bugs alone must cost a write. */
+/** Checks the first half of an exercise: the linked run must lose a write with only these bugs. */
 export function judgeLink(link: string, bugs: string): Objection | undefined {
   const object = (message: string): Objection => ({ rule: 'link', message });
   try {

@@ -1,18 +1,18 @@
-/** What the judges of the course are made of. */
+/** The types and helpers that the course's judges share. */
 import { runSeed, stormFragment } from '@zkl/simulator/core';
 import { breachOf } from '../run/run.js';
 
-/** Why a judge is not content. */
+/** Why a solution failed. */
 export interface Objection {
   readonly rule: string;
   readonly message: string;
-  /** The end of a link to the lab that shows it. */
+  /** The URL fragment that shows the failure in the lab. */
   readonly link?: string;
-  /** It shows only with the repository's own code, not with the learner's. */
+  /** The link must be opened with the repository's code, not with the student's. */
   readonly needsOriginal?: boolean;
 }
 
-/** One short try of the learner's code. */
+/** One short test of the student's code. */
 export type Trial = () => Objection | undefined;
 
 export interface Stage {
@@ -21,7 +21,7 @@ export interface Stage {
   readonly trials: readonly Trial[];
 }
 
-/** Seeds from 1 with all checkers. `advice` follows what a checker has said. */
+/** Random runs with all checkers, from seed 1. `advice` is appended to a checker's message. */
 export function storms(count: number, advice = ''): Trial[] {
   return Array.from({ length: count }, (_, index) => () => {
     const { failure, seed, cluster } = runSeed(index + 1);

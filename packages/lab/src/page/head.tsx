@@ -1,4 +1,4 @@
-/** The headline, and the things worth pressing now. */
+/** The headline, and the buttons for suggested actions. */
 import { stormFragment } from '@zkl/simulator/core';
 import { CHANCE_SEEDS } from '../run/chance.js';
 import { formatMoment } from '../run/moment.js';
@@ -15,7 +15,7 @@ type Offer = readonly [label: string, press: () => void];
 interface HeadProps extends Headline {
   readonly above?: string | undefined;
   readonly offers: readonly Offer[];
-  /** The offers are answers, so none stands out. */
+  /** The buttons are answers to a question, so none is highlighted. */
   readonly isQuestion?: boolean;
   /** The text changes too often to be read aloud. */
   readonly isBusy?: boolean;
@@ -73,7 +73,7 @@ function offersOf(lab: Lab, player: Player): Offer[] {
     mistake === undefined
       ? [...moves, chance]
       : [['Do it for me', () => lab.open(demonstrationOf(mistake), true)], chance];
-  // Whoever has tried nothing yet is dared first, also while time stands still.
+  // Before the first action, suggest a fault rather than the clock button, even while paused.
   if (player.isPlaying || setup.actions.length === 0) return offers.slice(0, 2);
   return [time, mistake === undefined ? offers[0]! : chance];
 }

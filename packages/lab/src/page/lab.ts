@@ -5,9 +5,9 @@ import { LESSONS } from '../words/lessons.js';
 import { HANDS, type Hand } from '../words/moves.js';
 import { linkOf, routeOf, type Route } from './route.js';
 
-/** A tab that was hidden goes on where it was. */
+/** Limits the time step, so that a tab that was hidden resumes where it was. */
 const TICK_SECONDS_MAX = 0.25;
-/** Browsers refuse an address that changes at every move of the slider. */
+/** Browsers reject frequent history updates, so URL changes from the slider are delayed. */
 const ADDRESS_DELAY_MS = 300;
 
 /** The state of the page, and all that changes it. It keeps the browser's history in step. */
@@ -33,7 +33,7 @@ export class Lab {
     return this.#route;
   }
 
-  /** A story has none: it knows no time. */
+  /** Undefined for a story, which has slides instead of a timeline. */
   get player(): Player | undefined {
     return this.#route.kind === 'story' ? undefined : this.#route.player;
   }
@@ -42,7 +42,7 @@ export class Lab {
     return this.#hand;
   }
 
-  /** An answer to the last thing that the reader did, or nothing. */
+  /** A message about the user's last action, or an empty string. */
   get notice(): string {
     return this.#notice;
   }
@@ -65,7 +65,7 @@ export class Lab {
     scrollTo(0, 0);
   }
 
-  /** Goes to the first scene. An exercise keeps the mistake that it has from the start. */
+  /** Returns to the first scene. In an exercise, its initial bug stays enabled. */
   startOver(): void {
     const setup = this.player?.run.setup;
     const isExercise = setup?.weather === 'calm' && setup.bugs !== '';
@@ -80,7 +80,7 @@ export class Lab {
     this.#changed();
   }
 
-  /** Does something to the cluster. Time that stands still stays so, unless `plays`. */
+  /** Applies faults or repairs to the cluster. A paused run stays paused, unless `plays` is set. */
   act(deeds: readonly Deed[], plays = false): void {
     const { player } = this;
     if (player === undefined) return;
@@ -186,7 +186,9 @@ export class Lab {
     this.#addressTimer = window.setTimeout(() => this.#saveAddress(), ADDRESS_DELAY_MS);
   }
 
-  /** Tells the listeners. While time runs it asks for the next picture; else the page is idle. */
+  /**
+   * Notifies the listeners, and requests the next animation frame only while the run is playing.
+   */
   #changed(nowMs = performance.now()): void {
     for (const listener of this.#listeners) listener();
     if (this.#isTicking || this.player?.isPlaying !== true) return;

@@ -1,4 +1,4 @@
-/** The one script of the page. The worker in which chance tries runs the same text. */
+/** The page's only script. The web worker for random runs executes the same script. */
 import { render } from 'preact';
 import { tryByChance } from '../run/chance.js';
 import { App } from './app.js';

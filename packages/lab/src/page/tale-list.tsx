@@ -3,12 +3,12 @@ import type { PlayProps } from './use-lab.js';
 
 const LINES = 6;
 
-/** The newest lines of the tale. Each leads to its moment. */
+/** The latest events of the run. Clicking one jumps to its moment. */
 export function TaleList({ lab, player }: PlayProps) {
   const { tale } = player.run.record;
   const shown: number[] = [];
   for (let index = countUntil(tale, player.at) - 1; index >= 0 && shown.length < LINES; index--) {
-    // Of promises in a row only the last is told, so that they do not crowd out the rest.
+    // Show only the last of consecutive promises, so that they do not crowd out other events.
     if (shown.length === 0 || tale[index]!.kind !== 'promise' || tale[index + 1]!.kind !== 'promise') shown.push(index);
   }
   return (

@@ -3,7 +3,7 @@ import { switchesOf } from './weather.js';
 
 export const CHANCE_SEEDS = 1_000;
 
-/** How far chance has got. */
+/** The progress of the random runs. */
 export interface ChanceNews {
   /** The seed that ran last; they count from 1. */
   readonly seed: number;

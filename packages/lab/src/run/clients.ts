@@ -3,7 +3,7 @@ import { CLIENT_UNITS, type Recorder } from './recorder.js';
 
 const WRITE_EVERY_UNITS = 240;
 
-/** The clients of calm weather write at a steady pace, to each server that says it leads. */
+/** In a run without random faults, clients write steadily to every server that claims to lead. */
 export function startClients({ queue, servers }: CoreCluster, recorder: Recorder): void {
   let ticket = 0;
   const write = (): void => {

@@ -8,9 +8,9 @@ import type { Write } from './writes.js';
 export interface Frame {
   readonly at: number;
   readonly servers: readonly ServerView[];
-  /** Ways on which nothing arrives, as `wayOf` names them. */
+  /** The directed connections that drop all messages, keyed by `wayOf`. */
   readonly cuts: ReadonlySet<string>;
-  /** Writes of which a leader has told a client that they are kept. */
+  /** Writes that a leader has acknowledged to a client. */
   readonly promised: readonly Write[];
   /** Those of them that a later leader does not have. */
   readonly lost: readonly Write[];
@@ -18,7 +18,7 @@ export interface Frame {
   readonly bugs: string;
 }
 
-/** Stands for the clients where a server could stand. */
+/** A pseudo server id for the clients, as the sender or receiver of a message. */
 export const CLIENTS = 0;
 
 /** A message on its way, from `at` until `endsAt`. */
@@ -70,7 +70,7 @@ export function quorumOf({ servers }: Frame): number {
   return Math.floor(servers.length / 2) + 1;
 }
 
-/** All who believe that they lead, the newest epoch first. */
+/** All servers that believe they are the leader, newest epoch first. */
 export function leadersOf({ servers }: Frame): ServerView[] {
   return servers.filter(isServingLeader).sort((a, b) => b.epoch - a.epoch);
 }

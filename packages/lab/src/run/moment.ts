@@ -15,9 +15,9 @@ export interface Action {
   readonly deed: Deed;
 }
 
-/** All that decides a run. */
+/** Everything that determines a run. */
 export interface Setup {
-  /** In calm weather nothing breaks by itself. A storm is a seed of `npm run vopr`. */
+  /** `calm` has no random faults. `storm` has the random faults of a seed of `npm run vopr`. */
   readonly weather: 'calm' | 'storm';
   readonly seed: number;
   /** Left out: five in calm weather, and what the seed draws in a storm. */
@@ -31,7 +31,7 @@ export interface Setup {
 }
 
 export interface Moment extends Setup {
-  /** In units of virtual time. Left out: where the run becomes worth a look. */
+  /** In units of virtual time. If omitted, the run opens at its first interesting moment. */
   readonly at?: number | undefined;
 }
 

@@ -6,7 +6,7 @@ import { Run } from './run.js';
 export const FIRST_SCENE = '#seed=4&at=2130';
 
 const UNITS_PER_SECOND = 130;
-/** A storm is shown from so many lines of the tale before a rule breaks. */
+/** A random run opens this many events before an invariant is violated. */
 const LINES_BEFORE_BREACH = 12;
 /** A step forward waits this long for something to happen. */
 const STEP_UNITS_MAX = 3_000;
@@ -89,7 +89,7 @@ export class Player {
     this.seek(tale[next]?.at ?? run.end);
   }
 
-  /** Does something at this moment. Returns why not, if it cannot. */
+  /** Applies actions at the current moment. Returns an error message if that is not possible. */
   act(deeds: readonly Deed[]): string | undefined {
     if (this.isAtEnd) return 'This run has stopped. Step back to do something else, or start over.';
     if (countUntil(this.#run.setup.actions, this.#at) + deeds.length > ACTIONS_MAX) {
@@ -110,13 +110,13 @@ export class Player {
   #pace(): number {
     const { setup, record, end } = this.#run;
     if (setup.weather === 'calm') return UNITS_PER_SECOND * (isWaiting(this.frame) ? 3 : 1);
-    // Storms have networks of any speed, so the tale sets the pace: about one line a second.
+    // Random runs have networks of any speed, so pace them by events: about one per second.
     const next = countUntil(record.tale, this.#at);
     return Math.max(2, (record.tale[next]?.at ?? end) - (record.tale[next - 1]?.at ?? 0));
   }
 }
 
-/** Nothing happens but that the patience with a silent leader runs out. */
+/** Whether the cluster is only waiting for the followers' timeout on a silent leader. */
 function isWaiting(frame: Frame): boolean {
   const [leader] = leadersOf(frame);
   if (leader?.state === 'up') return false;

@@ -101,10 +101,12 @@ export class Run {
     } catch (error) {
       this.#isOver = true;
       const breach = breachOf(error);
-      // A storm mends its own faults and then wants agreement. A later hand can prevent that.
+      // A random run repairs its faults and then checks liveness. A fault that the user adds after
+      // that can prevent progress, which is not a protocol bug.
       if (breach.rule !== 'liveness' || !this.#isHandledLate) this.#breach = breach;
       if (error instanceof CommittedLost) this.record.onCommittedLost(error);
-      // The turn has ended half-way, and nobody was told of it.
+      // The exception interrupted the event before the recorder was notified, so refresh all
+      // servers.
       servers.forEach(this.record.touch);
     }
     this.record.afterEvent(servers, this.#bugs);

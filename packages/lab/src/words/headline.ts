@@ -64,7 +64,7 @@ export function headlineOf(player: Player): Headline {
 function describeWork({ frame, run, at }: Player, { id, epoch }: ServerView): Headline {
   const isCalm = run.setup.weather === 'calm';
   const mistake = MISTAKES.find(({ bugs }) => bugs === frame.bugs);
-  // An exercise has its mistake from the start, and the way to use it is the riddle.
+  // In an exercise the bug is enabled from the start, and a hint would give the solution away.
   const hint = run.setup.bugs === '' ? (mistake?.hint ?? '') : 'Make them lose a promised write.';
   if (mistake !== undefined && isCalm)
     return { title: 'Now they have a bug. Exploit it.', text: `${mistake.title}. ${hint}` };
@@ -115,7 +115,7 @@ function describeRefusal({ servers, lost }: Frame): Headline {
   const leader = servers.find(({ role, last }) => role === 'leading' && commonLength(last, newest) < newest.place);
   return {
     title: `Stop! ${leader === undefined ? 'Their leader' : `Leader ${leader.id}`} forgot ${nameWrites(lost)}.`,
-    text: 'The cluster is broken. The leader orders a follower to drop promised writes. The follower refuses, and exits with an error.',
+    text: 'The cluster is broken. A follower still has the promised writes, and the leader orders it to drop them. It refuses, and exits with an error.',
     isAlarm: true,
   };
 }

@@ -1,4 +1,4 @@
-/** What a press does, and what is worth pressing next. */
+/** What pressing a server does, and which actions to suggest next. */
 import { isCut, isCutOff, leadersOf, linesOf, reachesQuorum, type Frame } from '../run/frame.js';
 import type { Deed } from '../run/moment.js';
 import type { Player } from '../run/player.js';
@@ -17,12 +17,12 @@ export interface Move {
   readonly deeds: readonly Deed[];
 }
 
-/** A press mends a server that is broken, whatever the hand. */
+/** Pressing a faulty server repairs it. Pressing a healthy one applies the selected fault. */
 export function pressOf(frame: Frame, view: ServerView, hand: Hand): Move {
   return mendingOf(frame, view) ?? { label: `${hand.name} server ${view.id}`, deeds: [`${hand.verb}.${view.id}`] };
 }
 
-/** Two moves at most: to mend what is broken, and to use the next hand on the leader. */
+/** Suggests up to two actions: repairing the current faults, and a fault for the leader. */
 export function suggestMoves({ frame, run, at }: Player): Move[] {
   const mending = mendingOfAll(frame);
   const leader = leadersOf(frame).find((view) => reachesQuorum(frame, view));
