@@ -8,15 +8,18 @@ import type { ClusterAccess } from '../cluster/cluster-access.js';
 import type { Endpoint } from '../cluster/endpoint.js';
 import { badArguments } from '../options/validate.js';
 
-/** Chooses the server that backups are read from: a follower where one can do it. */
+/** Chooses the server to download a backup from, preferring followers to the leader. */
 export class BackupServers {
   readonly access: ClusterAccess;
   readonly #client: Client;
-  /** The one that did the last work. It is asked first, so a silent one costs its timeout once. */
+  /**
+   * The server that succeeded last. It is tried first, so a silent server delays only one request.
+   */
   #chosen: Endpoint | undefined;
 
   constructor(client: Client) {
-    // A method of the client would put all this into the bundles of browsers.
+    // Reach into the client instead of adding a method, which would put this code into browser
+    // bundles.
     const access = (client as { caller?: Caller } | undefined)?.caller?.clusterAccess;
     if (access === undefined || !('cluster' in client)) {
       throw badArguments('A backup needs a zkl client', 'Pass the object that createClient returns');
@@ -26,10 +29,10 @@ export class BackupServers {
   }
 
   /**
-   * Tries one server after another, and all again until the timeout of a call has passed.
+   * Runs `work` on one server after another, and repeats the round until the call's timeout.
    *
-   * @param work - Undefined as its result says that this server lacks what is asked for.
-   * @returns Undefined when all servers that answer lack it.
+   * @param work - Resolves with undefined if this server does not have the requested data.
+   * @returns Undefined if none of the responding servers has it.
    */
   async onAny<T>(
     work: (endpoint: Endpoint) => Promise<T>,
@@ -60,7 +63,7 @@ export class BackupServers {
         if (isLacking) return undefined;
         throw transient ?? answered[0] ?? errors[0]!;
       }
-      // The next call tells of an abort.
+      // If the signal is aborted, the next call reports it.
       await sleep(backoffMs(round), undefined, { signal: options.signal }).catch(() => undefined);
     }
   }
@@ -69,7 +72,7 @@ export class BackupServers {
     const { access } = this;
     const chosen = this.#chosen;
     if (chosen !== undefined && access.router.endpoints.includes(chosen)) yield chosen;
-    // Also what makes the client go on with a cluster that was restored.
+    // This call also lets the client switch to a restored cluster.
     const { leaderId } = await this.#client.cluster.members(options);
     const { route, router } = access;
     if (route.kind === 'server') {
@@ -80,7 +83,7 @@ export class BackupServers {
     const others = router.endpoints.filter((endpoint) => endpoint !== chosen);
     const rank = ({ serverId }: Endpoint): number => (serverId === leaderId ? 2 : serverId === undefined ? 1 : 0);
     for (const endpoint of others.sort((a, b) => rank(a) - rank(b))) {
-      // From here, an address that the cluster has told may lead nowhere, or to another cluster.
+      // A discovered address may be unreachable from here, or lead to another cluster.
       if (endpoint.isProven || (await access.histories.prove(endpoint)) === undefined) yield endpoint;
     }
   }

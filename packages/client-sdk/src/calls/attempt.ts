@@ -1,4 +1,6 @@
-/** The promise that a call makes, or one that rejects with what it throws: callers meet every error in one way. */
+/**
+ * Turns a synchronous exception of `call` into a rejection, so that all errors arrive the same way.
+ */
 export function attempt<T>(call: () => Promise<T>): Promise<T> {
   try {
     return call();

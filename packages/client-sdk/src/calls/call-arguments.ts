@@ -1,9 +1,9 @@
 import { badArguments, onlyKnown, show } from '../options/validate.js';
 
 /**
- * Refuses options that a call does not have, and a signal that is none.
+ * Rejects unknown options and an invalid signal.
  *
- * @param names - The call's own options, beside those of every call.
+ * @param names - The call's own options, in addition to `signal` and `timeoutMs`.
  * @throws {@link BadArgumentsError}
  */
 export function checkCallOptions(call: string, options: unknown, names: readonly string[]): void {

@@ -4,8 +4,8 @@ import type { ChildrenOptions } from '../api/call-options.js';
 import type { Calls } from '../api/calls.js';
 
 /**
- * {@link Client.children}: each page begins after the last name of the one before, and is of a state no older, whichever server
- * answers. Nothing is asked before the first child is wanted.
+ * Implements {@link Client.children}. Each page starts after the last name of the previous one, and
+ * is at least as recent, whichever server responds. Nothing is sent until iteration starts.
  */
 export async function* iterateChildren(
   calls: Pick<Calls, 'listChildren'>,

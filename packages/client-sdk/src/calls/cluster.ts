@@ -21,7 +21,10 @@ import type {
 } from '../api/cluster-results.js';
 import type { ClusterAccess } from '../cluster/cluster-access.js';
 
-/** The default deadline of `statusAll`, in milliseconds: a server that hangs must not keep the others' answers back for long. */
+/**
+ * The default deadline of `statusAll`, in milliseconds. It is short, so that a hanging server does
+ * not delay the other results for long.
+ */
 const STATUS_ALL_TIMEOUT_MS = 2_000;
 
 const { listMembers, getLevel, planLevel, getLimits, setLimits } = ClusterService.method;
@@ -78,7 +81,7 @@ export class Cluster implements ClusterApi {
     return this.#clusterAccess.read({ method: getLevel, route: LEADER, result: toClusterLevel }, options);
   }
 
-  /** It may be sent again: the same plan twice is one plan. */
+  /** Safe to retry, because setting a plan is idempotent. */
   async planLevel(plan: LevelPlan, options: CallOptions = {}): Promise<ClusterLevel> {
     checkCallOptions('cluster.planLevel', options, []);
     if (!Object.hasOwn(LEVEL_PLANS, plan))
@@ -92,7 +95,7 @@ export class Cluster implements ClusterApi {
     return this.#clusterAccess.read({ method: getLimits, result: toClusterLimits }, options);
   }
 
-  /** It may be sent again: the same limits twice are the same limits. */
+  /** Safe to retry, because setting limits is idempotent. */
   async setLimits(limits: Partial<ClusterLimits>, options: CallOptions = {}): Promise<ClusterLimits> {
     checkCallOptions('cluster.setLimits', options, []);
     onlyKnown('the limits', limits, ['valueBytesMax', 'sessionsMax']);
@@ -119,7 +122,9 @@ export class Cluster implements ClusterApi {
     }
   }
 
-  /** Without the members' list the client's own endpoints are reported. */
+  /**
+   * Tries to fetch the member list. If that fails, the configured endpoints are reported instead.
+   */
   async #learnMembers(options: CallOptions): Promise<void> {
     if (!this.#clusterAccess.options.discover) return;
     try {
@@ -129,13 +134,13 @@ export class Cluster implements ClusterApi {
     }
   }
 
-  /** Every server once, though several endpoints may lead to it. */
+  /** One endpoint per server, even if several lead to it. */
   #servers(): readonly Endpoint[] {
     const { router } = this.#clusterAccess;
     const servers = router.endpoints.filter(
       (endpoint) => endpoint.serverId === undefined || router.byServerId(endpoint.serverId) === endpoint,
     );
-    // The name of a cluster leads to one of those that are known beside it.
+    // An SRV name only leads to one of the other known servers, so skip it if there are any.
     const known = servers.filter((endpoint) => !endpoint.isClusterName);
     return known.length > 0 ? known : servers;
   }

@@ -15,12 +15,12 @@ import { checkConsistency, READ_OPTION_NAMES } from './read-options.js';
 
 const LIMIT_MAX = 10_000;
 const LIMIT_DEFAULT = 100;
-/** Versions that a server takes to be asked for at once. */
+/** The maximum number of versions that a server returns per request. */
 const PAGE_SIZE_MAX = 1_000;
-/** How long another server is waited for that may remember more, in milliseconds. */
+/** The timeout for other servers, which may have a longer change history, in milliseconds. */
 const OTHER_TIMEOUT_MS = 1_000;
 
-/** Which versions are asked for. */
+/** The requested range of versions. */
 interface Wanted {
   readonly until: bigint | undefined;
   readonly limit: number;
@@ -33,7 +33,7 @@ export async function readHistory(caller: Caller, path: string, options: History
   const limit = wholeNumber('limit', options.limit, 1, LIMIT_MAX, LIMIT_DEFAULT);
   return readVersions(caller, path, { until, limit }, options, ({ more, versions }) => {
     const last = versions.at(-1);
-    // It begins with the creation of the znode.
+    // The result is complete if it reaches back to the creation of the znode.
     return more || (last?.zxid !== undefined && last.zxid === last.stat?.czxid);
   });
 }
@@ -65,14 +65,14 @@ export async function getZnodeAt(caller: Caller, path: string, options: GetOptio
   return { data, text: () => decodeText(data), stat, zxid: applied, serverId, leaderId };
 }
 
-/** Whether the newest version up to a zxid is what was there at it. */
+/** Whether the result is known to show the znode's state at the zxid `at`. */
 function isKnownAt({ versions, rememberedAfter }: ZnodeHistory, at: bigint): boolean {
   return versions[0]?.zxid !== undefined || at >= rememberedAfter;
 }
 
 /**
- * Asks whoever is asked for reads; and if that one has forgotten what is wanted, the others, for
- * each remembers what has happened since it was started.
+ * Reads versions from the usual server. If its change history is too short, it also asks the other
+ * servers, because each one's history reaches back only to its own last start.
  */
 async function readVersions(
   caller: Caller,
@@ -93,7 +93,7 @@ async function readVersions(
   );
   if (isEnough(first) || route.kind === 'server') return first;
   const mayFail = (error: unknown): undefined => {
-    // One that is down has nothing to tell.
+    // Ignore a server that is down.
     if (isZklError(error) && error.code !== 'ABORTED' && error.code !== 'CLIENT_CLOSED') return undefined;
     throw error;
   };
@@ -113,7 +113,10 @@ async function readVersions(
   );
 }
 
-/** A page ends early when it would not fit into a message. */
+/**
+ * Fetches pages until the limit is reached. A server shortens a page that would not fit into a
+ * message.
+ */
 async function allPages(wanted: Wanted, ask: (page: Wanted) => Promise<ZnodeHistory>): Promise<ZnodeHistory> {
   const first = await ask(wanted);
   const versions = [...first.versions];
@@ -121,7 +124,7 @@ async function allPages(wanted: Wanted, ask: (page: Wanted) => Promise<ZnodeHist
   let last = versions.at(-1);
   while (more && versions.length < wanted.limit && last?.zxid) {
     const page = await ask({ until: last.zxid - 1n, limit: wanted.limit - versions.length });
-    // Meanwhile it has forgotten some, or another server answered that remembers less.
+    // The older versions were evicted meanwhile, or a server with a shorter history responded.
     if (page.versions.length === 0) break;
     versions.push(...page.versions);
     ({ more } = page);

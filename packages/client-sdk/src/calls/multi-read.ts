@@ -14,7 +14,7 @@ import { READ_OPTION_NAMES } from './read-options.js';
 import type { MultiReadAnswer, MultiReadItem, MultiReadResult } from '../api/multi-read.js';
 import { childrenQuery } from './znode-arguments.js';
 
-/** Reads of one multi-read, at most. */
+/** The maximum number of reads in one multi-read. */
 const READS_MAX = 128;
 
 /** {@link Calls.multiRead} */

@@ -10,7 +10,7 @@ import type { RegisterApi } from '../api/client.js';
 import { READ_OPTION_NAMES } from './read-options.js';
 import type { RegisterGuessResult, RegisterReadResult, RegisterWriteResult } from '../api/results.js';
 
-/** Where the register stands: what errors speak of. */
+/** The register's path, for error messages. */
 const REGISTER_PATH = '/zkl/register';
 
 /** {@link RegisterApi} */

@@ -27,11 +27,11 @@ import type {
   TransactionResult,
 } from '../api/transaction.js';
 
-/** Comparisons and steps of one transaction, at most. */
+/** The maximum total number of comparisons and steps in a transaction. */
 const PARTS_MAX = 1_024;
 const OPERATORS = ['=', '!=', '<', '>'];
 
-/** {@link Transaction}. What is malformed is thrown where it is said. */
+/** Implements {@link Transaction}. Each method throws immediately on an invalid argument. */
 export class TransactionBuilder implements Transaction {
   readonly #caller: Caller;
   readonly #compares: Compare[] = [];
@@ -145,7 +145,7 @@ export class TransactionBuilder implements Transaction {
   }
 
   #mayGrow(): void {
-    if (this.#sent) throw badArguments('commit() was already called on this transaction', 'Create a new transaction');
+    if (this.#sent) throw badArguments('The transaction has already been sent', 'Create a new transaction');
     if (this.#compares.length + this.#then.length + this.#else.length <= PARTS_MAX) return;
     throw badArguments(`The transaction has more than ${PARTS_MAX} comparisons and steps`);
   }

@@ -4,7 +4,7 @@ import { badArguments, flag, show, wholeNumber } from '../options/validate.js';
 import type { Caller } from '../client/caller.js';
 import { requirePath } from '../options/path.js';
 
-/** Children a page, at most. */
+/** The maximum number of children per page. */
 const PAGE_SIZE_MAX = 10_000;
 const PAGE_SIZE_DEFAULT = 1_000;
 
@@ -14,7 +14,7 @@ const SEQUENTIAL: Readonly<Partial<Record<CreateMode, CreateMode>>> = {
   ttl: 'ttlSequential',
 };
 
-/** @throws {@link BadArgumentsError} when the options do not go together. */
+/** @throws {@link BadArgumentsError} if the options conflict. */
 export function resolveCreateMode(options: CreateModeOptions): {
   readonly mode: CreateMode;
   readonly ttlMs: number | undefined;
@@ -36,7 +36,7 @@ export function resolveCreateMode(options: CreateModeOptions): {
   return { mode, ttlMs: wholeNumber('ttlMs', ttlMs, 1, TTL_MS_MAX, 1) };
 }
 
-/** An ephemeral needs a session. @throws {@link BadArgumentsError} */
+/** Checks that an ephemeral znode is created by a session. @throws {@link BadArgumentsError} */
 export function requireSessionFor(caller: Caller, mode: CreateMode, path: string): void {
   if (caller.hasSession || (mode !== 'ephemeral' && mode !== 'ephemeralSequential')) return;
   throw badArguments('An ephemeral znode needs a session', 'Call create on the result of client.session()', path);
@@ -49,7 +49,11 @@ export function requireIfAbsent(given: unknown, mode: CreateMode): boolean {
   return ifAbsent;
 }
 
-/** What a page of children is asked for by; the path is the caller's. @throws {@link BadArgumentsError} */
+/**
+ * Builds the query for a page of children, without applying the chroot.
+ *
+ * @throws {@link BadArgumentsError}
+ */
 export function childrenQuery(
   path: string,
   options: Pick<ChildrenOptions, 'startAfter' | 'withStat' | 'withData' | 'pageSize'>,

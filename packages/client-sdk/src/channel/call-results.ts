@@ -1,7 +1,7 @@
 import { fromBinary, type DescMessage, type MessageShape } from '@bufbuild/protobuf';
 import type { Failed, Garbled, StreamEnd, UnaryResult } from './channel.js';
 
-/** The codes of a proxy when the server behind it is away, or has too much to do. */
+/** The codes that a proxy returns if the server behind it is down or overloaded. */
 const PASSING_CODES: ReadonlySet<string> = new Set([
   'unavailable',
   'deadline_exceeded',
@@ -10,20 +10,22 @@ const PASSING_CODES: ReadonlySet<string> = new Set([
   'aborted',
 ]);
 
-/** The ordinary end of a call: the server has said all, and named no error. */
+/** The normal end of a call: the server has finished without an error. */
 export const ENDED = lost('The server closed the stream');
 
-/** No answer will come. @param sent - False when the server certainly did not act on the call. */
+/**
+ * No response will arrive. @param sent - False if the server certainly did not process the call.
+ */
 export function lost(reason: string, cause?: unknown, sent = true): Failed {
   return { kind: 'lost', sent, reason, cause };
 }
 
-/** An answer came that makes no sense. */
+/** A response arrived, but is invalid. */
 export function garbled(reason: string, cause?: unknown): Garbled {
   return { kind: 'garbled', reason, cause };
 }
 
-/** Reads one message of a server. */
+/** Decodes one message from a server. */
 export function decodeAnswer<O extends DescMessage>(schema: O, bytes: Uint8Array): UnaryResult<MessageShape<O>> {
   try {
     return { kind: 'answer', message: fromBinary(schema, bytes, { readUnknownFields: false }) };
@@ -32,12 +34,15 @@ export function decodeAnswer<O extends DescMessage>(schema: O, bytes: Uint8Array
   }
 }
 
-/** Whether the server says that it has no such method. */
+/** Whether the server reports that it has no such method. */
 export function isUnknownMethod(end: StreamEnd): boolean {
   return end.kind === 'refused' && end.code === 'unimplemented' && end.detail === undefined;
 }
 
-/** A refusal that zkl did not write is a sign of something else: this tells of what. */
+/**
+ * Classifies a refusal that did not come from zkl's own code, such as a proxy's, as `lost` if it is
+ * temporary and otherwise as `garbled`.
+ */
 export function explained(end: StreamEnd): Failed {
   if (end.kind === 'unimplemented') return garbled(`The server responded with HTTP status ${end.status ?? 404}`);
   if (end.kind !== 'refused' || (end.detail !== undefined && end.detail.code !== '')) return end;

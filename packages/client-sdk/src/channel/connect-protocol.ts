@@ -4,15 +4,15 @@ import { ErrorDetailSchema, type ErrorDetail } from '@zkl/protocol/lean';
 import { ENDED, garbled, lost } from './call-results.js';
 import type { Failed, Refusal } from './channel.js';
 
-/** What the body of a unary call is. */
+/** The content type of a unary call. */
 export const UNARY_TYPE = 'application/proto';
-/** An error's body above this is not ours. */
+/** An error body that is larger than this is not from a zkl server. */
 export const ERROR_BYTES_MAX = 65_536;
 
-/** What a proxy answers when the server behind it is away, or has too much to do. */
+/** The statuses that a proxy returns if the server behind it is down or overloaded. */
 const PASSING_STATUS: ReadonlySet<number> = new Set([408, 429, 502, 503, 504]);
 
-/** Details looked at in one error, at most: ours is the only one, or nearly. */
+/** The maximum number of details to examine in an error. zkl's is usually the only one. */
 const DETAILS_MAX = 16;
 
 /** The headers of a request of the Connect protocol. */
@@ -24,18 +24,18 @@ export function connectHeaders(type: string, timeoutMs?: number): Record<string,
   };
 }
 
-/** The header that shows a token, if there is one. */
+/** The Authorization header for a bearer token, if there is one. */
 export function tokenHeader(token: string | undefined): Record<string, string> {
   return token === undefined ? {} : { authorization: `Bearer ${token}` };
 }
 
-/** What a response says whose status is not 200. */
+/** The failure for a response whose status is not 200. */
 export function failureOfResponse(status: number, body: Uint8Array): Failed {
   const reason = `The server responded with HTTP status ${status}`;
   return parseErrorBody(body) ?? (PASSING_STATUS.has(status) ? lost(reason) : garbled(reason));
 }
 
-/** What the last envelope of a stream says of how it ended. */
+/** Parses the last envelope of a stream, which says how the stream ended. */
 export function parseEndOfStream(payload: Uint8Array): Failed {
   const json = parseJson(payload);
   const error = isRecord(json) ? json['error'] : null;
@@ -44,9 +44,9 @@ export function parseEndOfStream(payload: Uint8Array): Failed {
 }
 
 /**
- * Reads the body of a failed unary call of the Connect protocol: JSON with a code, a message and typed details.
+ * Parses the body of a failed unary Connect call: JSON with a code, a message and typed details.
  *
- * @returns Undefined when it is not such a body.
+ * @returns Undefined if the body has a different form.
  */
 export function parseErrorBody(body: Uint8Array): Refusal | undefined {
   return toRefusal(parseJson(body));

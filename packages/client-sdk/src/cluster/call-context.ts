@@ -3,15 +3,15 @@ import { onAbort } from '../signals/on-abort.js';
 /** Why a wait ended without a result. */
 export type Ended = 'elapsed' | 'aborted' | 'closed';
 
-/** What a wait came to. */
+/** The outcome of a wait. */
 export type Waited<T> = { readonly kind: 'result'; readonly value: T } | { readonly kind: Ended };
 
-/** Starts something that can be waited for, and returns how to give it up. */
+/** Starts an operation to wait for, and returns a function that cancels it. */
 export type StartWait<T> = (resolve: (value: T) => void) => () => void;
 
 /**
- * The time and the interruptions of one call: its deadline, its caller's signal, and the end of the client. A call waits for one
- * thing at a time, so it needs one timer and one listener, whatever it goes through.
+ * The deadline and the interruptions of one call: its abort signal, and the closing of the client.
+ * A call waits for one thing at a time, so one timer and one listener serve all its attempts.
  */
 export class CallContext {
   readonly timeoutMs: number;
@@ -36,17 +36,21 @@ export class CallContext {
     return this.#interrupted;
   }
 
-  /** 0 when the deadline has passed, or is less than a millisecond away: timers know no less. */
+  /**
+   * 0 if the deadline has passed or is less than a millisecond away, which is a timer's resolution.
+   */
   get remainingMs(): number {
     const remainingMs = this.#deadlineAtMs - performance.now();
     return remainingMs < 1 ? 0 : remainingMs;
   }
 
   /**
-   * Waits for a result, at most `limitMs` and never beyond the deadline.
+   * Waits for a result for at most `limitMs`, and never beyond the deadline.
    *
-   * @param start - Called at once. What it returns is called when the wait ends before the result.
-   * @param mayGoOn - Asked when `limitMs` has passed: true waits for as long again. Default: no.
+   * @param start - Called immediately. Its cancel function is called if the wait ends without a
+   *   result.
+   * @param mayGoOn - Called when `limitMs` has passed; true extends the wait by another `limitMs`.
+   *   Default: false.
    */
   wait<T>(limitMs: number, start: StartWait<T>, mayGoOn?: () => boolean): Promise<Waited<T>> {
     if (this.#interrupted !== undefined) return Promise.resolve({ kind: this.#interrupted });
@@ -67,7 +71,7 @@ export class CallContext {
         timer = setTimeout(onElapsed, Math.ceil(dueAtMs - performance.now()));
       };
       const onElapsed = (): void => {
-        // Timers count from when the event loop last looked at the clock, and so are early in a process that was busy.
+        // Timers start from the event loop's cached time, so they can fire early in a busy process.
         if (performance.now() < dueAtMs) arm();
         else if (this.remainingMs > 0 && mayGoOn?.() === true) startPeriod();
         else end({ kind: 'elapsed' });
@@ -85,7 +89,7 @@ export class CallContext {
     });
   }
 
-  /** Waits for nothing but time. */
+  /** Sleeps for `ms`, unless the call is interrupted or reaches its deadline. */
   async pause(ms: number): Promise<Ended> {
     const waited = await this.wait<never>(ms, () => () => undefined);
     return waited.kind === 'result' ? 'elapsed' : waited.kind;
@@ -96,7 +100,7 @@ export class CallContext {
     this.#onInterrupt?.();
   }
 
-  /** Ends the context. Must be called once the call has ended. */
+  /** Releases the signal. Must be called when the call has finished. */
   dispose(): void {
     this.#leaveSignal?.();
   }

@@ -1,27 +1,27 @@
 import { badArguments, show } from '../options/validate.js';
 import { isClusterName, serviceNameOf } from './service-name.js';
 
-/** The longest endpoint that is looked at. */
+/** The maximum length of an endpoint. */
 const ENDPOINT_CHARS_MAX = 512;
 
-/** Where a server is found, in one form. */
+/** The normalised address of a server. */
 export interface EndpointAddress {
-  /** As shown to people: `host:port`, or the URL where it says more. */
+  /** The form for messages: `host:port`, or the URL if it has TLS or a path. */
   readonly address: string;
-  /** `http://host:port` or `https://host:port`, with the path if there is one, without a slash at the end. */
+  /** `http://host:port` or `https://host:port`, with any path but without a trailing slash. */
   readonly url: string;
-  /** DNS tells at each connection which servers it stands for. */
+  /** An SRV name, which is resolved again for each connection. */
   readonly isClusterName?: true;
 }
 
 /**
- * Reads `host:port`, `[ipv6]:port`, or a URL of `http:` or `https:`.
+ * Parses `host:port`, `[ipv6]:port`, or an `http:` or `https:` URL.
  *
- * @param protocol - What is spoken to a `host:port`.
- * @returns Undefined when it is malformed.
+ * @param protocol - The protocol for a plain `host:port`.
+ * @returns Undefined if the address is malformed.
  */
 export function parseEndpoint(given: string, protocol: 'http:' | 'https:' = 'http:'): EndpointAddress | undefined {
-  // Lists have it around their commas, and files at their ends.
+  // Allow white space, which lists have around commas and files have at the end.
   const text = given.trim();
   if (text.length > ENDPOINT_CHARS_MAX || /\s/.test(text)) return undefined;
   const isUrl = /^https?:\/\//.test(text);
@@ -42,7 +42,7 @@ export function parseEndpoint(given: string, protocol: 'http:' | 'https:' = 'htt
   return { address: url.protocol === 'http:' && path === '' ? hostPort : whole, url: whole };
 }
 
-/** Reads an endpoint that a caller gave. @throws {@link BadArgumentsError} when it is malformed. */
+/** Parses a configured endpoint. @throws {@link BadArgumentsError} if it is malformed. */
 export function requireEndpoint(text: unknown, protocol?: 'http:' | 'https:'): EndpointAddress {
   if (typeof text === 'string' && isClusterName(text.trim())) return requireClusterName(text.trim(), protocol);
   const parsed = typeof text === 'string' ? parseEndpoint(text, protocol) : undefined;
@@ -57,7 +57,7 @@ export function requireEndpoint(text: unknown, protocol?: 'http:' | 'https:'): E
 function requireClusterName(text: string, protocol = 'http:'): EndpointAddress {
   const service = serviceNameOf(text);
   const spoken = /^zkls/i.test(text) ? 'https:' : protocol;
-  // The port is that of each server, and this one is never used.
+  // The port 80 is a placeholder: the SRV records supply the real ports.
   if (service !== undefined) return { address: text, url: `${spoken}//${service}:80`, isClusterName: true };
   throw badArguments(
     `${show(text)} is not a valid SRV name`,

@@ -1,4 +1,4 @@
-/** The time between two tries. Who has less time can have it end sooner. */
+/** A backoff timer that a call with a short deadline can cut short. */
 export class Pause {
   readonly #onOver: () => void;
   #timer: ReturnType<typeof setTimeout> | undefined;
@@ -14,7 +14,7 @@ export class Pause {
     this.#timer = setTimeout(this.#onOver, forMs);
   }
 
-  /** Only to be called between its begin and its end. */
+  /** Shortens the backoff to at most `ms`. Call it only while the timer is running. */
   endWithin(ms: number): void {
     if (this.#endsAtMs > performance.now() + ms) this.begin(ms);
   }

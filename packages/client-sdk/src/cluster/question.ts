@@ -4,31 +4,31 @@ import type { UnaryMethod } from '../channel/channel.js';
 import type { ClusterView, Route } from './router.js';
 import type { ToldHistory } from './told-history.js';
 
-/** A reply that could be decoded, and makes no sense. The caller meets it as `PROTOCOL`. */
+/** A reply that could be decoded but is invalid. The application sees it as `PROTOCOL`. */
 export class GarbledReply extends Error {}
 
-/** What a reply says beside its result. */
+/** What a reply says about the cluster, apart from its result. */
 export interface ReplyView extends ClusterView, Omit<ToldHistory, 'serverId' | 'leaderId'> {
   /** Absent in replies that have no header. */
   readonly zxid?: bigint;
 }
 
-/** One question about the cluster, as routing and retries need to know it. */
+/** A unary request about the cluster, with the information that routing and retries need. */
 export interface Question<I extends DescMessage, O extends DescMessage, T> {
   /** Default: any server. */
   readonly route?: Route;
   readonly method: UnaryMethod<I, O>;
-  /** Servers of earlier releases do not know it. Default: they do. */
+  /** Servers of earlier releases do not support the method. Default: false. */
   readonly isNew?: boolean;
-  /** For errors. */
+  /** The path to report in errors. */
   readonly path?: string;
-  /** Makes the request of an attempt. Default: an empty one. */
+  /** Builds the request for an attempt. Default: an empty request. */
   readonly request?: () => MessageInitShape<I>;
-  /** The result for the caller. @throws {@link GarbledReply} */
+  /** Converts the reply into the caller's result. @throws {@link GarbledReply} */
   readonly result: (reply: MessageShape<O>, address: string) => T;
 }
 
-/** The header that stands in every reply but those to Status and ListMembers. */
+/** Checks for the header, which every reply has except those to Status and ListMembers. */
 export function requireHeader(header: ResponseHeader | undefined): ResponseHeader {
   if (header === undefined) throw new GarbledReply('The reply has no header');
   return header;

@@ -1,31 +1,28 @@
-/**
- * What stands before the name of a cluster where DNS tells its servers: the service and its
- * protocol.
- */
+/** The service and protocol labels that precede a cluster's name in its SRV records. */
 const SERVICE = '_zkl._tcp.';
 
-/** What stands before such a name where people write it. */
+/** The scheme that marks an SRV name in a connection string. */
 const SCHEME = /^zkls?\+srv:\/\//i;
 
-/** A name of DNS. */
+/** A valid DNS name. */
 const NAME = /^(?=.{1,240}$)[\w-]+(\.[\w-]+)*\.?$/;
 
-/** Whether a host is no machine, but a name under which DNS tells the servers of a cluster. */
+/** Whether a host is the name of SRV records, as opposed to a machine. */
 export function isServiceName(host: string): boolean {
   return host.startsWith(SERVICE);
 }
 
-/** The name of the cluster, for a host that is a service name; any other host as it is. */
+/** Removes the service labels from an SRV record name. Other hosts are returned unchanged. */
 export function withoutService(host: string): string {
   return isServiceName(host) ? host.slice(SERVICE.length) : host;
 }
 
-/** Whether a text is meant as the name of a cluster: `zkl+srv://name`. */
+/** Whether a text has the scheme of `zkl+srv://name`. */
 export function isClusterName(text: string): boolean {
   return SCHEME.test(text);
 }
 
-/** Under which name DNS tells the servers of `zkl+srv://name`; undefined when it is malformed. */
+/** The SRV record name for `zkl+srv://name`; undefined if the name is malformed. */
 export function serviceNameOf(text: string): string | undefined {
   const name = text.replace(SCHEME, '').replace(/\/$/, '');
   return NAME.test(name) ? `${SERVICE}${name.toLowerCase()}` : undefined;

@@ -1,13 +1,16 @@
 const SLAB_BYTES = 65_536;
-/** What is larger gets memory of its own: a slab is kept as long as the last of its copies is. */
+/** Larger copies get their own buffer, because a slab stays in memory as long as any copy in it. */
 const COPY_BYTES_MAX = 4_096;
 
-/** Copies of short-lived bytes, cut from large pieces: memory of its own costs a small copy several times what the copying does. */
+/**
+ * Makes short-lived copies in shared slabs. Allocating a separate buffer for a small copy costs
+ * several times as much as the copying.
+ */
 export class ByteSlab {
   #slab = new Uint8Array(0);
   #at = 0;
 
-  /** A copy that nothing else will write to. */
+  /** Returns a copy that is never overwritten. */
   copy(bytes: Uint8Array): Uint8Array {
     const { byteLength } = bytes;
     if (byteLength > COPY_BYTES_MAX) return new Uint8Array(bytes);

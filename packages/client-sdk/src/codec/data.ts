@@ -7,12 +7,12 @@ const slab = new ByteSlab();
 const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
-/** What a message needs beside the data, in bytes, at most: the path, and a few numbers. */
+/** The maximum size of a message apart from its data, in bytes: the path and a few numbers. */
 const MESSAGE_OVERHEAD_BYTES = 8_192;
 
 /**
- * Makes the bytes to send: a copy, because the caller may reuse the buffer while the call is still retried, and every attempt
- * of one write must be the same.
+ * Encodes the data of a write. Bytes are copied, because the caller may reuse its buffer while the
+ * call is being retried, and all attempts of a write must be identical.
  *
  * @throws {@link BadArgumentsError}, {@link ZklError} `MESSAGE_TOO_LARGE`.
  */
@@ -39,7 +39,7 @@ export function encodeData(
   });
 }
 
-/** A copy of received bytes that is the caller's own: those received share one buffer with the whole reply. */
+/** Copies received bytes for the caller, because they share a buffer with the whole reply. */
 export function ownBytes(bytes: Uint8Array | undefined): Uint8Array | null {
   return bytes === undefined ? null : new Uint8Array(bytes);
 }

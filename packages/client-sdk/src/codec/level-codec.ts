@@ -1,7 +1,7 @@
 import { LevelPlan as ProtoPlan, type ClusterLimits as ProtoLimits, type Level } from '@zkl/protocol/lean';
 import type { ClusterLevel, ClusterLimits, LevelPlan } from '../api/cluster-results.js';
 
-/** The plans, as the wire has them. */
+/** The protobuf values of the feature level plans. */
 export const LEVEL_PLANS: Readonly<Record<LevelPlan, ProtoPlan>> = {
   wait: ProtoPlan.WAIT,
   now: ProtoPlan.NOW,

@@ -3,7 +3,10 @@ import type { Stat } from '@zkl/wire';
 import { GarbledReply } from '../cluster/question.js';
 import { toZxid } from './zxid.js';
 
-/** The stat of a message, as the stream's replies have it. @throws {@link GarbledReply} when there is none. */
+/**
+ * Converts a protobuf stat to the form used on the stream. @throws {@link GarbledReply} if it is
+ * missing.
+ */
 export function toWireStat(stat: proto.Stat | undefined): Stat {
   if (stat === undefined) throw new GarbledReply('The reply has no stat');
   return {

@@ -3,7 +3,10 @@ import type { Zxid } from '@zkl/wire';
 let epochOfBase = 0;
 let base = 0n;
 
-/** A zxid as the surface shows it: epoch << 32 | counter. Most of them in a row are of one epoch, whose part is kept. */
+/**
+ * Converts a zxid to its public form, epoch << 32 | counter. The epoch's part is cached, because it
+ * rarely changes.
+ */
 export function toBigint(zxid: Zxid): bigint {
   if (zxid.epoch !== epochOfBase) {
     epochOfBase = zxid.epoch;

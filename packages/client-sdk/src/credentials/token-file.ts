@@ -3,7 +3,7 @@ import { takeFromQuery } from '../options/connection-string.js';
 import { badArguments, onlyKnown } from '../options/validate.js';
 import { requireToken } from './token-source.js';
 
-/** Takes `tokenFile` and `clearText` out of a connection string, which never holds a token. */
+/** Extracts `tokenFile` and `clearText` from a connection string, which never contains a token. */
 export function splitCredentials(text: string): { readonly rest: string; readonly credentials: unknown } {
   const { rest, taken } = takeFromQuery(text, ['tokenFile', 'clearText']);
   const word = taken?.['clearText'];
@@ -11,7 +11,7 @@ export function splitCredentials(text: string): { readonly rest: string; readonl
   return { rest, credentials: taken && withTokenOfFile({ ...taken, clearText }) };
 }
 
-/** Puts a `token` in the place of a `tokenFile`. @throws {@link BadArgumentsError} */
+/** Replaces `tokenFile` with a `token` that reads the file. @throws {@link BadArgumentsError} */
 export function withTokenOfFile(credentials: unknown): unknown {
   if (typeof credentials !== 'object' || credentials === null) return credentials;
   onlyKnown('credentials', credentials, ['token', 'tokenFile', 'clearText']);
@@ -32,7 +32,7 @@ function readToken(file: string): string {
   } catch (error) {
     throw badArguments(`The token file cannot be read: ${(error as Error).message}`, 'Pass the path of a file');
   }
-  // A token is ASCII, so UTF-16 adds only zeros to it.
+  // A token is ASCII, so dropping the byte order mark and zero bytes also handles UTF-16 files.
   return requireToken(
     text.replace(/^(?:\xef\xbb\xbf|\xff\xfe|\xfe\xff)/, '').replaceAll('\0', ''),
     `The content of ${file}`,

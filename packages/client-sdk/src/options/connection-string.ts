@@ -1,12 +1,12 @@
 import type { ClientOptions } from '../api/client-options.js';
 import { badArguments, show } from './validate.js';
 
-/** The longest connection string that is looked at. */
+/** The maximum length of a connection string. */
 const CHARS_MAX = 16_384;
 
 type Kind = 'number' | 'boolean';
 
-/** What may stand in the query, and what it is. */
+/** The allowed query parameters and their types. */
 const QUERY = new Map<string, Kind>(
   Object.entries({
     timeoutMs: 'number',
@@ -23,14 +23,14 @@ const QUERY = new Map<string, Kind>(
   } satisfies Record<Exclude<keyof ClientOptions, 'endpoints' | 'chroot' | 'credentials'>, Kind>),
 );
 
-/** Begins another server, not the rest of a name within the root. */
+/** Matches a comma that starts another server, as opposed to a comma within the chroot. */
 const NEXT_SERVER = /,(?=\s*(?:\[[0-9a-fA-F:.]+\]|[^[\]:/,\s]+):\d{1,5}\s*(?:[,/]|$))/;
 
 /**
- * Reads `zkl://host:port,host:port/?timeoutMs=5000`: the endpoints, and options by their names. `zkls://` is the same over TLS; a list without either
- * is taken as if it had the first. The path is the `chroot`, as it stands: nothing in it is decoded. It stands behind the last server, or behind each.
- * White space around a server is no part of it. `zkl+srv://name` names a cluster whose servers DNS
- * tells.
+ * Parses `zkl://host:port,host:port/?timeoutMs=5000` into endpoints and options. `zkls://` enables
+ * TLS, `zkl+srv://name` looks up the servers in DNS, and the default scheme is `zkl://`. The path
+ * is the `chroot`, and is not URL-decoded. It follows the last server, or every server. White space
+ * around a server is ignored.
  *
  * @throws {@link BadArgumentsError}
  */
@@ -52,10 +52,10 @@ export function parseConnectionString(text: string): Record<string, unknown> {
   };
 }
 
-/** The servers, and the root behind the last of them or behind each. */
+/** Parses the servers, and the chroot that follows the last one or every one. */
 function parseServers(text: string): { readonly endpoints: readonly string[]; readonly root: string } {
   const slash = text.indexOf('/');
-  // Before the first root every comma parts servers.
+  // Before the first slash, every comma separates servers.
   const before = slash < 0 ? text : text.slice(0, slash);
   const parts = [...before.split(',').slice(0, -1), ...text.slice(before.lastIndexOf(',') + 1).split(NEXT_SERVER)];
   const servers = parts
@@ -101,7 +101,7 @@ function parseValue(name: string, kind: Kind, value: string): number | boolean {
   throw badArguments(`The connection string sets ${name} to ${show(value)}`, `Use ${expected}`);
 }
 
-/** Takes options that only Node.js has out of the query. @throws {@link BadArgumentsError} */
+/** Removes the named Node.js-only options from the query. @throws {@link BadArgumentsError} */
 export function takeFromQuery(
   text: string,
   names: readonly string[],

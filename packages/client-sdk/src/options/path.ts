@@ -1,22 +1,25 @@
 import { badArguments, show } from './validate.js';
 
-/** A path's length in bytes of UTF-8, at most. */
+/** The maximum length of a path, in UTF-8 bytes. */
 const PATH_BYTES_MAX = 4_096;
 
-/** Characters that no name may have: the same as in ZooKeeper. A lone or paired surrogate is one of them. */
+/** The characters that ZooKeeper forbids in names. They include lone and paired surrogates. */
 // eslint-disable-next-line no-control-regex -- control characters are what it looks for
 const FORBIDDEN = /[\u0000-\u001f\u007f-\u009f\ud800-\uf8ff\ufff0-\uffff]/;
 
-/** An empty name, `.` or `..`; one look, where a look at every name costs more than all the rest of a call. */
+/**
+ * Matches a segment that is empty, `.` or `..`. One regex test is used because splitting every path
+ * would cost more than the rest of a call.
+ */
 const ODD_NAME = /\/\.{0,2}(?:\/|$)/;
 
 const encoder = new TextEncoder();
 
 /**
- * Refuses a malformed path before it is sent, by the server's own rules.
+ * Validates a path by the server's rules before it is sent.
  *
- * @param path - Absolute: `/a/b`.
- * @param prefix - It is the prefix of a sequential znode, and so may end with `/`.
+ * @param path - An absolute path, such as `/a/b`.
+ * @param prefix - The path is the prefix of a sequential znode, and so may end with `/`.
  * @throws {@link BadArgumentsError}
  */
 export function requirePath(path: unknown, prefix = false): string {
@@ -29,7 +32,7 @@ export function requirePath(path: unknown, prefix = false): string {
 function findProblem(path: string, prefix: boolean): string | undefined {
   if (!path.startsWith('/')) return 'does not start with /';
   if (FORBIDDEN.test(path)) return 'has a character that is not allowed';
-  // Three bytes a character at most: most paths need not be encoded to know.
+  // A character takes at most three bytes, so most paths need not be encoded for this check.
   if (path.length * 3 > PATH_BYTES_MAX && encoder.encode(path).byteLength > PATH_BYTES_MAX) {
     return `is longer than ${PATH_BYTES_MAX} bytes`;
   }

@@ -1,32 +1,34 @@
 import { makeError, type ZklError } from '../api/zkl-error.js';
 
-/** A call or an option that makes no sense. Nothing was sent. */
+/** The error for an invalid argument or option. Nothing was sent. */
 export function badArguments(message: string, hint?: string, path?: string): ZklError {
   return makeError({ code: 'BAD_ARGUMENTS', message, outcome: 'rejected', hint, path });
 }
 
-/** A whole number within bounds, or the default when it is undefined. @throws {@link BadArgumentsError} */
+/** Validates an optional integer within a range. @throws {@link BadArgumentsError} */
 export function wholeNumber(name: string, value: unknown, least: number, most: number, fallback: number): number {
   if (value === undefined) return fallback;
   if (typeof value === 'number' && Number.isInteger(value) && value >= least && value <= most) return value;
   throw badArguments(`Invalid ${name}: ${show(value)}`, `Pass an integer from ${least} to ${most}`);
 }
 
-/** True or false, or the default when it is undefined. @throws {@link BadArgumentsError} */
+/** Validates an optional boolean. @throws {@link BadArgumentsError} */
 export function flag(name: string, value: unknown, fallback: boolean): boolean {
   if (value === undefined) return fallback;
   if (typeof value === 'boolean') return value;
   throw badArguments(`Invalid ${name}: ${show(value)}`, 'Pass true or false');
 }
 
-/** A zxid, or 0n when it is undefined. @throws {@link BadArgumentsError} */
+/** Validates an optional zxid, which defaults to 0n. @throws {@link BadArgumentsError} */
 export function zxid(name: string, value: unknown): bigint {
   if (value === undefined) return 0n;
   if (typeof value === 'bigint' && value >= 0n && value < 1n << 64n) return value;
   throw badArguments(`Invalid ${name}: ${show(value)}`, 'Pass the zxid of a result, a bigint');
 }
 
-/** @throws {@link BadArgumentsError} when a name is not one of those known: a typo must not be silently ignored. */
+/**
+ * Rejects unknown option names, so that a typo is not ignored. @throws {@link BadArgumentsError}
+ */
 export function onlyKnown(what: string, given: object, known: readonly string[]): void {
   for (const name of Object.keys(given)) {
     if (!known.includes(name))
@@ -34,7 +36,7 @@ export function onlyKnown(what: string, given: object, known: readonly string[])
   }
 }
 
-/** A value in a message: short, on one line. */
+/** Formats a value for an error message: short, and on one line. */
 export function show(value: unknown): string {
   if (typeof value === 'bigint') return `${value}n`;
   if (typeof value === 'function') return 'a function';

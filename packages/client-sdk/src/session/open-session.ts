@@ -11,7 +11,8 @@ const SECRET_BYTES = 32;
 const TIMEOUT_MS_DEFAULT = 10_000;
 
 /**
- * {@link Client.session}. The secret is made here and leaves this process only to prove the session to a server; the cluster keeps its hash.
+ * Implements {@link Client.session}. The client generates the session's secret, and sends it only
+ * to prove that it owns the session. The cluster stores only its hash.
  */
 export async function openSession(
   caller: Caller,
@@ -23,7 +24,7 @@ export async function openSession(
   const timeoutMs = wholeNumber('timeoutMs', options.timeoutMs, 1, SESSION_TIMEOUT_MS_MAX, TIMEOUT_MS_DEFAULT);
   const secret = globalThis.crypto.getRandomValues(new Uint8Array(SECRET_BYTES));
   const secretHash = new Uint8Array(await globalThis.crypto.subtle.digest('SHA-256', secret));
-  // An earlier attempt of the same call may be the one that was applied.
+  // Measure from before the first attempt, which may be the one that gets applied.
   const clock = new SteadyClock();
   const sentAtMs = clock.nowMs();
   const command = { kind: 'sessionOpen', timeoutMs, secretHash } as const;

@@ -1,13 +1,14 @@
-/** Signs of life in one timeout. */
+/** The number of heartbeats per session timeout. */
 const PINGS_A_TIMEOUT = 4;
-/** Pings leave at multiples of this, in milliseconds of the wall clock. */
+/** Heartbeats are sent at multiples of this many milliseconds on the wall clock. */
 const GRID_MS = 25;
 
 /**
- * How long a session waits before its next ping: a quarter of its timeout, or a little less, so that all clients whose clocks agree ping at the same moments. A server that serves thousands of idle
- * sessions wakes up for many of them at once, not for each: waking up is most of what a ping costs it.
+ * The delay until a session's next heartbeat: a quarter of its timeout, rounded down so that
+ * clients with synchronised clocks send at the same moments. A server with thousands of idle
+ * sessions then wakes up once for many heartbeats, and waking up is most of a heartbeat's cost.
  *
- * @param wallMs - Milliseconds since 1970. Only how well pings come together depends on it.
+ * @param wallMs - Milliseconds since 1970. It affects only how well heartbeats are batched.
  */
 export function pingDelayMs(timeoutMs: number, wallMs: number): number {
   const delayMs = timeoutMs / PINGS_A_TIMEOUT;

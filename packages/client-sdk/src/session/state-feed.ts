@@ -1,6 +1,7 @@
 /**
- * A state that changes and at last ends: for callbacks, which get every change in order, and for iterators, which get the present state and
- * then the newest one each time. An iterator that is slow leaves states out; nothing is kept for it.
+ * Publishes a state that changes until it reaches a final value. Callbacks receive every change in
+ * order. Iterators receive the current state and then always the latest one, so a slow iterator
+ * skips states and needs no buffer.
  */
 export class StateFeed<S> implements AsyncIterable<S> {
   readonly #callbacks = new Set<(state: S) => void>();
@@ -23,21 +24,21 @@ export class StateFeed<S> implements AsyncIterable<S> {
     for (const callback of [...this.#callbacks]) callback(state);
   }
 
-  /** The last state. */
+  /** Sets the final state. */
   end(state: S): void {
     this.set(state);
     this.#ended = true;
     const callbacks = [...this.#callbacks];
     this.#callbacks.clear();
-    // Iterators whose last state it was already are woken too.
+    // Wake iterators even if the state did not change, so that they finish.
     for (const callback of callbacks) if (this.#wakers.has(callback)) callback(state);
   }
 
   readonly #wakers = new Set<(state: S) => void>();
 
-  /** Calls back with every later change. Returns how to stop that. */
+  /** Calls `callback` on every later change. Returns a function that unsubscribes. */
   subscribe(callback: (state: S) => void): () => void {
-    // A callback of its own for each time, so that the same one given twice is two.
+    // Wrap the callback so that the same function can be registered twice.
     const own = (state: S): void => callback(state);
     if (!this.#ended) this.#callbacks.add(own);
     return () => this.#callbacks.delete(own);

@@ -11,14 +11,14 @@ import {
   type SessionStreamListener,
 } from './session-stream.js';
 
-/** `AttachRequest.operations` and `AttachResponse.replies`: what nearly every message is, and nothing else. */
+/**
+ * The field numbers of `AttachRequest.operations` and `AttachResponse.replies`. Nearly every
+ * message has only that field, so it is encoded and decoded without the protobuf library.
+ */
 const OPERATIONS_FIELD = 2;
 const REPLIES_FIELD = 3;
 
-/**
- * One `SessionService.Attach`: a session stream that is one stream of its channel, in both
- * directions.
- */
+/** A session stream that runs on one bidirectional `SessionService.Attach` call. */
 export class AttachStream implements SessionStream {
   readonly #listener: SessionStreamListener;
   readonly #stream: ChannelStream;

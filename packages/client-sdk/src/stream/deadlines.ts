@@ -1,17 +1,18 @@
 import type { Operation } from './operation.js';
 
-/** How much later than its deadline an operation may be told of it, in milliseconds. */
+/** How much later than its deadline an operation may time out, in milliseconds. */
 const COARSENESS_MS = 5;
 
-/** The operations of one timeout: in the order in which they were added, which is that of their deadlines. */
+/** The operations that share a timeout. Their insertion order is also their deadline order. */
 interface Lane {
   first: Operation | undefined;
   last: Operation | undefined;
 }
 
 /**
- * The deadlines of many operations with one timer. Operations of one timeout stand in one list, which is in order by itself; a client has
- * few timeouts, so that nothing is ever sorted and most operations come and go without the timer being touched.
+ * Tracks the deadlines of many operations with one timer. Operations with the same timeout share a
+ * list, which is sorted by construction. A client uses few distinct timeouts, so nothing is ever
+ * sorted, and most operations never touch the timer.
  */
 export class Deadlines {
   readonly #lanes = new Map<number, Lane>();
@@ -41,7 +42,7 @@ export class Deadlines {
     if (this.#count === 1) this.#keepAlive(true);
   }
 
-  /** Takes it out. Does nothing when it is not in. */
+  /** Removes an operation, if it is present. */
   remove(operation: Operation): void {
     const lane = this.#lanes.get(operation.timeoutMs);
     if (lane === undefined) return;
@@ -55,7 +56,7 @@ export class Deadlines {
     operation.later = undefined;
     this.#count -= 1;
     if (this.#count === 0) this.#keepAlive(false);
-    // The common timeout's list is kept while the timer is: it is empty between any two calls.
+    // Keep the only remaining list even if it is empty, because the next call will need it.
     if (lane.first === undefined && this.#lanes.size > 1) this.#lanes.delete(operation.timeoutMs);
   }
 
@@ -71,7 +72,7 @@ export class Deadlines {
     if (this.#count === 0) this.#keepAlive(false);
   }
 
-  /** The timer stays when the last operation ends, because the next one needs it again; it must not keep an idle process alive. */
+  /** The timer outlives the last operation for reuse, but must not keep an idle process alive. */
   #keepAlive(on: boolean): void {
     const timer = this.#timer as { ref?: () => void; unref?: () => void } | undefined;
     if (on) timer?.ref?.();
@@ -91,7 +92,7 @@ export class Deadlines {
     if (nextMs < this.#armedForMs) this.#arm(nextMs, nowMs);
   }
 
-  /** The one whose deadline comes first. There are few lists, and each is in order. */
+  /** The operation with the earliest deadline. */
   #next(): Operation | undefined {
     let next: Operation | undefined;
     for (const { first } of this.#lanes.values()) {

@@ -19,37 +19,36 @@ import {
   type SessionStreamListener,
 } from './session-stream.js';
 
-/** What the requests of an exchange say, and when they are over. */
+/** What an exchange needs to build its requests and to know when they are complete. */
 export interface ExchangeDependencies {
-  /** Made anew for each request. @param attachment - The number that the first one had. */
+  /**
+   * Builds the hello of a request. @param attachment - The attachment number of the first request.
+   */
   hello(attachment?: bigint): Hello;
   /** Whether every operation that was sent has its reply. */
   isAnswered(): boolean;
-  /**
-   * Whether the answer to what is sent now goes on when all of it is answered: with the events of
-   * watches.
-   */
+  /** Whether the next response should stay open after all replies, to deliver watch events. */
   stays(): boolean;
 }
 
 /**
- * A session stream for whoever cannot stream requests: browsers, and clients behind what passes no
- * streams on.
+ * A session stream for clients that cannot stream requests: browsers, and clients behind proxies
+ * that do not forward streams.
  *
- * It makes requests, one at a time, so that operations stay in order. Each takes along all that was
- * asked for since the one before, and a hello, because behind a load balancer it may meet another
- * server. The first has nothing but the hello: only a server that is known to have the client's
- * data is sent operations.
+ * It sends one request at a time, which keeps operations in order. Each request carries all
+ * operations queued since the previous one. It also carries a hello, because behind a load balancer
+ * it may reach a different server. The first request has only the hello, so that operations are
+ * sent only once the server is known to belong to the client's cluster.
  */
 export class ExchangeStream implements SessionStream {
   readonly #channel: Channel;
   readonly #dependencies: ExchangeDependencies;
   readonly #listener: SessionStreamListener;
   #hello: Hello;
-  /** Of the first request: told when that has ended. */
+  /** The welcome of the first request. It is reported when that request has finished. */
   #welcome: AttachWelcome | undefined;
   #isOpen = false;
-  /** Ends the request that is under way. */
+  /** Cancels the request in flight. */
   #cancel: (() => void) | undefined;
   #keepRequestAlive: ((on: boolean) => void) | undefined;
   #isHeard = false;
@@ -64,14 +63,14 @@ export class ExchangeStream implements SessionStream {
     this.#request(new Uint8Array(0));
   }
 
-  /** Only when `onDrain` has come since the last time. */
+  /** May be called again only after `onDrain`. */
   sendOperations(operations: Uint8Array): boolean {
     this.#hello = this.#dependencies.hello(this.#hello.attachment);
     this.#request(operations);
     return false;
   }
 
-  /** By a call beside the request that is under way: that may wait for long. */
+  /** Sends a heartbeat as a separate call, because the request in flight may take a long time. */
   ping(number: number): void {
     const { session, history } = this.#hello;
     if (session === undefined) return;
@@ -79,7 +78,7 @@ export class ExchangeStream implements SessionStream {
     this.#channel.unary(SessionService.method.keepAlive, request, undefined, (result) => {
       if (this.#isOver) return;
       if (result.kind === 'answer') this.#listener.onPong(number);
-      // No goodbye: that would say what became of the operations.
+      // Do not report this as a goodbye, which would imply an outcome for the operations.
       else this.#end(result);
     });
   }
@@ -96,7 +95,7 @@ export class ExchangeStream implements SessionStream {
     this.#keepRequestAlive?.(on);
   }
 
-  /** Gives up the request that is under way, and takes another one. */
+  /** Cancels the request in flight, so that another one can be sent. */
   breakOff(): void {
     this.#cancel?.();
     this.#cancel = undefined;
@@ -105,7 +104,7 @@ export class ExchangeStream implements SessionStream {
   close(): void {
     if (this.#isOver) return;
     this.#isOver = true;
-    // One that is answered ends by itself, and leaves its connection to others.
+    // A fully answered request finishes on its own, which keeps its connection reusable.
     if (!this.#isHeard || this.#isStaying || !this.#dependencies.isAnswered()) this.breakOff();
   }
 
@@ -127,7 +126,7 @@ export class ExchangeStream implements SessionStream {
       queueMicrotask(() => onEnd({ kind: 'unimplemented' }));
       return () => undefined;
     }
-    // A stream in both directions, of which one message is sent.
+    // Use a bidirectional stream, and send a single message on it.
     const stream = this.#channel.openStream(exchange as unknown as DescMethodBiDiStreaming, {
       onMessage: (message) => {
         const response = decodeAnswer(AttachResponseSchema, message);
@@ -172,7 +171,7 @@ export class ExchangeStream implements SessionStream {
     this.#cancel = undefined;
     this.#keepRequestAlive = undefined;
     if (this.#isOver) return;
-    // Whatever ended it: there was nothing more to come.
+    // If all replies have arrived, the request is complete however its stream was closed.
     const isWhole = end.kind === 'lost' && this.#isHeard && !this.#isStaying && this.#dependencies.isAnswered();
     if (!isWhole) return this.#end(end);
     if (this.#isOpen) return this.#listener.onDrain();

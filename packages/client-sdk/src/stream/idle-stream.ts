@@ -1,20 +1,25 @@
 import type { Endpoint } from '../cluster/endpoint.js';
 
-/** Silence after which a server is asked for a sign of life, in milliseconds: servers tell a watch every ten seconds how far it has come, and then need not be asked. */
+/**
+ * The silence after which the server is pinged, in milliseconds. Servers send watches a progress
+ * notification every ten seconds, so a healthy stream needs no ping.
+ */
 const QUIET_MS = 12_000;
-/** How long its answer is waited for. Nobody waits for anything else meanwhile: a server that is only busy is not to be left. */
+/**
+ * The ping timeout. It is generous, because no call is waiting and a busy server should be kept.
+ */
 const PATIENCE_MS = 5_000;
 
 /**
- * Looks after a stream on which no answer is waited for, only news. A connection can die without a word (a gateway forgets it, the network changes):
- * whoever only listens on it would do so for ever.
+ * Checks a stream that only waits for events. A connection can die silently, for example when a NAT
+ * gateway drops it, and a client that only listens would never notice.
  */
 export class IdleStream {
   readonly #endpoint: Endpoint;
   readonly #isListening: () => boolean;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
-  /** @param isListening - Whether anybody wants news at present. */
+  /** @param isListening - Whether the stream is currently needed. */
   constructor(endpoint: Endpoint, isListening: () => boolean) {
     this.#endpoint = endpoint;
     this.#isListening = isListening;
@@ -34,7 +39,7 @@ export class IdleStream {
   #look(): void {
     const quietMs = performance.now() - this.#endpoint.heardAtMs;
     if (quietMs < QUIET_MS) return this.#lookIn(QUIET_MS - quietMs);
-    // The connection ends when there is no answer, and the stream with it.
+    // If the ping times out, the connection is closed, and the stream with it.
     if (this.#isListening()) this.#endpoint.channel.probe(PATIENCE_MS);
     return this.#lookIn(QUIET_MS);
   }

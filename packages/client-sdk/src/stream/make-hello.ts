@@ -3,9 +3,10 @@ import type { PipelineDependencies } from './pipeline-dependencies.js';
 import type { Hello } from './session-stream.js';
 
 /**
- * What a pipeline says first on a stream: what it must find there.
+ * Builds the first message of a stream: the cluster UUID and the minimum zxid that the server must
+ * have, and the session to attach.
  *
- * @param attachment - Of its session, when that is attached already.
+ * @param attachment - The session's attachment number, if it is already attached.
  */
 export function helloOf({ options, histories, seen, session }: PipelineDependencies, attachment?: bigint): Hello {
   const hello = { lastSeenZxid: options.monotonicReads ? toBigint(seen.zxid) : 0n, history: histories.id };

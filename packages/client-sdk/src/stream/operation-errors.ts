@@ -15,34 +15,34 @@ import type { Operation } from './operation.js';
 import type { Refusal } from '../channel/channel.js';
 
 /**
- * What the operations of a pipeline reject with when no server knows session streams; never shown
- * to callers.
+ * The rejection of a pipeline's operations if streams are unsupported. `Caller` catches it and
+ * falls back to individual requests, so applications never see it.
  */
 export const UNSUPPORTED = Symbol('session streams are not supported');
 
-/** Refusals that end a session. */
+/** The error codes that end a session. */
 const SESSION_CODES: ReadonlySet<string> = new Set(['SESSION_EXPIRED', 'SESSION_MOVED']);
 
-/** Whether it is the end of the session. */
+/** Whether an error code ends the session. */
 export function isOfSession(code: string): boolean {
   return SESSION_CODES.has(code);
 }
 
-/** What has happened to an operation, as errors are made of. */
+/** The state of an operation, in the form that the error builders take. */
 export function historyOf(operation: Operation): CallHistory {
   const { path, attempts, unsettled, isWrite, body } = operation;
   const isCreate = body.kind === 'write' && body.command.kind === 'create';
   return { kind: isWrite ? 'write' : 'read', path, isCreate, attempts, unsettled };
 }
 
-/** The pipeline has ended. */
+/** The error for an operation whose pipeline was closed. */
 export function closedError(operation: Operation): ZklError {
   return interruptedError(historyOf(operation), { abortReason: undefined }, 'closed');
 }
 
 /**
- * What a pipeline ended with, for one operation: a write that was sent and not answered may have
- * been applied all the same.
+ * Adapts the error that ended a pipeline to one operation. The outcome becomes `unknown` for a
+ * write that was sent and not answered.
  */
 export function endedError(operation: Operation, error: ZklError): ZklError {
   const { path, attempts, unsettled } = operation;
@@ -59,8 +59,7 @@ export function abortedError(operation: Operation, signal: AbortSignal): ZklErro
 }
 
 /**
- * The cluster has dropped what it knew of the client: nobody can find out whether the write was
- * applied.
+ * The error for a write whose outcome is unknowable, because the cluster has forgotten the client.
  */
 export function forgottenError(operation: Operation): ZklError {
   return makeError({
@@ -74,13 +73,16 @@ export function forgottenError(operation: Operation): ZklError {
   });
 }
 
-/** The deadline has passed. One that was never sent was not asked of anybody: what stood in its way is the stream's. */
+/**
+ * The error for an operation whose deadline has passed. If it was never sent, a slow server is not
+ * named as the cause, because that server never received it.
+ */
 export function deadlineOf(operation: Operation, problem: Problem | undefined, server: number | undefined): ZklError {
   const last = problem?.failure.kind === 'slow' && operation.attempts === 0 ? undefined : problem;
   return deadlineError({ ...historyOf(operation), server }, operation, last);
 }
 
-/** A reply that is a failure, as a refusal of an ordinary call would tell it. */
+/** Converts an error reply on the stream into the refusal that a unary call would get. */
 export function toRefusal(reply: ErrorResult | RefusedReply): {
   readonly failure: Refusal;
   readonly outcome: ErrorOutcome;
@@ -95,14 +97,15 @@ export function toRefusal(reply: ErrorResult | RefusedReply): {
     retryable,
     path: reply.path ?? '',
     leaderId: reply.kind === 'refused' ? reply.leaderId : 0,
-    // What is answered from the log was ordered there; a refusal was not, and its zxid says how far the server had come.
+    // Only an `error` reply was ordered in the log. The zxid of a `refused` reply is merely the
+    // server's position.
     zxid: reply.kind === 'error' ? toBigint(reply.zxid) : 0n,
     hint: entry.hint,
   });
   return { failure: { kind: 'refused', code: '', message: '', detail }, outcome, retryable };
 }
 
-/** The error of a question as a refusal of all calls, if it says that the client is not let in. */
+/** If a unary call failed because of auth or TLS, returns that as a refusal of all calls. */
 export function whyNotLetIn(error: unknown): ErrorDetail | undefined {
   if (!isZklError(error) || !['NO_AUTH', 'CREDENTIALS_REFUSED', 'TLS_FAILED'].includes(error.code)) return undefined;
   return ownRefusal(error.code, error.message.replace(`${error.code}: `, ''), error.retryable).detail;

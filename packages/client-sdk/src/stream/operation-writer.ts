@@ -6,32 +6,35 @@ import type { OperationQueue } from './operation-queue.js';
 import type { SeenZxid } from './seen-zxid.js';
 import { ANY_SIZE, sizeError } from './write-sizes.js';
 
-/** Bytes beyond which a buffer that grew for a large write is let go before a smaller one. */
+/** A buffer that has grown beyond this many bytes is released before a much smaller write. */
 const KEPT_BYTES_MAX = 1_048_576;
 
-/** What an operation says beside itself. */
+/** The values that are encoded along with each operation. */
 export interface OperationWriterOptions {
   readonly identity: WriteIdentity;
   readonly session: SessionId | undefined;
-  /** What a read that is not linearizable must have seen at least; undefined: nothing. */
+  /** The minimum zxid for local reads; undefined if reads need not be monotonic. */
   readonly seen: SeenZxid | undefined;
 }
 
-/** Makes messages of operations, in the compact layout of the session stream. */
+/** Encodes operations into messages, in the compact layout of the session stream. */
 export class OperationWriter {
   readonly #options: OperationWriterOptions;
   #writer = new ByteWriter(16_384);
-  /** What the server of the present stream takes. */
+  /** The size limits of the current stream's server. */
   sizes = ANY_SIZE;
 
   constructor(options: OperationWriterOptions) {
     this.#options = options;
   }
 
-  /** The next message: all that the queue has to send, up to a size beyond which more gains nothing. Its bytes are this writer's, until the next one. */
+  /**
+   * Encodes the next message from the queued operations, up to the batch size. The returned bytes
+   * are valid only until the next call.
+   */
   next(queue: OperationQueue, refuse: (operation: Operation, error: ZklError) => void): Uint8Array {
     const kept = this.#writer.bytes.length;
-    // One large write after another needs it again.
+    // Keep a large buffer while the next write is large too.
     if (kept > KEPT_BYTES_MAX && (queue.waiting.first?.bytes ?? 0) < kept / 4) this.#writer = new ByteWriter(16_384);
     const writer = this.#writer;
     const { sizes } = this;
@@ -39,13 +42,13 @@ export class OperationWriter {
     const nowMs = performance.now();
     for (let next = queue.nextToSend(); next !== undefined; next = queue.nextToSend()) {
       const start = writer.length;
-      // A large one goes alone.
+      // A large operation is sent in a message of its own.
       if (start > 0 && next.bytes > sizes.message) break;
       const isNew = next.requestId === 0;
       this.#append(next, nowMs);
       const bytes = writer.length - start;
       if (bytes > sizes.message && next.isWrite) {
-        // One that was sent before may have been applied by a server that takes more.
+        // Do not reject a resent write: a server with a higher limit may already have applied it.
         const error = isNew ? sizeError(next, bytes, sizes) : undefined;
         if (error !== undefined || start > 0) this.#takeBack(next, start, isNew);
         if (error !== undefined) {
@@ -61,7 +64,10 @@ export class OperationWriter {
     return writer.bytes.subarray(0, writer.length);
   }
 
-  /** Appends an operation. A write that is sent for the first time gets its number; whatever it was, it may be applied from now on. */
+  /**
+   * Encodes an operation. A write gets its number at its first send, and from then on may be
+   * applied.
+   */
   #append(operation: Operation, nowMs: number): void {
     const { body } = operation;
     const { identity, session, seen } = this.#options;
@@ -83,7 +89,7 @@ export class OperationWriter {
     appendOperation({ kind: 'read', query, linearizable, atLeast }, this.#writer);
   }
 
-  /** As if it had not been appended. */
+  /** Undoes `#append`. */
   #takeBack(operation: Operation, start: number, isNew: boolean): void {
     this.#writer.length = start;
     operation.attempts -= 1;

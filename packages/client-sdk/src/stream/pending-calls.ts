@@ -6,26 +6,26 @@ import { historyOf } from './operation-errors.js';
 import type { Operation, Origin } from './operation.js';
 import { garbledError } from '../errors/call-failure.js';
 
-/** Whom the callers of a pipeline tell what happens to them. */
+/** The events that {@link PendingCalls} reports to its pipeline. */
 export interface PendingCallsEvents {
   /** The operation's deadline has passed. */
   onDue(operation: Operation): void;
   /** The operation's signal was aborted. */
   onAborted(operation: Operation, signal: AbortSignal): void;
-  /** The first one waits, or none any more. */
+  /** The number of pending calls has changed from or to zero. */
   onNeed(): void;
 }
 
 /**
- * Those who wait for the operations of a pipeline, each until the first of these: the operation's
- * end, its deadline, its signal. An operation whose caller has been told is `settled`.
+ * The calls that await an operation of a pipeline. Each waits until the reply, its deadline or its
+ * abort signal, whichever comes first. The operation is then `settled`.
  */
 export class PendingCalls {
   readonly #events: PendingCallsEvents;
   readonly #deadlines: Deadlines;
-  /** How an operation that has a signal lets go of it. */
+  /** For each operation with a signal, the function that unsubscribes from it. */
   readonly #leaveSignal = new Map<Operation, () => void>();
-  /** How many wait. */
+  /** The number of pending calls. */
   count = 0;
 
   constructor(events: PendingCallsEvents) {
@@ -46,14 +46,14 @@ export class PendingCalls {
     if (this.count === 1) this.#events.onNeed();
   }
 
-  /** Tells the end of an operation that never came to wait. */
+  /** Rejects an operation that was never added. */
   refuse(operation: Operation, error: unknown): void {
     operation.settled = true;
     operation.observed?.onEnd(operation.attempts, error);
     operation.reject(error);
   }
 
-  /** Tells what came of an operation, if its caller waits still. */
+  /** Resolves an operation with its reply, unless it has already settled. */
   deliver(operation: Operation, reply: Reply, origin: Origin): void {
     if (operation.settled) return;
     if (operation.body.kind === 'control') {
@@ -72,7 +72,7 @@ export class PendingCalls {
     operation.resolve(result as never);
   }
 
-  /** Tells the end of an operation without an answer. */
+  /** Rejects a pending operation. */
   reject(operation: Operation, error: unknown): void {
     this.#settle(operation, error);
     operation.reject(error);

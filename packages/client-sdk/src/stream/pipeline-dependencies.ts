@@ -9,67 +9,74 @@ import type { ExchangeDependencies } from './exchange-stream.js';
 import type { PipelineSession } from './pipeline-session.js';
 import type { SeenZxid } from './seen-zxid.js';
 
-/** What a pipeline shares with its client. */
+/** The client state that a stream connection needs. */
 export interface StreamConnectionDependencies {
   readonly options: ResolvedOptions;
   readonly router: Router;
   readonly histories: Histories;
-  /** Whether it makes requests: it cannot stream them, or is not to. */
+  /** Whether to send individual requests, because streams are disabled or unsupported. */
   readonly byRequests: boolean;
-  /** Where to go: to the leader, or to the one server that the client is pinned to. */
+  /** The destination: the leader, or the server that the client is pinned to. */
   readonly route: () => Route;
-  /** A server told of the cluster. */
+  /** Records what a server reported about the cluster. */
   readonly onView: (endpoint: Endpoint, view: ClusterView) => void;
-  /** Learns where the servers are; rejects when nobody tells. */
+  /** Fetches the members' addresses. Rejects if no server responds. */
   readonly learnMembers: () => Promise<void>;
-  /** Asks another server who leads; `onTold` comes when the router knows what it said, and not at all when it said nothing. */
+  /**
+   * Asks another server who the leader is. `onTold` is called once the router has the response, and
+   * not at all if the request fails.
+   */
   readonly askAnother: (silent: Endpoint, onTold: () => void) => void;
 }
 
-/** What a pipeline needs beside its connection. */
+/** The client state that a pipeline needs in addition. */
 export interface PipelineDependencies extends StreamConnectionDependencies {
   readonly seen: SeenZxid;
   readonly session: PipelineSession | undefined;
-  /**
-   * Of a client that makes requests: whether this is the pipeline that has its watches, and nothing
-   * else.
-   */
+  /** With individual requests: whether this is the separate pipeline that carries only watches. */
   readonly isForWatches: boolean;
-  /** Streams do not come through: the client makes requests from now on. */
+  /** Switches the client to individual requests, because streams do not reach the servers. */
   readonly onUnsupported: () => void;
 }
 
-/** What a connection is told to do, and tells. */
+/** The events that a stream connection reports to its pipeline, and the state that it queries. */
 export interface StreamConnectionEvents extends ExchangeDependencies {
-  /** The stream stands. */
+  /** The stream is open. */
   onOpen(welcome: AttachWelcome): void;
-  /** The connection was lost, or the server fell silent. */
+  /** The connection was lost, or the server stopped responding. */
   onLost(): void;
   onEvents(batches: readonly WatchBatch[]): void;
   onReplies(replies: readonly Reply[]): void;
   onPong(number: number): void;
   onDrain(): void;
   /**
-   * The stream is gone, whether it stood or not. Another one will be opened while somebody wants one.
+   * The stream is gone, or failed to open. A new one is opened if `isWanted`.
    *
-   * @param isServed - It was left because of a refusal of one call, by a server that serves.
+   * @param isServed - The server is healthy, and the stream was closed only because it refused one
+   *   call.
    */
   onDown(isServed: boolean): void;
-  /** Of what was sent on the stream and has no answer, nothing took effect, or will: the server never passed it on. Comes before `onDown`. */
+  /**
+   * The server guarantees that no unanswered operation on this stream was or will be applied.
+   * Called before `onDown`.
+   */
   onNothingApplied(): void;
-  /** A server refused for good: whatever waits cannot be served. True when the user has dealt with it; else it is tried elsewhere. */
+  /**
+   * A server refused the stream with a non-retryable error. Returns true if the pipeline has
+   * handled it; otherwise another server is tried.
+   */
   onRefused(detail: ErrorDetail, address: string): boolean;
   /**
-   * Streams in both directions do not come through. Called at most once, and only while no stream
-   * ever stood.
+   * Bidirectional streams do not reach the servers. Called at most once, and only if no stream has
+   * ever been open.
    */
   onUnsupported(): void;
-  /** Too many answers made no sense. */
+  /** Too many responses were invalid. */
   onGarbled(failure: Failure & { kind: 'garbled' }, address: string): void;
-  /** Whether an answer is waited for at present. */
+  /** Whether a response is currently awaited. */
   isWaiting(): boolean;
   /** Whether a stream is needed. */
   isWanted(): boolean;
-  /** How long silence is borne while an answer is waited for, in milliseconds. */
+  /** How long a server may be silent while a response is awaited, in milliseconds. */
   silenceMs(): number;
 }

@@ -5,22 +5,27 @@ export interface PipelineSession {
   readonly id: SessionId;
   readonly secret: Uint8Array;
   readonly endsWithConnection: boolean;
-  /** 1, 2, 3, ...: of each stream that is opened for it. */
+  /** Returns the number of the next stream that is opened for the session: 1, 2, 3, ... */
   nextAttachment(): bigint;
   /**
-   * The stream stands: the cluster counts the session as alive from after the hello was sent.
+   * The stream is open, and the cluster has counted its hello as a heartbeat.
    *
    * @param endsWithConnectionMs - See AttachWelcome.
    */
   onAttached(endsWithConnectionMs: number): void;
   onPong(number: number): void;
-  /** The stream is gone. @param isServed - Only one call was refused, and another stream is opened at once or after a pause. */
+  /**
+   * The stream is gone.
+   *
+   * @param isServed - Only one call was refused, and a new stream is opened immediately or after a
+   *   backoff.
+   */
   onDetached(isServed: boolean): void;
-  /** The connection of the stream was lost, or its server fell silent. */
+  /** The stream's connection was lost, or its server stopped responding. */
   onLost(): void;
-  /** The cluster refused for good. True when that is the end of the session. */
+  /** The cluster sent a non-retryable error. Returns true if that ends the session. */
   onRefused(code: string): boolean;
-  /** No server knows session streams. */
+  /** Bidirectional streams do not reach the servers. */
   onUnsupported(): void;
   /** How long a server may be silent before another one is tried, in milliseconds. */
   silenceMs(): number;

@@ -1,6 +1,6 @@
 import { compareZxids, ZXID_ZERO, type Zxid } from '@zkl/wire';
 
-/** The newest state that a client has seen, by whichever of its streams and calls. */
+/** The highest zxid that a client has seen on any of its streams and calls. */
 export class SeenZxid {
   #zxid: Zxid = ZXID_ZERO;
 
@@ -8,7 +8,7 @@ export class SeenZxid {
     return this.#zxid;
   }
 
-  /** Of other data nothing was seen. */
+  /** Resets the zxid, after a switch to an unrelated cluster. */
   beginAnew(): void {
     this.#zxid = ZXID_ZERO;
   }

@@ -6,23 +6,23 @@ import type { ZklError } from '../api/zkl-error.js';
 import { SharedBatch } from '../watch/shared-batch.js';
 import { WireWatch, type StreamWatch } from './wire-watch.js';
 
-/** What the watches of a pipeline do with it. */
+/** What the watches need from their pipeline. */
 export interface StreamWatchesDependencies {
-  /** Sends an operation in its turn; not when no stream stands. */
+  /** Queues a control operation. Does nothing if no stream is open. */
   send(operation: Parameters<typeof appendOperation>[0], onReply?: (reply: Reply) => void): void;
-  /** Makes sure that there is a stream, or will be. */
+  /** Starts opening a stream, unless one is open or opening. */
   want(): void;
 }
 
 /**
- * The watches of a pipeline. Each is put on the stream by itself; when one batch tells several that
- * want the same, they are at the same place, and all but one are taken off: so a hundred watches of
- * one znode soon cost the server, and every change, as much as one.
+ * The watches of a pipeline. Each is first registered on its own. Once one batch of events names
+ * several identical watches, they are at the same position, so they are merged into one
+ * registration. A hundred watches of one znode thus soon cost the server as much as one.
  */
 export class StreamWatches {
   readonly #dependencies: StreamWatchesDependencies;
   readonly #wires = new Map<number, WireWatch>();
-  /** How many of them have a key: when all differ, there is nothing to be shared. */
+  /** The number of registrations per key. If all keys differ, there is nothing to merge. */
   readonly #keys = new Map<string, number>();
   #nextId = 1;
 
@@ -30,12 +30,12 @@ export class StreamWatches {
     this.#dependencies = dependencies;
   }
 
-  /** On the stream, where each may be for many. */
+  /** The number of registrations, each of which may serve many watches. */
   get size(): number {
     return this.#wires.size;
   }
 
-  /** Puts a watch on the stream, now and after every change of stream, until it is removed: under an id that was not used before. */
+  /** Registers a watch under a new id, on this stream and every later one until it is removed. */
   add(watch: StreamWatch): void {
     const id = this.#nextId;
     this.#nextId = id === 0xffff_ffff ? 1 : id + 1;
@@ -46,7 +46,7 @@ export class StreamWatches {
     this.#dependencies.want();
   }
 
-  /** Takes a watch off the stream, for good. Does nothing when it is not on it. */
+  /** Unregisters a watch, if it is registered. */
   remove(watch: StreamWatch): void {
     const { wire } = watch;
     if (wire === undefined) return;
@@ -54,7 +54,7 @@ export class StreamWatches {
     if (wire.size === 0 && this.#drop(wire)) this.#dependencies.send({ kind: 'cancelWatch', id: wire.id });
   }
 
-  /** Puts all of them on a new stream. */
+  /** Registers all watches on a new stream. */
   putAll(): void {
     for (const wire of [...this.#wires.values()]) this.#put(wire);
   }
@@ -72,7 +72,7 @@ export class StreamWatches {
     }
   }
 
-  /** The server refused to begin one. True when it is to be tried again, on another stream. */
+  /** Handles a refused registration. Returns true if it should be retried on another stream. */
   onRefused(id: number, error: ZklError): boolean {
     const wire = this.#wires.get(id);
     if (wire === undefined) return false;
@@ -81,7 +81,7 @@ export class StreamWatches {
     return false;
   }
 
-  /** The pipeline has ended. */
+  /** Ends all watches with the error that ended the pipeline. */
   end(error: unknown): void {
     for (const wire of [...this.#wires.values()]) this.#end(wire, error);
   }
@@ -95,7 +95,10 @@ export class StreamWatches {
     });
   }
 
-  /** These were told of one zxid at once, and so will be of all after it: those that want the same become one. */
+  /**
+   * Merges the identical registrations among `ids`. One batch named them all, so they are at the
+   * same position and would receive the same events from here on.
+   */
   #share(ids: readonly number[]): void {
     const firsts = new Map<string, WireWatch>();
     for (const id of ids) {
@@ -110,7 +113,7 @@ export class StreamWatches {
     }
   }
 
-  /** The server has ended it: it may be begun anew at once, or not at all. */
+  /** Handles a watch that the server has ended: registers it again if the error is retryable. */
   #fail(id: number, detail: ErrorDetail): void {
     const wire = this.#wires.get(id);
     if (wire === undefined) return;

@@ -1,22 +1,22 @@
 /**
- * How long a watch that is gone may still be told of, in milliseconds: soon after it others often
- * come or go.
+ * The delay before a removed watch is dropped from the request, in milliseconds. Other watches
+ * often come or go soon afterwards, and can share the new request.
  */
 const GONE_MS = 1_000;
-/** How often a page that nobody looks at asks what has changed, in milliseconds. */
+/** How often a hidden page polls for changes, in milliseconds. */
 const HIDDEN_MS = 2_000;
 
-/** What browsers have. */
+/** The part of a browser's `document` that this file needs. */
 interface PageDocument extends EventTarget {
   readonly visibilityState: string;
 }
 
 /**
- * When the request that brings the events of watches is to be made anew: when a watch comes or
- * goes, because a request has said all that it has to say.
+ * Decides when to replace the request that delivers watch events. A request cannot be changed once
+ * it is sent, so adding or removing a watch needs a new one.
  *
- * A browser has six connections to an address, over all its pages. So a page that nobody looks at
- * keeps none: its requests end when they have told everything, and come again after a while.
+ * A browser has only six connections per address across all its pages. A hidden page therefore
+ * holds none: its request finishes after the pending events, and is repeated periodically.
  */
 export class WatchRequests {
   readonly #renew: () => void;
@@ -30,29 +30,29 @@ export class WatchRequests {
     this.#page?.addEventListener('visibilitychange', this.#onVisibility);
   }
 
-  /** Whether a request is to be answered for as long as the client wants. */
+  /** Whether the response should stay open for further events. */
   get stay(): boolean {
     return this.#page?.visibilityState !== 'hidden';
   }
 
-  /** A watch has come. */
+  /** A watch was added. */
   onAdded(): void {
     this.#in(0);
   }
 
-  /** A watch has gone. */
+  /** A watch was removed. */
   onRemoved(): void {
     this.#in(GONE_MS);
-    // Those that are left keep the process alive by their request.
+    // The request of any remaining watches keeps the process alive, so this timer need not.
     (this.#timer as { unref?: () => void }).unref?.();
   }
 
-  /** A request that did not stay has its answer. */
+  /** A poll of a hidden page has finished. */
   onAnswered(): void {
     this.#in(HIDDEN_MS);
   }
 
-  /** No request is needed, or the next one is made without this. */
+  /** Cancels the scheduled replacement. */
   cancel(): void {
     clearTimeout(this.#timer);
     this.#dueAtMs = Number.POSITIVE_INFINITY;

@@ -2,36 +2,42 @@ import type { WatchOptions } from '@zkl/wire';
 import { ListenerGroup } from '../watch/listener-group.js';
 import type { SharedBatch } from '../watch/shared-batch.js';
 
-/** A watch of a pipeline: it is put on every stream anew, from where it had come to. */
+/** A watch as its pipeline sees it. It is registered on each new stream from its last position. */
 export interface StreamWatch {
-  /** Watches that have the same are told the same of every change. */
+  /** Watches with the same key receive the same events. */
   readonly sameKey: string;
-  /** Under which it is on the stream; set by that. */
+  /** The registration that serves this watch, which also sets this field. */
   wire: WireWatch | undefined;
-  /** What it asks for, from where it has come to. */
+  /** The options for registering the watch from its current position. */
   request(): Omit<WatchOptions, 'id'> | undefined;
-  /** It stands on the stream, with every change after this zxid. */
+  /** The server has registered the watch, and reports every change after this zxid. */
   onStanding(zxid: bigint): void;
   onBatch(batch: SharedBatch): void;
-  /** Has its listener called in a run of those that have come to the same place. False when it has none that waits for nothing, or is elsewhere. */
+  /**
+   * Joins a group of listeners at the same position. Returns false if the watch has no idle
+   * listener, or is at a different position.
+   */
   joinRun(run: ListenerGroup): boolean;
-  /** Leaves the run that it is in, if it is in one. */
+  /** Leaves its listener group, if it is in one. */
   leaveRun(): void;
-  /** It will be put on a stream, and told from where it had come to. */
+  /** The watch is about to be registered again from its last position. */
   onCut(): void;
-  /** The server refused it, or the pipeline has ended with what everything on it rejects with. */
+  /** The server refused the watch, or the pipeline has ended with this error. */
   onEnd(error: unknown): void;
 }
 
-/** A watch as the server knows it: of one watch here, or of many that are told the same and have come to the same place. */
+/**
+ * One watch registration on the server. It serves one or more identical watches at the same
+ * position.
+ */
 export class WireWatch {
   readonly id: number;
   readonly key: string;
-  /** Those of its watches that are told one by one. All the others are in the run. */
+  /** The watches that are notified individually. All others are in the listener group `#run`. */
   readonly singly: Set<StreamWatch>;
   readonly #watches: Set<StreamWatch>;
   readonly #run = new ListenerGroup();
-  /** The server has said so, on the present stream. */
+  /** The server has confirmed the registration on the current stream. */
   stands = false;
 
   constructor(id: number, watch: StreamWatch) {
@@ -46,7 +52,7 @@ export class WireWatch {
     return this.#watches.size;
   }
 
-  /** What to ask a server for, from the place to which all of them have come. */
+  /** Returns the options for registering from the watches' common position. */
   begin(): Omit<WatchOptions, 'id'> | undefined {
     this.#run.dissolve();
     for (const watch of this.#watches) watch.onCut();
@@ -68,7 +74,7 @@ export class WireWatch {
     }
   }
 
-  /** The watches of another one, which has come to the same place, are this one's from now on. */
+  /** Takes over the watches of another registration that is at the same position. */
   takeOver(other: WireWatch): void {
     other.#run.dissolve();
     for (const watch of other.#watches) {
@@ -94,7 +100,8 @@ export class WireWatch {
 
   #tellRun(shared: SharedBatch): void {
     const { batch } = shared;
-    // A snapshot is put together by each, and of many events a listener may want to wait in between.
+    // Dissolve the group for a snapshot, which each watch assembles itself, and for a batch of
+    // several events, because a listener may return a promise between them.
     if (batch.snapshot !== undefined || batch.events.length > 1) return this.#run.dissolve();
     const step = this.#run.any?.stepOf(shared, this.#run.told);
     if (step === undefined) return;

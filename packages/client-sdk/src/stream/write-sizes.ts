@@ -2,37 +2,44 @@ import type { AttachWelcome } from '@zkl/protocol/lean';
 import { makeError, type ZklError } from '../api/zkl-error.js';
 import type { Operation } from './operation.js';
 
-/** What goes into one message, in bytes: larger ones gain nothing, and hold back what comes after. One operation may be larger, and goes alone. */
+/**
+ * The batch size of a message, in bytes. Larger messages gain nothing and delay later operations. A
+ * single operation may be larger, and is then sent on its own.
+ */
 const MESSAGE_BYTES = 131_072;
-/** What a message holds beside one write, at most. */
+/** The maximum overhead of a message around one write, in bytes. */
 const FRAME_BYTES = 64;
 
-/** What the server of a stream takes, in bytes. */
+/** The size limits of a stream's server, in bytes. */
 export interface WriteSizes {
-  /** Of one value. */
+  /** The limit for one value. */
   readonly value: number;
-  /** Of one write, as it is said on the stream. */
+  /** The limit for one encoded write. */
   readonly write: number;
-  /** Of a message of many operations. */
+  /** The limit for a message with several operations. */
   readonly message: number;
 }
 
-/** Before a server has told: whatever is asked for is said then. */
+/** The limits until a server has reported its own. */
 export const ANY_SIZE: WriteSizes = { value: Infinity, write: Infinity, message: MESSAGE_BYTES };
 
-/** As a welcome tells them. Servers of earlier releases leave out what they take in one write: it followed from the greatest value. */
+/**
+ * Reads the limits from a welcome message. Servers of earlier releases do not report the write
+ * limit, so it is derived from the value limit as they do.
+ */
 export function sizesOf({ valueBytesMax, writeBytesMax }: AttachWelcome): WriteSizes {
   if (valueBytesMax === 0) return ANY_SIZE;
   if (writeBytesMax > 0) return { value: valueBytesMax, write: writeBytesMax, message: MESSAGE_BYTES };
   const taken = Math.ceil((valueBytesMax * 4) / 3) + 65_536;
-  // What is packed before the last operation of a message, and that one, are at most as large each.
+  // A message holds up to this many bytes, plus one last operation of at most the same size.
   const message = Math.min(MESSAGE_BYTES, Math.floor(taken / 2) - FRAME_BYTES);
   return { value: valueBytesMax, write: taken - FRAME_BYTES, message };
 }
 
-/** Why a write of so many bytes cannot be sent, if it cannot: no server would take it, however often it was sent. */
+/** The error for a write that is too large for any server; undefined if it may be sent. */
 export function sizeError({ body, path, bytes: carried }: Operation, bytes: number, sizes: WriteSizes) {
-  // Whether a value is too large the server says, as long as it reads the write: its limit may have changed since the welcome.
+  // If the server can read the write, let it check the value size, because that limit may have
+  // changed since the welcome.
   if (bytes <= sizes.write) return undefined;
   if (body.kind === 'write' && body.command.kind !== 'transaction' && carried > sizes.value) {
     return valueTooLarge(carried, sizes, path);
@@ -41,7 +48,7 @@ export function sizeError({ body, path, bytes: carried }: Operation, bytes: numb
   return tooLarge('MESSAGE_TOO_LARGE', `The write has ${bytes} bytes, but the limit is ${sizes.write}`, hint, path);
 }
 
-/** A server's word that a value is too large, with both numbers, if they are known here. */
+/** Adds the size and the limit to a server's `VALUE_TOO_LARGE`, if the client knows them. */
 export function valueError({ path, bytes }: Operation, code: string | undefined, sizes: WriteSizes) {
   return code === 'VALUE_TOO_LARGE' && bytes > sizes.value ? valueTooLarge(bytes, sizes, path) : undefined;
 }

@@ -1,21 +1,21 @@
 import { DURATION_BUCKETS_S, type TelemetryMeter } from '@zkl/wire';
 
-/** A lock is held for a millisecond, or for a day. */
+/** Wide buckets, because a lock may be held for a millisecond or for a day. */
 const LOCK_BUCKETS_S = [0.001, 0.005, 0.025, 0.1, 0.5, 2.5, 10, 60, 300, 3_600, 86_400];
 
-/** A call that ends so has spent its time in search of a leader. */
+/** A call that fails with one of these codes has spent its time waiting for a leader. */
 const LEADERLESS: ReadonlySet<string> = new Set(['NO_LEADER', 'NO_QUORUM', 'CONNECTION_LOSS', 'SHUTTING_DOWN']);
 
-/** Kinds of what is observed that are no calls. */
+/** The kinds of observations that are not calls. */
 export const LOCK_WAIT = 'lock wait';
 export const LOCK_HOLD = 'lock hold';
 
-/** What is known of a call, a wait or a holding at its end. */
+/** A finished call, lock wait or lock hold. */
 export interface Ended {
   readonly kind: string;
   readonly startedMs: number;
   readonly attempts: number | undefined;
-  /** Of the last reply. */
+  /** The epoch of the last reply. */
   readonly epoch: number | undefined;
 }
 
@@ -29,7 +29,7 @@ export class ClientInstruments {
   readonly #retries: Counter;
   readonly #leaderless: Counter;
   #epoch: number | undefined;
-  /** Calls wait side by side, and their time counts once. */
+  /** The end of the leaderless time counted so far, so that concurrent calls are counted once. */
   #countedUntilMs = 0;
 
   constructor(meter: TelemetryMeter) {
@@ -57,7 +57,7 @@ export class ClientInstruments {
     if (lock !== undefined) return lock.record(seconds, { 'zkl.code': code });
     this.#calls.record(seconds, { 'db.operation.name': kind, 'zkl.code': code });
     if (attempts > 1) this.#retries.add(attempts - 1, { 'db.operation.name': kind });
-    // A follower holds a call through an election and says nothing: only the epoch tells of it.
+    // A follower holds a call during an election without an error. Only the new epoch reveals that.
     const hasNewLeader = epoch !== undefined && epoch > (this.#epoch ?? epoch);
     this.#epoch = epoch ?? this.#epoch;
     if (!hasNewLeader && !LEADERLESS.has(code)) return;

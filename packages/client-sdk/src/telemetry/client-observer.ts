@@ -1,16 +1,21 @@
 import type { ObservedOperation, Operation } from '../stream/operation.js';
 
 /**
- * Whom a client tells what it does. The client knows this interface alone, so a bundle without
- * telemetry holds none of its code. No method throws.
+ * Receives a client's activity for telemetry. The client depends only on this interface, so a
+ * bundle without telemetry contains none of its code. No method throws.
  */
 export interface ClientObserver {
-  /** A read or a write was asked for. Undefined: its end is of no interest. */
+  /** A read or write has started. Returns undefined if its result is not of interest. */
   onOperation(operation: Operation): ObservedOperation | undefined;
-  /** A unary call has begun. Returns what the caller gets in place of `answer`. */
+  /** A unary call has started. Returns the promise that the caller gets instead of `answer`. */
   onQuestion<T>(method: string, path: string | undefined, answer: Promise<T>): Promise<T>;
-  /** The same of the wait for a lock. */
+  /**
+   * A wait for a lock has started. Returns the promise that the caller gets instead of `acquired`.
+   */
   onLockWait<T>(path: string, acquired: Promise<T>): Promise<T>;
-  /** A lock is held. Returns what is called at its end, if that is of interest. */
+  /**
+   * A lock was acquired. Returns a callback for when it is released or lost, if that is of
+   * interest.
+   */
   onLockHeld(path: string): ((isLost: boolean) => void) | undefined;
 }

@@ -5,7 +5,7 @@ import { UNSUPPORTED } from '../stream/operation-errors.js';
 import type { ObservedOperation, Origin } from '../stream/operation.js';
 import type { ClientInstruments, Ended } from './client-instruments.js';
 
-/** One call, wait or holding, from its start to its span and its measurement. */
+/** Records the span and the metrics of one call, lock wait or lock hold. */
 export class Observation implements ObservedOperation, Ended {
   readonly kind: string;
   readonly startedMs = performance.now();
@@ -28,19 +28,19 @@ export class Observation implements ObservedOperation, Ended {
 
   onReply(reply: Reply, { serverId }: Origin): void {
     this.#serverId = serverId;
-    // That of a refusal would lead to somebody else's write.
+    // The zxid of a refusal belongs to another write, so it would mislead.
     this.#zxid = reply.kind === 'refused' ? undefined : reply.zxid;
     if (reply.kind === 'transaction') this.#committed = reply.committed;
   }
 
   onEnd(attempts: number, error: unknown): void {
-    // The call begins again, by requests, and is observed then.
+    // The call is repeated as an individual request, and is observed then.
     if (error === UNSUPPORTED) return;
     this.attempts = attempts;
     this.end(error === undefined ? 'OK' : codeOf(error), isZklError(error) ? error.outcome : undefined);
   }
 
-  /** Ends when the promise does. */
+  /** Ends the observation when the promise settles. */
   async until<T>(promise: Promise<T>): Promise<T> {
     try {
       const result = await promise;
@@ -71,7 +71,7 @@ export class Observation implements ObservedOperation, Ended {
   }
 }
 
-/** The wait for a lock ends with the reason of a signal, which may be anything. */
+/** A lock wait can fail with a signal's reason, which may be any value. */
 function codeOf(error: unknown): string {
   if (isZklError(error)) return error.code;
   return error instanceof Error && error.name === 'TimeoutError' ? 'TIMEOUT' : 'ABORTED';

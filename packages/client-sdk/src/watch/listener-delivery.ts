@@ -3,13 +3,14 @@ import type { WatchIteratorEvents } from './watch-iterator.js';
 import type { StepBuffer, StepConsumer } from './step-buffer.js';
 import type { WatchStep } from '../api/watch.js';
 
-/** Nothing left of a step. */
+/** The empty remainder of a step. */
 const NOTHING: readonly never[] = [];
 
 /**
- * Calls a listener with what comes into a buffer, item by item: at once, as it comes, while the listener returns nothing; where it returns a promise, what comes
- * meanwhile waits in the buffer. The same as a {@link WatchIterator} without its promises, which
- * are most of what an event costs where hundreds of watches hear of it.
+ * Delivers the items of a buffer to a listener. While the listener returns nothing, it is called
+ * synchronously as items arrive. If it returns a promise, later items wait in the buffer. Unlike a
+ * {@link WatchIterator} this creates no promise per event, which is most of the cost when hundreds
+ * of watches receive the same event.
  */
 export class ListenerDelivery<T> implements StepConsumer {
   readonly #buffer: StepBuffer;
@@ -17,11 +18,14 @@ export class ListenerDelivery<T> implements StepConsumer {
   readonly #listener: (item: T) => unknown;
   readonly #events: WatchIteratorEvents;
   readonly #over: Resolvers<void> = withResolvers();
-  /** What is left of a step whose listener is waited for. */
+  /** The remaining items of a step, while the listener's promise is pending. */
   #items: readonly T[] = NOTHING;
   #next = 0;
   #zxid = 0n;
-  /** The listener is being called, or is waited for, or is called no more: what comes is for the buffer. So it is until the first turn, too. */
+  /**
+   * New steps must be buffered: the listener is running or awaited, or delivery has not started or
+   * has ended.
+   */
   #busy = true;
 
   constructor(
@@ -35,27 +39,28 @@ export class ListenerDelivery<T> implements StepConsumer {
     this.#listener = listener;
     this.#events = events;
     buffer.consumer = this;
-    // Never from within the call that makes it: its caller has nothing in hand yet.
+    // Start asynchronously, so that the listener never runs before `forEach` has returned.
     queueMicrotask(this.#goOn);
   }
 
   /**
-   * Resolves when the watch has ended in order; rejects with its error, or with what the listener threw. An end that the program wanted is told to whoever waits
-   * for it, and is nothing to end a process by when nobody does.
+   * Resolves when the watch has ended normally. Rejects with the watch's error or the listener's
+   * exception. If the application stopped the watch, an ignored rejection does not count as
+   * unhandled.
    */
   get over(): Promise<void> {
     return this.#over.promise;
   }
 
   /**
-   * The listener, when nothing is waited for and all that came was told: then it may as well be
-   * called by others, see {@link ListenerGroup}.
+   * The listener, if it is idle and has received all steps. A {@link ListenerGroup} may then call
+   * it directly.
    */
   get idle(): ((item: T) => unknown) | undefined {
     return this.#busy ? undefined : this.#listener;
   }
 
-  /** The listener is being called by another one; `onAnswer` or `onThrown` follow. */
+  /** A listener group is calling the listener. `onAnswer` or `onThrown` follows. */
   onCalled(): void {
     this.#busy = true;
   }
@@ -78,11 +83,11 @@ export class ListenerDelivery<T> implements StepConsumer {
   }
 
   onEnd(): void {
-    // Else it is seen when the listener is done.
+    // If the listener is busy, the end is handled when it is done.
     if (!this.#busy) this.#finish();
   }
 
-  /** What is left, then what waits in the buffer, and then the end, if it has come. */
+  /** Delivers the rest of the current step, then the buffered steps, and then the end, if any. */
   readonly #goOn = (): void => {
     const items = this.#items;
     this.#items = NOTHING;
@@ -100,12 +105,12 @@ export class ListenerDelivery<T> implements StepConsumer {
 
   #begin(step: WatchStep): boolean {
     const items = this.#itemsOf(step);
-    // Of a mark of progress nothing is handed out.
+    // A progress step has no items, so it counts as delivered immediately.
     if (items.length === 0) this.#events.onHandedOut(step.zxid);
     return this.#call(items, 0, step.zxid);
   }
 
-  /** False when the listener is waited for, or has thrown. */
+  /** Returns false if the listener returned a promise or threw. */
   #call(items: readonly T[], from: number, zxid: bigint): boolean {
     for (let next = from; next < items.length; next += 1) {
       if (next + 1 === items.length) this.#events.onHandedOut(zxid);
@@ -124,7 +129,7 @@ export class ListenerDelivery<T> implements StepConsumer {
     return true;
   }
 
-  /** The listener has failed: nothing more is told, and the watch ends. */
+  /** Handles a failure of the listener by stopping delivery and ending the watch. */
   readonly #fail = (error: unknown): void => {
     this.#busy = true;
     this.#items = NOTHING;
@@ -142,7 +147,7 @@ export class ListenerDelivery<T> implements StepConsumer {
   }
 }
 
-/** Whether what a listener returned is to be waited for. */
+/** Whether a listener's result must be awaited. */
 export function isThenable(value: unknown): boolean {
   if (value === null || (typeof value !== 'object' && typeof value !== 'function')) return false;
   return typeof (value as { then?: unknown }).then === 'function';

@@ -2,38 +2,47 @@ import { isThenable } from './listener-delivery.js';
 import type { SharedBatch } from './shared-batch.js';
 import type { ChangeEvent, WatchStep } from '../api/watch.js';
 
-/** What is called with each event. */
+/** A listener that is called with each event. */
 export type GroupListener = (event: ChangeEvent) => unknown;
 
-/** A watch whose listener waits for nothing, and has been told all that came. */
+/** A watch whose listener is idle and has received all steps. */
 export interface GroupMember {
-  /** Where it is in its run; set by the run. */
+  /** The member's index in its group, which sets this field. */
   place: number;
-  /** What it makes of a batch, if it was told everything up to `told`: the same as every other one of its run. */
+  /**
+   * Converts a batch into a step for a watch at position `told`. The result is the same for all
+   * members.
+   */
   stepOf(batch: SharedBatch, told: bigint): WatchStep | undefined;
-  /** It is no more in the run: everything up to this zxid was handed to it. `isCalled`: from within its listener, whose answer follows. */
+  /**
+   * The watch has left the group, having received everything up to `handedOut`. If `isCalled`, it
+   * left during its listener's call, and `onAnswer` or `onThrown` follows.
+   */
   onSingle(handedOut: bigint, isCalled: boolean): void;
-  /** What its listener, from within which it left the run, or because of which it left it, returned. */
+  /**
+   * Receives the result of the listener call during which, or because of which, it left the group.
+   */
   onAnswer(answer: unknown): void;
-  /** The same of what it threw. */
+  /** Receives the exception of that listener call. */
   onThrown(error: unknown): void;
 }
 
-/** Everything was told to everybody. */
+/** The value of `#at` while no listener is being called. */
 const NOBODY = Number.MAX_SAFE_INTEGER;
 
 /**
- * Listeners of watches that have come to the same place, one beside the other. What an event costs each of many watches is mostly the memory that it touches:
- * so here it touches nothing of a watch but its listener. Where they all are is written down once; a watch that leaves takes it along.
+ * The listeners of watches that are at the same position, in one array. With many watches, the cost
+ * of an event is mostly the memory that it touches, so delivery here touches only each watch's
+ * listener. The common position is stored once, and a watch copies it when it leaves.
  */
 export class ListenerGroup {
   #listeners: (GroupListener | undefined)[] = [];
   #members: (GroupMember | undefined)[] = [];
   #left = 0;
-  /** Everything up to here was told to those before `#at`, and up to `#before` to those after it. */
+  /** The position of the members up to index `#at`. Later members are still at `#before`. */
   #told = 0n;
   #before = 0n;
-  /** Whose listener is being called. */
+  /** The index of the member whose listener is being called. */
   #at = NOBODY;
 
   get size(): number {
@@ -44,12 +53,15 @@ export class ListenerGroup {
     return this.#told;
   }
 
-  /** One that is in it. */
+  /** Any member of the group. */
   get any(): GroupMember | undefined {
     return this.#members.find((member) => member !== undefined);
   }
 
-  /** Takes a watch in that was told everything up to this zxid; unless the others are elsewhere. */
+  /**
+   * Adds a watch at position `told`. Returns false if the group is at a different position or is
+   * delivering an event.
+   */
   add(member: GroupMember, listener: GroupListener, told: bigint): boolean {
     if (this.#at !== NOBODY || (this.size > 0 && told !== this.#told)) return false;
     this.#told = told;
@@ -59,12 +71,12 @@ export class ListenerGroup {
     return true;
   }
 
-  /** Up to which zxid everything was handed to the watch at this place. */
+  /** The zxid up to which the member at this index has received all events. */
   handedOut(place: number): bigint {
     return place <= this.#at ? this.#told : this.#before;
   }
 
-  /** Calls all of them. */
+  /** Calls all listeners with an event. */
   tell(event: ChangeEvent, zxid: bigint): void {
     this.#before = this.#told;
     this.#told = zxid;
@@ -89,12 +101,12 @@ export class ListenerGroup {
     if (this.#left > 0) this.#compact();
   }
 
-  /** Of a mark of progress nothing is told to a listener. */
+  /** Advances the position for a progress notification, without calling the listeners. */
   pass(zxid: bigint): void {
     this.#told = zxid;
   }
 
-  /** Takes a watch out. */
+  /** Removes a member. */
   remove(place: number): void {
     const member = this.#members[place];
     if (member === undefined) return;
@@ -105,7 +117,7 @@ export class ListenerGroup {
     if (this.#at === NOBODY && this.#left * 2 > this.#listeners.length) this.#compact();
   }
 
-  /** Takes all of them out. */
+  /** Removes all members. */
   dissolve(): void {
     for (let place = this.#members.length - 1; place >= 0; place -= 1) this.remove(place);
   }

@@ -2,8 +2,8 @@ import type { WatchBatch } from '@zkl/protocol/lean';
 import type { WatchStep } from '../api/watch.js';
 
 /**
- * A batch for all watches of a pipeline that it names. What it says is made once for all of them
- * that want the same of it, not once for each.
+ * A batch of events for several watches of a pipeline. It caches its decoded step, so that watches
+ * with the same options decode it only once.
  */
 export class SharedBatch {
   readonly batch: WatchBatch;
@@ -14,7 +14,7 @@ export class SharedBatch {
     this.batch = batch;
   }
 
-  /** @param key - Of watches that have one, `make` makes the same. */
+  /** @param key - Identifies the options: `make` returns the same step for the same key. */
   step(key: string, make: (batch: WatchBatch) => WatchStep): WatchStep {
     if (this.#step === undefined || this.#key !== key) {
       this.#key = key;

@@ -1,28 +1,31 @@
 import type { WatchStep } from '../api/watch.js';
 
-/** Who is told when a buffer is full, and when it is half empty again. */
+/** Notified when a buffer is full, and when it is half empty again. */
 export interface StepBufferEvents {
   onFull(): void;
   onRoom(): void;
 }
 
-/** The one who takes steps out of a buffer. */
+/** The consumer of a buffer. */
 export interface StepConsumer {
-  /** Takes a step at once, when it waits for one; else the step stays in the buffer. */
+  /** Takes a step directly if the consumer is waiting for one. If false, the step is buffered. */
   accept(step: WatchStep): boolean;
-  /** No more comes. */
+  /** No more steps will arrive. */
   onEnd(): void;
 }
 
-/** How a watch ended: its consumer is told once it has taken what is there. */
+/** How a watch ended. Its consumer learns this after it has taken the buffered steps. */
 export interface BufferEnd {
-  /** Why; undefined when the consumer itself left. */
+  /** The reason; undefined if the consumer itself stopped. */
   readonly error: Error | undefined;
-  /** The program ended it, by its signal or by closing what it was of: no failure, and for a loop simply the end. */
+  /**
+   * The application aborted the signal, or closed the session or client. A loop then finishes
+   * normally.
+   */
   readonly isWanted: boolean;
 }
 
-/** Steps between a source that must not wait and one consumer that may. */
+/** Buffers steps between a source that must not block and a consumer that may be slow. */
 export class StepBuffer {
   readonly #max: number;
   readonly #bytesMax: number;
@@ -35,14 +38,14 @@ export class StepBuffer {
   #ended: BufferEnd | undefined;
   consumer: StepConsumer | undefined;
 
-  /** `max`, `bytesMax`: how many events may wait, and what they may weigh, before the source is told to stop. */
+  /** `max` and `bytesMax` limit the buffered events. Beyond either, the source is told to stop. */
   constructor(max: number, bytesMax: number, callbacks: StepBufferEvents) {
     this.#max = max;
     this.#bytesMax = bytesMax;
     this.#callbacks = callbacks;
   }
 
-  /** Set when no more comes. */
+  /** Set once no more steps will arrive. */
   get ended(): BufferEnd | undefined {
     return this.#ended;
   }
@@ -51,7 +54,7 @@ export class StepBuffer {
     if (this.#ended !== undefined) return;
     if (this.#steps.length === this.#head && this.consumer?.accept(step) === true) return;
     const last = this.#steps.at(-1);
-    // Of several marks in a row only the last one says anything.
+    // A progress step replaces a directly preceding one.
     if (step.kind === 'progress' && last?.kind === 'progress' && this.#steps.length > this.#head) this.#steps.pop();
     else this.#count(step, 1);
     this.#steps.push(step);
@@ -61,13 +64,13 @@ export class StepBuffer {
     }
   }
 
-  /** No more will come. What is there is still handed out. */
+  /** Ends the input. Buffered steps are still delivered. */
   end(error: Error | undefined, isWanted = false): void {
     this.#ended ??= { error, isWanted };
     this.consumer?.onEnd();
   }
 
-  /** The next step; undefined when there is none at present. */
+  /** Removes and returns the next step; undefined if the buffer is empty. */
   take(): WatchStep | undefined {
     const step = this.#steps[this.#head];
     if (step === undefined) return undefined;
@@ -94,7 +97,7 @@ export class StepBuffer {
 }
 
 function weightOf(step: WatchStep): number {
-  // A reset is handed out whole, whatever it weighs: to stop because of it would only bring it again.
+  // A reset counts as zero bytes, because pausing the watch for its size would only fetch it again.
   if (step.kind !== 'events') return 0;
   let bytes = 0;
   for (const { data, previousData } of step.events) bytes += (data?.byteLength ?? 0) + (previousData?.byteLength ?? 0);

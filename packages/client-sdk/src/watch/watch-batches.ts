@@ -13,12 +13,12 @@ import { toWireStat } from '../codec/wire-stat.js';
 import type { SharedBatch } from './shared-batch.js';
 import type { ChangeEvent, ResetEvent, SnapshotNode, WatchStep } from '../api/watch.js';
 
-/** What events carry, as it was asked for. */
+/** The fields that the watch's events include. */
 export interface Carried {
   readonly data: boolean;
   readonly stat: boolean;
   readonly previousData: boolean;
-  /** Taken off every path. */
+  /** The chroot, which is removed from every path. */
   readonly root: string;
 }
 
@@ -33,9 +33,12 @@ const REASONS = new Map<ResetReason, ResetEvent['reason']>([
   [ResetReason.TOO_SLOW, 'tooSlow'],
 ]);
 
-/** Makes steps of batches as they come: each change once, and a snapshot only when all its parts are there. */
+/**
+ * Converts incoming batches into steps. It drops duplicates, and assembles snapshots from their
+ * parts.
+ */
 export class WatchBatches {
-  /** Watches of which this is the same make the same of a batch. */
+  /** Watches with the same key convert a batch into the same step. */
   readonly key: string;
   readonly #carried: Carried;
   #parts: SnapshotNode[] | undefined;
@@ -46,12 +49,12 @@ export class WatchBatches {
     this.key = `${data} ${stat} ${previousData} ${root.length}`;
   }
 
-  /** A stream was lost: a snapshot of which parts are missing will begin anew. */
+  /** Discards a partial snapshot after a lost stream. The server sends it again from the start. */
   cut(): void {
     this.#parts = undefined;
   }
 
-  /** @param told - What is at or before it was told already. */
+  /** @param told - Batches at or before this zxid are duplicates. */
   step(shared: SharedBatch, told: bigint | undefined): WatchStep | undefined {
     const { zxid, snapshot } = shared.batch;
     if (snapshot !== undefined) return this.#snapshot(snapshot, zxid);

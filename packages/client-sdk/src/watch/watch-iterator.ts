@@ -2,17 +2,17 @@ import { withResolvers } from '../signals/with-resolvers.js';
 import type { StepBuffer } from './step-buffer.js';
 import type { WatchStep } from '../api/watch.js';
 
-/** Whose steps are handed out. */
+/** Callbacks to the watch whose steps are delivered. */
 export interface WatchIteratorEvents {
-  /** All of the step that has this zxid was handed out. */
+  /** The step with this zxid has been delivered completely. */
   onHandedOut(zxid: bigint): void;
-  /** The consumer left, or all was handed out. */
+  /** The consumer has stopped, or everything has been delivered. */
   onLeft(): void;
 }
 
 /**
- * Hands out what comes into a buffer, item by item, to one consumer. By hand rather than by an async generator: where hundreds of watches hear of one change,
- * a generator's promises are most of what each of them costs.
+ * Delivers the items of a buffer to one consumer. This is a hand-written iterator, because an async
+ * generator's promises are most of the cost when hundreds of watches receive one change.
  */
 export class WatchIterator<T> implements AsyncIterableIterator<T, undefined, undefined> {
   readonly #buffer: StepBuffer;
@@ -21,12 +21,12 @@ export class WatchIterator<T> implements AsyncIterableIterator<T, undefined, und
   #items: readonly T[] = [];
   #next = 0;
   #zxid = 0n;
-  /** The call of `next` that waits. */
+  /** Settles the pending `next` call. */
   #resolve: ((result: IteratorResult<T, undefined>) => void) | undefined;
   #reject: ((error: unknown) => void) | undefined;
-  /** What the next call waits for, when it comes before that one was answered. */
+  /** The result of the latest `next` call, behind which an overlapping call waits. */
   #last: Promise<unknown> | undefined;
-  /** Calls that wait for others. */
+  /** The number of overlapping `next` calls that are waiting. */
   #queued = 0;
   #left = false;
 
@@ -59,7 +59,10 @@ export class WatchIterator<T> implements AsyncIterableIterator<T, undefined, und
     return result;
   }
 
-  /** Who iterates calls `next` when the last call was answered, and not before; but whoever does otherwise is answered in order. */
+  /**
+   * Serves a `next` call that overlaps an earlier one, in order. A `for await` loop never does
+   * that.
+   */
   async #nextInLine(): Promise<IteratorResult<T, undefined>> {
     const before = this.#last;
     const { promise, resolve } = withResolvers<void>();
@@ -74,13 +77,15 @@ export class WatchIterator<T> implements AsyncIterableIterator<T, undefined, und
     }
   }
 
-  /** The consumer leaves. */
+  /** The consumer stops iterating. */
   return(): Promise<IteratorResult<T, undefined>> {
     this.#leave();
     return Promise.resolve({ value: undefined, done: true });
   }
 
-  /** Takes a step for whoever waits, without a detour by the buffer. False when nobody does. */
+  /**
+   * Passes a step directly to a pending `next` call, bypassing the buffer. False if there is none.
+   */
   #accept(step: WatchStep): boolean {
     if (this.#resolve === undefined) return false;
     this.#begin(step);
@@ -128,7 +133,7 @@ export class WatchIterator<T> implements AsyncIterableIterator<T, undefined, und
     this.#items = this.#itemsOf(step);
     this.#next = 0;
     this.#zxid = step.zxid;
-    // Of a mark of progress nothing is handed out.
+    // A progress step has no items, so it counts as delivered immediately.
     if (this.#items.length === 0) this.#events.onHandedOut(step.zxid);
   }
 

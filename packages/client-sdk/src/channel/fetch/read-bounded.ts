@@ -1,10 +1,7 @@
-/** The body of a reply grew beyond the bound. */
+/** The body of a response exceeded the size limit. */
 export class ReplyTooLarge extends Error {}
 
-/**
- * Reads the whole body of a response. @throws {@link ReplyTooLarge} when it has more bytes than
- * that.
- */
+/** Reads the whole body of a response. @throws {@link ReplyTooLarge} if it exceeds `bytesMax`. */
 export async function readBounded(response: Response, bytesMax: number): Promise<Uint8Array> {
   if (response.body === null) return new Uint8Array(0);
   const reader = (response.body as ReadableStream<Uint8Array>).getReader();
@@ -15,7 +12,7 @@ export async function readBounded(response: Response, bytesMax: number): Promise
     if (done) break;
     byteLength += value.byteLength;
     if (byteLength > bytesMax) {
-      // Not awaited: a hostile server decides when a cancellation ends.
+      // Not awaited, because a hostile server could delay the cancellation indefinitely.
       void reader.cancel().catch(() => undefined);
       throw new ReplyTooLarge(`The reply is larger than ${bytesMax} bytes`);
     }

@@ -26,12 +26,19 @@ const CODES = [
 ];
 
 const DETAIL_TYPE = `/${ErrorDetailSchema.typeName}`;
-/** Of a google.rpc.Status the details, of a google.protobuf.Any the type and the value. */
+/**
+ * The field numbers of `details` in google.rpc.Status, and of `type_url` and `value` in
+ * google.protobuf.Any.
+ */
 const STATUS_DETAILS = 3;
 const ANY_TYPE = 1;
 const ANY_VALUE = 2;
 
-/** How a gRPC call ended: well, with an error, or, undefined, without saying. `from`: its trailers, or its headers when those are all there is. */
+/**
+ * Reads the status of a gRPC call; undefined if it has none.
+ *
+ * @param from - The trailers, or the headers of a trailers-only response.
+ */
 export function readGrpcStatus(from: IncomingHttpHeaders): 'ok' | Refusal | undefined {
   const status = from['grpc-status'];
   if (typeof status !== 'string' || !/^\d{1,3}$/.test(status)) return undefined;

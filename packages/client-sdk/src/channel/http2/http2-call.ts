@@ -15,15 +15,15 @@ import { readGrpcStatus } from './grpc-status.js';
 const { NGHTTP2_CANCEL, NGHTTP2_REFUSED_STREAM } = constants;
 
 const GRPC_HEADERS = { 'content-type': 'application/grpc+proto', te: 'trailers' };
-/** What servers answer a stream with. */
+/** The valid content types of a stream's response. */
 const GRPC_TYPES: ReadonlySet<string> = new Set(['application/grpc+proto', 'application/grpc']);
-/** How a server, or what stands before it, says that there is no such stream. */
+/** The statuses by which a server or a proxy says that it does not support the stream. */
 const UNKNOWN_STATUS = new Set([404, 405, 415, 501, 505]);
 
 /**
- * One call on one HTTP/2 stream. A unary call speaks the Connect protocol, which every proxy passes
- * on: each body is one message. Others speak gRPC, for which servers have a short way: messages
- * have five bytes before each, and trailers tell the end. Nothing is compressed.
+ * One call on one HTTP/2 stream. Unary calls use the Connect protocol, in which each body is one
+ * message, because every proxy forwards it. Streams use gRPC, for which servers have a fast path:
+ * each message has a five-byte prefix, and trailers carry the status. Nothing is compressed.
  */
 export class Http2Call implements CallWriter {
   readonly #call: Call;
@@ -32,7 +32,7 @@ export class Http2Call implements CallWriter {
   readonly #pacer: ResetPacer;
   readonly #cutter: FrameCutter;
   #status = 0;
-  /** Why a body with the status 200 is not what was asked for, if it is not. */
+  /** Set if a response with status 200 has the wrong content type or encoding: the error text. */
   #foreign: string | undefined;
   #trailers: IncomingHttpHeaders = {};
   /** A body that is read as a whole: an error, or the reply to a unary call. */
@@ -48,7 +48,7 @@ export class Http2Call implements CallWriter {
     this.#pacer = pacer;
     this.#cutter = new FrameCutter(messageBytesMax);
     stream.on('response', (response) => this.#onResponse(response));
-    // Looked at once what came before them was read.
+    // The trailers are examined after the data before them has been read.
     stream.on('trailers', (trailers: IncomingHttpHeaders) => (this.#trailers = trailers));
     stream.on('end', () => this.#onEnd());
     stream.on('error', (error) => this.#onClose(error));
@@ -79,9 +79,10 @@ export class Http2Call implements CallWriter {
     const isOurs = this.#call.isUnary ? type === UNARY_TYPE && isPlain : GRPC_TYPES.has(type);
     if (!isOurs) this.#foreign = `The reply has the unexpected content-type ${JSON.stringify(type)}`;
     this.#status = headers[':status'] ?? 0;
-    // An error before the first message has no trailers: its headers are all there is.
+    // An error before the first message is a trailers-only response: the headers carry the status.
     if (headers['grpc-status'] !== undefined) this.#trailers = headers;
-    // Only now: node:http2 tells of headers a moment later than of data in the same packet.
+    // Listen only now, because node:http2 emits the headers slightly after data from the same
+    // packet.
     this.#stream.on('data', (chunk: Buffer) => this.#onData(chunk));
   }
 
@@ -102,7 +103,7 @@ export class Http2Call implements CallWriter {
 
   #collect(chunk: Buffer, bytesMax: number): void {
     this.#bodyBytes += chunk.byteLength;
-    // Also when nobody waits for it any more: it may never end.
+    // Enforce the limit even for a cancelled call, because the body might never end.
     if (this.#bodyBytes > bytesMax) this.#garbled(`The reply is larger than ${bytesMax} bytes`);
     else if (!this.#call.isOver) this.#body.push(chunk);
   }
@@ -115,11 +116,12 @@ export class Http2Call implements CallWriter {
       call.onEnd(told === 'ok' ? ENDED : told);
       return this.#stream.close();
     }
-    // A stream that is reset also ends: only 'close' tells the two apart, and it follows at once.
+    // A stream that is reset also emits 'end'. Leave that case to 'close', which follows
+    // immediately.
     if (this.#status === 0 || this.#stream.aborted || this.#stream.rstCode) return;
     if (this.#status !== 200) return this.#onErrorStatus(this.#status);
     if (this.#foreign !== undefined) return this.#garbled(this.#foreign);
-    // Without its trailers gRPC was cut off: that is told when the stream closes.
+    // A gRPC stream without trailers was cut off, which is reported when the stream closes.
     if (!call.isUnary) return;
     call.onMessage(Buffer.concat(this.#body));
     call.onEnd(ENDED);

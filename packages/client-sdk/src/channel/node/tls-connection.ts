@@ -8,11 +8,13 @@ import type { Call } from './call.js';
 import type { Connection, ConnectionEvents } from './connection.js';
 import { explainTlsError } from './tls-mistake.js';
 
-/** After a change of leader all clients come at once, and a server lets them wait their turn. */
+/**
+ * Generous, because after a leader change all clients reconnect at once and handshakes queue up.
+ */
 const HANDSHAKE_TIMEOUT_MS = 15_000;
 
 /**
- * A connection over TLS. The handshake says what follows on it: frames with a zkl server, and
+ * A TLS connection. ALPN selects the protocol inside it: a direct connection with a zkl server, and
  * HTTP/2 with a proxy or a server of an earlier release.
  */
 export class TlsConnection implements Connection {
@@ -23,7 +25,7 @@ export class TlsConnection implements Connection {
   #within: Connection | undefined;
   #isOver = false;
 
-  /** @param socket - Need not stand yet. */
+  /** @param socket - May still be connecting. */
   constructor(socket: Duplex, options: () => ConnectionOptions, target: ChannelTarget, events: ConnectionEvents) {
     this.#socket = socket;
     this.#options = options;
@@ -32,7 +34,10 @@ export class TlsConnection implements Connection {
     this.#watch(socket);
   }
 
-  /** TLS waits for the connection: a socket that tries several addresses changes its handle. */
+  /**
+   * Starts TLS only once connected, because a socket that tries several addresses changes its
+   * handle.
+   */
   open(): void {
     if (this.#socket.connecting === true) this.#socket.once('connect', () => this.#shakeHands());
     else this.#shakeHands();
@@ -77,13 +82,13 @@ export class TlsConnection implements Connection {
   #watch(socket: Duplex): void {
     socket.on('error', (error) => {
       this.#fail(error);
-      // Node.js leaves a socket open that has read a damaged record.
+      // Node.js leaves the socket open after reading a corrupt TLS record.
       socket.destroy();
     });
     socket.on('close', () => this.#fail(undefined));
   }
 
-  /** After the handshake the connection within tells of its end. */
+  /** Reports a failure before the handshake has finished. Later, the inner connection does that. */
   #fail(cause: Error | undefined): void {
     if (this.#within !== undefined || this.#isOver) return;
     this.#isOver = true;

@@ -1,6 +1,6 @@
 import type { PeerCertificate, TLSSocket } from 'node:tls';
 
-/** A handshake has failed, and will fail again until somebody acts. The message says how. */
+/** A handshake failure that will repeat until the configuration is fixed. The message says how. */
 export class TlsMistake extends Error {}
 
 type TlsError = NodeJS.ErrnoException & { host?: string; cert?: PeerCertificate; reason?: string };
@@ -15,7 +15,10 @@ const CURES: Readonly<Record<string, string>> = {
   ERR_SSL_PACKET_LENGTH_TOO_LONG: NO_TLS,
 };
 
-/** A {@link TlsMistake} where it is one. A connection that ends is none: servers stop. */
+/**
+ * Converts a configuration error into a {@link TlsMistake}. A reset connection is not one, because
+ * the server may just be stopping.
+ */
 export function explainTlsError(error: TlsError, socket: TLSSocket): Error {
   const cure = cureOf(error, Boolean(socket.authorizationError));
   if (cure !== undefined) return new TlsMistake(cure, { cause: error });

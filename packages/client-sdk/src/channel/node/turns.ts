@@ -1,16 +1,15 @@
 import type { SrvRecord } from 'node:dns';
 
-/** After so long a server that was tried in vain is as good as any other, in milliseconds. */
+/** How long a server that was tried is passed over in favour of others, in milliseconds. */
 const ROUND_MS = 30_000;
 
-/** Where one server of several is found. */
+/** The address of one of the servers behind a name. */
 type Target = Pick<SrvRecord, 'name' | 'port' | 'priority' | 'weight'>;
 
 /**
- * Whose turn it is of the servers that one name stands for. Each connection goes to another one
- * than the last: whatever ended that may not be over. Those of the lowest priority come first, and
- * of
- * these by chance, by their weight, as RFC 2782 wants it.
+ * Rotates among the servers behind one DNS name. Each connection goes to a different server than
+ * the previous one, because the cause of that connection's failure may persist. As RFC 2782
+ * requires, the lowest priority comes first, and within a priority the choice is random by weight.
  */
 export class Turns {
   readonly #tried = new Map<string, number>();
@@ -20,12 +19,12 @@ export class Turns {
     this.#random = random;
   }
 
-  /** The next server; undefined when there are none. */
+  /** The next server to try; undefined if `targets` is empty. */
   next<T extends Target>(targets: readonly T[], nowMs: number): T | undefined {
     for (const [key, atMs] of this.#tried) if (nowMs - atMs >= ROUND_MS) this.#tried.delete(key);
     let left = targets.filter((target) => !this.#tried.has(keyOf(target)));
     if (left.length === 0) {
-      // All had their turn.
+      // All servers have been tried, so start over.
       this.#tried.clear();
       left = [...targets];
     }
@@ -36,7 +35,7 @@ export class Turns {
   }
 
   #draw<T extends Target>(targets: readonly T[]): T | undefined {
-    // One without weight is chosen now and then too.
+    // Give a server with weight 0 a small chance too.
     const weights = targets.map(({ weight }) => weight + 0.1);
     let at = this.#random() * weights.reduce((sum, weight) => sum + weight, 0);
     return targets.find((_, index) => (at -= weights[index] ?? 0) < 0) ?? targets.at(-1);
