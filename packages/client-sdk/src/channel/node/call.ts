@@ -2,34 +2,35 @@ import type { DescMethod } from '@bufbuild/protobuf';
 import { isUnknownMethod, lost } from '../call-results.js';
 import type { ChannelStream, StreamEnd, StreamListener } from '../channel.js';
 
-/** What is written and has not left, in bytes, before the writer is asked to wait. */
+/** The number of buffered bytes above which `send` tells the writer to wait. */
 const BUFFERED_BYTES_MAX = 1_048_576;
 
-/** How a connection sends for one call. */
+/** The interface through which a connection sends the messages of one call. */
 export interface CallWriter {
-  /** Returns how many bytes wait, if `onDrain` will tell when they are gone; else 0. */
+  /** Returns the number of buffered bytes if `onDrain` will follow; otherwise 0. */
   write(message: Uint8Array): number;
-  /** Says that no more messages are sent. Absent where servers need not be told. */
+  /** Half-closes the call. Absent for protocols that do not need it. */
   end?(): void;
-  /** Tells the server that nobody waits for the call any more. */
+  /** Notifies the server that the call is cancelled. */
   giveUp(): void;
 }
 
 /**
- * One call to a server, whichever protocol carries it: messages in both directions, and an end. A
- * unary call has one message each way. What is sent before there is a connection waits here.
+ * One call to a server, independent of the protocol: messages in both directions, followed by a
+ * final status. A unary call has one message each way. Messages are queued here until there is a
+ * connection.
  */
 export class Call implements ChannelStream {
   readonly path: string;
   readonly isUnary: boolean;
-  /** What the server is told of the deadline. */
+  /** The timeout that is sent to the server. */
   readonly timeoutMs: number | undefined;
-  /** What it shows; set before it begins. */
+  /** The bearer token, which is set before the call starts. */
   token: string | undefined;
-  /** Whether it keeps the process alive. Never when it is over. */
+  /** Whether the call keeps the process alive. Always false once it has finished. */
   isNeeded = true;
   isOver = false;
-  /** Tells the channel that has the call when one of those two was set. */
+  /** Notifies the channel when `isNeeded` or `isOver` is set. */
   onChange: (() => void) | undefined;
   readonly #listener: StreamListener;
   #writer: CallWriter | undefined;
@@ -44,7 +45,7 @@ export class Call implements ChannelStream {
     this.#listener = listener;
   }
 
-  /** Whether a connection has taken it, so that it may have reached the server. */
+  /** Whether the call was started on a connection, and so may have reached the server. */
   get hasBegun(): boolean {
     return this.#writer !== undefined;
   }
@@ -59,8 +60,8 @@ export class Call implements ChannelStream {
     if (this.isOver) return true;
     if (this.#writer === undefined) this.#early.push(message);
     else if (this.#writer.write(message) > BUFFERED_BYTES_MAX) this.#isFull = true;
-    // Who was once asked to wait does so until there is room: what is written meanwhile, such as a
-    // sign of life, does not change that.
+    // Once full, the call stays full until `onDrain`, even if a later write such as a heartbeat
+    // finds less data buffered.
     return !this.#isFull;
   }
 
@@ -79,14 +80,14 @@ export class Call implements ChannelStream {
     this.onChange?.();
   }
 
-  /** Returns what a `CancelCall` does. */
+  /** Cancels the call. The result is that of a `CancelCall`. */
   close(): boolean {
     if (!this.#leave()) return false;
     this.#writer?.giveUp();
     return this.hasBegun;
   }
 
-  /** Ends the call from outside. */
+  /** Cancels the call, and reports it as lost. */
   fail(reason: string, cause?: unknown): void {
     if (!this.isOver) this.#listener.onEnd(lost(reason, cause, this.close()));
   }
@@ -95,19 +96,19 @@ export class Call implements ChannelStream {
     if (!this.isOver) this.#listener.onMessage(message);
   }
 
-  /** The connection takes bytes again. */
+  /** The connection can accept data again. */
   onDrain(): void {
     if (!this.#isFull || this.isOver) return;
     this.#isFull = false;
     this.#listener.onDrain();
   }
 
-  /** Only the first end counts. */
+  /** Reports the end of the call. Later calls of this method are ignored. */
   onEnd(end: StreamEnd): void {
     if (this.#leave()) this.#listener.onEnd(!this.isUnary && isUnknownMethod(end) ? { kind: 'unimplemented' } : end);
   }
 
-  /** False when it was over already. */
+  /** Marks the call as finished. Returns false if it already was. */
   #leave(): boolean {
     if (this.isOver) return false;
     this.isOver = true;

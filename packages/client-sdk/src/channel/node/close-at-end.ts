@@ -2,9 +2,11 @@ import type { Duplex } from 'node:stream';
 import { Socket } from 'node:net';
 
 /**
- * Makes the end of what comes the end of the connection; no `end` is heard. HTTP/2 has no half-closed connections, and node:http2's wrapper of a stream
- * that is no net.Socket ends its own side at an `end`: when the session writes before that is through, an assertion of Node's fails
- * (JSStreamSocket.doWrite, ERR_INTERNAL_ASSERTION), and takes the process with it. A net.Socket needs no wrapper and stays as it is.
+ * Makes a custom connection close at end of input instead of emitting `end`; HTTP/2 has no
+ * half-closed connections anyway. On `end`, the wrapper that node:http2 puts around streams other
+ * than net.Socket starts closing its own side. If the session writes before that has finished, an
+ * assertion in Node.js crashes the process (JSStreamSocket.doWrite, ERR_INTERNAL_ASSERTION). A
+ * net.Socket needs no wrapper, and is returned unchanged.
  */
 export function closeAtEnd<Connection extends Duplex>(connection: Connection): Connection {
   if (connection instanceof Socket) return connection;

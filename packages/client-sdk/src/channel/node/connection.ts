@@ -1,29 +1,36 @@
 import type { Call } from './call.js';
 
-/** One connection to a server, in frames or in HTTP/2. It is not made again when it breaks. */
+/** One direct or HTTP/2 connection to a server. It does not reconnect. */
 export interface Connection {
-  /** Says what it speaks, where that is not done by itself. Nothing is told before. */
+  /** Starts the protocol handshake, if that is not automatic. No event is reported before. */
   open?(): void;
-  /** Begins a call. Only after `onReady`. */
+  /** Starts a call. Allowed only after `onReady`. */
   start(call: Call): void;
-  /** Asks for a sign of life. */
+  /** Sends a transport-level ping. */
   ping(): void;
   /** Whether the connection keeps the process alive. */
   keepAlive(on: boolean): void;
-  /** Ends the connection: calls under way are lost. */
+  /** Closes the connection. Calls in flight are lost. */
   destroy(cause?: Error): void;
 }
 
-/** Whom a connection tells what becomes of it. Calls are told by themselves. */
+/** The lifecycle events of a connection. The results of calls go to the calls themselves. */
 export interface ConnectionEvents {
-  /** There is a connection, and a greeting is awaited: for so long, if TLS comes first. */
+  /**
+   * TCP is connected, and the greeting is awaited. TLS passes a longer timeout for its handshake.
+   */
   onConnected(timeoutMs?: number): void;
-  /** The server speaks the protocol. */
+  /** The server has confirmed that it speaks the protocol. */
   onReady(): void;
-  /** It takes no new calls; those under way may finish. */
+  /** The server accepts no new calls. Calls in flight may finish. */
   onGoing(): void;
-  /** Something came: the server lives. */
+  /** Data has arrived, so the server is alive. */
   onAlive(): void;
-  /** It is over. `isForeign`: somebody answered, or hung up, who speaks no frames. Called once. */
+  /**
+   * The connection is closed. Called once.
+   *
+   * @param isForeign - The peer does not speak the direct protocol: it sent something else, or
+   *   closed the connection before its greeting.
+   */
   onClosed(isForeign: boolean, cause: unknown): void;
 }

@@ -7,10 +7,10 @@ import { Turns } from './turns.js';
 type OnLookup = (error: NodeJS.ErrnoException | null, found: string | LookupAddress[], family?: number) => void;
 
 /**
- * Connections on TCP, each to the next of the servers that a name stands for. DNS is asked anew for
- * each connection: who moves the servers need not tell the programs.
+ * Creates a TCP dialer that rotates among the servers behind a DNS name. It resolves the name for
+ * each connection, so servers can move without a change to applications.
  *
- * @param makeSocket - Makes one that is not connected yet.
+ * @param makeSocket - Creates an unconnected socket.
  */
 export function dialByName(makeSocket: () => Socket): (...to: Parameters<Dial>) => Socket {
   const turns = new Map<string, Turns>();
@@ -30,13 +30,13 @@ export function dialByName(makeSocket: () => Socket): (...to: Parameters<Dial>) 
   return ({ host, port }) => {
     const socket = makeSocket();
     if (!isServiceName(host)) return socket.connect({ host, port, lookup: lookupInTurn });
-    // Until it is known where to, the socket waits as one does whose host is being looked up.
+    // Make the socket buffer writes during the SRV lookup, as it does during a host lookup.
     (socket as { connecting: boolean }).connecting = true;
-    // Asked of the module: `dns.setServers` of the program puts another function there.
+    // Call it through the module object, because `dns.setServers` replaces the function.
     dns.resolveSrv(host, (error, records) => {
       if (socket.destroyed) return;
       const server = error ? undefined : turnsOf(host).next(records, performance.now());
-      // A target of "." says that there is no such service.
+      // The target "." means that the service is not available.
       if (server === undefined || server.name === '' || server.name === '.')
         return void socket.destroy(notFound(host, error));
       socket.connect({ host: server.name, port: server.port, lookup: lookupInTurn });
@@ -45,7 +45,10 @@ export function dialByName(makeSocket: () => Socket): (...to: Parameters<Dial>) 
   };
 }
 
-/** Whoever has the turn comes first. Which kind of address is better is for the system to say. */
+/**
+ * Moves the next address of the rotation to the front, within the address family that the system
+ * prefers.
+ */
 function withTurn(addresses: readonly LookupAddress[], turns: Turns): LookupAddress[] {
   const alike = addresses.filter(({ family }) => family === addresses[0]?.family);
   if (alike.length < 2) return [...addresses];

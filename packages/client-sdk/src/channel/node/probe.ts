@@ -1,7 +1,7 @@
-/** The wait for a sign of life that a connection was asked for. One at a time. */
+/** The timeout of a connection's ping. At most one ping is pending at a time. */
 export class Probe {
   #timer: ReturnType<typeof setTimeout> | undefined;
-  /** When the last one came, on the clock of `performance.now()`; 0 for never. */
+  /** When the server was last known to be alive, on the `performance.now()` clock; 0 if never. */
   aliveAtMs = 0;
 
   get isUnderWay(): boolean {
@@ -12,7 +12,8 @@ export class Probe {
   begin(timeoutMs: number, onSilence: () => void): void {
     this.end();
     const timer = setTimeout(() => {
-      // If this process stood still, the answer may wait in the socket: it is read before immediates run.
+      // If this process was paused, the pong may be waiting in the socket. Two immediates let it be
+      // read first.
       setImmediate(() =>
         setImmediate(() => {
           if (this.#timer === timer) onSilence();
@@ -23,13 +24,13 @@ export class Probe {
     this.#timer = timer;
   }
 
-  /** The connection has given a sign of life. */
+  /** Records that data has arrived. */
   alive(): void {
     this.aliveAtMs = performance.now();
     this.end();
   }
 
-  /** Waits no more. */
+  /** Cancels the timeout. */
   end(): void {
     clearTimeout(this.#timer);
     this.#timer = undefined;

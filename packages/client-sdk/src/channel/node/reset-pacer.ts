@@ -1,12 +1,13 @@
 /**
- * Resets sent at once, at most, and how many more a second. Servers take a flood of them for an
- * attack, and end the connection: those on Node.js 20 from 33 a second on.
+ * The burst size and the sustained rate of stream resets. Servers treat a flood of resets as an
+ * attack and close the connection; on Node.js 20 that starts at 33 per second.
  */
 const BURST = 250;
 const PER_SECOND = 30;
 
 /**
- * Resets streams that nobody waits for any more, no faster than servers bear. A stream that ends by itself before its turn needs none.
+ * Rate-limits the resets of cancelled streams. A stream that finishes while it waits needs no
+ * reset.
  */
 export class ResetPacer {
   readonly #waiting = new Set<() => void>();
@@ -14,7 +15,7 @@ export class ResetPacer {
   #refilledAtMs = performance.now();
   #timer: ReturnType<typeof setTimeout> | undefined;
 
-  /** Resets the stream, now or later. Returns how to take that back. */
+  /** Resets a stream now or later. Returns a function that cancels a pending reset. */
   reset(resetStream: () => void): () => void {
     this.#refill();
     if (this.#tokens >= 1) {
@@ -27,7 +28,7 @@ export class ResetPacer {
     return () => this.#waiting.delete(resetStream);
   }
 
-  /** All that wait have their turn now: the connection is about to end. */
+  /** Sends all pending resets immediately, because the connection is about to close. */
   flush(): void {
     for (const resetStream of this.#waiting) resetStream();
     this.#waiting.clear();
