@@ -37,7 +37,6 @@ afterAll(() => cleanup[Symbol.asyncDispose]());
 
 it('rises to level 2 once the policy is enforced, and applies each write under way once', async () => {
   const calls = createClient(ClusterService, as('ops'));
-  await until('level 1', async () => (await calls.getLevel({})).level?.level === 1);
   await using client = sdkOf('ops');
   await client.create('/count');
   expect((await calls.getLevel({})).level).toMatchObject({ level: 1, levelMax: 1 });

@@ -1,30 +1,24 @@
 // The way to level 2, which a cluster takes only for an enforced policy.
 import { rm } from 'node:fs/promises';
-import { join } from 'node:path';
 import { createClient } from '@connectrpc/connect';
 import { openDataFolder } from '@zkl/log-store';
 import { ClusterService, LevelPlan } from '@zkl/protocol';
-import { createServerIn, type ZklServer } from '@zkl/server/testing';
+import { type ZklServer } from '@zkl/server/testing';
 import { expect, it } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { membersOf } from '../support/ports.js';
-import { until } from '../support/until.js';
+import { Cleanup } from '../support/cleanup.js';
+import { planCluster } from '../support/cluster.js';
 import { fileWith, POLICY, startGuarded, tokenOf, transportOf, untilRisen } from './support.js';
 
 /** Three servers at level 1. The last one has no policy, and knows levels up to `levelMax`. */
 async function startThree(cleanup: Cleanup, auth: { policyFile?: string }, levelMax: number) {
-  const [members, folder] = [await membersOf(3), await temporaryDirectory(cleanup)];
-  const start = async (serverId: number, knows = 2): Promise<ZklServer> => {
-    const options = { members, serverId, dataFolder: join(folder, String(serverId)), auth: serverId === 3 ? {} : auth };
-    const server = await createServerIn({ levelMax: knows }, { ...options, timing: { leaderGraceMs: 30_000 } });
-    cleanup.add(() => server.stop({ graceful: false }));
-    return server;
-  };
+  const cluster = await planCluster(cleanup, 3, { timing: { leaderGraceMs: 30_000 } });
+  const start = (id: number, knows = 2): Promise<ZklServer> =>
+    cluster.start(id, { auth: id === 3 ? {} : auth, dependencies: { levelMax: knows } });
   const opsAt = ({ address }: ZklServer) => transportOf(cleanup, address.port, 'gRPC', tokenOf('ops'));
-  const [first, , last] = await Promise.all([start(1), start(2), start(3, levelMax)]);
+  const [first, , last] = [await start(1), await start(2), await start(3, levelMax)];
   const calls = createClient(ClusterService, opsAt(first));
-  await until('level 1', async () => (await calls.getLevel({})).level?.level === 1);
-  return { start, opsAt, last, calls, lastFolder: join(folder, '3') };
+  await cluster.untilUp();
+  return { start, opsAt, last, calls, lastFolder: cluster.path(3) };
 }
 
 it('waits for a server that does not know the level', async () => {
@@ -56,7 +50,7 @@ it('can be held', async () => {
   await using cleanup = new Cleanup();
   const { as, setPolicy } = await startGuarded(cleanup, {}, `enforce: false\n${POLICY}`);
   const calls = createClient(ClusterService, as('ops'));
-  await until('level 1', async () => (await calls.getLevel({})).level?.level === 1);
+
   await calls.planLevel({ plan: LevelPlan.HOLD });
   await setPolicy(POLICY);
   const { level } = await calls.getLevel({});

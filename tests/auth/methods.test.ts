@@ -9,7 +9,7 @@ import { detailOf } from '../edge/clients.js';
 import { pathOf } from '../edge/raw-client.js';
 import { openSession } from '../edge/stream-client.js';
 import { Cleanup } from '../support/cleanup.js';
-import { codeOf, startGuarded, STREAM_WAYS, tokenOf, untilRisen, WAYS, type Guarded, type Way } from './support.js';
+import { codeOf, startGuarded, STREAM_WAYS, tokenOf, WAYS, type Guarded, type Way } from './support.js';
 
 const { grpcHealthV1, grpcReflectionV1, grpcReflectionV1alpha, AuthService, SessionService, ZnodeService } = protocol;
 const METHODS = [protocol, grpcHealthV1, grpcReflectionV1, grpcReflectionV1alpha]
@@ -66,7 +66,6 @@ const SERVED = ['OK', 'NO_NODE', 'NODE_EXISTS', 'BAD_ARGUMENTS'];
 const cleanup = new Cleanup();
 let guarded: Guarded;
 beforeAll(async () => void (guarded = await startGuarded(cleanup)));
-beforeAll(() => untilRisen(guarded.as('ops')));
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
 type Answer = Partial<Pick<protocol.AttachResponse, 'goodbye'> & Pick<protocol.MultiReadResponse, 'results'>>;

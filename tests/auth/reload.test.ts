@@ -15,7 +15,6 @@ import {
   startGuarded,
   STREAM_WAYS,
   tokenOf,
-  untilRisen,
   watchOf,
   WAYS,
   type Guarded,
@@ -25,7 +24,6 @@ const cleanup = new Cleanup();
 let guarded: Guarded;
 beforeAll(async () => void (guarded = await startGuarded(cleanup, { audit: { level: 'changes' } })));
 beforeEach(() => guarded.setPolicy(POLICY));
-beforeAll(() => untilRisen(guarded.as('ops')));
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
 const NEW_TOKEN = POLICY.replace(hashOf(tokenOf('app')), hashOf('new'));

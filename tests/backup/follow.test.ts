@@ -4,14 +4,13 @@ import type { Client } from '@zkl/client-sdk';
 import { backupSource } from '@zkl/client-sdk/backup';
 import { restoreServer } from '@zkl/server';
 import { followCluster, loadBackup, verifyBackup, type FollowEvent, type FollowOptions } from '@zkl/server/backup';
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, expect, it } from 'vitest';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { startServer } from '../support/cluster.js';
 import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
 import { clientOf, SHORT_LOG, textIn, zxidOf } from './support.js';
 
-vi.setConfig({ testTimeout: 120_000 });
 let cleanup: Cleanup;
 let folder: string;
 beforeEach(async () => {

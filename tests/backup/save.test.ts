@@ -3,14 +3,13 @@ import { basename, join } from 'node:path';
 import { backupSource, saveBackup } from '@zkl/client-sdk/backup';
 import { loadBackup, verifyBackup } from '@zkl/server/backup';
 import { startTestCluster } from '@zkl/testing';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { POLICY, startGuarded, tokenOf, untilRisen } from '../auth/support.js';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { POLICY, startGuarded, tokenOf } from '../auth/support.js';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { startServer } from '../support/cluster.js';
 import { until } from '../support/until.js';
 import { addBulk, clientOf, SHORT_LOG, stallingStream, textIn, zxidOf } from './support.js';
 
-vi.setConfig({ testTimeout: 120_000 });
 let cleanup: Cleanup;
 let folder: string;
 let file: string;
@@ -124,7 +123,6 @@ describe('a backup', () => {
 
   it('needs its grants up to the last page, and is told in log and metrics', async () => {
     const guarded = await startGuarded(cleanup);
-    await untilRisen(guarded.as('ops'));
     const client = clientOf(cleanup, guarded.server.address.port, { credentials: { token: tokenOf('ops') } });
     const sentAt = async () => Number(/^zkl_backup_sent_timestamp_seconds\S* (.*)/m.exec(await guarded.metrics())?.[1]);
     await addBulk(client, 2);

@@ -2,10 +2,10 @@ import { getDefaultHighWaterMark, setDefaultHighWaterMark } from 'node:stream';
 import type { Transport } from '@connectrpc/connect';
 import { createConnectTransport, createGrpcTransport, Http2SessionManager } from '@connectrpc/connect-node';
 import { createClient, type Client } from '@zkl/client-sdk';
-import { createServerIn } from '@zkl/server/testing';
 import { drawWorldBounds, Random } from '@zkl/simulator';
 import { afterEach, describe, expect, it } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { Cleanup } from '../support/cleanup.js';
+import { startServer } from '../support/cluster.js';
 import { until } from '../support/until.js';
 import { StreamClient } from './stream-client.js';
 
@@ -46,10 +46,7 @@ describe('with every queue as small as the seed has it, real streams lose nothin
     const { server: bounds, writesInFlightMax, readsInFlightMax } = drawWorldBounds(seed);
     // That of all sockets and streams made from now on, on both sides.
     setDefaultHighWaterMark(false, random.pick([1, 1_000, 16_384, 4_194_304]));
-    const dataFolder = await temporaryDirectory(cleanup);
-    const server = await createServerIn({ bounds }, { port: 0, dataFolder });
-    cleanup.add(() => server.stop());
-    await server.ready;
+    const { server } = await startServer(cleanup, { dependencies: { bounds } });
     const address = `127.0.0.1:${server.address.port}`;
     const baseUrl = `http://${address}`;
     const client = createClient({ endpoints: [address], writesInFlightMax, readsInFlightMax, timeoutMs: 40_000 });

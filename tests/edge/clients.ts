@@ -20,3 +20,14 @@ export async function detailOf(call: Promise<unknown>): Promise<ErrorDetail> {
   if (detail === undefined) throw new Error(`no typed detail: ${error?.message ?? 'it did not fail'}`);
   return detail;
 }
+
+/**
+ * Call options that give the server a deadline and start no timer in the client. The server
+ * responds shortly before a deadline, and on a busy machine a client's own timer could fire first.
+ */
+export function serverDeadline(ms: number): { headers: Record<string, string> } {
+  return { headers: { 'grpc-timeout': `${ms}m`, 'connect-timeout-ms': `${ms}` } };
+}
+
+/** Server timing with which a request waits for an election, however long that takes. */
+export const WAIT_FOR_LEADER = { leaderGraceMs: 60_000 };

@@ -1,26 +1,12 @@
-import { Code, ConnectError, createClient, type Client, type Transport } from '@connectrpc/connect';
-import { createGrpcTransport, Http2SessionManager } from '@connectrpc/connect-node';
-import {
-  ClusterService,
-  Consistency,
-  ErrorDetailSchema,
-  Outcome,
-  RegisterService,
-  ZnodeService,
-  type ErrorDetail,
-} from '@zkl/protocol';
-import { describe, expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { type Cluster, startCluster } from '../support/cluster.js';
-import { until } from '../support/until.js';
+import { NEVER_MS, until } from '../support/until.js';
+import { connectTo, detailOf, WAIT_FOR_LEADER } from './clients.js';
+import { Code, ConnectError, createClient, type Client } from '@connectrpc/connect';
+import { ClusterService, Consistency, Outcome, RegisterService, ZnodeService } from '@zkl/protocol';
+import { describe, expect, it } from 'vitest';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
-
-function connect(cleanup: Cleanup, url: string): Transport {
-  const sessionManager = new Http2SessionManager(url);
-  cleanup.add(() => sessionManager.abort());
-  return createGrpcTransport({ baseUrl: url, sessionManager });
-}
 
 interface Clients {
   readonly znodes: Client<typeof ZnodeService>;
@@ -29,7 +15,7 @@ interface Clients {
 }
 
 function clientsOf(cleanup: Cleanup, cluster: Cluster, id: number): Clients {
-  const transport = connect(cleanup, cluster.url(id));
+  const transport = connectTo(cleanup, cluster.url(id));
   return {
     znodes: createClient(ZnodeService, transport),
     register: createClient(RegisterService, transport),
@@ -37,30 +23,11 @@ function clientsOf(cleanup: Cleanup, cluster: Cluster, id: number): Clients {
   };
 }
 
-async function detailOf(call: Promise<unknown>): Promise<ErrorDetail> {
-  const error = await call.then(
-    () => undefined,
-    (reason: unknown) => ConnectError.from(reason),
-  );
-  const [detail] = error?.findDetails(ErrorDetailSchema) ?? [];
-  if (detail === undefined) throw new Error(`no typed detail: ${error?.message ?? 'it did not fail'}`);
-  return detail;
-}
-
-async function digestsAreEqual(cluster: Cluster): Promise<boolean> {
-  const statuses = [...cluster.servers.values()].map((server) => server.status());
-  const [first] = statuses;
-  return statuses.every(
-    ({ applied, digest }) =>
-      applied.counter === first?.applied.counter && applied.epoch === first.applied.epoch && digest === first.digest,
-  );
-}
-
 describe('three servers in one process', () => {
   it('takes every request on every server, and reads there what was written there', async () => {
     await using cleanup = new Cleanup();
-    const cluster = await startCluster(cleanup, 3);
-    const leaderId = (await cluster.leader()).status().serverId;
+    const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
+    const leaderId = await cluster.untilLeader();
     for (const id of [1, 2, 3]) {
       const { znodes, register } = clientsOf(cleanup, cluster, id);
       for (let round = 0; round < 20; round += 1) {
@@ -87,12 +54,12 @@ describe('three servers in one process', () => {
         ).data,
       ).toEqual(bytes(`/from-${id}-19`));
     }
-    await until('equal digests', () => digestsAreEqual(cluster));
+    await cluster.untilConverged();
   });
 
   it('can be compared while writes go on', async () => {
     await using cleanup = new Cleanup();
-    const cluster = await startCluster(cleanup, 3);
+    const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     const all = [1, 2, 3].map((id) => clientsOf(cleanup, cluster, id));
     await Promise.all(
       all.flatMap(({ register }) =>
@@ -113,7 +80,7 @@ describe('three servers in one process', () => {
 
   it('tells of its peers, on the leader how far each is', async () => {
     await using cleanup = new Cleanup();
-    const cluster = await startCluster(cleanup, 3);
+    const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     const leader = await cluster.leader();
     const { serverId } = leader.status();
     const { register, cluster: service } = clientsOf(cleanup, cluster, serverId);
@@ -131,14 +98,13 @@ describe('three servers in one process', () => {
 
   it('goes on after its leader is killed, and the killed one catches up', async () => {
     await using cleanup = new Cleanup();
-    const cluster = await startCluster(cleanup, 3);
+    const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     const old = await cluster.leader();
     const oldId = old.status().serverId;
     const followerId = (oldId % 3) + 1;
     const { register } = clientsOf(cleanup, cluster, followerId);
     await register.write({ value: bytes('before') });
-    cluster.servers.delete(oldId);
-    await old.stop({ graceful: false });
+    await cluster.kill([oldId]);
     // A named write survives the change of leader without the client doing anything.
     const writeId = { clientId: 'c', requestId: 1n };
     const written = await register.write({ value: bytes('after'), writeId });
@@ -147,7 +113,7 @@ describe('three servers in one process', () => {
     expect((await register.write({ value: bytes('after'), writeId })).header!.zxid).toBe(written.header!.zxid);
     const restarted = await cluster.start(oldId);
     await restarted.ready;
-    await until('equal digests', () => digestsAreEqual(cluster));
+    await cluster.untilConverged();
     expect(
       (await clientsOf(cleanup, cluster, oldId).register.read({ read: { consistency: Consistency.LOCAL } })).value,
     ).toEqual(bytes('after'));
@@ -155,7 +121,7 @@ describe('three servers in one process', () => {
 
   it('hands over when its leader is asked to stop: no write fails', async () => {
     await using cleanup = new Cleanup();
-    const cluster = await startCluster(cleanup, 3);
+    const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     const old = await cluster.leader();
     const oldId = old.status().serverId;
     const { register } = clientsOf(cleanup, cluster, (oldId % 3) + 1);
@@ -177,8 +143,8 @@ describe('three servers in one process', () => {
 
 it('answers what is under way when a follower is asked to stop', async () => {
   await using cleanup = new Cleanup();
-  const cluster = await startCluster(cleanup, 3);
-  const id = ((await cluster.leader()).status().serverId % 3) + 1;
+  const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
+  const id = ((await cluster.untilLeader()) % 3) + 1;
   const { register } = clientsOf(cleanup, cluster, id);
   let written = 0;
   // Without a write id: a write whose answer is lost would stay unknown.
@@ -197,10 +163,10 @@ it('answers what is under way when a follower is asked to stop', async () => {
 
 describe('one of three servers', () => {
   async function loneServer(cleanup: Cleanup): Promise<Clients & { id: number }> {
-    const cluster = await startCluster(cleanup, 3, { timing: { leaderGraceMs: 500 } });
-    const { register } = clientsOf(cleanup, cluster, 1);
-    await register.write({ value: bytes('kept') });
-    for (const id of [2, 3]) await cluster.servers.get(id)?.stop({ graceful: false });
+    const cluster = await startCluster(cleanup, 3, { timing: { leaderGraceMs: 500, requestTimeoutMs: NEVER_MS } });
+    await cluster.client().register.write('kept');
+    await cluster.untilConverged();
+    await cluster.kill([2, 3]);
     await until('the loss to be noticed', () => !cluster.servers.get(1)!.status().serving);
     return { ...clientsOf(cleanup, cluster, 1), id: 1 };
   }
@@ -216,13 +182,10 @@ describe('one of three servers', () => {
       get: (timeoutMs) => znodes.get({ path: '/' }, { timeoutMs }),
     };
     for (const [name, call] of Object.entries(calls)) {
-      // Far from the grace: clients and servers share this process, which may stand still for as long as a server answers before a deadline.
-      for (const timeoutMs of [5_000, 60_000]) {
-        const startedMs = performance.now();
+      // The grace period ends the request. A server that waited for the long deadline would hang.
+      for (const timeoutMs of [5_000, NEVER_MS]) {
         const detail = await detailOf(call(timeoutMs));
-        const tookMs = performance.now() - startedMs;
         expect(detail, name).toMatchObject({ code: 'NO_QUORUM', outcome: Outcome.REJECTED, retryable: true });
-        expect(tookMs, name).toBeLessThan(Math.min(timeoutMs, 5_000));
       }
     }
     const local = await register.read({ read: { consistency: Consistency.LOCAL } });

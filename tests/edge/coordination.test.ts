@@ -1,14 +1,12 @@
-import { join } from 'node:path';
 import { createClient, type Client } from '@connectrpc/connect';
 import { systemClock } from '@zkl/consensus';
 import { CreateMode, Relation, SessionService, ZnodeService } from '@zkl/protocol';
-import { createServerIn, type ServerDependencies, type ZklServer } from '@zkl/server/testing';
+import { type ServerDependencies } from '@zkl/server/testing';
 import { describe, expect, it } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { startCluster, startServer } from '../support/cluster.js';
-import { membersOf } from '../support/ports.js';
+import { Cleanup } from '../support/cleanup.js';
+import { planCluster, startCluster, startServer } from '../support/cluster.js';
 import { until } from '../support/until.js';
-import { connectTo, detailOf } from './clients.js';
+import { connectTo, detailOf, WAIT_FOR_LEADER } from './clients.js';
 import { openSession } from './stream-client.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -16,7 +14,7 @@ const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 /** A server's wall clock that is wrong, and may be set. Its steady clock is the machine's. */
 class WallClock {
   offsetMs: number;
-  readonly surroundings: ServerDependencies = {
+  readonly dependencies: ServerDependencies = {
     clock: { ...systemClock, wallMs: () => Date.now() + this.offsetMs },
   };
 
@@ -29,7 +27,7 @@ async function isThere(znodes: Client<typeof ZnodeService>, path: string): Promi
   return (await znodes.exists({ path })).stat !== undefined;
 }
 
-describe('nodes that go by themselves', () => {
+describe.concurrent('nodes that go by themselves', () => {
   it('are containers once they had a child and have none, soon', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup, { timing: { emptyContainerMs: 0 } });
@@ -38,8 +36,12 @@ describe('nodes that go by themselves', () => {
     await znodes.create({ path: '/box/inner', mode: CreateMode.CONTAINER });
     await znodes.create({ path: '/box/inner/child' });
     await znodes.delete({ path: '/box/inner/child' });
+    // It outlives both containers, unless they stay for the default of 10 s.
+    await znodes.create({ path: '/witness', mode: CreateMode.TTL, ttlMs: 9_000n });
     // The outer one becomes empty when the inner one goes.
     await until('both to go', async () => !(await isThere(znodes, '/box')));
+    expect(await isThere(znodes, '/witness')).toBe(true);
+
     await znodes.create({ path: '/never', mode: CreateMode.CONTAINER });
     await znodes.create({ path: '/used', mode: CreateMode.CONTAINER });
     await znodes.create({ path: '/used/a' });
@@ -53,9 +55,8 @@ describe('nodes that go by themselves', () => {
   it('are containers that were empty for the time that they stay, and were not used again', async () => {
     await using cleanup = new Cleanup();
     const emptyContainerMs = 3_000;
-    const cluster = await startCluster(cleanup, 3, { timing: { emptyContainerMs } });
-    const leader = await cluster.leader();
-    const leaderId = leader.status().serverId;
+    const cluster = await startCluster(cleanup, 3, { timing: { ...WAIT_FOR_LEADER, emptyContainerMs } });
+    const leaderId = await cluster.untilLeader();
     const kept = [...cluster.servers.keys()].find((id) => id !== leaderId)!;
     const znodes = createClient(ZnodeService, connectTo(cleanup, cluster.url(kept)));
     const use = async (path: string): Promise<void> => {
@@ -63,10 +64,10 @@ describe('nodes that go by themselves', () => {
       await znodes.delete({ path: `${path}/child` });
     };
     for (const path of ['/busy', '/idle']) await znodes.create({ path, mode: CreateMode.CONTAINER });
-    await use('/idle');
     const idleMs = performance.now();
+    await use('/idle');
     // The next leader knows since when it is empty.
-    await leader.stop();
+    await cluster.stop([leaderId]);
     await until('the one to go that nobody uses', async () => {
       await use('/busy');
       return !(await isThere(znodes, '/idle'));
@@ -78,21 +79,20 @@ describe('nodes that go by themselves', () => {
 
   it('are TTL nodes without children that were not set for their time, under every leader', async () => {
     await using cleanup = new Cleanup();
-    const cluster = await startCluster(cleanup, 3);
-    const leader = await cluster.leader();
-    const leaderId = leader.status().serverId;
+    const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
+    const leaderId = await cluster.untilLeader();
     const kept = [...cluster.servers.keys()].find((id) => id !== leaderId)!;
     const znodes = createClient(ZnodeService, connectTo(cleanup, cluster.url(kept)));
     await znodes.create({ path: '/short', mode: CreateMode.TTL, ttlMs: 500n });
-    await znodes.create({ path: '/parent', mode: CreateMode.TTL, ttlMs: 500n });
-    await znodes.create({ path: '/parent/child' });
-    const numbered = await znodes.create({ path: '/n-', mode: CreateMode.TTL_SEQUENTIAL, ttlMs: 3_000n });
+    // In one transaction, so that the parent cannot expire before it has a child.
+    const parent = [{ path: '/parent', mode: CreateMode.TTL, ttlMs: 500n }, { path: '/parent/child' }];
+    await znodes.transact({ then: parent.map((value) => ({ kind: { case: 'create', value } })) });
+    const numbered = await znodes.create({ path: '/n-', mode: CreateMode.TTL_SEQUENTIAL, ttlMs: 6_000n });
     expect(numbered.stat?.ephemeralOwner).toBe(0n);
     await until('the short one to go', async () => !(await isThere(znodes, '/short')));
     expect(await isThere(znodes, '/parent')).toBe(true);
     expect(await isThere(znodes, numbered.path)).toBe(true);
-    cluster.servers.delete(leaderId);
-    await leader.stop({ graceful: false });
+    await cluster.kill([leaderId]);
     await cluster.leader();
     await until('the other to go under the next leader', async () => !(await isThere(znodes, numbered.path)));
     await znodes.delete({ path: '/parent/child' });
@@ -100,7 +100,7 @@ describe('nodes that go by themselves', () => {
   });
 });
 
-describe('the wall clocks of servers', () => {
+describe.concurrent('the wall clocks of servers', () => {
   const DAY_MS = 86_400_000;
 
   it.each([
@@ -109,12 +109,8 @@ describe('the wall clocks of servers', () => {
   ])('may be set %s: TTLs count the time that passed', async (_, beforeMs, afterMs) => {
     await using cleanup = new Cleanup();
     const clock = new WallClock(beforeMs);
-    const { surroundings } = clock;
-    const dataFolder = await temporaryDirectory(cleanup);
-    const server = await createServerIn(surroundings, { dataFolder, port: 0 });
-    cleanup.add(() => server.stop());
-    await server.ready;
-    const znodes = createClient(ZnodeService, connectTo(cleanup, `http://127.0.0.1:${server.address.port}`));
+    const { baseUrl } = await startServer(cleanup, { dependencies: clock.dependencies });
+    const znodes = createClient(ZnodeService, connectTo(cleanup, baseUrl));
     await znodes.create({ path: '/week', mode: CreateMode.TTL, ttlMs: BigInt(7 * DAY_MS) });
     await znodes.create({ path: '/soon', mode: CreateMode.TTL, ttlMs: 1_500n });
     clock.offsetMs = afterMs;
@@ -128,25 +124,17 @@ describe('the wall clocks of servers', () => {
 
   it('may differ: nothing ends before its time when the lead moves to one that is a month ahead', async () => {
     await using cleanup = new Cleanup();
-    const members = await membersOf(3);
-    const folder = await temporaryDirectory(cleanup);
-    const servers = new Map<number, ZklServer>();
-    cleanup.add(() => Promise.all([...servers.values()].map((server) => server.stop({ graceful: false }))));
-    for (const serverId of [1, 2, 3]) {
-      const { surroundings } = new WallClock(serverId * 30 * DAY_MS);
-      const server = await createServerIn(surroundings, { serverId, members, dataFolder: join(folder, `${serverId}`) });
-      servers.set(serverId, server);
-    }
-    const leaderId = (): number | undefined =>
-      [...servers].find(([, server]) => server.status().role === 'leading' && server.status().serving)?.[0];
-    const first = await until('a leader', leaderId);
-    const kept = [...servers.keys()].find((id) => id !== first)!;
-    const znodes = createClient(ZnodeService, connectTo(cleanup, `http://${members[kept]}`));
+    const cluster = await planCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
+    for (const id of cluster.ids)
+      await cluster.start(id, { dependencies: new WallClock(id * 30 * DAY_MS).dependencies });
+    await cluster.untilUp();
+    const first = await cluster.untilLeader();
+    const kept = cluster.ids.find((id) => id !== first)!;
+    const znodes = createClient(ZnodeService, connectTo(cleanup, cluster.url(kept)));
     await znodes.create({ path: '/week', mode: CreateMode.TTL, ttlMs: BigInt(7 * DAY_MS) });
     await znodes.create({ path: '/soon', mode: CreateMode.TTL, ttlMs: 2_000n });
-    await servers.get(first)!.stop({ graceful: false });
-    servers.delete(first);
-    await until('another leader', leaderId);
+    await cluster.kill([first]);
+    await cluster.untilLeader();
     await until('the short one to go', async () => !(await isThere(znodes, '/soon')));
     expect(await isThere(znodes, '/week')).toBe(true);
   });
@@ -174,7 +162,7 @@ describe('the writes and reads of coordination, as unary calls', () => {
 
   it('do a transaction as a whole or not at all, by comparisons, each step seeing those before it', async () => {
     await using cleanup = new Cleanup();
-    const cluster = await startCluster(cleanup, 3);
+    const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     const znodes = createClient(ZnodeService, connectTo(cleanup, cluster.url(2)));
     await znodes.create({ path: '/a', data: bytes('1') });
     const done = await znodes.transact({

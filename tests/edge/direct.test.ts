@@ -14,10 +14,10 @@ import {
   FRAME_PING,
   FRAME_SELECT,
 } from '@zkl/wire';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { startServer } from '../support/cluster.js';
-import { until } from '../support/until.js';
+import { eventually, NEVER_MS, PATIENCE_MS, until } from '../support/until.js';
 import { messageFrame, pathOf, RawClient } from './raw-client.js';
 
 const exists = ZnodeService.method.exists;
@@ -28,7 +28,7 @@ async function served(cleanup: Cleanup, options: Parameters<typeof startServer>[
 }
 
 function clientOf(cleanup: Cleanup, port: number): Client {
-  const client = createClient({ endpoints: [`127.0.0.1:${port}`], timeoutMs: 10_000 });
+  const client = createClient({ endpoints: [`127.0.0.1:${port}`], timeoutMs: PATIENCE_MS });
   cleanup.add(() => client.close());
   return client;
 }
@@ -74,7 +74,10 @@ describe('a direct connection', () => {
     }
     expect((await client.endOf(1)).refusal).toBeUndefined();
     expect((await client.endOf(2)).refusal).toBeUndefined();
-    await until('the welcome, and the pong', () => client.messages.some(({ id }) => id === 7) && client.pongs.length);
+    await until(
+      'the welcome, and the pong',
+      () => client.messages.some(({ id }) => id === 7) && client.pongs.length > 0,
+    );
     expect(client.pongs).toEqual([4_000_000_000]);
     const [reply] = client.messages.filter(({ id }) => id === 2);
     expect(fromBinary(exists.output, reply!.bytes).stat).toBeUndefined();
@@ -152,6 +155,9 @@ describe('a direct connection', () => {
   it('bears no flood of pings, nor of calls that are given up', async () => {
     await using cleanup = new Cleanup();
     const { port } = await served(cleanup);
+    // The limits are rates. With a stopped clock a flood exceeds them however slowly it is read.
+    const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now());
+    cleanup.add(() => clock.mockRestore());
     const pinging = new RawClient(port, cleanup);
     pinging.say(CALL_MAGIC, ...Array.from({ length: 2_001 }, () => encodePing(FRAME_PING, 1)));
     await until('the end of the one that pings', () => pinging.closed);
@@ -167,16 +173,14 @@ describe('a direct connection', () => {
 
   it('takes no new calls when the server goes, and ends when those under way have', async () => {
     await using cleanup = new Cleanup();
-    const { server, port } = await served(cleanup, { timing: { shutdownGraceMs: 10_000 } });
+    const { server, port } = await served(cleanup, { timing: { shutdownGraceMs: NEVER_MS } });
     const client = new RawClient(port, cleanup);
     client.say(CALL_MAGIC, ...client.call(1, exists, { path: '/' }));
     await client.endOf(1);
     const idle = new RawClient(port, cleanup);
     idle.say(CALL_MAGIC, ...idle.call(1, WatchService.method.watch, { path: '/', scope: 1 }));
     await until('the watch', () => idle.messages.length > 0);
-    const startedMs = performance.now();
-    await server.stop();
-    expect(performance.now() - startedMs).toBeLessThan(8_000);
+    await eventually('the server to stop within its grace period', server.stop());
     await until('the ends', () => client.closed && idle.closed);
     expect([client.going, idle.going]).toEqual([true, true]);
     expect(idle.ends).toHaveLength(1);
@@ -236,7 +240,7 @@ describe('the SDK', () => {
         return undefined;
       });
     });
-    const client = createClient({ endpoints: [`127.0.0.1:${proxy}`], timeoutMs: 10_000, discover: false });
+    const client = createClient({ endpoints: [`127.0.0.1:${proxy}`], timeoutMs: PATIENCE_MS, discover: false });
     cleanup.add(() => client.close());
     await client.create('/a', 'x');
     const watch = client.watch('/a');
@@ -257,7 +261,7 @@ describe('the SDK', () => {
     await once(http2, 'listening');
     cleanup.add(() => http2.close());
     const { port } = http2.address() as AddressInfo;
-    const client = createClient({ endpoints: [`127.0.0.1:${port}`], timeoutMs: 1_000 });
+    const client = createClient({ endpoints: [`127.0.0.1:${port}`], timeoutMs: PATIENCE_MS });
     cleanup.add(() => client.close());
     const code = await client.get('/a').catch((error: unknown) => (isZklError(error) ? error.code : undefined));
     expect(['PROTOCOL', 'UNIMPLEMENTED']).toContain(code);

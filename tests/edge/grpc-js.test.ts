@@ -21,7 +21,7 @@ import { ErrorDetailSchema, grpcHealthV1, grpcReflectionV1, grpcReflectionV1alph
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { startCluster, startServer } from '../support/cluster.js';
-import { until } from '../support/until.js';
+import { PATIENCE_MS, until } from '../support/until.js';
 
 const cleanup = new Cleanup();
 let target = '';
@@ -49,7 +49,7 @@ function unary<I extends DescMessage, O extends DescMessage>(
       (message: MessageShape<I>) => Buffer.from(toBinary(input, message)),
       (bytes) => fromBinary(output, bytes),
       create(input, request),
-      { deadline: Date.now() + 10_000 } as never,
+      { deadline: Date.now() + PATIENCE_MS } as never,
       (error, reply) => (error === null ? resolve(reply as MessageShape<O>) : reject(error)),
     );
   });

@@ -8,6 +8,7 @@ it('a server that was away while the limit rose above what it has room for ends,
   const cluster = await ProcessCluster.of(cleanup, 3);
   await cluster.serve([1, 2, 3]);
   const client = cluster.client(1, 2);
+
   await cluster.stop([1, 2, 3]);
   // They have never heard of what server 3 has room for.
   await cluster.serve([1, 2], '--limits-value-bytes-max', '8000000');

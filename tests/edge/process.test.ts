@@ -1,19 +1,14 @@
 import { createHash } from 'node:crypto';
-import { open, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { connect as connectTcp } from 'node:net';
 import { join } from 'node:path';
-import { ConnectError } from '@connectrpc/connect';
-import { Consistency, ErrorDetailSchema, Outcome } from '@zkl/protocol';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { startServer } from '../support/cluster.js';
 import { endOf, NODE_ARGS, ServerProcess, zklServer } from '../support/server-process.js';
 import { until } from '../support/until.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
-
-// Processes take their time on a busy machine.
-vi.setConfig({ testTimeout: 180_000 });
 
 describe('zkl-server run', () => {
   it('says when it serves, stops in good order at SIGTERM, and keeps its data through that and through SIGKILL', async () => {
@@ -95,53 +90,6 @@ describe('zkl-server run', () => {
     expect(await readdir(folder)).not.toContain('lock');
   });
 
-  it('exits with 3 at the first write that the disk refuses, and loses nothing that it acknowledged', async () => {
-    await using cleanup = new Cleanup();
-    const args = [
-      '--port',
-      '0',
-      '--data-folder',
-      join(await temporaryDirectory(cleanup), 'data'),
-      '--limits-log-segment-bytes',
-      String(MIB),
-    ];
-    const before = zklServer(cleanup, ...args);
-    await (await before.client()).write({ value: bytes('first') });
-    before.child.kill('SIGTERM');
-    await before.ended;
-
-    // Nothing may be written beyond 256 KiB of any file: in the middle of the log file that there is, writes begin to fail with EFBIG.
-    const server = new ServerProcess(cleanup, [
-      'bash',
-      '-c',
-      'ulimit -f 256; exec "$@"',
-      'bash',
-      process.execPath,
-      ...NODE_ARGS,
-      ...args,
-    ]);
-    const client = await server.client();
-    let acknowledged = 1;
-    const failure = await (async () => {
-      for (;;) {
-        try {
-          await client.write({ value: new Uint8Array(10_000) }, { timeoutMs: 10_000 });
-          acknowledged += 1;
-        } catch (error) {
-          return ConnectError.from(error);
-        }
-      }
-    })();
-    expect(acknowledged).toBeGreaterThan(5);
-    expect(failure.message).not.toBe('');
-    expect(await server.ended).toBe(3);
-    expect(server.stderr).toMatch(/^zkl-server: DISK: .*EFBIG/m);
-    expect(server.lines().find(({ event }) => event === 'failed')).toMatchObject({ level: 60, code: 'DISK' });
-
-    const after = zklServer(cleanup, ...args);
-    expect((await (await after.client()).read({})).version).toBeGreaterThanOrEqual(acknowledged);
-  });
-
   it('exits with 4 when what it may have acknowledged is unreadable, and inspect shows where', async () => {
     await using cleanup = new Cleanup();
     const folder = join(await temporaryDirectory(cleanup), 'data');
@@ -189,80 +137,7 @@ describe('zkl-server run', () => {
     // It stays so: a second start does not take the cut log for a whole one.
     expect((await endOf(zklServer(cleanup, ...args))).code).toBe(4);
   });
-
-  it('refuses writes while the disk is full, goes on serving reads, and recovers by itself', async ({ skip }) => {
-    await using cleanup = new Cleanup();
-    const folder = await temporaryDirectory(cleanup);
-    const mount = [
-      'unshare',
-      '--map-root-user',
-      '--mount',
-      'bash',
-      '-c',
-      `mount -t tmpfs -o size=12m none ${folder} && exec "$@"`,
-      'bash',
-    ];
-    const probe = new ServerProcess(cleanup, [...mount, 'true']);
-    if ((await probe.ended) !== 0) skip('this machine lets nobody mount a small disk');
-    const server = new ServerProcess(cleanup, [
-      ...mount,
-      process.execPath,
-      ...NODE_ARGS,
-      '--port',
-      '0',
-      '--data-folder',
-      `${folder}/data`,
-      '--limits-log-segment-bytes',
-      String(MIB),
-    ]);
-    const client = await server.client();
-    // From outside, the small disk is seen through the process.
-    const ballast = `/proc/${server.child.pid}/root${folder}/ballast`;
-    await fillUp(ballast);
-    const value = new Uint8Array(100_000);
-    // The write that finds the disk full is in the log's hands: it waits for room, or its deadline. Those after it are refused.
-    const error = await until('a write to be refused', () =>
-      client.write({ value }, { timeoutMs: 500 }).then(
-        () => undefined,
-        (reason: unknown) => {
-          const [detail] = ConnectError.from(reason).findDetails(ErrorDetailSchema);
-          return detail?.code === 'DISK_FULL' ? detail : undefined;
-        },
-      ),
-    );
-    expect(error).toMatchObject({ outcome: Outcome.REJECTED, retryable: true });
-    expect((await client.read({ read: { consistency: Consistency.LOCAL } })).value).toEqual(value);
-    expect((await client.read({})).value).toEqual(value);
-    await rm(ballast);
-    await until('writes to be taken again', () =>
-      client.write({ value: bytes('room') }).then(
-        () => true,
-        () => false,
-      ),
-    );
-    expect((await client.read({})).value).toEqual(bytes('room'));
-    expect(server.child.exitCode).toBeNull();
-  });
 });
-
-const MIB = 1024 * 1024;
-
-/** Writes a file until the disk is full. */
-async function fillUp(path: string): Promise<void> {
-  const file = await open(path, 'w');
-  try {
-    for (let bytesAtOnce = MIB; bytesAtOnce >= 512;) {
-      try {
-        await file.write(Buffer.alloc(bytesAtOnce));
-      } catch (error) {
-        if ((error as NodeJS.ErrnoException).code !== 'ENOSPC') throw error;
-        bytesAtOnce /= 2;
-      }
-    }
-  } finally {
-    await file.close();
-  }
-}
 
 /** Flips a bit of the first place in the folder's files where `mark` stands. */
 async function flipABit(folder: string, mark: string): Promise<void> {

@@ -1,3 +1,6 @@
+import { Cleanup } from '../support/cleanup.js';
+import { startServer } from '../support/cluster.js';
+import { serverDeadline } from './clients.js';
 import { Code, ConnectError, createClient, type Transport } from '@connectrpc/connect';
 import { createConnectTransport, createGrpcTransport, createGrpcWebTransport } from '@connectrpc/connect-node';
 import {
@@ -14,8 +17,6 @@ import {
   type ErrorDetail,
 } from '@zkl/protocol';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Cleanup } from '../support/cleanup.js';
-import { startServer } from '../support/cluster.js';
 
 const cleanup = new Cleanup();
 let baseUrl = '';
@@ -203,7 +204,7 @@ describe.each(Object.entries(TRANSPORTS))('%s', (name, connect) => {
     expect(await failureOf(znodes.listChildren({ path: '/', pageSize: 10_001 }))).toMatchObject({
       detail: { code: 'BAD_ARGUMENTS' },
     });
-    expect(await failureOf(register.read({ read: { atLeastZxid: 99n << 32n } }, { timeoutMs: 1_000 }))).toMatchObject({
+    expect(await failureOf(register.read({ read: { atLeastZxid: 99n << 32n } }, serverDeadline(200)))).toMatchObject({
       code: Code.Unavailable,
       detail: { code: 'NOT_SYNCED', outcome: Outcome.REJECTED },
     });
@@ -217,7 +218,8 @@ describe.each(Object.entries(TRANSPORTS))('%s', (name, connect) => {
       code: Code.ResourceExhausted,
       detail: { code: 'VALUE_TOO_LARGE', outcome: Outcome.REJECTED, path },
     });
-    expect(await failureOf(znodes.set({ path, data: new Uint8Array(6_000_000) }))).toMatchObject({
+    // A long path, because encoding as much data in base64 costs the JSON clients a second.
+    expect(await failureOf(znodes.set({ path: path.padEnd(8_000_000, 'x') }))).toMatchObject({
       code: Code.ResourceExhausted,
       detail: { code: 'MESSAGE_TOO_LARGE', outcome: Outcome.REJECTED },
     });

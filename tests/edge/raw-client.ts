@@ -19,7 +19,7 @@ import {
 } from '@zkl/wire';
 import { expect } from 'vitest';
 import type { Cleanup } from '../support/cleanup.js';
-import { until } from '../support/until.js';
+import { NEVER_MS, until } from '../support/until.js';
 
 export const pathOf = (method: DescMethod): string => `/${method.parent.typeName}/${method.name}`;
 
@@ -57,7 +57,7 @@ export class RawClient {
 
   call<M extends DescMethod>(id: number, method: M, request: MessageInitShape<M['input']>): Uint8Array[] {
     const message = toBinary(method.input, create(method.input, request));
-    return [encodeCallStart({ id, timeoutMs: 5_000, path: pathOf(method) }), messageFrame(message)];
+    return [encodeCallStart({ id, timeoutMs: NEVER_MS, path: pathOf(method) }), messageFrame(message)];
   }
 
   endOf(id: number): Promise<CallEnd> {

@@ -15,7 +15,7 @@ import { describe, expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { type Cluster, startCluster, startServer } from '../support/cluster.js';
 import { until } from '../support/until.js';
-import { connectTo, detailOf } from './clients.js';
+import { connectTo, detailOf, serverDeadline, WAIT_FOR_LEADER } from './clients.js';
 import { keepPinging, openSession, StreamClient, type TestSession } from './stream-client.js';
 
 interface Clients {
@@ -77,11 +77,11 @@ function watchTree(
 }
 
 async function followers(cluster: Cluster): Promise<number[]> {
-  const leader = (await cluster.leader()).status().serverId;
+  const leader = await cluster.untilLeader();
   return [...cluster.servers.keys()].filter((id) => id !== leader);
 }
 
-describe('sessions on one server', () => {
+describe.concurrent('sessions on one server', () => {
   it('grants timeouts within its bounds, and ten seconds to who asks for none', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup, {
@@ -99,7 +99,7 @@ describe('sessions on one server', () => {
     await using cleanup = new Cleanup();
     const { server, baseUrl } = await startServer(cleanup);
     const { sessions, znodes } = clientsTo(cleanup, baseUrl);
-    const session = await openSession(sessions, 10_000);
+    const session = await openSession(sessions, 120_000);
     await createEphemeral(znodes, '/one', session);
     const second = await znodes.create({ path: '/two-', mode: CreateMode.EPHEMERAL_SEQUENTIAL, session: session.ref });
     expect(second.path).toMatch(/^\/two-\d{10}$/);
@@ -119,7 +119,7 @@ describe('sessions on one server', () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup);
     const { sessions, znodes } = clientsTo(cleanup, baseUrl);
-    const session = await openSession(sessions, 10_000);
+    const session = await openSession(sessions, 120_000);
     const writeId = { clientId: 'a-client', requestId: 1n, answeredThrough: 0n };
     const create = { path: '/lock-', mode: CreateMode.EPHEMERAL_SEQUENTIAL, session: session.ref, writeId };
     const first = await znodes.create(create);
@@ -135,9 +135,9 @@ describe('sessions on one server', () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup);
     const { sessions, znodes, attach } = clientsTo(cleanup, baseUrl);
-    const session = await openSession(sessions, 1_000);
+    const session = await openSession(sessions, 120_000);
     const owner = await attach(session, 1n);
-    cleanup.add(keepPinging(owner, 300));
+    cleanup.add(keepPinging(owner, 50));
     await createEphemeral(znodes, '/mine', session);
     const forged: TestSession = { ...session, ref: { ...session.ref, secret: randomBytes(16) } };
     await expect(attach(forged, 99n)).rejects.toThrow('AUTH_FAILED');
@@ -155,17 +155,22 @@ describe('sessions on one server', () => {
     await using cleanup = new Cleanup();
     const { server, baseUrl } = await startServer(cleanup);
     const { sessions, znodes } = clientsTo(cleanup, baseUrl);
-    const session = await openSession(sessions, 500);
+    const session = await openSession(sessions, 2_000);
     await createEphemeral(znodes, '/here', session);
-    for (let round = 0; round < 10; round += 1) {
-      await delay(150);
-      expect((await sessions.keepAlive({ session: session.ref })).timeoutMs).toBe(500);
+    let lastMs = 0;
+    // For two timeouts in all.
+    for (let round = 0; round < 16; round += 1) {
+      await delay(250);
+      lastMs = performance.now();
+      expect((await sessions.keepAlive({ session: session.ref })).timeoutMs).toBe(2_000);
     }
-    const lastMs = performance.now();
     expect(await isThere(znodes, '/here')).toBe(true);
-    await until('expiry', () => server.status().sessions === 0);
-    // The keep-alive was counted before its answer came: nearly the whole timeout is left after it.
-    expect(performance.now() - lastMs).toBeGreaterThan(350);
+    const witness = await openSession(sessions, 6_000);
+
+    await until('expiry', () => server.status().sessions < 2);
+    expect(performance.now() - lastMs).toBeGreaterThanOrEqual(2_000);
+    // The session expired before one with a longer timeout.
+    await sessions.keepAlive({ session: witness.ref });
     expect(await isThere(znodes, '/here')).toBe(false);
   });
 
@@ -173,7 +178,7 @@ describe('sessions on one server', () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup);
     const { sessions, attach } = clientsTo(cleanup, baseUrl);
-    const session = await openSession(sessions, 10_000);
+    const session = await openSession(sessions, 120_000);
     const stream = await attach(session, 1n);
     await sessions.close({ session: session.ref });
     await until('the end', () => stream.closed);
@@ -184,18 +189,18 @@ describe('sessions on one server', () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup, { limits: { sessionsMax: 2 } });
     const { sessions } = clientsTo(cleanup, baseUrl);
-    const first = await openSession(sessions, 10_000);
-    await openSession(sessions, 10_000);
-    await expect(openSession(sessions, 10_000)).rejects.toThrow('TOO_MANY_SESSIONS');
+    const first = await openSession(sessions, 120_000);
+    await openSession(sessions, 120_000);
+    await expect(openSession(sessions, 120_000)).rejects.toThrow('TOO_MANY_SESSIONS');
     await sessions.close({ session: first.ref });
-    await openSession(sessions, 10_000);
+    await openSession(sessions, 120_000);
   });
 });
 
-describe('sessions of a cluster', () => {
+describe.concurrent('sessions of a cluster', () => {
   it('expire in one zxid on all servers, whatever they own', async () => {
     await using cleanup = new Cleanup();
-    const cluster = await startCluster(cleanup, 3);
+    const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     const clients = [1, 2, 3].map((id) => clientsTo(cleanup, cluster.url(id)));
     const watched = clients.map(({ watches }) => watchTree(cleanup, watches, '/'));
     await Promise.all(watched.map(({ stands }) => stands));
@@ -216,7 +221,7 @@ describe('sessions of a cluster', () => {
 
   it('with very many ephemerals end in steps, the last made first, whoever leads', async () => {
     await using cleanup = new Cleanup();
-    const cluster = await startCluster(cleanup, 3, { limits: { ephemeralsTogetherMax: 5 } });
+    const cluster = await startCluster(cleanup, 3, { limits: { ephemeralsTogetherMax: 5 }, timing: WAIT_FOR_LEADER });
     const leader = await cluster.leader();
     const [followerId] = await followers(cluster);
     const { sessions, znodes, watches } = clientsTo(cleanup, cluster.url(followerId!));
@@ -229,8 +234,7 @@ describe('sessions of a cluster', () => {
     const deleted = (): string[] =>
       watched.batches.flatMap(({ events }) => events.filter(({ type }) => type === 3).map(({ path }) => path));
     await until('the first steps', () => deleted().length > 0);
-    cluster.servers.delete(leader.status().serverId);
-    await leader.stop({ graceful: false });
+    await cluster.kill([leader.status().serverId]);
     await until('all to go', () => deleted().length >= names.length);
     // Each once, those above the last five from the last made on, the rest with the session.
     expect(deleted()).toEqual([...names.slice(5).reverse(), ...names.slice(0, 5)]);
@@ -240,47 +244,45 @@ describe('sessions of a cluster', () => {
 
   it('survive a change of leader with a full timeout, and keep their ephemerals', async () => {
     await using cleanup = new Cleanup();
-    const cluster = await startCluster(cleanup, 3);
+    const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     const [followerId] = await followers(cluster);
     const { sessions, znodes } = clientsTo(cleanup, cluster.url(followerId!));
-    const timeoutMs = 2_000;
+    const timeoutMs = 3_000;
     const session = await openSession(sessions, timeoutMs);
     await createEphemeral(znodes, '/kept', session);
-    await delay(timeoutMs * 0.6);
-    const leader = await cluster.leader();
-    cluster.servers.delete(leader.status().serverId);
-    await leader.stop({ graceful: false });
-    await cluster.leader();
-    const servesSinceMs = performance.now();
-    // Nothing was heard of the session for more than its timeout by now, but for the change of leader.
-    await delay(timeoutMs * 0.7);
-    expect(await isThere(znodes, '/kept')).toBe(true);
+    await sessions.keepAlive({ session: session.ref });
+    // Part of the timeout passes under the old leader.
+    await delay(timeoutMs * 0.4);
+
+    const killedMs = performance.now();
+    await cluster.kill([await cluster.untilLeader()]);
+    await cluster.untilLeader();
+    const witness = await openSession(sessions, timeoutMs + 2_000);
     await until('expiry', async () => !(await isThere(znodes, '/kept')));
-    const heldMs = performance.now() - servesSinceMs;
-    expect(heldMs).toBeGreaterThan(timeoutMs - 300);
-    expect(heldMs).toBeLessThan(timeoutMs + 2_000);
+
+    expect(performance.now() - killedMs).toBeGreaterThanOrEqual(timeoutMs);
+    // The session expired before one with a longer timeout.
+    await sessions.keepAlive({ session: witness.ref });
   });
 
   it('are never expired while their clients ping, though leaders come and go', async () => {
     await using cleanup = new Cleanup();
-    const cluster = await startCluster(cleanup, 3);
+    const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     const keptId = (await followers(cluster))[0]!;
     const { sessions, znodes, attach } = clientsTo(cleanup, cluster.url(keptId));
     const session = await openSession(sessions, 1_500);
-    await createEphemeral(znodes, '/alive', session);
     const stream = await attach(session, 1n);
     cleanup.add(keepPinging(stream, 300));
+    await createEphemeral(znodes, '/alive', session);
     for (let round = 0; round < 3; round += 1) {
-      const leader = await cluster.leader();
-      const leaderId = leader.status().serverId;
+      const leaderId = await cluster.untilLeader();
       if (leaderId === keptId) break;
-      cluster.servers.delete(leaderId);
-      await leader.stop({ graceful: false });
+      await cluster.kill([leaderId]);
       await cluster.leader();
       const { pong } = stream;
       await until('pongs under the new leader', () => stream.pong > pong + 2n);
       await cluster.start(leaderId);
-      await until('all to serve', () => [...cluster.servers.values()].every((server) => server.status().serving));
+      await cluster.untilUp();
     }
     expect(stream.closed).toBe(false);
     const alive = await znodes.exists({ path: '/alive' });
@@ -289,11 +291,11 @@ describe('sessions of a cluster', () => {
 
   it('move to another server with a new attachment, and the older stream hears of it at once', async () => {
     await using cleanup = new Cleanup();
-    const cluster = await startCluster(cleanup, 3);
+    const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     const [first, second] = await followers(cluster);
     const here = clientsTo(cleanup, cluster.url(first!));
     const there = clientsTo(cleanup, cluster.url(second!));
-    const session = await openSession(here.sessions, 10_000);
+    const session = await openSession(here.sessions, 120_000);
     await createEphemeral(here.znodes, '/moves', session);
     const older = await here.attach(session, 1n);
     const newer = await there.attach(session, 2n);
@@ -316,15 +318,13 @@ describe('sessions of a cluster', () => {
     const cluster = await startCluster(cleanup, 3, { timing: { leaderGraceMs: 60_000 } });
     const keptId = (await followers(cluster))[0]!;
     const { sessions, attach } = clientsTo(cleanup, cluster.url(keptId));
-    const session = await openSession(sessions, 10_000);
+    const session = await openSession(sessions, 120_000);
     const stream = await attach(session, 1n);
     stream.ping();
     await until('a pong', () => stream.pong === 1n);
-    await Promise.all(
-      [...cluster.servers].filter(([id]) => id !== keptId).map(([, server]) => server.stop({ graceful: false })),
-    );
+    await cluster.kill(cluster.ids.filter((id) => id !== keptId));
     stream.ping();
-    const unconfirmed = sessions.keepAlive({ session: session.ref }, { timeoutMs: 1_500 });
+    const unconfirmed = sessions.keepAlive({ session: session.ref }, serverDeadline(1_500));
     expect(['NO_QUORUM', 'NO_LEADER', 'REQUEST_TIMEOUT']).toContain((await detailOf(unconfirmed)).code);
     expect(stream.pong).toBe(1n);
   });
@@ -334,34 +334,32 @@ describe('sessions of a cluster', () => {
     // It would take a minute to notice by itself.
     const timing = { electionTimeoutMs: 60_000, leaderGraceMs: 60_000 };
     const cluster = await startCluster(cleanup, 3, { timing });
-    const leader = await cluster.leader();
-    const leaderId = leader.status().serverId;
+    const leaderId = await cluster.untilLeader();
     const { sessions, attach } = clientsTo(cleanup, cluster.url(leaderId));
-    const session = await openSession(sessions, 10_000);
+    const session = await openSession(sessions, 120_000);
     const stream = await attach(session, 1n);
     stream.ping();
     await until('a pong', () => stream.pong === 1n);
-    await Promise.all(
-      [...cluster.servers].filter(([id]) => id !== leaderId).map(([, server]) => server.stop({ graceful: false })),
-    );
+    await cluster.kill(cluster.ids.filter((id) => id !== leaderId));
     stream.ping();
-    await delay(1_000);
+    const unconfirmed = sessions.keepAlive({ session: session.ref }, serverDeadline(1_500));
+    expect(['NO_QUORUM', 'NO_LEADER', 'REQUEST_TIMEOUT']).toContain((await detailOf(unconfirmed)).code);
     expect(stream.pong).toBe(1n);
   });
 
   it('are known to a server that lags: it waits for what the client saw, or sends it elsewhere', async () => {
     await using cleanup = new Cleanup();
-    const cluster = await startCluster(cleanup, 3);
+    const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     const [first, second] = await followers(cluster);
     const here = clientsTo(cleanup, cluster.url(first!));
     const there = clientsTo(cleanup, cluster.url(second!));
     for (let round = 0; round < 20; round += 1) {
-      const session = await openSession(here.sessions, 10_000);
+      const session = await openSession(here.sessions, 120_000);
       const stream = await there.attach(session, 1n, session.id);
       expect(stream.welcome!.header!.zxid).toBeGreaterThanOrEqual(session.id);
       await createEphemeral(there.znodes, `/round-${round}`, session);
     }
-    const session = await openSession(here.sessions, 10_000);
+    const session = await openSession(here.sessions, 120_000);
     await expect(there.attach(session, 1n, session.id + 1_000n)).rejects.toThrow('NOT_SYNCED');
   });
 });

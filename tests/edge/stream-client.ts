@@ -97,17 +97,13 @@ export class StreamClient {
     return this.#ping;
   }
 
-  async nextReplies(count: number, timeoutMs?: number): Promise<readonly Reply[]> {
-    await until(
-      `${count} replies`,
-      () => {
-        if (this.closed && this.replies.length < count) {
-          throw new Error(`the stream ended after ${this.replies.length} replies: ${this.goodbye?.code ?? 'closed'}`);
-        }
-        return this.replies.length >= count;
-      },
-      timeoutMs,
-    );
+  async nextReplies(count: number): Promise<readonly Reply[]> {
+    await until(`${count} replies`, () => {
+      if (this.closed && this.replies.length < count) {
+        throw new Error(`the stream ended after ${this.replies.length} replies: ${this.goodbye?.code ?? 'closed'}`);
+      }
+      return this.replies.length >= count;
+    });
     return this.replies.splice(0, count);
   }
 
@@ -159,7 +155,7 @@ export class StreamClient {
   }
 
   async *#requests(): AsyncGenerator<AttachRequest> {
-    while (!this.#ended) {
+    while (!this.#ended || this.#queue.length > 0) {
       const next = this.#queue.shift();
       if (next !== undefined) {
         yield next;

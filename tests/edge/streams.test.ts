@@ -7,7 +7,7 @@ import { describe, expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { startCluster, startServer } from '../support/cluster.js';
 import { until } from '../support/until.js';
-import { connectTo } from './clients.js';
+import { connectTo, WAIT_FOR_LEADER } from './clients.js';
 import { keepPinging, openSession, StreamClient } from './stream-client.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -149,7 +149,7 @@ describe('a session stream', () => {
 
   it('keeps the order of its writes when leaders are killed, each applied once, none lost', async () => {
     await using cleanup = new Cleanup();
-    const cluster = await startCluster(cleanup, 3, { timing: { leaderGraceMs: 20_000 } });
+    const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     const first = await cluster.leader();
     const keptId = [...cluster.servers.keys()].find((id) => id !== first.status().serverId)!;
     const stream = await streamTo(cleanup, cluster.url(keptId));
@@ -169,23 +169,21 @@ describe('a session stream', () => {
     })();
     await until('writes', () => stream.replies.length > 500);
     for (let round = 0; round < 2; round += 1) {
-      const leader = await cluster.leader();
-      const leaderId = leader.status().serverId;
+      const leaderId = await cluster.untilLeader();
       if (leaderId === keptId) break;
-      cluster.servers.delete(leaderId);
-      await leader.stop({ graceful: false });
+      await cluster.kill([leaderId]);
       await cluster.leader();
       const answered = stream.replies.length;
       await until('writes under the next leader', () => stream.replies.length > answered + 200);
       await cluster.start(leaderId);
-      await until('all to serve', () => [...cluster.servers.values()].every((server) => server.status().serving));
+      await cluster.untilUp();
     }
     stop.abort();
     await sending;
     const replies = await stream.nextReplies(sent - 1);
     expect(stream.closed).toBe(false);
     const { leaderId } = stream.leaders.at(-1)!;
-    expect(leaderId).toBe((await cluster.leader()).status().serverId);
+    expect(leaderId).toBe(await cluster.untilLeader());
     const paths = replies.map((reply) => (reply.kind === 'created' ? reply.path : JSON.stringify(reply)));
     // Nobody else writes there: the names are the very sequence of the requests.
     expect(paths).toEqual(paths.map((_, index) => `/log/n-${String(index).padStart(10, '0')}`));
@@ -264,7 +262,7 @@ describe('a session stream', () => {
     const { baseUrl } = await startServer(cleanup);
     const stream = await streamTo(cleanup, baseUrl);
     stream.write({ command: create('/a') }, { command: create('/b') });
-    await delay(0);
+
     stream.end();
     expect(kinds(await stream.nextReplies(2))).toEqual(['created', 'created']);
     await until('the end', () => stream.closed);
@@ -284,10 +282,10 @@ describe('a session stream', () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3);
     const transport = connectTo(cleanup, cluster.url(2));
-    const session = await openSession(createClient(SessionService, transport), 1_000);
+    const session = await openSession(createClient(SessionService, transport), 30_000);
     const stream = await StreamClient.open(transport, { session: session.ref, attachment: 1n });
     cleanup.add(() => stream.kill());
-    expect(stream.welcome?.timeoutMs).toBe(1_000);
+    expect(stream.welcome?.timeoutMs).toBe(30_000);
     for (let round = 0; round < 50; round += 1) stream.ping();
     await until('the last pong', () => stream.pong === 50n);
     cleanup.add(keepPinging(stream, 250));

@@ -13,7 +13,7 @@ import { describe, expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { startCluster, startServer } from '../support/cluster.js';
 import { until } from '../support/until.js';
-import { connectTo, detailOf } from './clients.js';
+import { connectTo, detailOf, WAIT_FOR_LEADER } from './clients.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
@@ -174,7 +174,9 @@ describe('watches of a server', () => {
 
   it('that are not read cost a bounded amount, disturb nobody, and end in a reset', async () => {
     await using cleanup = new Cleanup();
-    const { server, baseUrl } = await startServer(cleanup, { limits: { historyChangesMax: 1_000 } });
+    const { server, baseUrl } = await startServer(cleanup, {
+      limits: { historyChangesMax: 1_000, historyBytesMax: 64 << 20 },
+    });
     const quickTransport = connectTo(cleanup, baseUrl);
     const znodes = createClient(ZnodeService, quickTransport);
     await znodes.create({ path: '/big' });
@@ -221,7 +223,7 @@ describe('watches of a server', () => {
 describe('watches of a cluster', () => {
   it('that are cut off and go on elsewhere during elections tell of each change exactly once, in order', async () => {
     await using cleanup = new Cleanup();
-    const cluster = await startCluster(cleanup, 3, { timing: { leaderGraceMs: 20_000 } });
+    const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     const transports = new Map([1, 2, 3].map((id) => [id, connectTo(cleanup, cluster.url(id))]));
     const down = new Set<number>();
     const up = (): number[] => [1, 2, 3].filter((id) => !down.has(id));
@@ -274,16 +276,14 @@ describe('watches of a cluster', () => {
     })();
 
     for (let round = 0; round < 5; round += 1) {
-      const leader = await cluster.leader();
-      const leaderId = leader.status().serverId;
+      const leaderId = await cluster.untilLeader();
       down.add(leaderId);
-      cluster.servers.delete(leaderId);
-      await leader.stop({ graceful: false });
+      await cluster.kill([leaderId]);
       await cluster.leader();
       const before = acknowledged.length;
       await until('writes under the next leader', () => acknowledged.length > before + 20);
       await cluster.start(leaderId);
-      await until('all to serve', () => [...cluster.servers.values()].every((server) => server.status().serving));
+      await cluster.untilUp();
       down.delete(leaderId);
     }
     await until('the watcher to have gone on elsewhere often', () => resumes > 10);
@@ -301,7 +301,7 @@ describe('watches of a cluster', () => {
     await using cleanup = new Cleanup();
     const limits = { snapshotEveryBytes: 64 * 1024, logSegmentBytes: 64 * 1024, logRetainedBytes: 0 };
     const cluster = await startCluster(cleanup, 3, { limits });
-    const leaderId = (await cluster.leader()).status().serverId;
+    const leaderId = await cluster.untilLeader();
     const laggard = [1, 2, 3].find((id) => id !== leaderId)!;
     const znodes = createClient(ZnodeService, connectTo(cleanup, cluster.url(leaderId)));
     const { header } = await znodes.create({ path: '/first' });

@@ -102,24 +102,19 @@ describe('while a hostile client does its worst, another is served and memory st
     expect((figures['undisturbed'] as { calls: number }).calls).toBeGreaterThanOrEqual(20);
   });
 
-  it.each(Object.keys(attacks))(
-    '%s',
-    async (name) => {
-      const before = rssMiB();
-      const attacked = once(attacker, 'message') as Promise<[{ count: number }]>;
-      attacker.send({ name, port, ms: ATTACK_MS, scale: SCALE });
-      const served = await watched(ATTACK_MS);
-      const [{ count }] = await attacked;
-      figures[name] = { ...served, count, rssBeforeMiB: before, rssAfterMiB: rssMiB() };
-      expect(count, 'the attack did something').toBeGreaterThan(0);
-      expect(server.exitCode).toBeNull();
-      // Every call of the bystander was answered: none threw. How fast is in the figures; a loaded machine has no say in what is right.
-      expect(served.p99Ms).toBeLessThan(15_000);
-      expect(served.rssMaxMiB).toBeLessThan(RSS_MIB_MAX);
-      expect(output).not.toMatch(/"event":"(?:defect|failed)"/);
-    },
-    120_000,
-  );
+  it.each(Object.keys(attacks))('%s', async (name) => {
+    const before = rssMiB();
+    const attacked = once(attacker, 'message') as Promise<[{ count: number }]>;
+    attacker.send({ name, port, ms: ATTACK_MS, scale: SCALE });
+    // The attack continues until all these calls have a response. Their latency is in the figures.
+    const served = await watched(ATTACK_MS).finally(() => attacker.send('served'));
+    const [{ count }] = await attacked;
+    figures[name] = { ...served, count, rssBeforeMiB: before, rssAfterMiB: rssMiB() };
+    expect(count, 'the attack did something').toBeGreaterThan(0);
+    expect(server.exitCode).toBeNull();
+    expect(served.rssMaxMiB).toBeLessThan(RSS_MIB_MAX);
+    expect(output).not.toMatch(/"event":"(?:defect|failed)"/);
+  });
 
   it('lets go of what the hostile held', async () => {
     const connections = async (): Promise<number> =>
@@ -127,5 +122,5 @@ describe('while a hostile client does its worst, another is served and memory st
     await until('the connections to be gone', async () => (await connections()) < 10);
     figures['afterwards'] = await watched(ATTACK_MS);
     expect(rssMiB()).toBeLessThan(RSS_MIB_MAX);
-  }, 60_000);
+  });
 });

@@ -152,7 +152,7 @@ describe('the telemetry of a client', () => {
     const elected = await total('zkl.client.leaderless.time');
     expect(elected).toBeGreaterThan(0);
     await Promise.all([...cluster.servers.values()].map((server) => server.stop({ graceful: false })));
-    await Promise.allSettled(writes.map(() => client.get('/', { timeoutMs: 500 })));
+    await Promise.allSettled(writes.map(() => client.get('/', { timeoutMs: 1_500 })));
     expect(await total('zkl.client.leaderless.time')).toBeGreaterThan(elected + 0.4);
     expect(await total('zkl.client.leaderless.time')).toBeLessThan((performance.now() - startedMs) / 1000);
   });

@@ -1,4 +1,5 @@
 // A cluster that has lost its majority waits for a restore, and does not go on with older data.
+import { setTimeout as delay } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { until } from '../support/until.js';
@@ -17,10 +18,14 @@ it('does not let a lost disk elect a guest that was never admitted', async () =>
   await site.create('/late');
   await site.kill();
   await site.wipe([2]);
-  await site.start(3);
-  const empty = await site.start(2);
-  // Longer than new servers wait for a silent member.
-  await expect(until('a leader', () => empty.status().epoch > 0, 7_000)).rejects.toThrow('a leader');
+  const timing = { electionTimeoutMs: 200 };
+  await site.start(3, { timing });
+  const empty = await site.start(2, { timing });
+  await until('their connection', () => empty.status().peers.some(({ connected }) => connected));
+  // New servers wait six election timeouts for an absent member. No event marks the end of that.
+  await delay(14 * timing.electionTimeoutMs);
+  expect(empty.status().epoch).toBe(0);
+
   await site.kill();
   await site.restore(1, site.path(1));
   await site.wipe([2, 3]);

@@ -2,30 +2,18 @@
 import { openDataFolder } from '@zkl/log-store';
 import { createServerIn } from '@zkl/server/testing';
 import { describe, it, vi } from 'vitest';
-import type * as contradictions from '../../packages/server/src/replica/identity/mismatch-tracker.js';
 import { Cleanup } from '../support/cleanup.js';
+import { quickExit, type TestServerOptions } from '../support/cluster.js';
 import { endOf, ServerProcess, zklServer } from '../support/server-process.js';
 import { until } from '../support/until.js';
 import { Site } from './support.js';
-
-// A server ends when it was contradicted for half a minute. Here each time counts as four seconds.
-vi.mock('../../packages/server/src/replica/identity/mismatch-tracker.js', async (original) => {
-  const { MismatchTracker } = await original<typeof contradictions>();
-  class Hurried extends MismatchTracker {
-    constructor(id: number) {
-      let nowMs = 0;
-      super(id, () => (nowMs += 4_000));
-    }
-  }
-  return { MismatchTracker: Hurried };
-});
 
 const ALL = [1, 2, 3];
 const EXISTING = { initialClusterState: 'existing' } as const;
 
 /** Three servers that all hold `/kept`. */
-async function threeWithData(cleanup: Cleanup): Promise<Site> {
-  const site = await Site.of(cleanup, 3);
+async function threeWithData(cleanup: Cleanup, options?: TestServerOptions): Promise<Site> {
+  const site = await Site.of(cleanup, 3, options);
   await site.serve(ALL);
   await site.create('/kept');
   await site.untilConverged(ALL);
@@ -60,7 +48,7 @@ describe.concurrent('a restored cluster', () => {
 
   it('refuses an old server that comes back, even ahead of the restored one', async ({ expect }) => {
     await using cleanup = new Cleanup();
-    const site = await threeWithData(cleanup);
+    const site = await threeWithData(cleanup, quickExit());
     const file = await site.backup();
     await site.create('/undone');
     await site.untilConverged(ALL);
@@ -115,7 +103,7 @@ describe.concurrent('a restored cluster', () => {
 
   it('is not joined by a second survivor that somebody else has restored', async ({ expect }) => {
     await using cleanup = new Cleanup();
-    const site = await threeWithData(cleanup);
+    const site = await threeWithData(cleanup, quickExit());
     await site.kill();
     await site.wipe([3]);
     const reports = [await site.restore(1, site.path(1)), await site.restore(2, site.path(2))];

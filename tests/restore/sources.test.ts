@@ -7,7 +7,7 @@ import { SessionService } from '@zkl/protocol';
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import { describe, it } from 'vitest';
 import { dump } from '../../packages/state-machine/src/testing/dump.js';
-import { startGuarded, transportOf, untilRisen } from '../auth/support.js';
+import { startGuarded, transportOf } from '../auth/support.js';
 import { Cleanup } from '../support/cleanup.js';
 import { endOf, ServerProcess, zklServer } from '../support/server-process.js';
 import { PATIENCE_MS, until } from '../support/until.js';
@@ -44,8 +44,7 @@ describe.concurrent('a restore', () => {
   it('keeps level 2', async ({ expect }) => {
     await using cleanup = new Cleanup();
     const site = await Site.of(cleanup, 2);
-    const { server, as } = await startGuarded(cleanup, { dataFolder: site.path('old') });
-    await untilRisen(as('ops'));
+    const { server } = await startGuarded(cleanup, { dataFolder: site.path('old') });
     await server.stop();
     expect(await site.restore(1, site.path('old'))).toMatchObject({ level: 2 });
     await site.serve([1, 2]);

@@ -6,12 +6,12 @@ import { CronJob } from 'cron';
 import { Cron } from 'croner';
 import { scheduleJob } from 'node-schedule';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { until } from '../support/until.js';
+import { NEVER_MS, PATIENCE_MS, until } from '../support/until.js';
 
 let cluster: TestCluster;
 let clients: Client[];
 beforeAll(async () => {
-  cluster = await startTestCluster({ servers: 3 });
+  cluster = await startTestCluster({ servers: 3, timeoutMs: PATIENCE_MS });
   clients = [1, 2, 3].map(() => cluster.client());
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
@@ -91,9 +91,14 @@ describe('a job that only one machine runs', () => {
 
   it('gets what its scheduler gives it, and tells it how it fails', async () => {
     const context = { name: 'a' };
-    const job = onlyOne(clients[0]!, 'fails', { quietMs: 1_000, path: '/jobs' }, function (this: object, by: number) {
-      throw new Error(`${this === context} ${by}`);
-    });
+    const job = onlyOne(
+      clients[0]!,
+      'fails',
+      { quietMs: NEVER_MS, path: '/jobs' },
+      function (this: object, by: number) {
+        throw new Error(`${this === context} ${by}`);
+      },
+    );
     await expect(job.call(context, 7)).rejects.toThrow('true 7');
     expect(await clients[0]!.exists('/jobs/fails')).toBeDefined();
     expect(await job.call(context, 8)).toBeUndefined();

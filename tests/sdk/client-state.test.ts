@@ -4,7 +4,7 @@ import { Cluster } from '../support/cluster.js';
 import { until } from '../support/until.js';
 import { CutProxy } from './cut-proxy.js';
 
-it.each([true, false])('a client tells whether the cluster serves (stream: %s)', async (stream) => {
+it.concurrent.each([true, false])('a client tells whether the cluster serves (stream: %s)', async (stream) => {
   await using cluster = await Cluster.start(3);
   await using client = createClient({ endpoints: cluster.endpoints, stream });
   const states: ClientState[] = [];
@@ -28,7 +28,7 @@ it.each([true, false])('a client tells whether the cluster serves (stream: %s)',
   expect([client.state, states.at(-1)]).toEqual(['closed', 'closed']);
 });
 
-it('a client tells that its only connection died in silence', async () => {
+it.concurrent('a client tells that its only connection died in silence', async () => {
   await using cluster = await Cluster.start(1);
   await using proxy = await CutProxy.start(cluster.endpoints[0] ?? '');
   await using client = createClient({ endpoints: [proxy.address], discover: false });

@@ -3,7 +3,7 @@ import { ERROR_CODE_NAMES } from '@zkl/state-machine';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { SERVER_ERROR_CODES } from '../../packages/client-sdk/src/api/error-code.js';
 import { Cluster } from '../support/cluster.js';
-import { until } from '../support/until.js';
+import { eventually, NEVER_MS, PATIENCE_MS, until } from '../support/until.js';
 import { failure } from './support.js';
 
 let cluster: Cluster;
@@ -109,12 +109,15 @@ describe('against three real servers', () => {
     expect(await setting).toMatchObject({ code: 'ABORTED', path: '/abort' });
     // A zxid that no server has applied: the read waits for it until the deadline.
     const { zxid } = await client.set('/abort', '2');
-    const startedAt = performance.now();
+    await using patient = createClient({
+      endpoints: cluster.endpoints,
+      timeoutMs: NEVER_MS,
+      attemptTimeoutMs: NEVER_MS,
+    });
     const late = await failure(
-      client.get('/abort', { consistency: 'local', atLeast: zxid + (1n << 32n), timeoutMs: 300 }),
+      patient.get('/abort', { consistency: 'local', atLeast: zxid + (1n << 32n), timeoutMs: 300 }),
     );
     expect(late.outcome).toBe('rejected');
-    expect(performance.now() - startedAt).toBeLessThan(1_500);
   });
 
   it('tells of the cluster', async () => {
@@ -122,7 +125,7 @@ describe('against three real servers', () => {
     expect(members.map(({ serverId }) => serverId)).toEqual([1, 2, 3]);
     expect(members.map(({ address }) => address)).toEqual(cluster.endpoints);
     expect(leaderId).toBe(cluster.leaderId);
-    const reports = await client.cluster.statusAll();
+    const reports = await client.cluster.statusAll({ timeoutMs: PATIENCE_MS });
     expect(reports.map(({ serverId, kind }) => [serverId, kind])).toEqual([
       [1, 'ok'],
       [2, 'ok'],
@@ -135,20 +138,19 @@ describe('against three real servers', () => {
 
 it('writes go on after the death of the leader; after that of a majority an error says so', async () => {
   await using own = await Cluster.start(3);
-  await using writer = createClient({ endpoints: own.endpoints });
+  // The write must move to the next leader without waiting for any timeout.
+  await using writer = createClient({ endpoints: own.endpoints, timeoutMs: NEVER_MS, attemptTimeoutMs: NEVER_MS });
   await writer.create('/a');
   const leaderId = await own.untilLeader();
   await own.kill([leaderId]);
-  const startedAt = performance.now();
-  await writer.set('/a', 'after');
-  expect(performance.now() - startedAt).toBeLessThan(5_000);
+  await eventually('the write', writer.set('/a', 'after'));
   await own.kill([await own.untilLeader()]);
   const error = await failure(writer.set('/a', 'alone', { timeoutMs: 3_000 }));
   expect(['NO_QUORUM', 'NO_LEADER', 'OUTCOME_UNKNOWN', 'REQUEST_TIMEOUT']).toContain(error.code);
   expect(
     (await writer.get('/a', { consistency: 'local', timeoutMs: 3_000 }).catch(() => undefined))?.text() ?? 'after',
   ).toBe('after');
-  const reports = await writer.cluster.statusAll();
+  const reports = await writer.cluster.statusAll({ timeoutMs: PATIENCE_MS });
   expect(reports.filter(({ kind }) => kind === 'ok')).toHaveLength(1);
   await own.start(leaderId);
   await until(() =>
@@ -174,7 +176,7 @@ it('a client that stays on one server is told of every leader that follows', asy
   const second = await own.untilLeader();
   expect(await where()).toEqual({ serverId: here, leaderId: second });
   await own.start(first);
-  await until(() => own.server(first).status().serving);
+  await own.untilUp();
   if (second === here) expect(await where()).toEqual({ serverId: here, leaderId: here });
   else {
     await own.kill([there!]);

@@ -2,6 +2,7 @@ import { createClient } from '@zkl/client-sdk';
 import { createServer, type AddressInfo } from 'node:net';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { Cluster } from '../support/cluster.js';
+import { PATIENCE_MS } from '../support/until.js';
 import { NameServer } from './name-server.js';
 import { failure } from './support.js';
 
@@ -49,15 +50,19 @@ describe('a cluster that has a name', () => {
     await using cluster = await Cluster.start(3);
     names.records.set(NAME, portsOf(cluster));
     await using client = createClient('zkl+srv://crew.test');
-    const reports = await client.cluster.statusAll();
+    const reports = await client.cluster.statusAll({ timeoutMs: PATIENCE_MS });
     expect(reports.map(({ serverId }) => serverId)).toEqual([1, 2, 3]);
     for (const serverId of [3, 1, 2]) expect((await client.connect({ serverId })).serverId).toBe(serverId);
   });
 
   test('that DNS does not know is told as that', async () => {
     await using client = createClient('zkl+srv://nobody.test/?timeoutMs=300');
-    const error = await failure(client.get('/a'));
-    expect(error.code).toBe('CONNECTION_LOSS');
-    expect(error.message).toContain('DNS has no SRV records _zkl._tcp.nobody.test');
+    // On a busy machine a call may time out before DNS has responded.
+    await expect
+      .poll(() => failure(client.get('/a')), { timeout: PATIENCE_MS })
+      .toMatchObject({
+        code: 'CONNECTION_LOSS',
+        message: expect.stringContaining('DNS has no SRV records _zkl._tcp.nobody.test') as string,
+      });
   });
 });

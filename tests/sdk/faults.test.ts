@@ -1,27 +1,32 @@
+import { createClient as createRpcClient } from '@connectrpc/connect';
+import { SessionService } from '@zkl/protocol';
 import { CREATE_MODES } from '@zkl/wire';
 import { createClient, type Client, type Session, type WatchStep } from '@zkl/client-sdk';
 import { fencedSet, TokenGuard } from '@zkl/client-sdk/recipes/fencing';
 import { Lock, type Holding } from '@zkl/client-sdk/recipes/lock';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { connectTo } from '../edge/clients.js';
+import { openSession } from '../edge/stream-client.js';
 import { Cleanup } from '../support/cleanup.js';
 import { Cluster } from '../support/cluster.js';
-import { until } from '../support/until.js';
+import { eventually, NEVER_MS, PATIENCE_MS, until } from '../support/until.js';
 import { CutProxy } from './cut-proxy.js';
 import { startProgram, type RunningProgram } from './start-program.js';
 import { failure, monotonicMs } from './support.js';
 
 /** Of the sessions of programs that die or stand still. */
-const TIMEOUT_MS = 2_000;
+const TIMEOUT_MS = 3_000;
 /** A session is over at its client this share of the timeout before the leader may end it. */
 const MARGIN = 0.05;
-/** How much later than it may a leader of a busy machine ends a session, at most. */
-const LATE_MS_MAX = 2_000;
+/** A session whose timeout is this much longer must expire later, in milliseconds. */
+const LATER_MS = 2_000;
 
 let cluster: Cluster;
 let client: Client;
 
 beforeAll(async () => {
-  cluster = await Cluster.start(3);
+  // The deletion of an empty lock parent would be a write between those of a test.
+  cluster = await Cluster.start(3, { timing: { emptyContainerMs: NEVER_MS } });
   client = createClient({ endpoints: cluster.endpoints });
 });
 
@@ -33,21 +38,24 @@ afterAll(async () => {
 describe('a lock whose holder is a process', () => {
   it('goes to its waiter after the session timeout of a holder that was killed, and not before', async () => {
     await using holder = await startHolder('/killed');
-    await using session = await client.session({ timeoutMs: 20_000 });
+    await using session = await client.session({ timeoutMs: PATIENCE_MS });
     const next = new Lock(session, '/killed').acquire().then((held) => ({ held, atMs: monotonicMs() }));
     await until(async () => (await client.exists('/killed'))?.numChildren === 2);
     const told = (): number => holder.lines.filter(({ event }) => event === 'confirmed').length;
     const before = told();
     await until(() => told() >= before + 2);
     holder.signal('SIGKILL');
-    const killedAtMs = monotonicMs();
+    await using cleanup = new Cleanup();
+    const sessions = createRpcClient(SessionService, connectTo(cleanup, cluster.url(1)));
+    const witness = await openSession(sessions, TIMEOUT_MS + LATER_MS);
     const { held, atMs } = await next;
     const last = holder.lines.findLast(({ event }) => event === 'confirmed');
     const aliveAtMs = Number(last?.expiresAtMs) - TIMEOUT_MS * (1 - MARGIN);
-    // A sign of life goes out four times a timeout: it is the timeout that is waited for, and not the end of the connection.
-    expect(killedAtMs - aliveAtMs).toBeLessThan(TIMEOUT_MS);
+    // The lock was freed by the timeout and not by the closed connection, and before a session with a
+    // longer timeout expired.
     expect(atMs - aliveAtMs).toBeGreaterThanOrEqual(TIMEOUT_MS);
-    expect(atMs - killedAtMs).toBeLessThan(TIMEOUT_MS + LATE_MS_MAX);
+    await sessions.keepAlive({ session: witness.ref });
+    await sessions.close({ session: witness.ref });
     expect(held.token).toBeGreaterThan(tokenOf(await holder.line('held')));
     await held.release();
   });
@@ -59,7 +67,7 @@ describe('a lock whose holder is a process', () => {
     await fencedSet(client, '/guarded', 'of the first', oldToken);
     const guard = new TokenGuard();
     guard.admit(oldToken);
-    await using session = await client.session({ timeoutMs: 20_000 });
+    await using session = await client.session({ timeoutMs: PATIENCE_MS });
     const next = new Lock(session, '/stopped').acquire();
     await until(async () => (await client.exists('/stopped'))?.numChildren === 2);
     holder.signal('SIGSTOP');
@@ -92,7 +100,7 @@ describe('a lock whose holder is a process', () => {
 it('a lock that 50 clients contend for when the leader is killed has never two holders, and serves them all', async () => {
   await using own = await Cluster.start(3);
   await using clients = new Clients(own, 50);
-  const sessions = await Promise.all(clients.all.map((each) => each.session({ timeoutMs: 20_000 })));
+  const sessions = await Promise.all(clients.all.map((each) => each.session({ timeoutMs: PATIENCE_MS })));
   const served: Holding[] = [];
   let killing: Promise<void> | undefined;
   await Promise.all(
@@ -103,7 +111,7 @@ it('a lock that 50 clients contend for when the leader is killed has never two h
       expect(others).toEqual([]);
       expect(served.every(({ token }) => token <= held.token)).toBe(true);
       if (served.length === 10) killing = own.kill([own.leaderId]);
-      await session.set('/contended', String(index), { timeoutMs: 20_000 });
+      await session.set('/contended', String(index), { timeoutMs: PATIENCE_MS });
       expect(served.at(-1)).toBe(held);
       expect(held.signal.aborted).toBe(false);
       await held.release();
@@ -130,7 +138,7 @@ it('a watch tells of each change once and in order across five elections', async
   let done = false;
   const writing = (async () => {
     for (let i = 0; !done; i += 1) {
-      const patiently = { timeoutMs: 20_000 };
+      const patiently = { timeoutMs: PATIENCE_MS };
       const { zxid, path } = await writer.create('/n/e-', null, { sequential: true, ...patiently });
       written.push(`created ${path} ${zxid}`);
       written.push(`set /n ${(await writer.set('/n', String(i), patiently)).zxid}`);
@@ -178,8 +186,8 @@ describe('a write whose reply is lost', () => {
   beforeAll(async () => {
     leader = await cluster.untilLeader();
     proxy = await CutProxy.start(cluster.endpoints[leader - 1]!);
-    lossy = createClient({ endpoints: [proxy.address], discover: false });
-    session = await lossy.session({ timeoutMs: 20_000 });
+    lossy = createClient({ endpoints: [proxy.address], discover: false, timeoutMs: NEVER_MS });
+    session = await lossy.session({ timeoutMs: PATIENCE_MS });
     await client.create('/lost', 'x');
   });
 
@@ -292,7 +300,7 @@ describe('a write whose reply is lost', () => {
     await using own = await CutProxy.start(cluster.endpoints[leader - 1]!);
     await using cutOff = createClient({ endpoints: [own.address], discover: false });
     const sessions = cluster.server(leader).status().sessions;
-    const ending = await cutOff.session({ timeoutMs: 1_000 });
+    const ending = await cutOff.session({ timeoutMs: 2_000 });
     await ending.exists('/lost');
     const before = await applied();
     own.muted = true;
@@ -308,14 +316,15 @@ describe('a write whose reply is lost', () => {
   it('is applied once, and gives its first answer: open and close of a session', async () => {
     const sessions = (): number => cluster.server(leader).status().sessions;
     const before = sessions();
-    const { answer: opened, zxid: openedAt } = await loseReply(() => lossy.session({ timeoutMs: 20_000 }));
+    const { answer: opened, zxid: openedAt } = await loseReply(() => lossy.session({ timeoutMs: NEVER_MS }));
     expect(opened.id).toBe(openedAt);
     expect(sessions()).toBe(before + 1);
     await opened.create('/lost/owned', null, { mode: 'ephemeral' });
-    const startedAtMs = monotonicMs();
-    const { zxid: closedAt } = await loseReply(() => opened.close());
-    // It is told at once that the session is no more, and not at a deadline.
-    expect(monotonicMs() - startedAtMs).toBeLessThan(5_000);
+    // The client learns from the server that the session is gone, and waits for no timeout.
+    const { zxid: closedAt } = await eventually(
+      'the close',
+      loseReply(() => opened.close()),
+    );
     expect(opened.state).toBe('closed');
     expect(await client.exists('/lost')).toMatchObject({ pzxid: closedAt });
     expect(await client.exists('/lost/owned')).toBeUndefined();

@@ -35,7 +35,7 @@ describe.each([{ stream: true }, { stream: false }])('with %o', (how) => {
 });
 
 test('more than one message holds comes in one answer', async () => {
-  await using cluster = await Cluster.start(1);
+  await using cluster = await Cluster.start(1, { limits: { historyBytesMax: 64 << 20 } });
   await using client = createClient({ endpoints: cluster.endpoints });
   await client.create('/large');
   for (let i = 1; i <= 12; i += 1) await client.set('/large', new Uint8Array(600_000).fill(i));

@@ -1,47 +1,29 @@
 import { createClient, type Client } from '@zkl/client-sdk';
-import { createServer, type ZklServer } from '@zkl/server';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { type ZklServer } from '@zkl/server';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { Cleanup } from '../support/cleanup.js';
+import { startServer } from '../support/cluster.js';
+import { eventually, NEVER_MS, until } from '../support/until.js';
 import { failure } from './support.js';
 
-/** A refusal must come long before it. */
-const TIMEOUT_MS = 40_000;
-const SOON_MS = 20_000;
-
-let folder: string;
+const cleanup = new Cleanup();
 let server: ZklServer;
 const clients: Client[] = [];
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'zkl-limits-'));
-  server = await createServer({
-    dataFolder: folder,
-    port: 0,
-    logger: false,
-    limits: { connectionsMax: 2, sessionsMax: 1 },
-  });
-  await server.ready;
+  ({ server } = await startServer(cleanup, { limits: { connectionsMax: 2, sessionsMax: 1 } }));
 });
-
-afterAll(async () => {
-  await Promise.all(clients.map((client) => client.close()));
-  await server.stop({ graceful: false });
-  await rm(folder, { recursive: true, force: true });
-});
+afterAll(() => cleanup[Symbol.asyncDispose]());
 
 function connect(): Client {
-  const client = createClient({ endpoints: [`127.0.0.1:${server.address.port}`], timeoutMs: TIMEOUT_MS });
+  const client = cleanup.use(createClient({ endpoints: [`127.0.0.1:${server.address.port}`], timeoutMs: NEVER_MS }));
   clients.push(client);
   return client;
 }
 
-/** How a call ended, and how soon. */
+/** The error of a call that is refused without waiting for its timeout. */
 async function refusal(call: Promise<unknown>) {
-  const startedMs = performance.now();
-  const { code, outcome, message } = await failure(call);
-  expect(performance.now() - startedMs).toBeLessThan(SOON_MS);
+  const { code, outcome, message } = await eventually('the refusal', failure(call));
   return { code, outcome, message };
 }
 
@@ -83,13 +65,11 @@ describe('a client is told at once, and with the cause', () => {
     expect(await refusal(third.exists('/'))).toMatchObject({ code: 'TOO_MANY_CONNECTIONS', outcome: 'rejected' });
     expect(await refusal(third.session())).toMatchObject({ code: 'TOO_MANY_CONNECTIONS', outcome: 'rejected' });
     await second.close();
-    await expect
-      .poll(() =>
-        third.exists('/').then(
-          () => 'served',
-          () => 'refused',
-        ),
-      )
-      .toBe('served');
+    await until(() =>
+      third.exists('/').then(
+        () => true,
+        () => false,
+      ),
+    );
   });
 });

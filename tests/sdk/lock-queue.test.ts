@@ -6,7 +6,7 @@ import { Semaphore } from '@zkl/client-sdk/recipes/semaphore';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { Cluster } from '../support/cluster.js';
-import { until } from '../support/until.js';
+import { NEVER_MS, until } from '../support/until.js';
 
 let cluster: Cluster;
 let client: Client;
@@ -15,7 +15,8 @@ let b: Session;
 let c: Session;
 
 beforeAll(async () => {
-  cluster = await Cluster.start(3);
+  // The deletion of an empty lock parent would be a write between those of a test.
+  cluster = await Cluster.start(3, { timing: { emptyContainerMs: NEVER_MS } });
   client = createClient({ endpoints: cluster.endpoints });
 });
 

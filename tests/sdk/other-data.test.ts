@@ -13,7 +13,7 @@ async function countOf({ endpoints }: Cluster): Promise<number> {
   return Number((await client.count('/')).count);
 }
 
-describe.each([{ stream: true }, { stream: false }])('with %o', (how) => {
+describe.concurrent.each([{ stream: true }, { stream: false }])('with %o', (how) => {
   test('data that were replaced: told once, with all that this ends, and the client goes on', async () => {
     await using cluster = await Cluster.start(1);
     await using proxy = await CutProxy.start(cluster.endpoints[0]!);

@@ -1,4 +1,4 @@
-import { createClient } from '@zkl/client-sdk';
+import { createClient, type Client } from '@zkl/client-sdk';
 import { Group } from '@zkl/client-sdk/recipes/group';
 import { leaderTerms } from '@zkl/client-sdk/recipes/leader-election';
 import { Lock, type AcquireOptions, type Holding } from '@zkl/client-sdk/recipes/lock';
@@ -8,33 +8,24 @@ import { ReadWriteLock } from '@zkl/client-sdk/recipes/read-write-lock';
 import { Semaphore } from '@zkl/client-sdk/recipes/semaphore';
 import { ServiceDirectory } from '@zkl/client-sdk/recipes/service-discovery';
 import { withLock } from '@zkl/client-sdk/recipes/with-lock';
-import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { Cluster } from '../support/cluster.js';
-import { until } from '../support/until.js';
+import { freePort } from '../support/ports.js';
+import { PATIENCE_MS, until } from '../support/until.js';
+import { failure } from './support.js';
 
-const CALL_MS = 1_000;
-const SESSION_MS = 1_000;
-/** Longer than all of that, and than the 10 s that a session of `withLock` has. */
-const AWAY_MS = 11_000;
+const CALL_MS = 2_000;
+const SESSION_MS = 3_000;
 
-/** A cluster whose servers all go away, and come back on their data. */
-async function startCluster() {
-  const cluster = await Cluster.start(3);
-  return {
-    endpoints: cluster.endpoints,
-    leave: () => Promise.all([1, 2, 3].map((id) => cluster.kill([id]))),
-    comeBack: async () => {
-      const servers = await Promise.all([1, 2, 3].map((id) => cluster.start(id)));
-      await Promise.all(servers.map((server) => server.ready));
-    },
-    [Symbol.asyncDispose]: () => cluster[Symbol.asyncDispose](),
-  };
+/** Lets more than the timeout of a call pass without a cluster. */
+async function outlastCalls(client: Client): Promise<void> {
+  for (let call = 0; call < 2; call += 1) await failure(client.exists('/'));
 }
 
-describe('while the cluster is away for longer than every timeout', () => {
+describe.concurrent('while the cluster is away for longer than every timeout', () => {
   it('recipes that outlive sessions go on when it is back', async () => {
-    await using cluster = await startCluster();
+    // This also limits the sessions that recipes open with the default timeout.
+    await using cluster = await Cluster.start(3, { timing: { maxSessionTimeoutMs: SESSION_MS } });
     await using client = createClient({ endpoints: cluster.endpoints, timeoutMs: CALL_MS });
     const stop = new AbortController();
     const tokens: bigint[] = [];
@@ -51,33 +42,34 @@ describe('while the cluster is away for longer than every timeout', () => {
     await using instance = services.announce('mail', 'me', 1);
     await using view = await services.follow('mail');
     await Promise.all([there.ready, member.ready, instance.ready, until(() => tokens.length === 1)]);
-    let isHeld = false;
+    let held: AbortSignal | undefined;
     const losing = withLock(client, '/held', ({ signal }) => {
-      isHeld = true;
+      held = signal;
       return until(() => signal.aborted);
     });
     const lost = expect(losing).rejects.toMatchObject({ code: 'LOCK_LOST' });
-    await until(() => isHeld);
+    const lock = await until(() => held);
     let ran = 0;
     const waiting = withLock(client, '/held', () => (ran += 1));
-    await cluster.leave();
-    await delay(AWAY_MS);
+    await cluster.kill();
+    await until('the session to expire', () => lock.aborted);
+    await outlastCalls(client);
     expect([tokens.length, ran]).toEqual([1, 0]);
-    await cluster.comeBack();
+    await cluster.serve(cluster.ids);
     await lost;
     await waiting;
     expect(ran).toBe(1);
     await until(() => tokens.length === 2);
     expect(tokens[1]).toBeGreaterThan(tokens[0]!);
     for (const path of ['/there/me', '/group/me', '/services/mail/me'])
-      await until(async () => (await client.exists(path)) !== undefined);
+      await until(async () => (await client.exists(path, { timeoutMs: PATIENCE_MS })) !== undefined);
     await until(() => view.instances().length === 1);
     stop.abort();
     await leading;
   });
 
   it('waits of a session that lives go on; those with a timeout, or a signal, end in time', async () => {
-    await using cluster = await startCluster();
+    await using cluster = await Cluster.start(3);
     await using client = createClient({ endpoints: cluster.endpoints, timeoutMs: CALL_MS });
     await using session = await client.session({ timeoutMs: 60_000 });
     await using other = await client.session({ timeoutMs: 60_000 });
@@ -94,22 +86,22 @@ describe('while the cluster is away for longer than every timeout', () => {
     const stop = new AbortController();
     const stopped = Promise.allSettled(kinds.map((wait) => wait({ signal: stop.signal })));
     await until(async () => (await client.exists('/lock'))!.numChildren === 5);
-    await cluster.leave();
+    await cluster.kill();
     // Begun while nobody answers.
     const late = Promise.allSettled(kinds.map((wait) => wait({ timeoutMs: 500 })));
-    await delay(4 * CALL_MS);
+    await outlastCalls(client);
     stop.abort(new Error('enough'));
     const reasonsOf = (all: readonly PromiseSettledResult<unknown>[]) =>
       all.map((each) => (each.status === 'rejected' ? (each.reason as Error).name : each.status));
     expect(reasonsOf(await stopped)).toEqual(kinds.map(() => 'Error'));
     expect(reasonsOf(await late)).toEqual(kinds.map(() => 'TimeoutError'));
-    await cluster.comeBack();
+    await cluster.serve(cluster.ids);
     await Promise.all([held.release(), permit.release(), new Queue(other, '/queue').put('x')]);
     await Promise.all(waiting);
   });
 
   it('the terms of a candidate end quietly when that is stopped, or its client closed', async () => {
-    const options = { endpoints: ['127.0.0.1:9'], timeoutMs: CALL_MS };
+    const options = { endpoints: [`127.0.0.1:${await freePort()}`], timeoutMs: CALL_MS };
     await using client = createClient(options);
     const closed = createClient(options);
     const stop = new AbortController();
@@ -121,7 +113,7 @@ describe('while the cluster is away for longer than every timeout', () => {
       stand(leaderTerms(client, '/leader', { signal: stop.signal })),
       stand(leaderTerms(closed, '/leader')),
     ];
-    await delay(2 * CALL_MS);
+    await outlastCalls(client);
     stop.abort();
     await closed.close();
     expect(await Promise.all(standing)).toEqual(['ended', 'ended']);

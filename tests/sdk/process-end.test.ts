@@ -2,21 +2,18 @@ import { createClient, type Client } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Cluster } from '../support/cluster.js';
-import { until } from '../support/until.js';
+import { eventually, PATIENCE_MS, until } from '../support/until.js';
 import { CutProxy } from './cut-proxy.js';
 import { startProgram } from './start-program.js';
-import { monotonicMs } from './support.js';
 
-/** Nothing here may wait for it. */
-const TIMEOUT_MS = 60_000;
-/** What takes milliseconds takes this at most on a busy machine. */
-const SOON_MS = 10_000;
+/** The timeout of every session here. It is longer than any wait, so no test can pass by expiry. */
+const TIMEOUT_MS = 2 * PATIENCE_MS;
 
 let cluster: Cluster;
 let client: Client;
 
 beforeAll(async () => {
-  cluster = await Cluster.start(3);
+  cluster = await Cluster.start(3, { timing: { minSessionTimeoutMs: TIMEOUT_MS } });
   client = createClient({ endpoints: cluster.endpoints });
 });
 
@@ -38,10 +35,8 @@ describe('a session that ends with its connection', () => {
     const { token } = await holder.line('held');
     const next = new Lock(await client.session(), path).acquire();
     await until(async () => (await client.exists(path))?.numChildren === 2);
-    const killedAtMs = monotonicMs();
     holder.signal('SIGKILL');
-    const held = await next;
-    expect(monotonicMs() - killedAtMs).toBeLessThan(SOON_MS);
+    const held = await eventually('the lock', next);
     expect(held.token).toBeGreaterThan(BigInt(String(token)));
     await held.release();
   });
@@ -51,21 +46,17 @@ describe('a session that ends with its connection', () => {
     await using far = createClient({ endpoints: [proxy.address], discover: false });
     const session = await far.session({ timeoutMs: TIMEOUT_MS, endsWithConnection: true });
     await session.create('/cut', '', { mode: 'ephemeral' });
-    const cutAtMs = monotonicMs();
     proxy.cut();
     await until(() => session.signal.aborted);
     await until(async () => (await client.exists('/cut')) === undefined);
-    expect(monotonicMs() - cutAtMs).toBeLessThan(SOON_MS);
   });
 
   it('is given up by a client that finds no server, long before its timeout', async () => {
     const proxy = await CutProxy.start(cluster.endpoints[0]!);
     await using far = createClient({ endpoints: [proxy.address], discover: false });
     const session = await far.session({ timeoutMs: TIMEOUT_MS, endsWithConnection: true });
-    const goneAtMs = monotonicMs();
     await proxy[Symbol.asyncDispose]();
     await until(() => session.signal.aborted);
-    expect(monotonicMs() - goneAtMs).toBeLessThan(SOON_MS);
   });
 
   it('goes on when a client leaves a server by itself, and when the leader dies', async () => {

@@ -17,7 +17,7 @@ import { ServiceDirectory } from '@zkl/client-sdk/recipes/service-discovery';
 import { connect, type Socket } from 'node:net';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { Cluster } from '../support/cluster.js';
-import { until } from '../support/until.js';
+import { PATIENCE_MS, until } from '../support/until.js';
 import { CutProxy } from './cut-proxy.js';
 import { failure } from './support.js';
 
@@ -111,7 +111,7 @@ describe('a lock', () => {
     const leader = cluster.endpoints[(await cluster.untilLeader()) - 1]!;
     const proxy = await CutProxy.start(leader);
     await using cutOff = createClient({ endpoints: [proxy.address], discover: false });
-    const old = await new Lock(await cutOff.session({ timeoutMs: 1_000 }), '/lock/cut').acquire();
+    const old = await new Lock(await cutOff.session({ timeoutMs: 2_000 }), '/lock/cut').acquire();
     let lostAt = 0;
     old.signal.addEventListener('abort', () => (lostAt = performance.now()));
     const next = new Lock(b, '/lock/cut').acquire().then((held) => ({ held, at: performance.now() }));
@@ -142,7 +142,7 @@ it('a lock that 20 clients contend for has one holder at a time when the leader 
   const tokens: bigint[] = [];
   try {
     const contending = clients.map(async (each) => {
-      const session = await each.session({ timeoutMs: 15_000 });
+      const session = await each.session({ timeoutMs: PATIENCE_MS });
       for (let i = 0; i < 3; i += 1) {
         const held = await new Lock(session, '/contended').acquire();
         holders += 1;
@@ -201,7 +201,7 @@ describe('other locks', () => {
     await held[1]!.release();
     await (await waiting).release();
     await held[0]!.release();
-    await expect(new Semaphore(a, '/sem', 1).acquire({ timeoutMs: 5_000 })).resolves.toBeDefined();
+    await expect(new Semaphore(a, '/sem', 1).acquire({ timeoutMs: PATIENCE_MS })).resolves.toBeDefined();
   });
 
   it('are taken together or not at all', async () => {
@@ -270,7 +270,7 @@ describe('leader election', () => {
       },
     });
     const tokens: bigint[] = [];
-    for await (const term of leaderTerms(flaky, '/terms', { sessionTimeoutMs: 800 })) {
+    for await (const term of leaderTerms(flaky, '/terms', { sessionTimeoutMs: 1_500 })) {
       tokens.push(term.token);
       if (tokens.length === 2) break;
       isDown = true;
@@ -380,7 +380,7 @@ describe('who is there', () => {
   });
 
   it('is there again after a session of it expired', async () => {
-    await using there = new PersistentEphemeral(client, '/there/me', 'x', 1_000);
+    await using there = new PersistentEphemeral(client, '/there/me', 'x', 10_000);
     await there.ready;
     const { stat } = await client.get('/there/me');
     // As if it had expired: gone, while the session goes on.

@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import { createClient, type Client, type SessionState } from '@zkl/client-sdk';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Cluster } from '../support/cluster.js';
@@ -48,7 +49,7 @@ describe('a session', () => {
 
   it('tells its states in order', async () => {
     const states: SessionState[] = [];
-    const session = await client.session({ timeoutMs: 2_000 });
+    const session = await client.session();
     const reading = (async () => {
       for await (const state of session.states()) states.push(state);
     })();
@@ -59,29 +60,29 @@ describe('a session', () => {
     expect(states.filter((state) => state === 'closed')).toHaveLength(1);
   });
 
-  it('lives as long as its client, silent as it may be', async () => {
-    await using session = await client.session({ timeoutMs: 600 });
+  it.concurrent('lives as long as its client, silent as it may be', async () => {
+    await using session = await client.session({ timeoutMs: 2_000 });
     await session.create('/s/long', null, { mode: 'ephemeral' });
-    const endsAt = performance.now() + 2_000;
-    await until(() => performance.now() > endsAt);
+    // The application makes no call for more than two timeouts.
+    await delay(2.25 * session.timeoutMs);
     expect(session.state).toBe('connected');
     expect(await client.exists('/s/long')).toBeDefined();
   });
 
-  it('expires here before it does there', async () => {
+  it.concurrent('expires here before it does there', async () => {
     const leader = cluster.endpoints[(await cluster.untilLeader()) - 1]!;
     const proxy = await CutProxy.start(leader);
     await using cutOff = createClient({ endpoints: [proxy.address], discover: false });
-    const session = await cutOff.session({ timeoutMs: 1_000 });
+    const session = await cutOff.session({ timeoutMs: 2_000 });
     await session.create('/s/cut', null, { mode: 'ephemeral' });
     const seen: SessionState[] = [];
     session.onState((state) => seen.push(state));
     let goneAt = 0;
     let abortedAt = 0;
     session.signal.addEventListener('abort', () => (abortedAt = performance.now()));
-    await proxy[Symbol.asyncDispose]();
     const watch = client.watch('/s/cut', { scope: 'node' });
     await watch.ready();
+    await proxy[Symbol.asyncDispose]();
     for await (const event of watch) {
       if (event.type !== 'deleted') continue;
       goneAt = performance.now();
@@ -103,7 +104,7 @@ it('survives the death of its server and of the leader, with its ephemerals', as
   await using holder = createClient({ endpoints: own.endpoints });
   await using session = await holder.session({ timeoutMs: 8_000 });
   await session.create('/kept', 'x', { mode: 'ephemeral' });
-  for (let i = 0; i < 1; i += 1) await own.kill([await own.untilLeader()]);
+  await own.kill([await own.untilLeader()]);
   await session.set('/kept', 'y', { timeoutMs: 15_000 });
   expect((await session.get('/kept')).stat.ephemeralOwner).toBe(session.id);
   await until(() => session.state === 'connected');

@@ -8,7 +8,9 @@ import {
   type WatchStep,
 } from '@zkl/client-sdk';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { IDLE_DELAYS } from '../../packages/client-sdk/src/stream/idle-stream.js';
 import { Cluster } from '../support/cluster.js';
+import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
 import { CutProxy } from './cut-proxy.js';
 import { failure } from './support.js';
@@ -110,7 +112,10 @@ describe('a watch', () => {
     }
   });
 
-  it('notices that its connection died without a word, though it only listens', async () => {
+  it('notices that its connection died without a word, though it only listens', async ({ onTestFinished }) => {
+    const defaults = { ...IDLE_DELAYS };
+    onTestFinished(() => void Object.assign(IDLE_DELAYS, defaults));
+    Object.assign(IDLE_DELAYS, { quietMs: 200, patienceMs: 1_000 });
     await using proxy = await CutProxy.start(cluster.endpoints[0]!);
     await using listener = createClient({ endpoints: [proxy.address], discover: false });
     await client.create('/silent');
@@ -122,7 +127,7 @@ describe('a watch', () => {
     await watch.ready();
     proxy.fallSilent();
     await client.set('/silent', 'heard');
-    // 12 s of silence, and 5 s for the answer that does not come.
+
     await until(() => told.length > 0);
     expect(told).toEqual(['heard']);
     await listener.close();
@@ -130,9 +135,7 @@ describe('a watch', () => {
   });
 
   it('is told within its time when no server is there, and goes on trying if somebody consumes it', async () => {
-    await using proxy = await CutProxy.start(cluster.endpoints[0]!);
-    const { address } = proxy;
-    await proxy[Symbol.asyncDispose]();
+    const address = `127.0.0.1:${await freePort()}`;
     await using alone = createClient({ endpoints: [address], discover: false, timeoutMs: 300 });
     const late = alone.watch('/nobody');
     const error = await failure(late.ready());

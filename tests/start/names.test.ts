@@ -77,10 +77,13 @@ it('goes on writing while DNS is silent, and ends soon after it has stopped', as
   const write = `fetch('http://127.0.0.1:7002/zkl.v1.ZnodeService/Create', {
     method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ path: '/' + Date.now() }),
   }).then(({ status }) => process.stdout.write(String(status)))`;
-  await expect.poll(() => network.run(process.execPath, '-e', write), { timeout: 10_000 }).toBe('200');
-  expect(await stop(second)).toBe(0);
-  // With glibc's own times the lookup that is under way takes 20 s.
-  expect(Date.now() - Date.parse(String((await second.event('stopped'))['time']))).toBeLessThan(8_000);
+  await expect.poll(() => network.run(process.execPath, '-e', write), { timeout: PATIENCE_MS }).toBe('200');
+  const exited = stop(second);
+  await second.event('stopped');
+  // The process exits before a lookup of 8 s fails. With glibc's default timeouts, the lookup that
+  // it has in progress would take 20 s.
+  const lookup = ['RES_OPTIONS=timeout:2 attempts:2', process.execPath, '-e', "dns.lookup('a.zkl.test', () => {})"];
+  expect(await Promise.race([exited, network.run('env', ...lookup)])).toBe(0);
 });
 
 it('has its disk while more lookups hang than Node.js has threads', async ({ skip }) => {

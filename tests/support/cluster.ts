@@ -8,12 +8,21 @@ import { createServerIn, type ServerDependencies } from '@zkl/server/testing';
 import { Cleanup, temporaryDirectory } from './cleanup.js';
 import { membersOf } from './ports.js';
 import { ServerLog } from './server-log.js';
-import { until } from './until.js';
+import { NEVER_MS, until } from './until.js';
 import { untilUp, type MemberState } from './up.js';
 
 /** The options of a server, and the internals that a test replaces in it. */
 export interface TestServerOptions extends CreateServerOptions {
   readonly dependencies?: ServerDependencies;
+}
+
+/**
+ * For tests in which a server must exit because it disagrees with its peers. In production it waits
+ * 30 s first, and its peers redial once a second.
+ */
+export function quickExit(exitAfterMs = 500) {
+  const identity = { exitAfterMs, reportExpiresMs: 10_000, newServerMs: NEVER_MS };
+  return { dependencies: { bounds: { identity, peers: { redialMaxMs: 200 } } } } satisfies TestServerOptions;
 }
 
 /** `status()` does not report the feature level, so the harness reads it from the state machine. */
@@ -25,7 +34,9 @@ async function launch({ dependencies, telemetry, ...options }: TestServerOptions
     featureLevel = () => state.rules.level;
     return machine;
   };
-  const server = await createServerIn({ telemetry, ...dependencies, aroundState }, options);
+  // The default change history has 64 MiB, and allocating that triggers a full garbage collection.
+  const limits = { historyBytesMax: 8 << 20, ...options.limits };
+  const server = await createServerIn({ telemetry, ...dependencies, aroundState }, { ...options, limits });
   server.ready.catch(() => undefined);
   featureLevels.set(server, () => featureLevel());
   return server;
@@ -153,7 +164,8 @@ export class Cluster implements AsyncDisposable {
 
   /** Starts these servers, and waits until they are up. */
   async serve(ids: readonly number[], options?: TestServerOptions): Promise<void> {
-    await Promise.all(ids.map((id) => this.start(id, options)));
+    // One at a time: an empty server that finds a peer still starting waits two election timeouts.
+    for (const id of ids) await this.start(id, options);
     await this.untilUp(ids);
   }
 

@@ -6,6 +6,12 @@ import { setTimeout as delay } from 'node:timers/promises';
  */
 export const PATIENCE_MS = 60_000;
 
+/**
+ * For a timeout that must play no part in a test. Code that wrongly waits for it runs into the
+ * test's own limit, so the test needs no stopwatch.
+ */
+export const NEVER_MS = 600_000;
+
 const POLL_MS = 5;
 
 type Condition<T> = () => T | false | undefined | Promise<T | false | undefined>;
@@ -29,4 +35,13 @@ export async function until<T>(
     if (performance.now() > deadlineMs) throw new Error(`timed out after ${timeoutMs} ms waiting for ${what}`);
     await delay(POLL_MS);
   }
+}
+
+/** Awaits a promise as `until` awaits a condition: rejects if it is pending after `PATIENCE_MS`. */
+export async function eventually<T>(what: string, promise: Promise<T>): Promise<T> {
+  let isSettled = false;
+  const onSettled = (): boolean => (isSettled = true);
+  promise.then(onSettled, onSettled);
+  await until(what, () => isSettled);
+  return promise;
 }

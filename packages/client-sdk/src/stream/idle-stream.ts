@@ -1,14 +1,15 @@
 import type { Endpoint } from '../cluster/endpoint.js';
 
-/**
- * The silence after which the server is pinged, in milliseconds. Servers send watches a progress
- * notification every ten seconds, so a healthy stream needs no ping.
- */
-const QUIET_MS = 12_000;
-/**
- * The ping timeout. It is generous, because no call is waiting and a busy server should be kept.
- */
-const PATIENCE_MS = 5_000;
+/** In milliseconds. Only tests change these. */
+export const IDLE_DELAYS = {
+  /**
+   * The silence after which a server is pinged. Servers send a watch its progress every 10 s, so a
+   * healthy connection needs no ping.
+   */
+  quietMs: 12_000,
+  /** The timeout of that ping. It is long, so that the client does not leave a busy server. */
+  patienceMs: 5_000,
+};
 
 /**
  * Checks a stream that only waits for events. A connection can die silently, for example when a NAT
@@ -23,7 +24,7 @@ export class IdleStream {
   constructor(endpoint: Endpoint, isListening: () => boolean) {
     this.#endpoint = endpoint;
     this.#isListening = isListening;
-    this.#lookIn(QUIET_MS);
+    this.#lookIn(IDLE_DELAYS.quietMs);
   }
 
   stop(): void {
@@ -38,9 +39,9 @@ export class IdleStream {
 
   #look(): void {
     const quietMs = performance.now() - this.#endpoint.heardAtMs;
-    if (quietMs < QUIET_MS) return this.#lookIn(QUIET_MS - quietMs);
-    // If the ping times out, the connection is closed, and the stream with it.
-    if (this.#isListening()) this.#endpoint.channel.probe(PATIENCE_MS);
-    return this.#lookIn(QUIET_MS);
+    if (quietMs < IDLE_DELAYS.quietMs) return this.#lookIn(IDLE_DELAYS.quietMs - quietMs);
+    // The connection ends when there is no answer, and the stream with it.
+    if (this.#isListening()) this.#endpoint.channel.probe(IDLE_DELAYS.patienceMs);
+    return this.#lookIn(IDLE_DELAYS.quietMs);
   }
 }
