@@ -25,8 +25,8 @@ export function library(entry: Record<string, string>): Options {
     dts: {
       // `Disposable` and its kin are in no `lib` of a year yet: the declarations bring them along.
       banner: '/// <reference lib="esnext.disposable" />',
-      // tsup sets `baseUrl`, which TypeScript 6 calls deprecated.
-      compilerOptions: { ignoreDeprecations: '6.0', stripInternal: true },
+      // tsup sets `baseUrl`, which TypeScript 6 deprecates. `npm run typecheck` checks the types.
+      compilerOptions: { ignoreDeprecations: '6.0', stripInternal: true, noCheck: true },
     },
   };
 }

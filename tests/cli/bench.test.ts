@@ -1,6 +1,6 @@
 import { createClient, type Client } from '@zkl/client-sdk';
-import { startProcessCluster } from '@zkl/cli/cluster';
 import { expect, test } from 'vitest';
+import { startLocalCluster } from '../support/local-cluster.js';
 import { startZkl, temporaryFolder, zkl } from './run-zkl.js';
 
 async function traces(client: Client): Promise<string[]> {
@@ -10,7 +10,7 @@ async function traces(client: Client): Promise<string[]> {
 
 test('bench tells rates and durations of each kind of call, and leaves nothing behind, also after Ctrl-C', async () => {
   await using folder = await temporaryFolder();
-  await using cluster = await startProcessCluster({ size: 1, folder: folder.path });
+  await using cluster = await startLocalCluster({ size: 1, folder: folder.path });
   await using client = createClient({ endpoints: cluster.endpoints });
   const common = ['--folder', cluster.folder, '--json', '--warmup-seconds', '0', '--znodes', '20'];
 
@@ -45,4 +45,4 @@ test('bench tells rates and durations of each kind of call, and leaves nothing b
 
   const wrong = await zkl(['bench', 'deletes', ...common]);
   expect([wrong.code, wrong.json()[0]?.['ok']]).toEqual([2, false]);
-}, 120_000);
+});

@@ -1,7 +1,8 @@
 import { rm } from 'node:fs/promises';
-import { type ProcessCluster, startProcessCluster } from '@zkl/cli/cluster';
+import type { ProcessCluster } from '@zkl/cli/cluster';
 import { type Client, createClient } from '@zkl/client-sdk';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { startLocalCluster } from '../support/local-cluster.js';
 import { temporaryFolder, zkl } from './run-zkl.js';
 
 type Folder = Awaited<ReturnType<typeof temporaryFolder>>;
@@ -13,10 +14,10 @@ describe('a server that comes back', () => {
   let client: Client;
   beforeAll(async () => {
     folder = await temporaryFolder();
-    cluster = await startProcessCluster({ size: 3, folder: folder.path });
+    cluster = await startLocalCluster({ size: 3, folder: folder.path });
     client = createClient({ endpoints: cluster.endpoints });
     await client.create('/written');
-  }, 120_000);
+  });
   afterAll(async () => {
     await client.close();
     await cluster[Symbol.asyncDispose]();

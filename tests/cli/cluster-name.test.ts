@@ -2,16 +2,16 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { startProcessCluster } from '@zkl/cli/cluster';
 import { expect, test } from 'vitest';
 import { NameServer } from '../sdk/name-server.js';
+import { startLocalCluster } from '../support/local-cluster.js';
 import { zkl } from './run-zkl.js';
 
 test('the command line finds a cluster by its name, also from the environment', async () => {
   await using names = await NameServer.start();
   const folder = await mkdtemp(join(tmpdir(), 'zkl-name-'));
   {
-    await using cluster = await startProcessCluster({ size: 1, folder: join(folder, '.zkl') });
+    await using cluster = await startLocalCluster({ size: 1, folder: join(folder, '.zkl') });
     names.records.set(
       '_zkl._tcp.crew.test',
       cluster.endpoints.map((endpoint) => Number(endpoint.split(':')[1])),

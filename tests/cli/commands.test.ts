@@ -1,16 +1,17 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type ProcessCluster, startProcessCluster } from '@zkl/cli/cluster';
+import type { ProcessCluster } from '@zkl/cli/cluster';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { startLocalCluster } from '../support/local-cluster.js';
 import { type Run, zkl } from './run-zkl.js';
 
 let parent: string;
 let cluster: ProcessCluster;
 beforeAll(async () => {
   parent = await mkdtemp(join(tmpdir(), 'zkl-commands-'));
-  cluster = await startProcessCluster({ size: 3, folder: join(parent, '.zkl') });
-}, 120_000);
+  cluster = await startLocalCluster({ size: 3, folder: join(parent, '.zkl') });
+});
 afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
   await rm(parent, { recursive: true });

@@ -2,8 +2,9 @@ import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createClient } from '@zkl/client-sdk';
-import { type ProcessCluster, startProcessCluster } from '@zkl/cli/cluster';
+import type { ProcessCluster } from '@zkl/cli/cluster';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { startLocalCluster } from '../support/local-cluster.js';
 import { run } from './run-zkl.js';
 
 /** Every example is a program that ends; its README shows what it prints, and that is what is expected here, line by line. */
@@ -14,8 +15,8 @@ let parent: string;
 let cluster: ProcessCluster;
 beforeAll(async () => {
   parent = await mkdtemp(join(tmpdir(), 'zkl-examples-'));
-  cluster = await startProcessCluster({ size: 3, folder: join(parent, '.zkl') });
-}, 120_000);
+  cluster = await startLocalCluster({ size: 3, folder: join(parent, '.zkl') });
+});
 afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
   await rm(parent, { recursive: true });

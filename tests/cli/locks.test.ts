@@ -3,16 +3,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createClient } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
-import { type ProcessCluster, startProcessCluster } from '@zkl/cli/cluster';
+import type { ProcessCluster } from '@zkl/cli/cluster';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { startLocalCluster } from '../support/local-cluster.js';
 import { type Run, startZkl, zkl } from './run-zkl.js';
 
 let parent: string;
 let cluster: ProcessCluster;
 beforeAll(async () => {
   parent = await mkdtemp(join(tmpdir(), 'zkl-locks-'));
-  cluster = await startProcessCluster({ size: 1, folder: join(parent, '.zkl') });
-}, 120_000);
+  cluster = await startLocalCluster({ size: 1, folder: join(parent, '.zkl') });
+});
 afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
   await rm(parent, { recursive: true });
@@ -155,4 +156,4 @@ test('elect: one leads; when it is killed another one leads, with a higher token
   await writeFile(first, '');
   const done = await one(['elect', '/e', '--', 'node', '-e', 'process.exit(3)']);
   expect(done.code).toBe(3);
-}, 120_000);
+});

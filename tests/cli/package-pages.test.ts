@@ -2,8 +2,9 @@ import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { type ProcessCluster, startProcessCluster } from '@zkl/cli/cluster';
+import type { ProcessCluster } from '@zkl/cli/cluster';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { startLocalCluster } from '../support/local-cluster.js';
 import { run } from './run-zkl.js';
 
 /** On npm a package has its page alone, so the programs there are the first that people try. */
@@ -18,8 +19,8 @@ let cluster: ProcessCluster;
 beforeAll(async () => {
   parent = await mkdtemp(join(tmpdir(), 'zkl-pages-'));
   await symlink(fileURLToPath(new URL('node_modules', root)), join(parent, 'node_modules'));
-  cluster = await startProcessCluster({ size: 1, folder: join(parent, '.zkl') });
-}, 120_000);
+  cluster = await startLocalCluster({ size: 1, folder: join(parent, '.zkl') });
+});
 afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
   await rm(parent, { recursive: true });

@@ -2,8 +2,9 @@ import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { type ProcessCluster, startProcessCluster } from '@zkl/cli/cluster';
+import type { ProcessCluster } from '@zkl/cli/cluster';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { startLocalCluster } from '../support/local-cluster.js';
 import { run, zkl } from './run-zkl.js';
 
 /** The front page and the tour are programs that people run by hand: here they are run by a machine, word for word. */
@@ -18,8 +19,8 @@ let cluster: ProcessCluster;
 beforeAll(async () => {
   parent = await mkdtemp(join(tmpdir(), 'zkl-readme-'));
   await symlink(fileURLToPath(new URL('node_modules', root)), join(parent, 'node_modules'));
-  cluster = await startProcessCluster({ size: 3, folder: join(parent, '.zkl') });
-}, 120_000);
+  cluster = await startLocalCluster({ size: 3, folder: join(parent, '.zkl') });
+});
 afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
   await rm(parent, { recursive: true });

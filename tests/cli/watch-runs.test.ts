@@ -2,16 +2,17 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createClient } from '@zkl/client-sdk';
-import { type ProcessCluster, startProcessCluster } from '@zkl/cli/cluster';
+import type { ProcessCluster } from '@zkl/cli/cluster';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { startLocalCluster } from '../support/local-cluster.js';
 import { startZkl, zkl } from './run-zkl.js';
 
 let parent: string;
 let cluster: ProcessCluster;
 beforeAll(async () => {
   parent = await mkdtemp(join(tmpdir(), 'zkl-watch-runs-'));
-  cluster = await startProcessCluster({ size: 1, folder: join(parent, '.zkl') });
-}, 120_000);
+  cluster = await startLocalCluster({ size: 1, folder: join(parent, '.zkl') });
+});
 afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
   await rm(parent, { recursive: true });
@@ -98,7 +99,7 @@ describe('a command that is run for changes', () => {
   });
 
   test('is run for what changed while no server was there', async () => {
-    await using other = await startProcessCluster({ size: 1, folder: join(parent, 'other', '.zkl') });
+    await using other = await startLocalCluster({ size: 1, folder: join(parent, 'other', '.zkl') });
     await using writer = createClient({ endpoints: other.endpoints });
     await writer.create('/lost', '1');
     const file = join(parent, 'lost');

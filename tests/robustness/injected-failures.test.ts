@@ -2,7 +2,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { OrderDesk } from './faults/orders.js';
 import { startTrialCluster, type TrialCluster } from './faults/trial-cluster.js';
 import { Trial } from './faults/trial.js';
-import { PATIENCE_MS, until } from './faults/until.js';
+import { until } from '../support/until.js';
 
 const HOUR_MS = 3_600_000;
 
@@ -24,7 +24,7 @@ describe('three servers whose disks and clocks fail on demand', () => {
     await using trial = await Trial.start(servers, 'sync');
     const { id } = await servers.cluster.leader();
     await orders.give(id, { disk: { fail: { calls: ['sync'], code: 'EIO' } } });
-    const end = await until('the leader to end', PATIENCE_MS, () => servers.cluster.end(id));
+    const end = await until('the leader to end', () => servers.cluster.end(id));
     expect(end.code).toBe(3);
     await orders.give(id, {});
     await servers.cluster.restart(id);

@@ -3,7 +3,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { failOver } from './faults/failover.js';
 import { startTrialCluster, statusOf, type TrialCluster } from './faults/trial-cluster.js';
 import { Trial } from './faults/trial.js';
-import { PATIENCE_MS, until } from './faults/until.js';
+import { until } from '../support/until.js';
 import { isDone } from './workload/caller.js';
 
 /**
@@ -65,7 +65,7 @@ describe('the leader of three servers, under load', () => {
     await client.create('/frozen-leader');
     for (let freeze = 0; freeze < FREEZES; freeze += 1) {
       const { id } = await servers.cluster.leader();
-      await until('the client is on the leader', PATIENCE_MS, async () => {
+      await until('the client is on the leader', async () => {
         await client.set('/frozen-leader', 'before');
         return (await client.get('/frozen-leader')).serverId === id || undefined;
       });

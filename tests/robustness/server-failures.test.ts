@@ -3,7 +3,8 @@ import { createClient } from '@zkl/client-sdk';
 import { wipe } from './faults/data-folder.js';
 import { startTrialCluster, statusOf, type TrialCluster } from './faults/trial-cluster.js';
 import { Trial } from './faults/trial.js';
-import { PATIENCE_MS, within } from './faults/until.js';
+import { PATIENCE_MS } from '../support/until.js';
+import { within } from './faults/within.js';
 
 describe('three servers', () => {
   let servers: TrialCluster;

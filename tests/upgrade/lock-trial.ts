@@ -3,9 +3,8 @@ import { once } from 'node:events';
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { setTimeout as delay } from 'node:timers/promises';
 import { buildFile } from '../build/build-program.js';
-import { monotonicMs } from '../sdk/support.js';
+import { until } from '../support/until.js';
 import type { MixedCluster, ServerProgram } from './mixed-cluster.js';
 
 /** Somebody knew to hold the lock from `beginMs` to `endMs`. */
@@ -105,11 +104,7 @@ export async function contend(options: LockTrialOptions): Promise<readonly Held[
   /** Until the lock changed hands so many times more, among all programs. */
   const untilHeld = async (more: number): Promise<void> => {
     const before = (await held()).length;
-    const endsAt = monotonicMs() + 60_000;
-    while ((await held()).length < before + more) {
-      if (monotonicMs() > endsAt) throw new Error(`The lock changed hands less than ${more} times in a minute`);
-      await delay(10);
-    }
+    await until(`the lock to change hands ${more} times`, async () => (await held()).length >= before + more);
   };
   try {
     for (let kill = 0; kill < kills; kill += 1) {

@@ -7,8 +7,10 @@ import { appendFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ChangeEvent, Client, Session, Watch, WatchEvent } from '@zkl/client-sdk';
 import type { Holding } from '@zkl/client-sdk/recipes/lock';
-import { monotonicMs } from '../sdk/support.js';
 import type { Sdk } from './clients.js';
+
+/** A clock that all processes of a machine share. */
+const monotonicMs = (): number => Number(process.hrtime.bigint()) / 1e6;
 
 /** Longer than the machine lets a process wait for its turn. */
 const SESSION_TIMEOUT_MS = 2_000;

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { compareDigests } from '@zkl/cli/cluster';
 import { createClient, type Client, type ServerStatus } from '@zkl/client-sdk';
+import { untilEndpointsUp } from '../support/local-cluster.js';
 import { membersOf } from '../support/ports.js';
 import { until } from '../support/until.js';
 
@@ -49,6 +50,8 @@ export class MixedCluster implements AsyncDisposable {
     try {
       await Promise.all(cluster.ids.map((id) => cluster.spawn(id, program)));
       for (const id of cluster.ids) await cluster.counts(id);
+      // The last release has no feature level to wait for.
+      if (program.namesHistory) await untilEndpointsUp(cluster.endpoints);
       return cluster;
     } catch (error) {
       await cluster[Symbol.asyncDispose]();

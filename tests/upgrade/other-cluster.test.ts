@@ -1,6 +1,7 @@
 import { createClient, type NodeClientOptions } from '@zkl/client-sdk';
 import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { until } from '../support/until.js';
 import { MixedCluster } from './mixed-cluster.js';
 import { LastRelease } from './programs.js';
 import { isInHistory, LAST_RELEASE } from './release-source.js';
@@ -56,11 +57,7 @@ describe.skipIf(!isInHistory(LAST_RELEASE.commit))(
         return connect(port, '127.0.0.1');
       };
       await using client = createClient({ endpoints: [other], connect: dial });
-      const until = performance.now() + 60_000;
-      let answeredBy = 0;
-      while (answeredBy !== leader && performance.now() < until)
-        answeredBy = (await client.register.write('x')).serverId;
-      expect(answeredBy).toBe(leader);
+      await until('the leader to respond', async () => (await client.register.write('x')).serverId === leader);
       expect(ports).toContain(portOf(inside.endpoints[leader - 1]));
     });
 

@@ -5,7 +5,7 @@ import type { DiskTrouble } from '../injection/orders.js';
 import { endOfLog, flipBit, tearAt, wipe } from './data-folder.js';
 import { pickServer, type Fault, type Scene } from './fault.js';
 import { othersHoldAll } from './others-hold.js';
-import { PATIENCE_MS, until } from './until.js';
+import { until } from '../../support/until.js';
 
 const OUTAGE_MS_MAX = 4_000;
 /** What a server that met its disk's failure exits with; 4: damage that needs a peer or a person. */
@@ -37,7 +37,7 @@ async function fatal(scene: Scene, disk: DiskTrouble): Promise<string> {
   const { orders, cluster, random } = scene;
   const id = await pickServer(scene);
   await orders.give(id, { disk: { ...disk, after: random.below(20) } });
-  const code = await until(`server ${id} to end for its disk`, PATIENCE_MS, () => endIfAny(scene, id));
+  const code = await until(`server ${id} to end for its disk`, () => endIfAny(scene, id));
   if (code !== EXIT_DISK) throw new Error(`server ${id} ended with ${code} for a failed disk, not with ${EXIT_DISK}`);
   await orders.give(id, {});
   await cluster.spawn([id]);
@@ -64,7 +64,7 @@ async function damage(scene: Scene, spoil: (dataFolder: string) => Promise<strin
 
 async function replaceIfRefused(scene: Scene, id: number): Promise<string> {
   const { cluster } = scene;
-  const refused = await until(`server ${id} to serve, or to refuse its disk`, PATIENCE_MS, async () => {
+  const refused = await until(`server ${id} to serve, or to refuse its disk`, async () => {
     const ended = await endIfAny(scene, id);
     if (ended !== undefined) return ended;
     const member = (await cluster.status()).find((candidate) => candidate.id === id);

@@ -1,5 +1,5 @@
 import { isAcknowledged, type Trial } from './trial.js';
-import { PATIENCE_MS, until } from './until.js';
+import { PATIENCE_MS, until } from '../../support/until.js';
 
 /** One change of leader under load. */
 export interface Failover {
@@ -11,8 +11,6 @@ export interface Failover {
 /**
  * Sends the leader a signal that ends or stops it, and waits until a client's write is acknowledged in a later epoch; and, but for SIGSTOP, until
  * its process is gone.
- *
- * @param timeoutMs - Default 20,000.
  */
 export async function failOver(trial: Trial, signal: NodeJS.Signals, timeoutMs = PATIENCE_MS): Promise<Failover> {
   const { id, pid } = await trial.cluster.leader();
@@ -25,7 +23,7 @@ export async function failOver(trial: Trial, signal: NodeJS.Signals, timeoutMs =
   // Not through the cluster, which looks first whether it is still the same process: that time is not the servers'.
   process.kill(pid, signal);
   const gapMs = (await acknowledged) - startedMs;
-  if (signal !== 'SIGSTOP') await until(`server ${id} to end`, timeoutMs, async () => !isThere(pid) || undefined);
+  if (signal !== 'SIGSTOP') await until(`server ${id} to end`, () => !isThere(pid), timeoutMs);
   return { leader: id, gapMs };
 }
 

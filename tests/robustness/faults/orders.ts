@@ -1,7 +1,7 @@
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { obeyedFileOf, ordersFileOf, type Orders } from '../injection/orders.js';
-import { PATIENCE_MS, until } from './until.js';
+import { until } from '../../support/until.js';
 
 /** Gives server processes their orders, and waits until they obey. */
 export class OrderDesk {
@@ -19,7 +19,7 @@ export class OrderDesk {
     const file = ordersFileOf(dataFolder);
     await writeFile(`${file}.new`, JSON.stringify({ version, ...orders } satisfies Orders));
     await rename(`${file}.new`, file);
-    await until(`server ${id} to obey`, PATIENCE_MS, async () => {
+    await until(`server ${id} to obey`, async () => {
       if ((await readFile(obeyedFileOf(dataFolder), 'utf8').catch(() => '')) === String(version)) return true;
       const { process } = (await this.#cluster.status()).find((member) => member.id === id) ?? {};
       return process === 'running' ? undefined : true;

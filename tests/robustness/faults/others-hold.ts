@@ -1,5 +1,5 @@
 import type { Scene } from './fault.js';
-import { PATIENCE_MS, until } from './until.js';
+import { until } from '../../support/until.js';
 
 /**
  * Waits until each server but one has applied all that was acknowledged. What destroys data waits for that: the design survives the loss of one copy
@@ -7,7 +7,7 @@ import { PATIENCE_MS, until } from './until.js';
  */
 export async function othersHoldAll({ cluster, trial }: Scene, id: number): Promise<void> {
   const { acknowledged } = trial;
-  await until(`the servers but ${id} to hold everything`, PATIENCE_MS, async () => {
+  await until(`the servers but ${id} to hold everything`, async () => {
     const others = (await cluster.status()).filter((member) => member.id !== id);
     const isHeld = others.every(({ status }) => status?.serving === true && Number(status.appliedZxid) >= acknowledged);
     return isHeld ? true : undefined;

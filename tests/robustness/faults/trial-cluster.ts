@@ -2,11 +2,12 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { compareDigests, startProcessCluster, type MemberStatus, type ProcessCluster } from '@zkl/cli/cluster';
+import { compareDigests, type MemberStatus, type ProcessCluster } from '@zkl/cli/cluster';
 import { formatPlace } from '@zkl/simulator/history';
 import { buildFile, buildProgram } from '../../build/build-program.js';
+import { startLocalCluster } from '../../support/local-cluster.js';
 import { Network } from '../network/network.js';
-import { PATIENCE_MS, until } from './until.js';
+import { PATIENCE_MS, until } from '../../support/until.js';
 
 /** How a cluster of a trial is made. */
 export interface TrialClusterOptions {
@@ -29,7 +30,7 @@ export interface TrialCluster {
   end(options: { readonly keep: boolean }): Promise<void>;
 }
 
-/** Starts servers and waits until they serve. */
+/** Starts the servers and waits until they are up. */
 export async function startTrialCluster(options: TrialClusterOptions): Promise<TrialCluster> {
   const folder = await mkdtemp(join(tmpdir(), 'zkl-trial-'));
   // Under vitest, the global setup has built the server already.
@@ -39,7 +40,7 @@ export async function startTrialCluster(options: TrialClusterOptions): Promise<T
   const network = options.network === undefined ? undefined : await Network.open(options.size, options.network.seed);
   try {
     const environment = options.injected === true ? { NODE_OPTIONS: await injectionIn(folder) } : undefined;
-    const cluster = await startProcessCluster({
+    const cluster = await startLocalCluster({
       size: options.size,
       folder,
       serverProgram: server.program,
@@ -82,12 +83,16 @@ export async function equalDigests(
   atLeast: number,
   timeoutMs = PATIENCE_MS,
 ): Promise<{ readonly zxid: number; readonly digests: ReadonlyMap<number, string> }> {
-  const comparison = await until(`equal digests at or behind ${formatPlace(atLeast)}`, timeoutMs, async () => {
-    const statuses = (await cluster.status()).flatMap(({ status }) => (status?.serving === true ? [status] : []));
-    if (statuses.length < cluster.members.length) return undefined;
-    const compared = compareDigests(statuses);
-    return compared !== undefined && Number(compared.zxid) >= atLeast ? compared : undefined;
-  });
+  const comparison = await until(
+    `equal digests at or behind ${formatPlace(atLeast)}`,
+    async () => {
+      const statuses = (await cluster.status()).flatMap(({ status }) => (status?.serving === true ? [status] : []));
+      if (statuses.length < cluster.members.length) return undefined;
+      const compared = compareDigests(statuses);
+      return compared !== undefined && Number(compared.zxid) >= atLeast ? compared : undefined;
+    },
+    timeoutMs,
+  );
   const zxid = Number(comparison.zxid);
   if (!comparison.equal) {
     const digests = [...comparison.digests].map(([id, digest]) => `server ${id} ${digest}`).join(', ');
@@ -104,8 +109,12 @@ export async function statusOf(
   what: string,
   timeoutMs = PATIENCE_MS,
 ): Promise<NonNullable<MemberStatus['status']>> {
-  return until(`server ${id} ${what}`, timeoutMs, async () => {
-    const status = (await cluster.status()).find((member) => member.id === id)?.status;
-    return status !== undefined && condition(status) ? status : undefined;
-  });
+  return until(
+    `server ${id} ${what}`,
+    async () => {
+      const status = (await cluster.status()).find((member) => member.id === id)?.status;
+      return status !== undefined && condition(status) ? status : undefined;
+    },
+    timeoutMs,
+  );
 }

@@ -14,7 +14,8 @@ import { HistoryRecorder } from '../history/history-recorder.js';
 import { FEW_PARTS } from '../workload/cast.js';
 import { Workload, type WorkloadOptions } from '../workload/workload.js';
 import { equalDigests, type TrialCluster } from './trial-cluster.js';
-import { PATIENCE_MS, within } from './until.js';
+import { PATIENCE_MS } from '../../support/until.js';
+import { within } from './within.js';
 
 /** Options of a {@link Trial}. */
 export type TrialOptions = Partial<Omit<WorkloadOptions, 'reach' | 'recorder' | 'root' | 'parts'>> & {

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { epochOf } from '../faults/failover.js';
 import { leaderOf, minorityWith } from '../faults/fault.js';
-import { PATIENCE_MS } from '../faults/until.js';
+import { PATIENCE_MS } from '../../support/until.js';
 import { nowUs } from '../history/history-recorder.js';
 import { atMost, describeTimes, onStage, type Scenario, type ScenarioScene } from './scenario.js';
 

@@ -3,7 +3,7 @@ import { mkdir } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { wipe } from '../faults/data-folder.js';
 import { othersHoldAll } from '../faults/others-hold.js';
-import { until } from '../faults/until.js';
+import { until } from '../../support/until.js';
 import { allServed, onStage, type Scenario, type ScenarioScene } from './scenario.js';
 
 const run = promisify(execFile);
@@ -57,8 +57,8 @@ async function fill({ trial, cluster }: ScenarioScene, id: number): Promise<stri
   if (end === undefined) {
     await until(
       `server ${id} to say what it is`,
-      10_000,
       async () => (await cluster.status()).find((member) => member.id === id)?.status,
+      10_000,
     );
     return `server ${id} went on with a full disk`;
   }

@@ -1,5 +1,5 @@
 import { createClient, type Client, type NodeClientOptions } from '@zkl/client-sdk';
-import { PATIENCE_MS } from '../faults/until.js';
+import { PATIENCE_MS } from '../../support/until.js';
 import type { HistoryRecorder } from '../history/history-recorder.js';
 import type { Actor, Stage } from './actor.js';
 import { accountPaths } from './actors/trees.js';
