@@ -1,8 +1,8 @@
 /**
- * `buf breaking` against what came before: the latest release; before the first one, where this
- * branch left main; on main, the commit before. Passes when there is nothing to compare with: a
- * first commit, a shallow clone, a base without these modules. Commits that announce the break
- * (`feat!: ...` or `BREAKING CHANGE:`) turn the findings into a report.
+ * Runs `buf breaking` against the latest release. Without a release, it compares with the commit
+ * where this branch left main or, on main, with the previous commit. It passes if there is no base:
+ * a first commit, a shallow clone, or a base without these modules. If a commit announces the break
+ * (`feat!: ...` or `BREAKING CHANGE:`), the findings are printed but do not fail the check.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';

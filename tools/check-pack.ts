@@ -1,6 +1,6 @@
 /**
- * Packs every public package as `npm publish` would, then looks at the packed files: publint, "are
- * the types wrong", and an import and a require of every entry. Needs a build; needs no network.
+ * Packs every public package as `npm publish` would, and checks the result with publint, "are the
+ * types wrong", and an import and a require of every entry point. Needs a build, but no network.
  */
 import { execFile, execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
@@ -12,7 +12,7 @@ import { packAll, readManifest, type Manifest, type Packed } from './packages.js
 
 const execute = promisify(execFile);
 
-// Inside the repository, so that what the packages depend on is found in its node_modules.
+// Inside the repository, so that the packages find their dependencies in its node_modules.
 const folder = resolve('reports/pack');
 const modules = join(folder, 'node_modules');
 
@@ -23,7 +23,7 @@ function unpack(packed: Packed): Manifest {
   return readManifest(target);
 }
 
-/** The entries that are code, as a user names them. */
+/** The import specifiers of a package's entry points, except JSON files. */
 function entriesOf({ name, exports = {} }: Manifest): string[] {
   return Object.keys(exports)
     .filter((subpath) => !subpath.endsWith('.json'))
@@ -60,7 +60,7 @@ async function check(packed: Packed, manifest: Manifest): Promise<string[]> {
   for (const entry of entries) {
     const imported = `await import(${JSON.stringify(entry)})`;
     problems.push(...(await tryCommand(process.execPath, ['--input-type=module', '-e', imported], `import ${entry}`)));
-    // The suites run under vitest, which cannot be required.
+    // These entry points import vitest, which cannot be loaded with `require`.
     if (entry.endsWith('/testing')) continue;
     const required = `require(${JSON.stringify(entry)})`;
     problems.push(

@@ -1,7 +1,7 @@
 /**
- * Programs of this repository as one file each, made from the sources when one of them has changed:
- * loading hundreds of files and translating them costs each start ten times as much. Node's own
- * modules and esbuild only.
+ * Bundles a program of this repository into one file, and rebuilds it when a source has changed.
+ * Loading and transpiling hundreds of source files would make each start ten times slower. Imports
+ * only Node.js built-in modules and esbuild.
  */
 import { mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
@@ -15,7 +15,7 @@ if (Number.parseInt(process.versions.node, 10) < 20) {
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const cache = join(root, 'node_modules', '.cache', 'zkl');
 
-/** What a file was when it was read: a change of it changes one of the two. @param {string} path */
+/** Identifies a file's version by modification time and size. @param {string} path */
 function stamp(path) {
   const found = statSync(resolve(root, path), { throwIfNoEntry: false });
   return found && `${found.mtimeMs} ${found.size}`;
@@ -33,10 +33,10 @@ function isFresh(list) {
 }
 
 /**
- * The JavaScript file of a program, as its sources are now.
+ * Returns the up-to-date bundle of a program.
  *
- * @param {string} source - Its TypeScript file, from the root of the repository.
- * @returns {Promise<string>} The file's URL.
+ * @param {string} source - Its TypeScript file, relative to the repository's root.
+ * @returns {Promise<string>} The bundle's URL.
  */
 export async function freshProgram(source) {
   const name = source.replace(/^packages\//, '').replace(/\W+/g, '-');
@@ -46,8 +46,7 @@ export async function freshProgram(source) {
 }
 
 /**
- * Runs a program of the command line in this process, and has it start its servers from their
- * sources too.
+ * Runs a CLI program in this process, and makes it start servers from a bundle too.
  *
  * @param {string} source
  */
@@ -74,7 +73,7 @@ async function make(source, file, list) {
     platform: 'node',
     target: 'node20',
     conditions: ['@zkl/source'],
-    // What was written as CommonJS asks for Node's modules by this name.
+    // Bundled CommonJS dependencies call `require` for Node.js built-in modules.
     banner: {
       js: "import { createRequire as requireFrom } from 'node:module';\nconst require = requireFrom(import.meta.url);",
     },
@@ -83,14 +82,14 @@ async function make(source, file, list) {
   const inputs = [...Object.keys(made.metafile.inputs), relative(root, fileURLToPath(import.meta.url))];
   const stamps = Object.fromEntries(inputs.map((path) => [path, stamp(path)]));
   mkdirSync(cache, { recursive: true });
-  // The list last: whoever is killed in between has made nothing that counts.
+  // Write the list of stamps last, so that an interrupted build is never taken as up to date.
   rmSync(list, { force: true });
   replace(file, made.outputFiles[0]?.contents ?? '');
   replace(list, JSON.stringify(stamps));
 }
 
 /**
- * Whole or not at all: others may start the same program now.
+ * Replaces a file atomically, because another process may be starting the same program.
  *
  * @param {string} path @param {string | Uint8Array} contents
  */

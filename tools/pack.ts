@@ -1,7 +1,7 @@
 /**
- * Builds all packages and puts them into a folder, each as one file, for projects that cannot have
- * them from a registry: `npm run pack:all -- ../my-app/vendor`. In `files.json` are their names and
- * places, as Yarn and pnpm want to be told them.
+ * Builds all packages and writes their tarballs to a directory, for projects that cannot install
+ * them from a registry: `npm run pack:all -- ../my-app/vendor`. `files.json` maps the package names
+ * to the tarballs, in the form that Yarn and pnpm need.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';

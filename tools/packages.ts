@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 
 const execute = promisify(execFile);
 
-/** What a package says of itself. */
+/** The fields of a package.json that the tools read. */
 export interface Manifest {
   readonly name: string;
   readonly version: string;
@@ -16,7 +16,7 @@ export interface Manifest {
   readonly peerDependencies?: Readonly<Record<string, string>>;
 }
 
-/** A package as one file. */
+/** A package's tarball. */
 export interface Packed {
   readonly name: string;
   readonly filename: string;
@@ -27,7 +27,7 @@ export function readManifest(folder: string): Manifest {
   return JSON.parse(readFileSync(`${folder}/package.json`, 'utf8')) as Manifest;
 }
 
-/** Every package that is published, by its folder below `packages`. */
+/** Every published package, by its directory name in `packages`. */
 export function publicPackages(): ReadonlyMap<string, Manifest> {
   const all = readdirSync('packages').map((folder): [string, Manifest] => [folder, readManifest(`packages/${folder}`)]);
   return new Map(all.filter(([, manifest]) => manifest.private !== true));
@@ -39,7 +39,7 @@ export function packAll(into: string): Promise<readonly Packed[]> {
   return pack(into, ['--ignore-scripts', ...selected]);
 }
 
-/** Makes the package `zkl`, with everything for users in it, and packs it. Needs no build. */
+/** Builds and packs the all-in-one package `zkl`. Needs no earlier build. */
 export async function packOne(into: string): Promise<Packed> {
   const [packed] = await pack(into, []);
   if (packed === undefined) throw new Error('npm packed nothing');

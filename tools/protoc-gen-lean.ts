@@ -30,7 +30,7 @@ const messages = new Set<DescMessage>(
   services.flatMap(({ methods }) => methods).flatMap(({ input, output }) => [input, output]),
 );
 const enums = new Set<DescEnum>();
-// The loop also comes to what it adds.
+// The loop also visits the entries that it adds.
 for (const { fields } of messages) {
   for (const field of fields) {
     if (field.message !== undefined) messages.add(field.message);

@@ -1,8 +1,8 @@
 /**
- * Writes the address of the repository into every public package, before publishing: provenance is
- * refused when it is not that of the workflow. The links of their pages become whole addresses,
- * for on the registry's site there is nothing beside a page. Not kept in the sources, so that a
- * fork can publish under its own name.
+ * Writes the repository's URL into every public package before publishing, because npm rejects a
+ * provenance statement whose repository differs from the workflow's. Also makes the links in their
+ * READMEs absolute, since relative links break on the registry's site. The URL is not committed, so
+ * that a fork can publish under its own name.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { posix } from 'node:path';

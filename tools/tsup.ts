@@ -1,6 +1,6 @@
 /**
- * The two shapes in which packages are built: a library (ESM and CommonJS, own types each) and a
- * command line (ESM).
+ * The two build configurations: a library (ESM and CommonJS, each with its own types) and a command
+ * (ESM).
  */
 import type { Options } from 'tsup';
 
@@ -19,11 +19,10 @@ export function library(entry: Record<string, string>): Options {
     ...common,
     entry,
     format: ['esm', 'cjs'],
-    // One copy of a class for all entries of a package, in CommonJS too: `instanceof` must hold
-    // between subpaths.
+    // Entry points share chunks, in CommonJS too, so that `instanceof` works across subpaths.
     splitting: true,
     dts: {
-      // `Disposable` and its kin are in no `lib` of a year yet: the declarations bring them along.
+      // No yearly `lib` has `Disposable` yet, so the declarations reference it themselves.
       banner: '/// <reference lib="esnext.disposable" />',
       // tsup sets `baseUrl`, which TypeScript 6 deprecates. `npm run typecheck` checks the types.
       compilerOptions: { ignoreDeprecations: '6.0', stripInternal: true, noCheck: true },

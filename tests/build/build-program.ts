@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { build } from 'tsup';
 
-/** A program of ours in one file, made from the sources as they are. */
+/** A program bundled from the current sources. */
 export interface ProgramBuild {
   /** The JavaScript file. */
   readonly program: string;
@@ -11,16 +11,16 @@ export interface ProgramBuild {
 }
 
 /**
- * Builds a program. Loading it from its sources costs each process about two seconds of CPU, most of what a suite that starts dozens of them would do;
+ * Bundles a program. Loading it from source costs each process about two seconds of CPU time, while
  * the build costs one second, once.
  *
- * @param packageName - Whose program it is.
- * @param name - The program's file in `src/bin`, without its ending.
+ * @param packageName - The package that has the program.
+ * @param name - The program's file in `src/bin`, without the extension.
  */
 export async function buildProgram(packageName: string, name: string): Promise<ProgramBuild> {
   const require = createRequire(import.meta.url);
   const packageFolder = dirname(require.resolve(`${packageName}/package.json`));
-  // Below its package, so that it finds the dependencies, and where nothing looks for sources.
+  // Inside the package, so that it finds its dependencies, but hidden from linters and tests.
   const cache = join(packageFolder, 'node_modules', '.cache');
   await mkdir(cache, { recursive: true });
   const outDir = await mkdtemp(join(cache, 'trial-'));
@@ -28,7 +28,7 @@ export async function buildProgram(packageName: string, name: string): Promise<P
   return { program: join(outDir, `${name}.js`), remove: () => rm(outDir, { recursive: true, force: true }) };
 }
 
-/** Builds one file with all that it imports of ours. */
+/** Bundles one file with all the zkl code that it imports. */
 export async function buildFile(entry: string, outDir: string): Promise<void> {
   await build({
     entry: [entry],

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 
-/** What is used of semver, which has no types of its own. */
+/** The part of semver that this file uses. The package has no types. */
 interface Semver {
   readonly minVersion: (range: string) => { readonly version: string } | null;
   readonly satisfies: (version: string, range: string) => boolean;
@@ -10,7 +10,7 @@ interface Semver {
 
 const { minVersion, satisfies } = createRequire(import.meta.url)('semver') as Semver;
 
-/** What a package says of itself. */
+/** The fields of a package.json that this check reads. */
 interface Manifest {
   readonly name?: string;
   readonly version?: string;
@@ -19,10 +19,10 @@ interface Manifest {
 }
 
 /**
- * Every package that a user gets today must take the oldest Node.js that ours take: npm resolves
- * what our ranges admit, which is more than this repository's lock file knows. Yarn refuses to
- * install one that does not, and npm only warns. Left out is what comes with a library for which an
- * adapter is: its users have chosen that themselves.
+ * Checks that every installed dependency supports the oldest Node.js that zkl supports. A user's
+ * npm resolves our version ranges anew, so it may pick versions that are not in our lock file. Yarn
+ * refuses to install an incompatible package, and npm only warns. The libraries that our adapters
+ * wrap are not checked, because users choose those themselves.
  */
 export function checkEngines(app: string): void {
   const manifests = manifestsIn(join(app, 'node_modules'));
@@ -42,7 +42,7 @@ export function checkEngines(app: string): void {
 function neededBy(manifests: readonly Manifest[]): ReadonlySet<string> {
   const names = manifests.flatMap(({ name = '' }) => (/^(?:@zkl\/.+|zkl)$/.test(name) ? [name] : []));
   const needed = new Set(names);
-  // The set grows while it is walked.
+  // The loop also visits the names that it adds.
   for (const next of needed) {
     for (const { name, dependencies = {} } of manifests) {
       if (name === next) for (const dependency of Object.keys(dependencies)) needed.add(dependency);
@@ -51,7 +51,7 @@ function neededBy(manifests: readonly Manifest[]): ReadonlySet<string> {
   return needed;
 }
 
-/** Of all packages below a folder, however deep they were put. */
+/** The manifests of all packages installed below a directory, at any depth. */
 function manifestsIn(modules: string): Manifest[] {
   const folders = readdirSync(modules, { recursive: true, withFileTypes: true }).filter(
     (entry) => entry.name === 'package.json' && /node_modules\/(?:@[^/]+\/)?[^/]+$/.test(entry.parentPath),

@@ -6,19 +6,18 @@ import { promisify } from 'node:util';
 const execute = promisify(execFile);
 
 /**
- * A project as users have it, whose compiler looks into the declarations of what it uses
- * (`skipLibCheck` is off by default).
+ * A typical user project. It type-checks the declarations of its dependencies, because
+ * `skipLibCheck` is off by default.
  */
 interface Project {
   readonly type: 'module' | 'commonjs';
   readonly compilerOptions: Readonly<Record<string, unknown>>;
-  /** Entries that are for it; the others need more than it has. */
+  /** Selects the entry points that this kind of project can use. */
   readonly takes: (entry: string) => boolean;
 }
 
 /**
- * These are for tests of zkl itself: they need vitest, or the types of Connect, which need those of
- * browsers.
+ * Entry points for zkl's own tests. They need vitest, or Connect's types, which need the DOM types.
  */
 const INNER = /^@zkl\/(?:consensus|server)\/testing$/;
 const FOR_BROWSERS = /^(?:@zkl\/(?:client-sdk(?:\/.*)?|protocol)|zkl(?:\/(?:web|signals|channels|recipes\/.*))?)$/;
@@ -58,7 +57,7 @@ const PROJECTS: Readonly<Record<string, Project>> = {
   },
 };
 
-/** Compiles a use of every entry in each kind of project, below the folder that has them. */
+/** Compiles an import of every entry point in each kind of project, inside the application. */
 export async function checkTypes(app: string, all: readonly string[]): Promise<void> {
   const entries = all.filter((entry) => !INNER.test(entry));
   const problems: string[] = [];

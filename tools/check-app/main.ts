@@ -21,7 +21,7 @@ import { tryServer } from './try-server.js';
 
 const execute = promisify(execFile);
 
-/** A new application as a user would write it, but that the versions are the places at hand. */
+/** Creates an application whose dependencies point to local tarballs instead of versions. */
 function makeApp(app: string, { places, rename }: Product, manager: PackageManager): void {
   cpSync(resolve('tools/check-app/app'), app, { recursive: true });
   for (const name of readdirSync(app)) {
@@ -30,12 +30,12 @@ function makeApp(app: string, { places, rename }: Product, manager: PackageManag
   }
   const file = join(app, 'package.json');
   const manifest = JSON.parse(readFileSync(file, 'utf8')) as Record<string, unknown>;
-  // One package alone needs nothing else of the manifest.
+  // A single package has no sibling packages that would need overrides.
   const more = Object.keys(places).length > 1 ? manager.manifest(places) : {};
   writeFileSync(file, JSON.stringify({ ...manifest, dependencies: places, ...more }));
 }
 
-/** Resolves with whether it went well. */
+/** Runs and reports one step. Resolves with whether it succeeded. */
 async function step(what: string, work: () => Promise<unknown>): Promise<boolean> {
   const startedMs = performance.now();
   try {
@@ -50,13 +50,13 @@ async function step(what: string, work: () => Promise<unknown>): Promise<boolean
   }
 }
 
-/** A new application, which one package manager installs. */
+/** Installs a new application with one package manager, and runs it. */
 async function tryApp(app: string, product: Product, name: string): Promise<void> {
   const manager = packageManagers[name];
   if (manager === undefined) throw new Error(`${name} is none of ${Object.keys(packageManagers).join(', ')}`);
   console.log(`\n${name}: ${product.what}`);
   makeApp(app, product, manager);
-  // Long enough for a machine that has other work too.
+  // Long enough for a busy machine.
   const inApp = { cwd: app, timeout: 600_000, maxBuffer: 64 * 1024 * 1024 };
   const [program, ...args] = manager.command;
   if (!(await step(`${name} install`, () => execute(program, args, inApp)))) return;

@@ -1,18 +1,15 @@
-/** How a package manager installs packages that are files and not in a registry yet. */
+/** How a package manager installs packages from local tarballs. */
 export interface PackageManager {
   readonly command: readonly [string, ...string[]];
-  /**
-   * What the application's manifest needs, so that the packages find one another as these files
-   * too.
-   */
+  /** The package.json fields that make the packages resolve each other to these tarballs too. */
   readonly manifest: (files: Readonly<Record<string, string>>) => Readonly<Record<string, unknown>>;
 }
 
-/** Those that users have. All but npm are fetched by npm itself, in its newest version. */
+/** The supported package managers. npm fetches the latest version of the other two. */
 export const packageManagers: Readonly<Record<string, PackageManager>> = {
-  // From version 12 on it has to be told that the application may have packages from git.
+  // Since version 12, npm needs permission to install packages from git.
   npm: { command: ['npm', 'install', '--allow-git=root', '--no-audit', '--no-fund'], manifest: () => ({}) },
-  // Its usual cache would bring back an earlier file of the same name and version.
+  // The default cache would return an older tarball with the same name and version.
   yarn: {
     command: ['npx', '--yes', 'yarn@1', 'install', '--non-interactive', '--cache-folder', '../yarn-cache'],
     manifest: (files) => ({ resolutions: files }),

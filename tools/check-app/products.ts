@@ -4,18 +4,18 @@ import { pathToFileURL } from 'node:url';
 import { libraryEntries, userName } from '../one-package/entries.js';
 import { packAll, packOne, publicPackages, readManifest } from '../packages.js';
 
-/** What an application can install, and how its programs name it. */
+/** A form in which an application can install zkl, and the names that it then imports. */
 export interface Product {
   readonly what: string;
-  /** Where each package is, as a package manager wants to be told it. */
+  /** The dependency specifier of each package. */
   readonly places: Readonly<Record<string, string>>;
-  /** The text of a program that was written for the packages `@zkl/...`. */
+  /** Adapts the imports of a program that was written for the `@zkl/...` packages. */
   readonly rename: (text: string) => string;
-  /** Everything that can be imported without a library of somebody else. */
+  /** The entry points that can be imported without a third-party library. */
   readonly entries: (app: string) => readonly string[];
 }
 
-/** All packages under names of their own. */
+/** The separate `@zkl/...` packages. */
 export async function allPackages(into: string): Promise<Product> {
   const packed = await packAll(into);
   const places = Object.fromEntries(packed.map(({ name, filename }) => [name, `file:${join(into, filename)}`]));
@@ -27,7 +27,7 @@ export async function allPackages(into: string): Promise<Product> {
   };
 }
 
-/** What of an installed package can be imported and has types, as a user names it. */
+/** The import specifiers of an installed package's entry points that have types. */
 function entriesOf(app: string, name: string): string[] {
   const { exports = {}, peerDependencies = {} } = readManifest(join(app, 'node_modules', name));
   if (Object.keys(peerDependencies).length > 0) return [];
@@ -36,13 +36,13 @@ function entriesOf(app: string, name: string): string[] {
     .map((subpath) => name + subpath.slice(1));
 }
 
-/** The package `zkl`, as one file. */
+/** The all-in-one package `zkl`, as a tarball. */
 export async function onePackage(into: string): Promise<Product> {
   const { filename } = await packOne(into);
   return oneFrom('the package zkl', `file:${join(into, filename)}`);
 }
 
-/** The package `zkl`, which the package manager builds out of the last commit. */
+/** The all-in-one package `zkl`, which the package manager builds from the last commit. */
 export function gitPackage(): Product {
   const commit = execFileSync('git', ['rev-parse', 'HEAD'], { encoding: 'utf8' }).trim();
   return oneFrom('the package zkl, by its git URL', `git+${pathToFileURL(resolve('.')).href}#${commit}`);

@@ -10,8 +10,8 @@ const SERVES_WITHIN_MS = 30_000;
 const STOPS_WITHIN_MS = 15_000;
 
 /**
- * Starts a server by the name of its command, writes and reads by the other command, and stops it
- * as a service manager would.
+ * Starts a server with `npx zkl-server`, writes and reads with `npx zkl`, and stops the server as a
+ * service manager would.
  */
 export async function tryServer(app: string): Promise<void> {
   const port = await freePort();
@@ -23,7 +23,7 @@ export async function tryServer(app: string): Promise<void> {
   let output = '';
   for (const stream of [server.stdout, server.stderr])
     stream.on('data', (bytes: Buffer) => (output += bytes.toString()));
-  // When the last process that holds its output is gone: npx itself ends before the server does.
+  // Wait until the output is closed, because npx exits before the server does.
   const ended = once(server, 'close') as Promise<[number | null, NodeJS.Signals | null]>;
   try {
     const endpoint = `127.0.0.1:${port}`;
@@ -31,7 +31,7 @@ export async function tryServer(app: string): Promise<void> {
     const { stdout } = await zkl(app, ['read', '--json', '--endpoints', endpoint]);
     const answer = JSON.parse(stdout.trim()) as { value?: string };
     if (answer.value !== 'from the package') throw new Error(`read ${stdout}`);
-    // The whole group: npx does not hand every signal on.
+    // Signal the process group, because npx does not forward every signal.
     process.kill(-server.pid!, 'SIGTERM');
     const late = setTimeout(STOPS_WITHIN_MS, undefined, { ref: false });
     const end = await Promise.race([ended, late]);

@@ -4,9 +4,9 @@ import { basename, join } from 'node:path';
 import { bundle, ROOT } from './bundle.js';
 
 export interface PageOptions {
-  /** Where the documentation is, seen from the page. */
+  /** The URL of the documentation, relative to the page. */
   readonly docsUrl?: string;
-  /** The course puts a learner's code in with these. */
+  /** The course uses these to substitute a student's code. */
   readonly plugins?: Plugin[];
 }
 
@@ -17,7 +17,7 @@ export const PAGE_START = `<!doctype html>
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <link rel="icon" href="data:image/svg+xml,%3Csvg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 16 16'%3E%3Cpath fill='%232b62cc' d='M2 14 0 4l5 3 3-6 3 6 5-3-2 10z'/%3E%3C/svg%3E">`;
 
-/** The lab as one file of HTML. It asks for nothing else, so it also opens from a disk. */
+/** Builds the lab as one self-contained HTML file, which also opens from disk. */
 export async function buildPage({ docsUrl, plugins = [] }: PageOptions = {}): Promise<string> {
   const define = { BUILT_IN: JSON.stringify({ stories: readStories(), docsUrl }) };
   const [script, style] = await Promise.all([
@@ -35,7 +35,7 @@ export async function buildPage({ docsUrl, plugins = [] }: PageOptions = {}): Pr
 `;
 }
 
-/** The stories without their outcomes, which the page finds by playing them. */
+/** The stories without their expected output, which the page computes by running them. */
 function readStories(): Record<string, string> {
   const folder = join(ROOT, 'packages/consensus/testdata');
   const read = (name: string): string => readFileSync(join(folder, name), 'utf8').replace(/^----\n(?:.+\n)*/gm, '');

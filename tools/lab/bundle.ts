@@ -26,7 +26,7 @@ export async function bundle(entry: string, options: BuildOptions = {}): Promise
     minify: true,
     charset: 'utf8',
     conditions: ['@zkl/source'],
-    // Test suites stand beside the stories in `@zkl/consensus/testing`. None of them is taken in.
+    // `@zkl/consensus/testing` exports test suites as well as stories. Leave the suites out.
     external: ['vitest', 'node:*'],
     logLevel: 'silent',
     ...options,

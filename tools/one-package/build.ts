@@ -1,6 +1,7 @@
 /**
- * Makes the package `zkl` out of all packages, in `dist`: what `npm install git+file:///...` and
- * `npm pack` give. A user waits for it, so it bundles without tsup and makes the types once.
+ * Builds the all-in-one package `zkl` into `dist`, for `npm install git+file:///...` and `npm
+ * pack`. A user waits for this build, so it calls esbuild directly and generates the types only
+ * once.
  */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { publicPackages, readManifest } from '../packages.js';
@@ -14,7 +15,7 @@ const library = libraryEntries(packages);
 rmSync('dist', { recursive: true, force: true });
 mkdirSync('dist/cjs', { recursive: true });
 writeFileSync('dist/cjs/package.json', '{ "type": "commonjs" }\n');
-// esbuild is a process of its own: it works while the types are made.
+// esbuild runs in its own process, concurrently with the generation of the types.
 const code = makeCode(library, COMMANDS);
 await makeTypes(library, sourcesOf(packages));
 

@@ -1,19 +1,19 @@
 import type { Manifest } from '../packages.js';
 
-/** A file that users import, or a command. */
+/** An entry point that users import, or a command. */
 export interface Entry {
-  /** As one imports it from `zkl`: `server`, `recipes/lock`; `index` is `zkl` itself. */
+  /** Its subpath in `zkl`, such as `server` or `recipes/lock`. `index` is `zkl` itself. */
   readonly name: string;
   /** Its TypeScript file, from the root of the repository. */
   readonly source: string;
-  /** The libraries of others for which it is. A user has them, or leaves it alone. */
+  /** The third-party libraries that it adapts. Only users of this entry point need them. */
   readonly peers: readonly string[];
 }
 
-/** These are for zkl itself; what users need of them, other packages give on. */
+/** Internal packages. Other packages re-export what users need from them. */
 const INNER = ['cli', 'consensus', 'log-store', 'protocol', 'state-machine', 'wire'];
 
-/** The source of each name by which packages import one another, such as `@zkl/server/testing`. */
+/** Maps each import specifier, such as `@zkl/server/testing`, to its source file. */
 export function sourcesOf(packages: ReadonlyMap<string, Manifest>): ReadonlyMap<string, string> {
   const sources = new Map<string, string>();
   for (const [folder, { name, exports = {} }] of packages) {
@@ -26,8 +26,8 @@ export function sourcesOf(packages: ReadonlyMap<string, Manifest>): ReadonlyMap<
 }
 
 /**
- * What the package `zkl` offers: all of the client's entries under their own names, and those of
- * every other package for users below the name of its folder.
+ * The entry points of `zkl`: the client's under their own names, and those of every other public
+ * package below that package's directory name.
  */
 export function libraryEntries(packages: ReadonlyMap<string, Manifest>): readonly Entry[] {
   return [...packages]
@@ -45,7 +45,7 @@ export function nameInOne(name: string): string {
   return name.replace(/^@zkl\/(?:client-sdk(?:\/|$))?/, '') || 'index';
 }
 
-/** An entry as one imports it. */
+/** The import specifier of an entry point. */
 export function userName(name: string): string {
   return name === 'index' ? 'zkl' : `zkl/${name}`;
 }

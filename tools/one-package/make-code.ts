@@ -6,9 +6,9 @@ import type { Entry } from './entries.js';
 const common = { platform: 'node', target: 'node20', logLevel: 'warning' } as const satisfies BuildOptions;
 
 /**
- * Bundles the sources of all packages: as ES modules into `dist/esm`, and what can be imported as
- * CommonJS into `dist/cjs`, too. Entries share their chunks, so that a class is the same one for
- * all of them. Resolves with the packages that the code needs beside itself.
+ * Bundles all packages as ES modules into `dist/esm`, and the importable entry points also as
+ * CommonJS into `dist/cjs`. Entry points share chunks, so that each class exists only once.
+ * Resolves with the names of the external packages that the bundles import.
  */
 export async function makeCode(library: readonly Entry[], commands: readonly Entry[]): Promise<ReadonlySet<string>> {
   const { metafile, outputFiles } = await build({
@@ -47,7 +47,7 @@ export async function makeCode(library: readonly Entry[], commands: readonly Ent
   return new Set(outside.map(({ path }) => packageOf(path)));
 }
 
-/** The files that some entries need, with those that these need. */
+/** The output files that some entry points import, directly or indirectly. */
 function reachable({ outputs }: Metafile, entries: readonly Entry[]): ReadonlySet<string> {
   const found = new Set(entries.map(({ name }) => join('dist/esm', `${name}.js`)));
   for (const path of found) {
@@ -56,7 +56,7 @@ function reachable({ outputs }: Metafile, entries: readonly Entry[]): ReadonlySe
   return found;
 }
 
-/** `@scope/name/sub/path` is of `@scope/name`. */
+/** The package name of a specifier: `@scope/name` for `@scope/name/sub/path`. */
 function packageOf(path: string): string {
   return path.split('/', path.startsWith('@') ? 2 : 1).join('/');
 }

@@ -4,26 +4,26 @@ import { build } from 'tsup';
 import ts from 'typescript';
 import { nameInOne, userName, type Entry } from './entries.js';
 
-/** Between the two steps, the declarations of all sources are here. */
+/** Holds the declarations of all source files until they are bundled. */
 const LOOSE = 'dist/loose';
 
 /**
- * Writes the declarations of some entries, once for ES modules and once for CommonJS: the same
- * text, whose kind the nearest package.json tells. It checks nothing, and so takes seconds: `npm
- * run typecheck` is for that.
+ * Writes the declarations of some entry points for ES modules and for CommonJS. The text is the
+ * same, and the nearest package.json determines the module format. It skips type checking, which
+ * `npm run typecheck` does, and so takes only seconds.
  *
- * @param sources - The source of each name by which packages import one another.
+ * @param sources - The source file of each import specifier.
  */
 export async function makeTypes(entries: readonly Entry[], sources: ReadonlyMap<string, string>): Promise<void> {
   declare(entries, sources);
-  // Out of these it takes what an entry needs. The rest would want types that users may not have.
+  // Bundle only what the entry points need. The rest refers to types that users may not have.
   await build({
     entry: Object.fromEntries(entries.map(({ name, source }) => [name, declarationsOf(source)])),
     outDir: 'dist/esm',
     format: ['esm'],
     dts: {
       only: true,
-      // `Disposable` and its kin are in no `lib` of a year yet: the declarations bring them along.
+      // No yearly `lib` has `Disposable` yet, so the declarations reference it themselves.
       banner: '/// <reference lib="esnext.disposable" />',
       compilerOptions: { ignoreDeprecations: '6.0' },
     },
@@ -35,7 +35,7 @@ export async function makeTypes(entries: readonly Entry[], sources: ReadonlyMap<
   for (const name of made) cpSync(join('dist/esm', name), join('dist/cjs', name));
 }
 
-/** The declarations of each source, in which the packages name one another by their paths. */
+/** Emits one declaration file per source file, with imports between packages resolved to paths. */
 function declare(entries: readonly Entry[], sources: ReadonlyMap<string, string>): void {
   const { config } = ts.readConfigFile('tsconfig.base.json', (path) => ts.sys.readFile(path)) as { config: object };
   const { options } = ts.parseJsonConfigFileContent(config, ts.sys, '.');
@@ -45,7 +45,7 @@ function declare(entries: readonly Entry[], sources: ReadonlyMap<string, string>
       ...options,
       ...{ noEmit: false, declaration: true, emitDeclarationOnly: true, sourceMap: false },
       ...{ noCheck: true, stripInternal: true, rootDir: 'packages', outDir: LOOSE },
-      // By their names they would be packages of others, which have their declarations already.
+      // Without this mapping they would count as external packages, and get no declarations.
       paths: Object.fromEntries([...sources].map(([name, source]) => [name, [`./${source}`]])),
       pathsBasePath: process.cwd(),
     },

@@ -1,7 +1,7 @@
 /**
- * What npm and Yarn run before they pack this repository for somebody who installs it by its git
- * URL: makes the package `zkl`. They run it after `npm ci` in the repository too, where there is
- * nothing to do. Node's own modules only.
+ * The `prepare` script. npm and Yarn run it when a user installs this repository by its git URL,
+ * and it then builds the package `zkl`. It also runs after `npm ci` in the repository itself, where
+ * it does nothing. Imports only Node.js built-in modules.
  */
 import { spawnSync } from 'node:child_process';
 import { realpathSync } from 'node:fs';
@@ -9,7 +9,7 @@ import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
-// Where the user's project is. Only npm has the first.
+// The directory of the user's project. Only npm sets the first variable.
 const project = process.env.npm_config_local_prefix ?? process.env.INIT_CWD ?? root;
 
 if (realpathSync(project) !== realpathSync(root)) {

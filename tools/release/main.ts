@@ -1,6 +1,6 @@
 /**
- * Makes a release of the version that one gives: `npm run release -- 0.3.0`. It changes the files,
- * commits and tags. It neither pushes nor publishes: that is the next step, and it tells which.
+ * Prepares a release: `npm run release -- 0.3.0`. It updates the files, commits and tags. It does
+ * not push or publish, but prints how to.
  */
 import { release } from './release.js';
 

@@ -3,7 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 
-/** What is used of semver, which has no types of its own. */
+/** The part of semver that this file uses. The package has no types. */
 interface Semver {
   readonly valid: (version: string) => string | null;
   readonly lt: (one: string, other: string) => boolean;
@@ -53,7 +53,7 @@ export function release(root: string, version: string, date: Date): number {
   return lines.length;
 }
 
-/** A manifest with a new version, of itself and of the packages here that it depends on. */
+/** Sets the version of a package.json and of its dependencies on other workspaces. */
 function withVersion(manifest: string, old: string, version: string): string {
   return manifest
     .replace(`"version": "${old}"`, `"version": "${version}"`)

@@ -1,4 +1,4 @@
-/** The site: the lab, the README, and all that the README leads to. */
+/** Builds the site: the lab, the README, and every page that the README links to. */
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { buildPage, PAGE_START } from '../lab/build-page.js';
@@ -47,7 +47,7 @@ function isCode(source: string): boolean {
   return !source.endsWith('.md') && !PICTURE.test(source);
 }
 
-/** What a link leads to, from the root. A folder stands for its README. */
+/** A link's target, relative to the repository's root. A directory means its README. */
 function find(source: string, path: string): string {
   const found = posix.join(posix.dirname(source), path).replace(/\/$/, '');
   if (found.startsWith('..') || !existsSync(join(ROOT, found)))

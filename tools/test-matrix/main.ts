@@ -17,10 +17,7 @@ const asked = args.filter((arg) => /^\d+$/.test(arg));
 const tests = args.filter((arg) => !/^\d+$/.test(arg));
 const failed: string[] = [];
 
-/**
- * Runs a step with a version of Node.js, which is also what the programs find that the tests start
- * by name.
- */
+/** Runs a step with one version of Node.js, and puts it first on the PATH for child processes. */
 function step(what: string, node: string, ...command: readonly string[]): void {
   console.log(`\n== ${what}`);
   const path = `${dirname(node)}${delimiter}${process.env['PATH'] ?? ''}`;

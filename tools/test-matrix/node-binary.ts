@@ -3,16 +3,15 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 /**
- * The program of a version of Node.js, which npm brings: the newest one of that major version. This
- * process's own where that is it.
+ * The path of a Node.js binary of this major version: the running one if it matches, and otherwise
+ * the latest, installed from npm.
  */
 export function nodeBinary(major: string): string {
   if (process.versions.node.startsWith(`${major}.`)) return process.execPath;
   const folder = resolve('node_modules', '.cache', 'node', major);
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, 'package.json'), '{"private":true}');
-  // The package `node` would install this one by a script of its own, which many machines do not
-  // allow.
+  // The package `node` would install this one with an install script, which many machines block.
   const name = packageName(process.platform, process.arch);
   const args = ['install', '--no-audit', '--no-fund', '--no-save', '--ignore-scripts', `${name}@${major}`];
   execFileSync('npm', args, {
