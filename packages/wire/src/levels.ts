@@ -6,11 +6,11 @@ import { KIND_NAME_HISTORY, KIND_PLAN_LEVEL, KIND_RAISE_LEVEL, KIND_SET_LIMITS }
  * still apply the log identically, so the feature level determines what the log and snapshots may
  * contain. A cluster moves to the next level once all its servers support it, and never moves back.
  *
- * | level | release | adds |
- * |---|---|---|
- * | 0 | 0.1.0 | all commands up to kind 22, snapshot format 3; raiseLevel, planLevel and nameHistory, which release 0.1 treats as empty writes |
- * | 1 | 0.2.0 | limits and the cluster UUID as part of the state, setLimits, snapshot format 4 |
- * | 2 | 0.2.0 | the `as` prefix, and the caller of each client id as part of the state |
+ * - Level 0 (0.1.0): all commands up to kind 22, and snapshot format 3. Also raiseLevel, planLevel
+ *   and nameHistory, which release 0.1 treats as empty writes.
+ * - Level 1 (0.2.0): limits and the cluster UUID as part of the state, setLimits, and snapshot
+ *   format 4.
+ * - Level 2 (0.2.0): the `as` prefix, and the caller of each client id as part of the state.
  */
 export const LEVEL_RELEASES: readonly string[] = ['0.1.0', '0.2.0', '0.2.0'];
 

@@ -60,7 +60,9 @@ const NO_BYTES = new Uint8Array(0);
  * ```ts
  * const view = new ChangeView();
  * let position = history.positionAfter(zxid); // undefined: too old, start with a snapshot
- * while (position < history.end) if (history.read(position++, view)) send(view.type, view.path, view.zxid);
+ * while (position < history.end) {
+ *   if (history.read(position++, view)) send(view.type, view.path, view.zxid);
+ * }
  * ```
  */
 export class ChangeHistory {
