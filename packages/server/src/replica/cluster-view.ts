@@ -2,7 +2,7 @@ import type { NodeStatus, ServerId, Status } from '@zkl/consensus';
 import { rejected, type Failure } from '../base/failure.js';
 import { uuidMismatchFailure, NO_CLUSTER_UUID, type ClusterUuids } from './cluster-uuid.js';
 
-/** What the view is told of. */
+/** The part of the consensus node's status that the view keeps. */
 type ViewStatus = Status & Partial<Pick<NodeStatus, 'caughtUp'>>;
 
 /** Facts that the view reads on demand. */
@@ -13,12 +13,13 @@ export interface ClusterViewSources {
   readonly obstacle?: () => string | undefined;
 }
 
-const STARTING = 'This server is starting, and still reads its data: try again in a moment, or try another one.';
+const STARTING = 'This server is starting and still loading its data. Retry in a moment, or try another server.';
 const STOPPING = rejected('SHUTTING_DOWN');
 
 /**
- * Who leads, as this server sees it at this moment: read on every request, so it is kept flat here and not asked of the node. Requests that
- * find no leader wait here until something changes.
+ * This server's current role and leader, and whether it may serve clients. Every request reads
+ * these, so they are cached here instead of being computed by the consensus node. Requests that
+ * find no leader wait here for the next change.
  */
 export class ClusterView {
   #status: ViewStatus = { role: 'looking', serving: false, caughtUp: false, epoch: 0, leader: undefined };
@@ -26,8 +27,8 @@ export class ClusterView {
   #stopping = false;
   #divergedIn: number | undefined;
   #withheld: Failure | undefined;
-  /** Since when this server takes part in no quorum; undefined while it does. */
-  #apartSinceMs: number | undefined = performance.now();
+  /** When this server lost its quorum. Undefined while it has one. */
+  #noQuorumSinceMs: number | undefined = performance.now();
   readonly #waiters = new Set<() => void>();
   readonly #sources: ClusterViewSources;
   #hasServed = false;
@@ -44,20 +45,23 @@ export class ClusterView {
     return this.#status.serving && !this.stopping;
   }
 
-  /** True when a request is answered now: this server takes part in a quorum, and has applied what it found committed when that began. */
+  /**
+   * Whether requests can be answered now: this server is in a quorum, and has applied everything
+   * that was committed when it joined.
+   */
   get ready(): boolean {
     return this.serving && this.#status.caughtUp === true;
   }
 
-  /** Why there is no data to answer from yet; undefined when there is. */
+  /** The error for reads while this server has no usable data, or undefined if it has. */
   get empty(): Failure | undefined {
     if (!this.#recovering) return this.#stopping ? undefined : this.#withheld;
     return this.#stopping ? STOPPING : rejected('NOT_SYNCED', { message: this.obstacle ?? STARTING });
   }
 
   /**
-   * Why this server serves nobody, in a sentence; undefined when it does, when it did before (then
-   * it looks for a leader as any server does), or when it does not know.
+   * A sentence on why this server is not serving yet. Undefined if it is serving, if the reason is
+   * unknown, or if it has served before and is only in an ordinary election.
    */
   get obstacle(): string | undefined {
     if (this.ready || (this.#hasServed && this.#withheld === undefined)) return undefined;
@@ -65,7 +69,7 @@ export class ClusterView {
     return reason === undefined ? undefined : `${reason.charAt(0).toUpperCase()}${reason.slice(1)}.`;
   }
 
-  /** Why nobody new is served; undefined when they are. */
+  /** The error that new clients get, if they are rejected. */
   get closed(): Failure | undefined {
     return this.#stopping || this.#isDiverged ? STOPPING : this.empty;
   }
@@ -74,47 +78,56 @@ export class ClusterView {
     return this.#status.epoch;
   }
 
-  /** 0 when none is known. */
+  /** The leader's server id, or 0 if no leader is known. */
   get leaderId(): ServerId {
     return this.#status.leader ?? 0;
   }
 
-  /** Nobody is served here any more, or not for now: clients are to go elsewhere. */
+  /**
+   * Whether clients must move to another server, because this one is stopping, has diverged or is
+   * misconfigured.
+   */
   get stopping(): boolean {
     return this.#stopping || this.#isDiverged || this.#withheld !== undefined;
   }
 
-  /** The server itself stops. */
+  /** Whether the server itself is shutting down. */
   get ending(): boolean {
     return this.#stopping;
   }
 
-  /** The history that the data here are of, as far as that is committed. */
+  /** The committed cluster UUID of this server's data. */
   history(): ClusterUuids {
     return this.#sources.clusterUuids?.() ?? NO_CLUSTER_UUID;
   }
 
-  /** Why a client that knows this history (none, or an empty one: any) is not served here; undefined when it is. */
+  /**
+   * The error for a client that expects another cluster UUID. Undefined if `named` matches or is
+   * empty.
+   */
   otherThan(named: Uint8Array | undefined): Failure | undefined {
     return uuidMismatchFailure(named, this.history());
   }
 
   /**
-   * How much longer a request may wait for a leader, in milliseconds, when it may wait for `graceMs` in all: counted from when this server lost its
-   * quorum, so that while there is none for long, nobody waits to hear it.
+   * How much of `graceMs` a request may still wait for a leader. The time counts from when the
+   * quorum was lost, so during a long outage requests fail at once.
    */
   graceLeftMs(graceMs: number): number {
-    const apartSinceMs = this.#apartSinceMs;
-    return apartSinceMs === undefined ? graceMs : Math.max(0, apartSinceMs + graceMs - performance.now());
+    const noQuorumSinceMs = this.#noQuorumSinceMs;
+    return noQuorumSinceMs === undefined ? graceMs : Math.max(0, noQuorumSinceMs + graceMs - performance.now());
   }
 
-  /** Takes a newer status; wakes who waits when anything changed that matters to them. */
+  /**
+   * Stores the node's new status, and wakes waiting requests if the role, leader, epoch or
+   * readiness changed.
+   */
   update(status: ViewStatus): void {
     const before = this.#status;
     this.#status = status;
     this.#hasServed ||= status.caughtUp === true;
-    if (status.serving) this.#apartSinceMs = undefined;
-    else this.#apartSinceMs ??= performance.now();
+    if (status.serving) this.#noQuorumSinceMs = undefined;
+    else this.#noQuorumSinceMs ??= performance.now();
     const same =
       before.role === status.role &&
       before.serving === status.serving &&
@@ -124,17 +137,18 @@ export class ClusterView {
     if (!same) this.#wake();
   }
 
-  /** The data was read: requests may be served from it. */
+  /** Marks log recovery as finished, so that requests may be served from the state. */
   open(): void {
     this.#recovering = false;
-    // Only now does it look for a leader.
-    if (this.#apartSinceMs !== undefined) this.#apartSinceMs = performance.now();
+    // The election starts only now, so start the grace period for waiting requests again.
+    if (this.#noQuorumSinceMs !== undefined) this.#noQuorumSinceMs = performance.now();
     this.#wake();
   }
 
   /**
-   * The leader of this epoch has found that the data here are not those of most servers; or, with
-   * undefined, that they are. It counts while that one is followed: the next one finds out anew.
+   * Records that the leader of `epoch` found this server's state to differ from the majority's, or
+   * clears that with undefined. The finding lapses with the epoch, since the next leader compares
+   * the states again.
    */
   diverge(epoch: number | undefined): void {
     const before = this.#isDiverged;
@@ -142,7 +156,7 @@ export class ClusterView {
     if (this.#isDiverged !== before) this.#wake();
   }
 
-  /** For this reason no client is to be served here; undefined: they are. */
+  /** Rejects all clients with this reason, or serves them again if it is undefined. */
   withhold(reason: string | undefined): void {
     this.#withheld = reason === undefined ? undefined : rejected('NOT_SYNCED', { message: `${reason}.` });
     this.#wake();
@@ -153,13 +167,18 @@ export class ClusterView {
     return this.#divergedIn !== undefined && this.#divergedIn === epoch && role === 'following';
   }
 
-  /** The server stops: whoever waits for a leader is told so. */
+  /**
+   * Marks the server as shutting down, and wakes the requests that wait for a leader so that they
+   * fail.
+   */
   stop(): void {
     this.#stopping = true;
     this.#wake();
   }
 
-  /** Calls back once, at the next change. The returned function takes it back. */
+  /**
+   * Calls back once, at the next change of the view. The returned function cancels the callback.
+   */
   onChange(callback: () => void): () => void {
     this.#waiters.add(callback);
     return () => this.#waiters.delete(callback);

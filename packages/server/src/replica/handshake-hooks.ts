@@ -17,8 +17,9 @@ export function handshakeHooks(identity: () => ClusterIdentity, levels: () => Fe
       if (refusal !== undefined) return refusal;
       const isEmpty = identity().localInfo(from, false).empty;
       if (levels().onPeerInfo(from, theirs, isEmpty)) return undefined;
-      const words = `the data folder of one of the servers is prepared for level ${Math.max(theirs.levelPrepared, levels().prepared)}, and the other one prepares its own: it is tried again`;
-      return new PeerError('NOT_PREPARED', words);
+      const level = Math.max(theirs.levelPrepared, levels().prepared);
+      const message = `one of the two servers is still preparing its data directory for feature level ${level}; the connection will be retried`;
+      return new PeerError('NOT_PREPARED', message);
     },
     beforeSnapshot: async (theirs) => {
       await identity().beforeSnapshot(theirs);

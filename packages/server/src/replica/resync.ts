@@ -1,51 +1,64 @@
-/** How a server is to begin anew; see `ZklServer.resync`. */
+/**
+ * Options of a resync, which restarts a server's layers so that it copies its state from the leader
+ * again.
+ */
 export interface ResyncOptions {
-  /** Why, in a sentence: for the log, and for the note in the data folder. */
+  /** Why the resync is needed. It goes into the log and into the marker in the data directory. */
   readonly reason: string;
-  /** Whether log, snapshots and promises are put aside first, so that it begins as with an empty disk. */
+  /**
+   * Whether to move the log, snapshots and accepted epoch aside first, so that the server starts as
+   * with an empty disk.
+   */
   readonly setAside: boolean;
   /**
-   * What it has forgotten: it counts for nothing until a leader has repaired it. Without this, one
-   * that set its data aside counts as one with a new disk does.
+   * A description of the lost data. If set, the server does not count towards any quorum until a
+   * leader has repaired it. Otherwise a server that moved its data aside is treated like one with a
+   * new disk.
    */
   readonly damage?: string | undefined;
 }
 
-/** Lets a server begin anew, once for all who ask for it at a time, and one time after the other. */
+/** Runs resyncs one at a time, and merges requests that arrive together into one resync. */
 export class ResyncQueue {
   readonly #begin: (options: ResyncOptions, onRunEnded: () => void) => Promise<void>;
-  #current: Turn | undefined;
+  #current: Resync | undefined;
 
-  /** `begin` calls back when the run that is to end has ended: who asks later means the one after it. It never rejects. */
+  /**
+   * @param begin - Performs one resync and never rejects. It calls `onRunEnded` once the old run
+   *   has stopped; requests after that need a resync of their own.
+   */
   constructor(begin: (options: ResyncOptions, onRunEnded: () => void) => Promise<void>) {
     this.#begin = begin;
   }
 
-  /** Resolves when it has begun anew, whoever asked for it first. */
+  /**
+   * Resolves when a resync that satisfies `options` has finished, which may be one already in
+   * progress.
+   */
   take(options: ResyncOptions): Promise<void> {
     const before = this.#current;
     if (before?.isEnding === true && (before.setAside || !options.setAside)) return before.done;
-    const turn: Turn = { setAside: options.setAside, isEnding: true, done: Promise.resolve() };
+    const resync: Resync = { setAside: options.setAside, isEnding: true, done: Promise.resolve() };
     const run = (): Promise<void> =>
       this.#begin(options, () => {
-        turn.isEnding = false;
+        resync.isEnding = false;
       });
-    turn.done = (before?.done ?? Promise.resolve()).then(run).finally(() => {
-      if (this.#current === turn) this.#current = undefined;
+    resync.done = (before?.done ?? Promise.resolve()).then(run).finally(() => {
+      if (this.#current === resync) this.#current = undefined;
     });
-    this.#current = turn;
-    return turn.done;
+    this.#current = resync;
+    return resync.done;
   }
 
-  /** Resolves when nothing of it is under way; undefined when that is so. */
+  /** Resolves when all requested resyncs have finished. Undefined if none is in progress. */
   get underWay(): Promise<void> | undefined {
     return this.#current?.done;
   }
 }
 
-interface Turn {
+interface Resync {
   readonly setAside: boolean;
-  /** The run that is to end has not ended yet. */
+  /** True until the old run has stopped. Until then, further requests can share this resync. */
   isEnding: boolean;
   done: Promise<void>;
 }

@@ -6,63 +6,77 @@ import type { StateVerdict, DigestMessage } from '../../peer/digest-codec.js';
 import type { DigestRing } from './digest-ring.js';
 import { DigestComparator, type ResyncOrder, type ComparisonResult } from './digest-comparator.js';
 
-/** States are compared with every so many pings. */
-const PINGS_A_TURN = 2;
+/** The leader runs one comparison step for this many peer pings, which is once a second. */
+const PINGS_PER_STEP = 2;
 /**
- * Who is about to begin anew says nothing for so long. It is still here afterwards if its disk had
- * no room for that.
+ * A server that is about to resync sends no digests for this many pings. It resumes afterwards in
+ * case the resync could not start because the disk was full.
  */
 const SILENT_PINGS = 40;
 
-/** What was said last of this server's state. It outlives a run of its parts, so that who begins anew knows when all is well again. */
+/**
+ * The last verdict on this server's state. It survives a resync, so that the server can log when it
+ * agrees with the majority again.
+ */
 export interface StateMemory {
   verdict: StateVerdict;
 }
 
-/** What comparing states needs of the server. */
+/** What `DigestChecker` needs from the rest of the server. */
 export interface DigestCheckerDependencies {
   readonly membership: Membership;
   readonly ring: DigestRing;
   readonly memory: StateMemory;
   readonly logger: Logger;
   readonly status: () => NodeStatus;
-  /** Whether this server understands what is told. */
+  /** Whether a peer's protocol version supports digest messages. */
   readonly understands: (peer: ServerId) => boolean;
   readonly send: (to: ServerId, message: DigestMessage) => void;
-  /** The leader's log is durable up to here. */
+  /** Reports the zxid up to which the leader's log is durable. Digest messages carry it as well. */
   readonly onDurable: (leader: ServerId, epoch: number, durable: Zxid) => void;
-  /** The leader of this epoch has found that this server's state is wrong; undefined: that it is not. */
+  /**
+   * Called with the epoch whose leader found this server's state to have diverged, or with
+   * undefined if it agrees.
+   */
   readonly onDiverged: (epoch: number | undefined) => void;
   readonly resync: (options: ResyncOptions) => void;
 }
 
-/** Compares this server's state with those of the others, all the time: asks for it while it leads, and answers while it follows. */
+/**
+ * Detects replicas that have diverged, for example through faulty memory or a bug in the state
+ * machine, which consensus cannot notice. The leader regularly asks its followers for their state
+ * digest at a given zxid, and orders a server that differs from the majority to resync. This class
+ * handles the messages of both roles; `DigestComparator` makes the leader's decisions.
+ */
 export class DigestChecker {
-  readonly #parts: DigestCheckerDependencies;
+  readonly #dependencies: DigestCheckerDependencies;
   #pings = 0;
   #silentUntil = 0;
-  #judge: DigestComparator | undefined;
-  #judgedEpoch = 0;
-  #told: ComparisonResult | undefined;
-  /** What this server said last of its state. The ring may have forgotten it when the leader comes back to it. */
+  #comparator: DigestComparator | undefined;
+  #comparedEpoch = 0;
+  #logged: ComparisonResult | undefined;
+  /**
+   * The last digest that this server reported. It is kept because the ring may have dropped it by
+   * the time the leader's resync order refers to it.
+   */
   #answer: { readonly zxid: Zxid; readonly digest: string | undefined } | undefined;
 
   constructor(dependencies: DigestCheckerDependencies) {
-    this.#parts = dependencies;
+    this.#dependencies = dependencies;
   }
 
-  /** To be called whenever the peers are pinged. */
+  /** Called on each peer ping interval. It drives the comparison while this server leads. */
   onPing(): void {
     this.#pings += 1;
-    if (this.#pings % PINGS_A_TURN !== 0 || this.#isSilent) return;
-    const status = this.#parts.status();
-    if (status.role !== 'leading' || !status.caughtUp) this.#judge = undefined;
-    else this.#turn(status);
+    if (this.#pings % PINGS_PER_STEP !== 0 || this.#isSilent) return;
+    const status = this.#dependencies.status();
+    if (status.role !== 'leading' || !status.caughtUp) this.#comparator = undefined;
+    else this.#step(status);
   }
 
   /**
-   * Else another leader would take this server for one that keeps its data, and might tell the next
-   * one.
+   * True while a resync is pending. If this server kept reporting digests, a new leader could count
+   * on its data and order a second server to resync at the same time.
    */
   get #isSilent(): boolean {
     return this.#pings < this.#silentUntil;
@@ -70,42 +84,43 @@ export class DigestChecker {
 
   onMessage(from: ServerId, message: DigestMessage): void {
     if (message.kind === 'answer') {
-      this.#judge?.onAnswer(from, message);
+      this.#comparator?.onAnswer(from, message);
       return;
     }
-    const { role, leader, epoch } = this.#parts.status();
-    // One that leads no more has nothing to say.
+    const { role, leader, epoch } = this.#dependencies.status();
+    // Ignore messages that are not from the current leader and epoch.
     if (role !== 'following' || leader !== from || epoch !== message.epoch) return;
     if (message.kind === 'mark') this.#onMark(from, message);
     else this.#onOrder(from, message);
   }
 
-  #turn({ epoch, durable, peers }: NodeStatus): void {
-    const { membership, ring, send, understands } = this.#parts;
-    if (this.#judge === undefined || this.#judgedEpoch !== epoch) this.#judge = new DigestComparator(membership);
-    this.#judgedEpoch = epoch;
-    const judge = this.#judge;
+  #step({ epoch, durable, peers }: NodeStatus): void {
+    const { membership, ring, send, understands } = this.#dependencies;
+    if (this.#comparator === undefined || this.#comparedEpoch !== epoch)
+      this.#comparator = new DigestComparator(membership);
+    this.#comparedEpoch = epoch;
+    const comparator = this.#comparator;
     const synced = peers.filter((peer) => peer.synced).map((peer) => ({ ...peer, answers: understands(peer.id) }));
     const asked = synced.filter(({ answers }) => answers);
-    const order = judge.turn(synced, (after) => ring.toCompare(after?.zxid));
-    this.#report(judge.judgement);
+    const order = comparator.step(synced, (after) => ring.toCompare(after?.zxid));
+    this.#report(comparator.result);
     if (order?.to === membership.selfId) this.#resync(order);
     else if (order !== undefined) {
       const { to, point: at, agreeing } = order;
       send(to, { kind: 'resync', epoch, point: at, agreeing });
     }
-    const { point } = judge;
+    const { point } = comparator;
     if (point === undefined) return;
     for (const peer of asked) {
-      const verdict = judge.judgement.verdicts.get(peer.id) ?? 'unknown';
+      const verdict = comparator.result.verdicts.get(peer.id) ?? 'unknown';
       send(peer.id, { kind: 'mark', epoch, point, durable, verdict });
     }
   }
 
   #onMark(from: ServerId, { epoch, point, durable, verdict }: Extract<DigestMessage, { kind: 'mark' }>): void {
-    const { ring, onDurable, onDiverged, send } = this.#parts;
+    const { ring, onDurable, onDiverged, send } = this.#dependencies;
     onDurable(from, epoch, durable);
-    this.#learn(verdict);
+    this.#setVerdict(verdict);
     if (verdict !== 'unknown') onDiverged(verdict === 'differs' ? epoch : undefined);
     const { zxid } = point;
     ring.whenAt(zxid, (digest) => {
@@ -115,9 +130,12 @@ export class DigestChecker {
     });
   }
 
-  /** It is believed only with a proof: more than half of the members, without this one, have a state that this one has not. */
+  /**
+   * Obeys a resync order only with proof: a quorum of other members has a digest that differs from
+   * the one this server reported.
+   */
   #onOrder(from: ServerId, { point, agreeing }: Extract<DigestMessage, { kind: 'resync' }>): void {
-    const { membership, logger } = this.#parts;
+    const { membership, logger } = this.#dependencies;
     const isQuorum = membership.isQuorum((id) => id !== membership.selfId && agreeing.includes(id));
     const isKnown = this.#answer !== undefined && compareZxid(this.#answer.zxid, point.zxid) === 0;
     const own = isKnown ? this.#answer?.digest : undefined;
@@ -126,60 +144,66 @@ export class DigestChecker {
       return;
     }
     const at = formatZxid(point.zxid);
-    logger.warn({ event: 'anew_refused', leader: from, zxid: at }, `does not begin anew: no proof for ${at}`);
+    logger.warn(
+      { event: 'anew_refused', leader: from, zxid: at },
+      `ignoring the leader's order to resync: it does not prove that a majority had a different state at zxid ${at}`,
+    );
   }
 
   #resync({ point, agreeing, setAside }: Omit<ResyncOrder, 'to'>): void {
-    const { memory, resync } = this.#parts;
+    const { memory, resync } = this.#dependencies;
     memory.verdict = 'differs';
     this.#silentUntil = this.#pings + SILENT_PINGS;
-    const reason = `its state at ${formatZxid(point.zxid)} was not that of servers ${agreeing.join(', ')}`;
-    resync({ reason, setAside, damage: setAside ? `all data were set aside: ${reason}` : undefined });
+    const reason = `this server's state at zxid ${formatZxid(point.zxid)} differed from that of servers ${agreeing.join(', ')}`;
+    resync({ reason, setAside, damage: setAside ? `all data was moved aside: ${reason}` : undefined });
   }
 
-  #learn(verdict: StateVerdict): void {
-    const { memory, logger } = this.#parts;
+  #setVerdict(verdict: StateVerdict): void {
+    const { memory, logger } = this.#dependencies;
     if (verdict === 'unknown' || verdict === memory.verdict) return;
     const before = memory.verdict;
     memory.verdict = verdict;
     if (verdict === 'differs') {
       logger.error(
         { event: 'state_diverged' },
-        'has another state than most servers: it serves nobody, and begins anew when it is told to',
+        "this server's state has diverged from the majority: it rejects clients, and will resync when the leader orders it",
       );
     } else if (verdict === 'undecided') {
       logger.error(
         { event: 'states_differ' },
-        'servers have different states, and none of these has a majority: all go on; compare them with zkl status',
+        'the servers have diverged and no state has a majority, so all of them keep serving: compare their digests with zkl status',
       );
     } else if (before !== 'unknown') {
-      logger.info({ event: 'state_agrees' }, 'has the same state as most servers again');
+      logger.info({ event: 'state_agrees' }, "this server's state matches the majority again");
     }
   }
 
-  /** What a leader says of the others, when that changes. */
-  #report(judgement: ComparisonResult): void {
-    const { membership, logger } = this.#parts;
+  /** Logs, on the leader, the followers that have newly diverged. */
+  #report(result: ComparisonResult): void {
+    const { membership, logger } = this.#dependencies;
     const id = membership.selfId;
-    const before = this.#told;
-    if (judgement === before) return;
-    this.#told = judgement;
-    this.#learn(judgement.verdicts.get(id) ?? 'unknown');
+    const before = this.#logged;
+    if (result === before) return;
+    this.#logged = result;
+    this.#setVerdict(result.verdicts.get(id) ?? 'unknown');
     const newIn = (now: readonly ServerId[], then: readonly ServerId[] = []): readonly ServerId[] =>
       now.filter((other) => other !== id && !then.includes(other));
-    for (const peer of newIn(judgement.differing, before?.differing)) {
-      logger.error({ event: 'peer_state_diverged', peer }, `server ${peer} has another state than most servers`);
+    for (const peer of newIn(result.differing, before?.differing)) {
+      logger.error(
+        { event: 'peer_state_diverged', peer },
+        `the state of server ${peer} has diverged from the majority`,
+      );
     }
-    for (const peer of newIn(judgement.hopeless, before?.hopeless)) {
+    for (const peer of newIn(result.divergedAgain, before?.divergedAgain)) {
       logger.error(
         { event: 'peer_state_diverged_again', peer },
-        `server ${peer} began anew, and soon had another state again: look at its memory and its disk, and stop it until then`,
+        `server ${peer} diverged again soon after a resync: stop it, and check its memory and disk`,
       );
     }
   }
 }
 
-/** Whether somebody has to look at a server's state. */
+/** Whether a server's state has diverged, or may have, so that an operator should look at it. */
 export function isTroubled({ verdict }: StateMemory): boolean {
   return verdict === 'differs' || verdict === 'undecided';
 }

@@ -34,7 +34,7 @@ class Cluster {
     }
     const peers: ComparedPeer[] = ids.map((id) => ({ id, answers: true, counts: !this.guests.includes(id) }));
     this.#counter += 1;
-    return this.judge.turn(peers, () => ({ zxid: { epoch: 1, counter: this.#counter }, digest: this.states[1]! }));
+    return this.judge.step(peers, () => ({ zxid: { epoch: 1, counter: this.#counter }, digest: this.states[1]! }));
   }
 
   /** Who is told within so many turns. */
@@ -43,7 +43,7 @@ class Cluster {
   }
 
   verdicts(): Record<number, string> {
-    return Object.fromEntries(this.judge.judgement.verdicts);
+    return Object.fromEntries(this.judge.result.verdicts);
   }
 }
 
@@ -137,7 +137,7 @@ describe('DigestComparator', () => {
     expect(cluster.told(5)).toEqual([]);
     cluster.states[3] = WRONG;
     expect(cluster.told(100)).toEqual([]);
-    expect(cluster.judge.judgement.hopeless).toEqual([3]);
+    expect(cluster.judge.result.divergedAgain).toEqual([3]);
     // After ten minutes it has another chance.
     expect(cluster.told(600)).toContain(3);
   });
@@ -149,7 +149,7 @@ describe('DigestComparator', () => {
     expect(cluster.told(5)).toEqual([]);
     cluster.guests = [];
     expect(cluster.told(100)).toEqual([]);
-    expect(cluster.judge.judgement.hopeless).toEqual([4]);
+    expect(cluster.judge.result.divergedAgain).toEqual([4]);
     // It does not keep others from being mended.
     cluster.states[5] = OTHER;
     expect(cluster.told(10)).toEqual([5]);
@@ -158,7 +158,7 @@ describe('DigestComparator', () => {
   it('tells one again that did not begin anew', () => {
     const cluster = new Cluster(3, { 1: RIGHT, 2: RIGHT, 3: WRONG });
     expect(cluster.told(60)).toEqual([3, 3, 3]);
-    expect(cluster.judge.judgement.hopeless).toEqual([]);
+    expect(cluster.judge.result.divergedAgain).toEqual([]);
   });
 
   it('gives no vote to one that is brought up, nor to one that does not know its state', () => {
@@ -187,10 +187,10 @@ describe('DigestComparator', () => {
     for (let turn = 0; turn < 25; turn += 1) {
       const { point } = judge;
       if (point !== undefined) judge.onAnswer(2, { zxid: point.zxid, digest: RIGHT });
-      judge.turn(peers, () => ({ zxid: { epoch: 1, counter: turn }, digest: RIGHT }));
+      judge.step(peers, () => ({ zxid: { epoch: 1, counter: turn }, digest: RIGHT }));
       points.push(judge.point!.zxid.counter);
     }
     expect(new Set(points)).toEqual(new Set([0, 10, 20]));
-    expect(judge.judgement.verdicts.get(2)).toBe('agrees');
+    expect(judge.result.verdicts.get(2)).toBe('agrees');
   });
 });

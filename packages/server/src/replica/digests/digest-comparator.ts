@@ -2,126 +2,150 @@ import { compareZxid, type ServerId } from '@zkl/consensus';
 import type { StatePoint, StateVerdict } from '../../peer/digest-codec.js';
 import type { Membership } from '../membership.js';
 
-/** Turns after which a place is given up that not all have answered: who is so far behind has no vote. */
-const ROUND_TURNS_MAX = 10;
-/** Turns for which a server that began anew is waited for, and is not told again. */
-const PATIENCE_TURNS = 600;
-/** Turns after which one that was told, and goes on as before, is told again: it did not hear it, or had no room. */
-const AGAIN_TURNS = 20;
+/**
+ * After this many steps (seconds), a round ends without the followers that have not answered, since
+ * they lag too far to be compared.
+ */
+const ROUND_STEPS_MAX = 10;
+/**
+ * For this many steps (seconds), the leader waits for a resync to finish and does not order the
+ * same server to resync again.
+ */
+const RESYNC_STEPS_MAX = 600;
+/**
+ * After this many steps (seconds), an order that had no effect is repeated: the message was lost,
+ * or the server's disk was full.
+ */
+const REPEAT_ORDER_STEPS = 20;
 
-/** A server that follows, and is synchronised. */
+/** A follower that is synchronized with the leader. */
 export interface ComparedPeer {
   readonly id: ServerId;
-  /** Whether it can be asked for its state. Release 0.1 cannot, and never begins anew. */
+  /** Whether the follower can report digests. Release 0.1 cannot, and never resyncs. */
   readonly answers: boolean;
-  /** Whether its log counts for the quorum: that of one which is being brought up does not. */
+  /** Whether the follower's log counts towards the quorum. That of a recovering member does not. */
   readonly counts: boolean;
 }
 
-/** What a leader has found out about the states of its cluster. */
+/** The result of the leader's latest comparison of state digests. */
 export interface ComparisonResult {
-  /** Of each server that was asked, this one included. */
+  /** The verdict for each server whose digest was compared, the leader included. */
   readonly verdicts: ReadonlyMap<ServerId, StateVerdict>;
-  /** Those whose state is another one than that of most members. */
+  /** The servers whose digest differs from that of the majority. */
   readonly differing: readonly ServerId[];
-  /** Those that differed again soon after they had begun anew: they are left as they are. */
-  readonly hopeless: readonly ServerId[];
+  /** The servers that diverged again soon after a resync. They get no further order. */
+  readonly divergedAgain: readonly ServerId[];
 }
 
-/** Who is to begin anew, and the proof. */
+/** An order for one server to resync, with the evidence: the majority's digest and who has it. */
 export interface ResyncOrder {
   readonly to: ServerId;
-  /** False: this leader keeps its data for now, and only lets another one lead. */
+  /**
+   * False if a diverged leader must keep its data for now, and only restarts so that another server
+   * leads.
+   */
   readonly setAside: boolean;
   readonly point: StatePoint;
   readonly agreeing: readonly ServerId[];
 }
 
-const NOTHING: ComparisonResult = { verdicts: new Map(), differing: [], hopeless: [] };
+const NOTHING: ComparisonResult = { verdicts: new Map(), differing: [], divergedAgain: [] };
 
 /**
- * Decides for a leader whose state is wrong, from what all say of theirs at one place. Nobody is told
- * to begin anew on the word of the leader alone:
+ * Decides, on the leader, which replicas have diverged, from their digests at one zxid. The
+ * leader's own digest is not enough: if the leader were the faulty one, both followers would
+ * discard their data, and no quorum with data would be left.
  *
- * 1. The leader's state is wrong. 2. Both of its followers differ from it, and begin anew. 3. It was
- * the only one left with data, and two that count for nothing are no quorum: nobody ever serves again.
+ * A resync therefore requires a majority of all members, each with a complete log, that share one
+ * digest. They form a quorum without the diverged server, and none of them is ever ordered to
+ * resync.
  *
- * So it takes more than half of all members, each with a whole log, that have the same state. They are
- * a quorum without the one that differs, and none of them is ever told.
- *
- * One begins at a time, whoever leads. A leader does not know whom the one before it has told: so
- * it tells nobody while another member is not seen with a whole log and a state of its own. That
- * one may be about to begin, or be brought up; who is only away is waited for no longer than ten
- * minutes.
+ * Only one server resyncs at a time. A new leader does not know what its predecessor ordered, so it
+ * orders nothing while another member lacks a complete log or has not reported a digest. A member
+ * that is merely unreachable is waited for for at most ten minutes.
  */
 export class DigestComparator {
   readonly #id: ServerId;
   readonly #membership: Membership;
-  /** Who is not seen with all that a member has, and since which turn. */
-  readonly #missing = new Map<ServerId, number>();
-  #hasStoodDown = false;
-  readonly #answers = new Map<ServerId, string | undefined>();
-  /** Who differed in the round before. */
-  #suspects: readonly ServerId[] = [];
-  /** Who was told, and in which turn. */
-  readonly #told = new Map<ServerId, number>();
-  #awaited: ServerId | undefined;
-  /** Whether that one has left since. */
-  #hasBegun = false;
   /**
-   * Who was brought up while states differed and none had a majority. It may have the leader's own
-   * state, right or wrong: as a second word for it, it would have the others begin anew.
+   * The members that lack a complete log or a digest, with the step at which that was first seen.
    */
-  readonly #broughtUp = new Set<ServerId>();
+  readonly #missing = new Map<ServerId, number>();
+  #hasSteppedDown = false;
+  readonly #answers = new Map<ServerId, string | undefined>();
+  /**
+   * The servers that differed in the previous round. A server must differ twice in a row to get an
+   * order.
+   */
+  #suspects: readonly ServerId[] = [];
+  /** The servers that were ordered to resync, with the step of the order. */
+  readonly #ordered = new Map<ServerId, number>();
+  #awaited: ServerId | undefined;
+  /**
+   * Whether the awaited server has left the quorum since its order, which shows that its resync has
+   * started.
+   */
+  #hasResyncStarted = false;
+  /**
+   * The servers that were recovering while no digest had a majority. They may hold a copy of the
+   * leader's state, right or wrong, so their digest is no independent confirmation of it.
+   */
+  readonly #copiedFromLeader = new Set<ServerId>();
   #point: StatePoint | undefined;
-  #pointTurn = 0;
-  #turn = 0;
-  #judgement = NOTHING;
+  #pointStep = 0;
+  #step = 0;
+  #result = NOTHING;
 
   constructor(membership: Membership) {
     this.#id = membership.selfId;
     this.#membership = membership;
   }
 
-  get judgement(): ComparisonResult {
-    return this.#judgement;
+  get result(): ComparisonResult {
+    return this.#result;
   }
 
-  /** What the others are asked about now. */
+  /** The zxid and the leader's digest that the current round compares. */
   get point(): StatePoint | undefined {
     return this.#point;
   }
 
-  /** A server's state at this place; undefined when it does not know it. */
+  /**
+   * Records a follower's digest at a zxid. The digest is undefined if the follower no longer has
+   * it.
+   */
   onAnswer(from: ServerId, { zxid, digest }: { zxid: StatePoint['zxid']; digest: string | undefined }): void {
     if (this.#point !== undefined && compareZxid(zxid, this.#point.zxid) === 0) this.#answers.set(from, digest);
   }
 
   /**
-   * To be called once a second while this server leads. `nextPoint` tells what others are best asked
-   * about next. Returns who is to begin anew, if anybody is.
+   * Advances the comparison by one step. Call it once a second while this server leads. Returns an
+   * order if a server must resync.
+   *
+   * @param nextPoint - Chooses the zxid and digest for the next round.
    */
-  turn(
+  step(
     peers: readonly ComparedPeer[],
     nextPoint: (after: StatePoint | undefined) => StatePoint | undefined,
   ): ResyncOrder | undefined {
-    this.#turn += 1;
-    for (const { id, counts } of peers) if (!counts && this.#isUndecided) this.#broughtUp.add(id);
+    this.#step += 1;
+    for (const { id, counts } of peers) if (!counts && this.#isUndecided) this.#copiedFromLeader.add(id);
     const awaited = this.#awaited;
-    if (awaited !== this.#id && !peers.some(({ id, counts }) => id === awaited && counts)) this.#hasBegun = true;
+    if (awaited !== this.#id && !peers.some(({ id, counts }) => id === awaited && counts))
+      this.#hasResyncStarted = true;
     const isOver =
       peers.every(({ id, answers }) => !answers || this.#answers.has(id)) ||
-      this.#turn - this.#pointTurn >= ROUND_TURNS_MAX;
+      this.#step - this.#pointStep >= ROUND_STEPS_MAX;
     if (this.#point !== undefined && !isOver) return undefined;
-    const order = this.#point === undefined ? undefined : this.#judge(peers, this.#point);
+    const order = this.#point === undefined ? undefined : this.#compare(peers, this.#point);
     this.#point = nextPoint(this.#point);
-    this.#pointTurn = this.#turn;
+    this.#pointStep = this.#step;
     this.#answers.clear();
     return order;
   }
 
   get #isUndecided(): boolean {
-    return this.#judgement.verdicts.get(this.#id) === 'undecided';
+    return this.#result.verdicts.get(this.#id) === 'undecided';
   }
 
   #noteMissing(peers: readonly ComparedPeer[]): void {
@@ -130,31 +154,31 @@ export class DigestComparator {
     const whole = new Set(peers.filter(isWhole).map(({ id }) => id));
     for (const id of this.#membership.ids) {
       if (id === this.#id || whole.has(id)) this.#missing.delete(id);
-      else if (!this.#missing.has(id)) this.#missing.set(id, this.#turn);
+      else if (!this.#missing.has(id)) this.#missing.set(id, this.#step);
     }
   }
 
-  /** Whether another one than this may be without its data, or soon will be. */
-  #isAnotherBegun(peers: readonly ComparedPeer[], than: ServerId): boolean {
-    const guests = new Set(peers.filter(({ counts }) => !counts).map(({ id }) => id));
+  /** Whether a member other than `than` may be resyncing already, or may be about to. */
+  #isAnotherResyncing(peers: readonly ComparedPeer[], than: ServerId): boolean {
+    const recovering = new Set(peers.filter(({ counts }) => !counts).map(({ id }) => id));
     return [...this.#missing].some(
-      ([id, since]) => id !== than && (guests.has(id) || this.#turn - since < PATIENCE_TURNS),
+      ([id, since]) => id !== than && (recovering.has(id) || this.#step - since < RESYNC_STEPS_MAX),
     );
   }
 
-  #judge(peers: readonly ComparedPeer[], point: StatePoint): ResyncOrder | undefined {
+  #compare(peers: readonly ComparedPeer[], point: StatePoint): ResyncOrder | undefined {
     this.#noteMissing(peers);
     const votes = new Map([[this.#id, point.digest]]);
     for (const { id, counts } of peers) {
       const digest = this.#answers.get(id);
-      if (digest !== undefined && counts && !this.#broughtUp.has(id)) votes.set(id, digest);
+      if (digest !== undefined && counts && !this.#copiedFromLeader.has(id)) votes.set(id, digest);
     }
     const digests = new Set(votes.values());
     const having = (digest: string): ServerId[] =>
       [...votes].flatMap(([id, own]) => (own === digest ? [id] : [])).sort((a, b) => a - b);
     const right = [...digests].find((digest) => this.#membership.isQuorum((id) => votes.get(id) === digest));
     const differing = right === undefined ? [] : [...votes.keys()].filter((id) => votes.get(id) !== right);
-    if (digests.size === 1 || right !== undefined) this.#broughtUp.clear();
+    if (digests.size === 1 || right !== undefined) this.#copiedFromLeader.clear();
     const verdictOf = (id: ServerId): StateVerdict => {
       if (right !== undefined) return votes.get(id) === right ? 'agrees' : 'differs';
       return digests.size === 1 ? 'unknown' : 'undecided';
@@ -162,43 +186,52 @@ export class DigestComparator {
     const verdicts = new Map([...votes.keys()].map((id) => [id, verdictOf(id)]));
     const confirmed = differing.filter((id) => this.#suspects.includes(id));
     this.#suspects = differing;
-    this.#forgive(verdicts);
-    const hopeless = confirmed.filter((id) => this.#told.has(id) && (this.#awaited !== id || this.#hasBegun));
-    if (hopeless.some((id) => id === this.#awaited)) this.#awaited = undefined;
-    this.#judgement = { verdicts, differing, hopeless };
+    this.#expireOrders(verdicts);
+    const divergedAgain = confirmed.filter(
+      (id) => this.#ordered.has(id) && (this.#awaited !== id || this.#hasResyncStarted),
+    );
+    if (divergedAgain.some((id) => id === this.#awaited)) this.#awaited = undefined;
+    this.#result = { verdicts, differing, divergedAgain };
     if (right === undefined) return undefined;
     return this.#order(peers, confirmed, { point: { zxid: point.zxid, digest: right }, agreeing: having(right) });
   }
 
-  /** The leader first: whoever is brought up by it gets its state. */
+  /**
+   * Chooses the next server to resync. A diverged leader goes first, because a follower would
+   * otherwise copy its wrong state.
+   */
   #order(
     peers: readonly ComparedPeer[],
     confirmed: readonly ServerId[],
     proof: Pick<ResyncOrder, 'point' | 'agreeing'>,
   ): ResyncOrder | undefined {
     if (this.#awaited !== undefined) return undefined;
-    const open = confirmed.filter((id) => !this.#told.has(id));
+    const open = confirmed.filter((id) => !this.#ordered.has(id));
     const to = open.includes(this.#id) ? this.#id : open[0];
     if (to === undefined || (confirmed.includes(this.#id) && to !== this.#id)) return undefined;
-    if (this.#isAnotherBegun(peers, to)) {
-      if (to !== this.#id || this.#hasStoodDown) return undefined;
-      // It would go on giving wrong answers.
-      this.#hasStoodDown = true;
+    if (this.#isAnotherResyncing(peers, to)) {
+      if (to !== this.#id || this.#hasSteppedDown) return undefined;
+      // The leader cannot discard its data yet, but it must step down to stop serving wrong
+      // results.
+      this.#hasSteppedDown = true;
       return { to, setAside: false, ...proof };
     }
-    this.#told.set(to, this.#turn);
+    this.#ordered.set(to, this.#step);
     this.#awaited = to;
-    this.#hasBegun = false;
+    this.#hasResyncStarted = false;
     return { to, setAside: true, ...proof };
   }
 
-  /** Who agrees again is waited for no longer; who was told long ago, or did not hear it, may be told again. */
-  #forgive(verdicts: ReadonlyMap<ServerId, StateVerdict>): void {
+  /**
+   * Stops waiting for a server that agrees again, and forgets old or ineffective orders so that
+   * they can be repeated.
+   */
+  #expireOrders(verdicts: ReadonlyMap<ServerId, StateVerdict>): void {
     if (this.#awaited !== undefined && verdicts.get(this.#awaited) === 'agrees') this.#awaited = undefined;
-    for (const [id, turn] of this.#told) {
-      const isDeaf = this.#awaited === id && !this.#hasBegun;
-      if (this.#turn - turn < (isDeaf ? AGAIN_TURNS : PATIENCE_TURNS)) continue;
-      this.#told.delete(id);
+    for (const [id, turn] of this.#ordered) {
+      const hadNoEffect = this.#awaited === id && !this.#hasResyncStarted;
+      if (this.#step - turn < (hadNoEffect ? REPEAT_ORDER_STEPS : RESYNC_STEPS_MAX)) continue;
+      this.#ordered.delete(id);
       if (this.#awaited === id) this.#awaited = undefined;
     }
   }

@@ -7,59 +7,67 @@ export interface DigestPoint {
   readonly digest: string;
 }
 
-interface NotedPoint {
+interface RecordedPoint {
   readonly zxid: Zxid;
   readonly lanes: DigestLanes;
 }
 
-/** Points kept at each level. */
+/** How many digests each of the ring's three lists keeps. */
 const POINTS_PER_LEVEL = 16;
 
-/** A level takes the blocks that contain a counter divisible by its step: every block, about every 256th write, every 65,536th write. */
+/**
+ * The spacing of the three lists: every block, the block of every 256th write, and the block of
+ * every 65,536th write.
+ */
 const LEVEL_STEPS = [1, 256, 65_536] as const;
 
 /**
- * A few recent digests at places that are the same on every server, because blocks are: the last blocks, and ever sparser ones before
- * them. So two servers find a zxid that both have a digest of, although one is ahead of the other.
+ * Keeps recent state digests at block boundaries, which are the same on every server: the last few
+ * blocks, and sparser ones further back. Two servers can therefore find a zxid at which to compare
+ * their states even if one lags behind.
  */
 export class DigestRing {
-  readonly #levels: readonly NotedPoint[][] = LEVEL_STEPS.map(() => []);
-  /** Who asked for the digest of a place that is not reached yet. */
-  #awaited: { readonly zxid: Zxid; readonly tell: (digest: string | undefined) => void } | undefined;
+  readonly #levels: readonly RecordedPoint[][] = LEVEL_STEPS.map(() => []);
+  /** A pending request for the digest at a zxid that has not been applied yet. */
+  #pending: { readonly zxid: Zxid; readonly callback: (digest: string | undefined) => void } | undefined;
 
-  /** Notes the state after `block`; `digest` is asked for only when it is needed. */
+  /** Records the digest after `block`. `digest` is called only if the block is recorded. */
   onApplied(block: Block, digest: () => DigestLanes): void {
     const last = block.firstCounter + block.count - 1;
-    let point: NotedPoint | undefined;
+    let point: RecordedPoint | undefined;
     for (const [level, step] of LEVEL_STEPS.entries()) {
       if (Math.floor(last / step) === Math.floor((block.firstCounter - 1) / step)) break;
       point ??= { zxid: { epoch: block.epoch, counter: last }, lanes: digest() };
       this.#push(level, point);
     }
-    if (this.#awaited !== undefined) this.#tellAwaited();
+    if (this.#pending !== undefined) this.#answerPending();
   }
 
-  /** Notes a state that did not come about by a block: it was restored. */
+  /** Records the digest of a state that was loaded from a snapshot. */
   onRestored(zxid: Zxid, lanes: DigestLanes): void {
     this.#push(0, { zxid, lanes });
-    if (this.#awaited !== undefined) this.#tellAwaited();
+    if (this.#pending !== undefined) this.#answerPending();
   }
 
-  /** The digest of this place, or undefined when none was noted, or not any more. */
+  /** The digest at this zxid. Undefined if none was recorded, or it has been dropped. */
   at(zxid: Zxid): string | undefined {
     const found = this.#levels.flat().findLast((point) => compareZxid(point.zxid, zxid) === 0);
     return found === undefined ? undefined : hexOf(found.lanes);
   }
 
-  /** Tells the digest of this place once, when it is reached. Who asks next takes the place of who asked before. */
-  whenAt(zxid: Zxid, tell: (digest: string | undefined) => void): void {
-    this.#awaited = { zxid, tell };
-    this.#tellAwaited();
+  /**
+   * Calls back once with the digest at `zxid`, as soon as that is applied. A later call replaces a
+   * pending one.
+   */
+  whenAt(zxid: Zxid, callback: (digest: string | undefined) => void): void {
+    this.#pending = { zxid, callback };
+    this.#answerPending();
   }
 
   /**
-   * The point that others are best asked about. One that is kept for long, if there is one after
-   * `after`: they may be far behind. Else the newest.
+   * The best digest to compare with the followers. It prefers one from the sparse list, if there is
+   * one newer than `after`, because lagging followers keep those longer. Otherwise it returns the
+   * newest.
    */
   toCompare(after: Zxid | undefined): DigestPoint | undefined {
     const [all, sparse] = this.#levels.map((points) => points.at(-1));
@@ -68,12 +76,12 @@ export class DigestRing {
     return chosen === undefined ? undefined : { zxid: chosen.zxid, digest: hexOf(chosen.lanes) };
   }
 
-  /** The state was replaced: what was noted belongs to another past. */
+  /** Drops all digests, because a snapshot is replacing the state that they describe. */
   clear(): void {
     for (const level of this.#levels) level.length = 0;
   }
 
-  /** Each point once, the newest last. */
+  /** All recorded digests without duplicates, oldest first. */
   get points(): readonly DigestPoint[] {
     const points = new Set([...this.#levels].reverse().flat());
     return [...points]
@@ -81,15 +89,15 @@ export class DigestRing {
       .map(({ zxid, lanes }) => ({ zxid, digest: hexOf(lanes) }));
   }
 
-  #tellAwaited(): void {
-    const awaited = this.#awaited;
+  #answerPending(): void {
+    const awaited = this.#pending;
     const newest = this.#levels[0]?.at(-1);
     if (awaited === undefined || newest === undefined || compareZxid(newest.zxid, awaited.zxid) < 0) return;
-    this.#awaited = undefined;
-    awaited.tell(this.at(awaited.zxid));
+    this.#pending = undefined;
+    awaited.callback(this.at(awaited.zxid));
   }
 
-  #push(level: number, point: NotedPoint): void {
+  #push(level: number, point: RecordedPoint): void {
     const points = this.#levels[level] ?? [];
     points.push(point);
     if (points.length > POINTS_PER_LEVEL) points.shift();

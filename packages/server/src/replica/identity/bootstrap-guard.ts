@@ -6,43 +6,53 @@ import type { Membership } from '../membership.js';
 import type { ServerInfo } from './find-mismatch.js';
 import { RESTORED_NOTE, RestoredCluster } from './restored-cluster.js';
 
-/** The notes that outlast a restart: what was heard of others while the folder was empty. */
+/**
+ * Metadata keys for what an empty server has learned about its peers, so that it survives a
+ * restart.
+ */
 const LISTS = 'lists-elsewhere';
 const DATA = 'data-elsewhere';
 
-/** What the rule needs to know of its server. */
+/** What `BootstrapGuard` needs to know about this server. */
 export interface BootstrapGuardOptions {
   readonly id: ServerId;
   readonly membership: Pick<Membership, 'ids'>;
   readonly logStore: Pick<LogStore, 'note' | 'notes'>;
-  /** The operator has said that empty folders vote. */
+  /** `initialClusterState` is `always`: the operator lets empty servers vote in any case. */
   readonly isForced: boolean;
-  /** The operator has said that the cluster has begun already. Default: no. */
+  /**
+   * `initialClusterState` is `existing`: this server must never bootstrap a cluster. Default:
+   * false.
+   */
   readonly isExisting?: boolean | undefined;
-  /** A restored history was found: the links that there are must end, for this reason. */
+  /**
+   * Called when a peer with restored data is found. All current peer connections must then be
+   * closed.
+   */
   readonly onRestored?: ((reason: string) => void) | undefined;
 }
 
 /**
- * Whether a server without data may begin a cluster with others that have none. It may not:
+ * Decides whether an empty server may bootstrap a new cluster with other empty servers. It may not:
  *
- * - while one of its members had another list of members when it was heard last: 1. servers 1 and 2
- *   have the members 1 to 3, servers 3 to 5 have 1 to 5; 2. server 3 ends, or is restarted with a
- *   corrected list; 3. the first two see no other list, and begin a cluster of their own;
- * - once it has seen data of its cluster that nobody serves: 1. the folders of two of three servers
- *   are lost; 2. the third one is stopped; 3. the two begin without the data that it has;
- * - with a guest that has data and was never admitted: 1. server 3 stops as a guest; 2. servers 1
- *   and 2 commit a write; 3. server 2 loses its disk; 4. servers 2 and 3 go on without that write.
- *   The election prevents this, too, but not that of a guest with an earlier release;
- * - when the operator has said that the cluster exists, or once it has found a restored history.
+ * - While a member last reported a different member list. Otherwise, if servers 1 and 2 list
+ *   members 1 to 3 and servers 3 to 5 list 1 to 5, the first two would bootstrap their own cluster
+ *   as soon as server 3 stops.
+ * - Once it has seen a peer with committed data that is not serving. Otherwise, if two of three
+ *   disks are lost and the third server is stopped, the two would start without its data.
+ * - With a recovering member, which has data but was never admitted as a voter. Otherwise, if that
+ *   is server 3, and server 2 loses its disk after committing a write with server 1, servers 2 and
+ *   3 would continue without the write. The election also prevents this, except with an older
+ *   release.
+ * - If `initialClusterState` is `existing`, or once it has found a restored server.
  *
- * A cluster begins among servers that have nothing, and only then do these need links with each
- * other: so it has none with them. What it knows is in its folder, so that a restart changes
- * nothing, and a new folder is the way to begin all the same.
+ * The guard works by refusing connections to other empty servers, which need each other only to
+ * bootstrap. It stores what it has learned in the data directory, so a restart changes nothing. To
+ * bootstrap anyway, the operator provides a new directory.
  */
 export class BootstrapGuard {
   readonly #options: BootstrapGuardOptions;
-  /** Other lists, as heard last, by who has them. */
+  /** The last member list that each peer reported, if it differs from this server's. */
   readonly #lists = new Map<ServerId, string>();
   readonly #data = new Set<ServerId>();
   readonly #restored: RestoredCluster;
@@ -53,27 +63,30 @@ export class BootstrapGuard {
   }
 
   /**
-   * What this folder knows from earlier runs. It has no data.
+   * Loads what this still empty directory learned in earlier runs.
    *
-   * @throws ServerError when it must get data, and has nobody to get them from.
+   * @throws ServerError if the server must join an existing cluster but has no peers.
    */
   recall(): void {
     if (this.#options.isExisting === true && this.#options.membership.ids.length === 1) {
       throw new ServerError(
         'CONFIGURATION',
-        'the data folder is empty, initialClusterState is "existing", and there is no other member: check dataFolder and members, or restore a backup',
+        'the data directory is empty and initialClusterState is "existing", but there is no other member to copy data from: check dataDir and members, or restore a backup',
       );
     }
     this.#restored.recall();
     const { notes } = this.#options.logStore;
-    for (const entry of wordsOf(notes?.get(LISTS))) {
+    for (const entry of entriesOf(notes?.get(LISTS))) {
       const [id = '', list = ''] = entry.split('=');
       if (list !== this.#options.membership.ids.join(',')) this.#lists.set(Number(id), list);
     }
-    for (const id of wordsOf(notes?.get(DATA))) this.#data.add(Number(id));
+    for (const id of entriesOf(notes?.get(DATA))) this.#data.add(Number(id));
   }
 
-  /** The folder has data: it begins nothing any more. */
+  /**
+   * Called once the directory has data, when the guard no longer applies. Returns the metadata
+   * entries to delete.
+   */
   forget(): Record<string, undefined> {
     this.#lists.clear();
     this.#data.clear();
@@ -81,37 +94,40 @@ export class BootstrapGuard {
   }
 
   /**
-   * A server was found where this one looks for its members, while this one has no data. True when
-   * there is a new reason not to begin.
+   * Called when this empty server has dialled a member and received its handshake info. Returns
+   * true if there is a new reason not to bootstrap.
    */
   onFound(theirs: ServerInfo, belongs: boolean): boolean {
-    const mustPart = belongs && this.#restored.onFound(theirs);
+    const mustDisconnect = belongs && this.#restored.onFound(theirs);
     if (this.#restored.reason !== undefined) {
-      if (mustPart) this.#options.onRestored?.(this.#restored.reason);
+      if (mustDisconnect) this.#options.onRestored?.(this.#restored.reason);
       return false;
     }
     const before = this.#noted();
     const list = theirs.members.join(',');
     const isOther = theirs.members.length > 0 && list !== this.#options.membership.ids.join(',');
-    // Who neither counts on this server nor serves anybody is in nobody's way.
+    // A peer with another member list is harmless if it neither serves clients nor lists this
+    // server.
     if (isOther && (theirs.serving || theirs.members.includes(this.#options.id))) this.#lists.set(theirs.id, list);
     else this.#lists.delete(theirs.id);
-    // What is not committed may have been one server's alone, and may be gone with it.
+    // Only committed data blocks a bootstrap. Uncommitted data was never acknowledged and may be
+    // lost.
     if (belongs && holdsIdleData(theirs)) this.#data.add(theirs.id);
     const after = this.#noted();
     if (before[LISTS] === after[LISTS] && before[DATA] === after[DATA]) return false;
-    // The store ends the run itself when its disk fails; on a full one it counts for this run.
+    // If the disk is full, this still applies in memory. The log store reports other disk failures
+    // itself.
     void this.#options.logStore.note?.(after).catch(() => undefined);
     return this.reason !== undefined;
   }
 
-  /** Why there is no link between this server, which has no data, and that one. */
+  /** Why this empty server must not connect to that peer, or undefined if it may. */
   refuse(theirs: HandshakeInfo): PeerError | undefined {
     if (this.#restored.reason !== undefined) return this.#restored.refuse(theirs);
     if (!theirs.logRecovered || theirs.currentEpoch > 0) return undefined;
     if (!theirs.empty) {
       if (this.#options.isForced) return undefined;
-      const why = `server ${this.#options.id} has no data, and those at ${theirs.address} may lack writes: both wait for a leader`;
+      const why = `server ${this.#options.id} has no data, and the server at ${theirs.address} is still recovering and may lack writes: both are waiting for a leader`;
       return new PeerError('WAITS_FOR_DATA', why);
     }
     const { reason } = this;
@@ -119,21 +135,21 @@ export class BootstrapGuard {
     return new PeerError(this.#lists.size > 0 ? 'MEMBERS_DIFFER' : 'WAITS_FOR_DATA', reason);
   }
 
-  /** Why this server begins no cluster; undefined when it may. */
+  /** Why this server must not bootstrap a cluster, or undefined if it may. */
   get reason(): string | undefined {
     if (this.#restored.reason !== undefined) return this.#restored.reason;
     const { id, membership, isForced, isExisting } = this.#options;
     const [other] = this.#lists;
     if (other !== undefined) {
       const lists = `server ${id} has the members ${membership.ids.join(', ')}, server ${other[0]} has ${other[1].replaceAll(',', ', ')}`;
-      return `${lists}: no cluster begins until server ${other[0]} is seen with the same list. If it is gone for good, start those that are left with new data folders`;
+      return `${lists}: no cluster is bootstrapped until server ${other[0]} reports the same member list. If that server is gone permanently, start the remaining servers with new data directories`;
     }
     if (isExisting === true && this.#data.size === 0) {
-      return `server ${id} has no data, and initialClusterState is "existing": it waits for a leader that has some. If all data are lost, restore a backup on one server; for a new cluster, leave the option out`;
+      return `server ${id} has no data, and initialClusterState is "existing", so it is waiting for a leader that has data. If all data is lost, restore a backup on one server. To start a new cluster, remove the option`;
     }
     if (this.#data.size === 0 || isForced) return undefined;
     const those = `server${this.#data.size === 1 ? '' : 's'} ${[...this.#data].sort((a, b) => a - b).join(', ')}`;
-    return `server ${id} has no data, and has seen those of ${those}: it waits for a leader that has them, and begins no cluster without. To begin without these data, start all servers with new data folders`;
+    return `server ${id} has no data, but has seen data on ${those}: it is waiting for a leader with that data, and will not bootstrap an empty cluster. To discard that data, start all servers with new data directories`;
   }
 
   #noted(): Record<string, string | undefined> {
@@ -144,13 +160,13 @@ export class BootstrapGuard {
 }
 
 /**
- * One that serves has a quorum, which lets this server in; or it is of another cluster, when the
- * members that it needs for that are those that have no data here.
+ * Whether a peer has committed data but is not serving. A serving peer needs no protection: either
+ * its quorum will admit this server, or it belongs to another cluster.
  */
 function holdsIdleData({ logRecovered, empty, serving, committed }: HandshakeInfo): boolean {
   return logRecovered && !empty && !serving && compareZxid(committed, ZXID_ZERO) > 0;
 }
 
-function wordsOf(text = ''): string[] {
+function entriesOf(text = ''): string[] {
   return text.split(' ').filter((word) => word !== '');
 }

@@ -1,43 +1,46 @@
 import { compareZxid, formatZxid, ZXID_ZERO, type ServerId } from '@zkl/consensus';
 import type { HandshakeInfo } from '../../peer/handshake-info.js';
 
-/** A restore skips so many epochs: more than the lost part of a history can have had. */
+/**
+ * A restore skips this many epochs, which is more than the lost end of the old log can have used.
+ * Zxids and fencing tokens therefore keep increasing.
+ */
 export const RESTORE_EPOCHS = 65_536;
 
-/** Why two servers must have nothing to do with each other. */
+/** The reasons why two servers must not connect to each other. */
 export type MismatchCode = 'OTHER_HISTORY' | 'TWO_HISTORIES' | 'MEMBERS_DIFFER' | 'LIMITS_DIFFER' | 'LEVEL_UNKNOWN';
 
-/** A difference, in words for the one that judges. */
+/** A reason why two servers must not connect, with a message for the operator. */
 export interface Mismatch {
   readonly code: MismatchCode;
   readonly message: string;
 }
 
-/** A server and what it says of itself. */
+/** A server's id, together with what it reports in the handshake. */
 export interface ServerInfo extends HandshakeInfo {
   readonly id: ServerId;
 }
 
 /**
- * Whether two servers belong together: undefined, or the first thing in which they differ. Both sides
- * come to the same end.
+ * Returns the first reason why two servers cannot be in one cluster, or undefined if there is none.
+ * The check is symmetric, so both servers reach the same result.
  */
 export function findMismatch(own: ServerInfo, theirs: ServerInfo): Mismatch | undefined {
   return (
     compareMembers(own, theirs) ??
     compareLevels(own, theirs) ??
     compareLimits(own, theirs) ??
-    (own.logRecovered && theirs.logRecovered ? comparePasts(own, theirs) : undefined)
+    (own.logRecovered && theirs.logRecovered ? compareLogs(own, theirs) : undefined)
   );
 }
 
-/** Ids alone: addresses may differ, and change server by server. */
+/** Compares only the member ids, because addresses can be changed one server at a time. */
 function compareMembers(own: ServerInfo, theirs: ServerInfo): Mismatch | undefined {
   const [here, there] = [own.members.join(', '), theirs.members.join(', ')];
   if (own.members.length === 0 || theirs.members.length === 0 || here === there) return undefined;
   return {
     code: 'MEMBERS_DIFFER',
-    message: `server ${own.id} has the members ${here}, server ${theirs.id} has ${there}: give all servers the same list of members`,
+    message: `server ${own.id} has the members ${here}, server ${theirs.id} has ${there}: configure the same member list on all servers`,
   };
 }
 
@@ -47,13 +50,14 @@ function compareLevels(own: ServerInfo, theirs: ServerInfo): Mismatch | undefine
   const newer = older === own ? theirs : own;
   return {
     code: 'LEVEL_UNKNOWN',
-    message: `the cluster is at level ${newer.level}, and release ${older.release} of server ${older.id} knows levels up to ${older.levelMax}: start server ${older.id} with release ${newer.release} or a later one`,
+    message: `the cluster is at feature level ${newer.level}, but server ${older.id} runs release ${older.release}, which supports levels up to ${older.levelMax}: start server ${older.id} with release ${newer.release} or later`,
   };
 }
 
 /**
- * From level 1 on limits are part of the state, and options no longer decide anything. An empty
- * server takes over what the log of a cluster that is prepared for it was written with.
+ * At feature level 0 the limits come from each server's options and must be equal. From level 1 on
+ * they are replicated. An empty server that joins a cluster prepared for level 1 adopts the
+ * cluster's limits, so it is exempt too.
  */
 function compareLimits(own: ServerInfo, theirs: ServerInfo): Mismatch | undefined {
   if (own.level > 0 || theirs.level > 0) return undefined;
@@ -63,43 +67,45 @@ function compareLimits(own: ServerInfo, theirs: ServerInfo): Mismatch | undefine
     if (here === there || here === 0 || there === 0) continue;
     return {
       code: 'LIMITS_DIFFER',
-      message: `limits.${name} is ${here} on server ${own.id} and ${there} on server ${theirs.id}: it decides what becomes of a write, so give all servers the same`,
+      message: `limits.${name} is ${here} on server ${own.id} and ${there} on server ${theirs.id}: this limit decides whether a write succeeds, so it must be the same on all servers`,
     };
   }
   return undefined;
 }
 
-function comparePasts(own: ServerInfo, theirs: ServerInfo): Mismatch | undefined {
+function compareLogs(own: ServerInfo, theirs: ServerInfo): Mismatch | undefined {
   const { history } = own;
-  const isNamed = history !== undefined && theirs.history !== undefined;
-  if (isNamed && history !== theirs.history) return otherHistory(own, theirs);
-  const epoch = epochOfTwoBeginnings(own, theirs);
+  const hasUuid = history !== undefined && theirs.history !== undefined;
+  if (hasUuid && history !== theirs.history) return otherHistory(own, theirs);
+  const epoch = forkedEpoch(own, theirs);
   if (epoch !== undefined) {
     return {
       code: 'TWO_HISTORIES',
-      message: `epoch ${epoch} began twice: server ${own.id} has one history up to ${endOf(own)}, server ${theirs.id} another one up to ${endOf(theirs)}. Keep both folders: each may hold writes that the other lacks`,
+      message: `the logs have forked: epoch ${epoch} was started twice, and server ${own.id} has one version up to zxid ${endOf(own)}, server ${theirs.id} another up to ${endOf(theirs)}. Keep both data directories, since each may hold writes that the other lacks`,
     };
   }
-  if (isNamed || (history === undefined && theirs.history === undefined)) return undefined;
-  const [named, nameless] = history === undefined ? [theirs, own] : [own, theirs];
-  return belongsTo(nameless, named) ? undefined : otherHistory(own, theirs);
+  if (hasUuid || (history === undefined && theirs.history === undefined)) return undefined;
+  const [named, withoutUuid] = history === undefined ? [theirs, own] : [own, theirs];
+  return belongsTo(withoutUuid, named) ? undefined : otherHistory(own, theirs);
 }
 
 /**
- * A server without an id belongs to a history that has one when it has nothing to lose, or proof.
- * One that knows of nothing committed has no past to differ in, and its tail is cut; but it must not
- * win an election by a later epoch.
+ * Whether a server without a cluster UUID may join a server that has one. It may if it is empty,
+ * has stored that UUID as a candidate, or shares an epoch with the same start time. It also may if
+ * it has committed nothing, since its log is then truncated, unless a later epoch would let it win
+ * an election.
  */
-function belongsTo(nameless: ServerInfo, named: ServerInfo): boolean {
-  if (nameless.empty || nameless.candidate === named.history) return true;
-  if (compareZxid(nameless.committed, ZXID_ZERO) === 0 && nameless.currentEpoch <= named.currentEpoch) return true;
-  return nameless.epochs.some(({ epoch, timeMs }) => {
+function belongsTo(withoutUuid: ServerInfo, named: ServerInfo): boolean {
+  if (withoutUuid.empty || withoutUuid.candidate === named.history) return true;
+  if (compareZxid(withoutUuid.committed, ZXID_ZERO) === 0 && withoutUuid.currentEpoch <= named.currentEpoch)
+    return true;
+  return withoutUuid.epochs.some(({ epoch, timeMs }) => {
     const other = named.epochs.find((mark) => mark.epoch === epoch);
     return timeMs > 0 && other?.timeMs === timeMs;
   });
 }
 
-function epochOfTwoBeginnings(own: ServerInfo, theirs: ServerInfo): number | undefined {
+function forkedEpoch(own: ServerInfo, theirs: ServerInfo): number | undefined {
   const others = new Map(theirs.epochs.map((mark) => [mark.epoch, mark]));
   return own.epochs.find(({ epoch, leader, timeMs }) => {
     const other = others.get(epoch);
@@ -110,30 +116,34 @@ function epochOfTwoBeginnings(own: ServerInfo, theirs: ServerInfo): number | und
 
 function otherHistory(own: ServerInfo, theirs: ServerInfo): Mismatch {
   const name = ({ history }: ServerInfo): string =>
-    history === undefined ? 'a history without an id' : nameOf(history);
+    history === undefined ? 'data without a cluster UUID' : describeUuid(history);
   return {
     code: 'OTHER_HISTORY',
     message: `server ${own.id} holds ${name(own)} up to ${endOf(own)}, server ${theirs.id} holds ${name(theirs)} up to ${endOf(theirs)}: ${adviceFor(own, theirs)}`,
   };
 }
 
-/** The epochs tell which history has more restores behind it, also where no parent is named. */
+/**
+ * Tells the operator which server to fix. The epochs show which of the two was restored more
+ * recently, even if it records no parent UUID.
+ */
 function adviceFor(own: ServerInfo, theirs: ServerInfo): string {
   const restoresOf = ({ committed }: ServerInfo): number => Math.floor(committed.epoch / RESTORE_EPOCHS);
   if (own.empty || theirs.empty || restoresOf(own) === restoresOf(theirs)) {
-    return 'the data of one of them are not of this cluster. Start the one that does not belong here with an empty data folder, and keep the old one if data are missed';
+    return 'the data of one of them is from another cluster. Start that server with an empty data directory, and keep its old directory in case data is missing';
   }
   const [restored, old] = restoresOf(own) > restoresOf(theirs) ? [own, theirs] : [theirs, own];
-  // Old servers that serve have granted locks since the restore has waited.
+  // If the old servers are serving, they have granted new locks since the restore waited for the
+  // old ones to expire, so the restore must be repeated.
   const steps = old.serving
-    ? `stop all servers, move the data folders of the others away, and run the restore on server ${restored.id} again`
-    : `stop server ${old.id}, move its data folder away, and start it again`;
-  return `server ${restored.id} has the restored data, and server ${old.id} has not. To go on with the restore, ${steps}`;
+    ? `stop all servers, move the data directories of the other servers away, and run the restore on server ${restored.id} again`
+    : `stop server ${old.id}, move its data directory away, and start it again`;
+  return `server ${restored.id} has the restored data, and server ${old.id} does not. To continue the restore, ${steps}`;
 }
 
-/** The beginning of an id, which is enough to tell two apart. */
-export function nameOf(history: string): string {
-  return `history ${history.slice(0, 8)}`;
+/** Names a cluster UUID in a message. Eight hex digits are enough to tell two apart. */
+export function describeUuid(history: string): string {
+  return `cluster UUID ${history.slice(0, 8)}`;
 }
 
 function endOf({ committed }: ServerInfo): string {

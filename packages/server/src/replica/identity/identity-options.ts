@@ -8,29 +8,33 @@ import type { HandshakeInfo } from '../../peer/handshake-info.js';
 import type { Membership } from '../membership.js';
 import type { IdentityDelays } from './identity-delays.js';
 
-/** What the keeper asks of its server. */
+/** What `ClusterIdentity` needs from the rest of the server. */
 export interface ClusterIdentityOptions {
   readonly options: ServerOptions;
   readonly logger: Logger;
   readonly logStore: LogStore;
   readonly membership: Membership;
   readonly state: ZnodeStateMachine;
-  /** The highest level that this release knows. */
+  /** The highest feature level that this release supports. */
   readonly levelMax: number;
   readonly delays?: IdentityDelays | undefined;
-  /** Of the node; undefined before it takes part. */
+  /** The consensus node's status. Undefined until the node takes part in elections. */
   readonly status: () => NodeStatus | undefined;
+  /** The highest epoch and zxid that a peer has acknowledged to this server. */
   readonly remembered: (server: ServerId) => Remembered | undefined;
-  /** What was known of that server's promises was about another folder. */
+  /** Drops the record of a peer's acks, because the peer has a new data directory. */
   readonly forget: (server: ServerId) => void;
   readonly queryPeers: (timeoutMs: number) => Promise<ReadonlyMap<ServerId, HandshakeInfo>>;
   readonly disconnect: (from: ServerId, why: PeerError) => void;
-  /** Whether this server gives a history its id. */
+  /**
+   * Whether a new cluster led by this server gets a UUID. It gets none while a peer runs release
+   * 0.1.
+   */
   readonly assignsUuid: () => boolean;
-  /** This server does not belong here: its run ends. */
+  /** Stops the server, because it does not belong to the cluster that its peers form. */
   readonly onFatal: (reason: ServerError) => void;
   /** Called with the reason when another cluster lists this server, and with undefined when that ends. */
   readonly onConflict: (reason: string | undefined) => void;
-  /** This server has no data, and has found a restored history: see `RestoredCluster`. */
+  /** Called when this empty server finds a peer with restored data. See `RestoredCluster`. */
   readonly onRestored?: ((reason: string) => void) | undefined;
 }

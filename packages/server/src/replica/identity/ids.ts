@@ -1,4 +1,7 @@
-/** Of two lives of a folder the later one is greater: 6 bytes of time, and 2 random ones. In hex. */
+/**
+ * A new id for the contents of a data directory, in hex: 6 bytes of time and 2 random bytes, so a
+ * later incarnation compares as greater.
+ */
 export function newDataIncarnation(): string {
   return Date.now().toString(16).padStart(12, '0') + hexOf(randomId(2));
 }

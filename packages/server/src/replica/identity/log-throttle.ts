@@ -1,21 +1,24 @@
-/** What is found again each second is told when it changes, and then seldom. */
+/**
+ * Limits a log message that would repeat every second: it is logged when its text changes, and
+ * otherwise once a minute.
+ */
 export class LogThrottle {
   readonly #againMs: number;
   readonly #nowMs: () => number;
-  #words: string | undefined;
-  #toldMs = 0;
+  #message: string | undefined;
+  #loggedMs = 0;
 
   constructor(againMs = 60_000, nowMs: () => number = () => performance.now()) {
     this.#againMs = againMs;
     this.#nowMs = nowMs;
   }
 
-  /** Whether these words are to be told now: then they count as told. */
-  isDue(words: string): boolean {
+  /** Whether to log this message now. A result of true counts as having logged it. */
+  isDue(message: string): boolean {
     const nowMs = this.#nowMs();
-    if (words === this.#words && nowMs - this.#toldMs < this.#againMs) return false;
-    this.#words = words;
-    this.#toldMs = nowMs;
+    if (message === this.#message && nowMs - this.#loggedMs < this.#againMs) return false;
+    this.#message = message;
+    this.#loggedMs = nowMs;
     return true;
   }
 }

@@ -3,38 +3,41 @@ import { hasMajority, type Membership } from '../membership.js';
 import type { ServerInfo } from './find-mismatch.js';
 import { IDENTITY_DELAYS, type IdentityDelays } from './identity-delays.js';
 
-/** Who claims this server no longer, and does it again later, is a cluster with a wrong address. */
+/**
+ * A conflict that no peer has reported for this long is forgotten. If it returns, it is more likely
+ * a wrong address in another cluster.
+ */
 const FORGOTTEN_AFTER_MS = 600_000;
 const CLAIMED = 'claimed-by';
 
-/** What the rule needs to know of its server. */
+/** What `MemberListConflict` needs to know about this server. */
 export interface MemberListConflictOptions {
   readonly id: ServerId;
   readonly membership: Pick<Membership, 'ids'>;
   readonly logStore: Pick<LogStore, 'note' | 'notes'>;
-  /** Whether a client has stored anything here. */
+  /** Whether clients have created any znode or session on this server. */
   readonly isUsed: () => boolean;
   readonly nowMs: () => number;
   readonly delays?: IdentityDelays | undefined;
 }
 
 /**
- * Whether this server was to be part of another cluster: it was started without its list of
- * members, began a history alone, and serves clients beside that cluster. Two clients may hold one
- * lock then.
+ * Detects that this server should be part of a larger cluster, but was started without the full
+ * member list and bootstrapped on its own. It would then serve clients next to the real cluster,
+ * and two clients could hold the same lock.
  *
- * It finds out by who dials it: servers that have another list, with its id at its address. But
- * another cluster may have that address by mistake. So a list has a claim only to a server that has
- * nothing to lose: one that no client has stored anything on, or that began less than half a minute
- * before. Such a claim outlasts a restart, and counts while a majority of the list says the same.
- * Of two lists that have a server in common only the one that is part of the other gives way.
+ * The evidence is incoming connections from servers whose member list includes all of this server's
+ * members. Since another cluster could have this address by mistake, the evidence counts only if
+ * this server has nothing to lose: no client has stored anything, or it started empty a moment ago.
+ * The conflict survives a restart, and blocks clients while a majority of the larger list reports
+ * it.
  */
 export class MemberListConflict {
   readonly #options: MemberListConflictOptions;
   readonly #delays: IdentityDelays;
   readonly #startedMs: number;
   #lastMs: number;
-  readonly #heardMs = new Map<ServerId, number>();
+  readonly #reportedMs = new Map<ServerId, number>();
   #isNew = false;
   #list: string | undefined;
   #sinceMs: number | undefined;
@@ -45,20 +48,20 @@ export class MemberListConflict {
     this.#startedMs = this.#lastMs = options.nowMs();
   }
 
-  /** The log is read. */
+  /** Loads a conflict that was stored in an earlier run. Called after log recovery. */
   recall(isBlank: boolean): void {
     this.#isNew = isBlank;
     this.#list = this.#options.logStore.notes?.get(CLAIMED);
-    // A claim to an earlier folder at this place is over, and so is one once this server has that
+    // A stored conflict is resolved if the data is gone, or if this server now has that member
     // list.
     if (isBlank || this.#list === this.#options.membership.ids.join(',')) this.#keep(undefined);
-    // It serves nobody before those who claim it had time to say so again.
+    // Reject clients from the start, until the peers have had time to report the conflict again.
     if (this.#list !== undefined) this.#sinceMs = this.#startedMs;
   }
 
   /**
-   * A server with another list, in which this one is, has dialled. True when this server has to
-   * end.
+   * Called when a server with a different member list connects. Returns true if the conflict has
+   * lasted long enough for this server to exit.
    */
   onDialled({ id, members }: ServerInfo): boolean {
     const own = this.#options;
@@ -71,19 +74,21 @@ export class MemberListConflict {
     }
     if (list !== this.#list) return false;
     this.#lastMs = now;
-    this.#heardMs.set(id, now);
+    this.#reportedMs.set(id, now);
     if (!this.#isByMajority(now)) return false;
     this.#sinceMs ??= now;
     return now - this.#sinceMs >= this.#delays.exitAfterMs;
   }
 
-  /** Whether a list has a claim to this server, however few say so at present. */
+  /**
+   * Whether a conflict is on record, even if too few peers currently report it to block clients.
+   */
   get isOpen(): boolean {
     if (this.#options.nowMs() - this.#lastMs >= FORGOTTEN_AFTER_MS) this.#keep(undefined);
     return this.#list !== undefined;
   }
 
-  /** Why this server serves no clients; undefined when it does. */
+  /** Why this server rejects clients because of the conflict, or undefined if it serves them. */
   get reason(): string | undefined {
     const now = this.#options.nowMs();
     if (this.#list === undefined || this.#sinceMs === undefined) return undefined;
@@ -91,18 +96,19 @@ export class MemberListConflict {
     if (this.#sinceMs === undefined) return undefined;
     const { id, membership } = this.#options;
     const list = this.#list.replaceAll(',', ', ');
-    return `server ${id} has the members ${membership.ids.join(', ')}, and a cluster with the members ${list} counts on it: it serves no clients. Start it with that list and an empty data folder; or, if it is none of them, correct its address there`;
+    return `server ${id} has the members ${membership.ids.join(', ')}, but a cluster with the members ${list} lists it as a member, so it rejects clients. Start it with that member list and an empty data directory. If it does not belong to that cluster, correct the address in that cluster's list`;
   }
 
   #keep(list: string | undefined): void {
     if (list === this.#list) return;
     this.#list = list;
-    // The store ends the run itself when its disk fails; on a full one it counts for this run.
+    // If the disk is full, this still applies in memory. The log store reports other disk failures
+    // itself.
     void this.#options.logStore.note?.({ [CLAIMED]: list }).catch(() => undefined);
   }
 
   #isByMajority(now: number): boolean {
     const ids = this.#list?.split(',').map(Number) ?? [];
-    return hasMajority(ids, (id) => now - (this.#heardMs.get(id) ?? -Infinity) < this.#delays.reportExpiresMs);
+    return hasMajority(ids, (id) => now - (this.#reportedMs.get(id) ?? -Infinity) < this.#delays.reportExpiresMs);
   }
 }

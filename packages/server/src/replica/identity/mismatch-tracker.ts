@@ -9,14 +9,13 @@ interface Report {
 }
 
 /**
- * Who contradicts this server, and for how long: when it is this server that has to go. That takes
- * a server that serves and counts on this one, and that says the same for half a minute, however
- * many others say it, too. A server that does not know this one ends it only while it has no data:
- * nobody misses it then.
+ * Decides when a mismatch with a peer means that this server is the misconfigured one and must
+ * exit. That requires a serving peer which lists this server as a member, and which reports the
+ * same mismatch for `exitAfterMs`, however many other peers agree. An empty server also exits for a
+ * serving peer that does not list it, since no data is lost that way.
  *
- * Nor can one that only dials in: 1. another cluster has the same ids and the same secret, and the
- * address of this server by mistake; 2. its servers dial this one, which has just been started. So
- * only those count that were found where this server looks for its members.
+ * Only peers that this server dialled count. A server that dials in may belong to another cluster
+ * that has the same ids and secret, and this address by mistake.
  */
 export class MismatchTracker {
   readonly #id: ServerId;
@@ -30,12 +29,12 @@ export class MismatchTracker {
     this.#nowMs = nowMs;
   }
 
-  /** That server was found, and agrees with this one; or this one serves, and need not care. */
+  /** Forgets a peer's mismatch, because the peer now agrees or because this server is serving. */
   clear(from: ServerId): void {
     this.#reports.delete(from);
   }
 
-  /** A server was found that differs. True when this server is the one that is wrong, and ends. */
+  /** Records a mismatch with a dialled peer. Returns true if this server must exit. */
   onDifference({ code }: Mismatch, theirs: ServerInfo, isBlank = false): boolean {
     if (!theirs.serving || !(isBlank || theirs.members.includes(this.#id))) {
       this.#reports.delete(theirs.id);

@@ -13,18 +13,21 @@ import { ServerError } from '../../base/server-error.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import { hexOf } from './ids.js';
 
-/** In order. */
+/** The member ids in the options, in ascending order, for commands that run without a server. */
 export function idsOf({ members }: ServerOptions): ServerId[] {
   return [...members.keys()].sort((a, b) => a - b);
 }
 
-/** `before`: those that the data folder had when it was used last, in order, with commas. */
+/**
+ * Throws if the configured member ids differ from `before`, the comma-separated ids that the data
+ * directory was last used with.
+ */
 export function checkMembers(before: string | undefined, ids: readonly ServerId[]): void {
   const now = ids.join(',');
   if (before === undefined || before === now) return;
   throw new ServerError(
     'CONFIGURATION',
-    `this data folder is of a cluster with the members ${before.replaceAll(',', ', ')}, and the option members has ${now.replaceAll(',', ', ')}: give this server the list that it had; or, if it began by mistake and its data are not needed, an empty data folder`,
+    `this data directory belongs to a cluster with the members ${before.replaceAll(',', ', ')}, but the option members lists ${now.replaceAll(',', ', ')}: start the server with its previous member list. If it was bootstrapped by mistake and its data is not needed, use an empty data directory`,
   );
 }
 
@@ -36,35 +39,36 @@ export function hasData({ lastZxid, hardState }: RecoveredLog): boolean {
   return compareZxid(lastZxid, ZXID_ZERO) > 0 || hardState.currentEpoch > 0;
 }
 
-/** It has neither data nor promises: nothing can be forgotten. */
+/** Whether the directory has neither data nor an accepted epoch, as on a new disk. */
 export function isFresh(found: RecoveredLog): boolean {
   return !hasData(found) && found.hardState.acceptedEpoch === 0;
 }
 
-/** A history's id as a server finds it in its own data. In hex. */
-export interface FoundName {
+/** A cluster UUID, in hex, that a server found in its own snapshot or log. */
+export interface FoundUuid {
   readonly id: string;
   readonly parent: string | undefined;
   readonly isCommitted: boolean;
 }
 
 /**
- * From level 1 on a snapshot has the id, too: the notes may be unreadable, and the log purged.
- * To be called when the snapshot is restored, and nothing after it applied.
+ * Reads the cluster UUID from the snapshot, which contains it from feature level 1 on. This is the
+ * fallback if the metadata is unreadable and the log is purged. Call it after the snapshot is
+ * restored and before any later block is applied.
  */
-export function nameInSnapshot({ rules }: Pick<ZnodeStateMachine, 'rules'>): FoundName | undefined {
+export function uuidInSnapshot({ rules }: Pick<ZnodeStateMachine, 'rules'>): FoundUuid | undefined {
   const { historyId, parentId } = rules;
-  return historyId === undefined ? undefined : foundName(historyId, parentId, true);
+  return historyId === undefined ? undefined : foundUuid(historyId, parentId, true);
 }
 
 /**
- * A server that stopped between commit and note has the id of its history in its log: as the first
- * write there.
+ * Reads the cluster UUID from the first write in the log. This is the fallback for a server that
+ * stopped after the UUID was committed but before it was stored in the metadata.
  */
-export async function nameInLog(
+export async function uuidInLog(
   logStore: LogStore,
   { firstZxid, committedZxid }: RecoveredLog,
-): Promise<FoundName | undefined> {
+): Promise<FoundUuid | undefined> {
   if (compareZxid(firstZxid, ZXID_ZERO) !== 0) return undefined;
   const read = await logStore.read(ZXID_ZERO, 1);
   const block = read.kind === 'blocks' ? read.blocks[0] : undefined;
@@ -73,9 +77,9 @@ export async function nameInLog(
   const command = operation === undefined ? undefined : decodeCommand(operation)?.command;
   if (command?.kind !== 'nameHistory') return undefined;
   const isCommitted = compareZxid({ epoch: block.epoch, counter: block.firstCounter }, committedZxid) <= 0;
-  return foundName(command.id, command.parent, isCommitted);
+  return foundUuid(command.id, command.parent, isCommitted);
 }
 
-function foundName(id: Uint8Array, parent: Uint8Array | undefined, isCommitted: boolean): FoundName {
+function foundUuid(id: Uint8Array, parent: Uint8Array | undefined, isCommitted: boolean): FoundUuid {
   return { id: hexOf(id), parent: parent === undefined ? undefined : hexOf(parent), isCommitted };
 }

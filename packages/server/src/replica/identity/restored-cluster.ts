@@ -1,36 +1,48 @@
 import type { LogStore, ServerId, Zxid } from '@zkl/consensus';
 import { PeerError } from '../../peer/peer-error.js';
 import type { HandshakeInfo } from '../../peer/handshake-info.js';
-import { nameOf, RESTORE_EPOCHS, type ServerInfo } from './find-mismatch.js';
+import { describeUuid, RESTORE_EPOCHS, type ServerInfo } from './find-mismatch.js';
 
-/** The note: the id of the server, and that of its history. */
+/**
+ * The metadata key under which an empty server stores the id and the cluster UUID of the restored
+ * server that it waits for.
+ */
 export const RESTORED_NOTE = 'restored-elsewhere';
 
-/** The note of the one folder that the restore has made. */
+/** The metadata key that marks the directory which `restore` wrote, as opposed to its replicas. */
 export const ORIGIN_NOTE = 'restored-here';
 
-/** Whether this zxid is of a history that began with a restore. */
+/**
+ * Whether this zxid belongs to a cluster that was restored at some time. A restore skips many
+ * epochs.
+ */
 export function isRestored({ epoch }: Zxid): boolean {
   return epoch >= RESTORE_EPOCHS;
 }
 
 /**
- * Whether restored data came from a leader. Empty servers must not elect their holder: 1. server 3
- * gets the snapshot, and stops before it adopts the epoch; 2. servers 1 and 2 commit a write;
- * 3. server 2 loses its disk; 4. servers 2 and 3 would go on without that write.
+ * Whether this directory got its restored data from a leader, not from `restore`. Empty servers
+ * must not elect such a server, or an acknowledged write can be lost:
+ *
+ * 1. Server 3 receives the snapshot, and stops before it adopts the epoch.
+ * 2. Servers 1 and 2 commit a write.
+ * 3. Server 2 loses its disk.
+ * 4. Servers 2 and 3 elect server 3, which lacks the write.
  */
 export function isReceived(last: Zxid, { notes }: Pick<LogStore, 'notes'>): boolean {
   return isRestored(last) && notes?.has(ORIGIN_NOTE) !== true;
 }
 
 /**
- * Binds a server without data to the first restored history that it finds: it has links only with
- * servers that hold this one.
+ * Binds an empty server to the first restored cluster that it finds: from then on it connects only
+ * to servers with that cluster UUID. Without this, the old data could come back:
  *
- * Otherwise: 1. server 1 is restored, server 2 is empty, and server 3 comes back with its old data;
- * 2. server 2 promises an epoch to server 1, and counts from then on; 3. server 1 is restarted;
- * 4. servers 2 and 3 elect server 3, and the old history serves again. So the choice is on disk
- * before there is a link on which anything could be promised.
+ * 1. Server 1 is restored, server 2 is empty, and server 3 returns with its old data.
+ * 2. Server 2 accepts an epoch from server 1, and can vote from then on.
+ * 3. Server 1 restarts.
+ * 4. Servers 2 and 3 elect server 3, which serves the old data.
+ *
+ * The choice is therefore stored on disk before any peer connection is accepted.
  */
 export class RestoredCluster {
   readonly #id: ServerId;
@@ -43,47 +55,50 @@ export class RestoredCluster {
     this.#logStore = logStore;
   }
 
-  /** Reads what this folder chose in an earlier run. It has no data. */
+  /** Loads the choice that this still empty directory stored in an earlier run. */
   recall(): void {
     const [server, history] = this.#logStore.notes?.get(RESTORED_NOTE)?.split(' ') ?? [];
     if (history !== undefined) this.#chosen = { server: Number(server), history };
   }
 
   /**
-   * A member was found that this server could join. True when all links must end: at the choice,
-   * and once more when that is on disk, for handshakes that were under way.
+   * Called for each peer that this server could join. Returns true if all peer connections must be
+   * closed: when the choice is made, and again when it is on disk, to catch handshakes that were in
+   * progress.
    */
   onFound(theirs: ServerInfo): boolean {
     const { id: server, history } = theirs;
     const before = this.#chosen;
-    // The same server may have been restored a second time.
+    // Choose again if the same server has a new UUID, which means that it was restored a second
+    // time.
     const isOpen = before === undefined || (before.server === server && before.history !== history);
     if (isOpen && history !== undefined && hasNeverServed(theirs)) this.#chosen = { server, history };
-    // On a full disk it is tried again at the next dial.
+    // If the disk is full, the write is retried at the next handshake.
     if (!this.#isDurable) void this.#logStore.note?.({ [RESTORED_NOTE]: this.#note }).catch(() => undefined);
     const wasDurable = this.#wasDurable;
     this.#wasDurable = this.#isDurable;
     return this.#chosen !== before || this.#wasDurable !== wasDurable;
   }
 
-  /** Why there is no link with that server. */
+  /** Why this server must not connect to that peer, or undefined if it may. */
   refuse(theirs: HandshakeInfo): PeerError | undefined {
     const { reason } = this;
-    // A server names the history as soon as its snapshot begins to come.
+    // A peer reports the UUID as soon as a snapshot starts to arrive, so also check that it has
+    // data.
     const holdsIt = theirs.history === this.#chosen?.history && !theirs.empty;
     if (reason === undefined || (holdsIt && this.#isDurable)) return undefined;
     if (theirs.empty || theirs.history === this.#chosen?.history) return new PeerError('WAITS_FOR_DATA', reason);
-    const other = theirs.history === undefined ? 'a history without an id' : nameOf(theirs.history);
+    const other = theirs.history === undefined ? 'data without a cluster UUID' : describeUuid(theirs.history);
     return new PeerError('OTHER_HISTORY', `${reason}. The server at ${theirs.address} holds ${other}`);
   }
 
-  /** What this server waits for; undefined when it has found no restored history. */
+  /** What this server is waiting for. Undefined if it has found no restored server. */
   get reason(): string | undefined {
     if (this.#chosen === undefined) return undefined;
     const { server, history } = this.#chosen;
     return (
-      `server ${this.#id} has no data, and waits for ${nameOf(history)}, which was restored on server ${server}. ` +
-      'It joins no other history unless it gets a new data folder'
+      `server ${this.#id} has no data, and is waiting for the data that was restored on server ${server} (${describeUuid(history)}). ` +
+      'It joins no other cluster unless it gets a new data directory'
     );
   }
 
@@ -97,7 +112,10 @@ export class RestoredCluster {
   }
 }
 
-/** Restored data, and no adopted epoch: servers without data count in its first election. */
+/**
+ * Whether a peer has restored data but has adopted no epoch yet. Empty servers may vote for such a
+ * peer.
+ */
 function hasNeverServed({ currentEpoch, committed }: HandshakeInfo): boolean {
   return currentEpoch === 0 && isRestored(committed);
 }

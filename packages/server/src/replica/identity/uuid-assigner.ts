@@ -3,33 +3,34 @@ import { encodeCommand } from '@zkl/wire';
 import type { ControlMessage } from '../../peer/control-codec.js';
 import type { Membership } from '../membership.js';
 
-/** How often a leader looks whether the history can get its id. */
-const LOOK_EVERY_MS = 250;
-const HISTORY_BYTES = 16;
+/** How often the leader checks whether it can assign the cluster UUID. */
+const CHECK_EVERY_MS = 250;
+const UUID_BYTES = 16;
 
-/** What the namer needs of the rest of the server. */
+/** What `UuidAssigner` needs from the rest of the server. */
 export interface UuidAssignerDependencies {
   readonly membership: Pick<Membership, 'peers'>;
   readonly hasUuid: () => boolean;
-  /** The id that another member knows already. */
+  /** A cluster UUID that a peer has already reported, in hex. */
   readonly knownElsewhere: () => string | undefined;
   readonly peers: () => NodeStatus['peers'];
-  /** Whether all the others speak this version of the peer protocol, or a later one. */
+  /** Whether all peers, including disconnected ones, speak at least this peer protocol version. */
   readonly allSpeak: (version: number) => boolean;
-  /** The same of those that are connected now. */
+  /** Whether all currently connected peers speak at least this peer protocol version. */
   readonly connectedSpeak: (version: number) => boolean;
   readonly send: (to: ServerId, message: ControlMessage) => void;
-  /** Keeps it on this server's disk. */
+  /** Stores a candidate UUID on this server's disk. */
   readonly keep: (candidate: Uint8Array) => Promise<void>;
   readonly onKept: (by: ServerId, candidate: Uint8Array) => void;
   readonly propose: (operation: Uint8Array, done: (outcome: { readonly kind: string }) => void) => void;
 }
 
 /**
- * Gives an id to a history that has none, as those of release 0.1: in two steps, and only while all
- * members are here. First all write the id down, then it is proposed. So whoever is away when it is
- * committed has proof that it belongs; and no second id can be drawn, since all have applied what any
- * leader before proposed.
+ * Assigns a UUID to a cluster that has none because release 0.1 bootstrapped it. This takes two
+ * steps, with all members connected: every member stores the UUID as a candidate, and then the
+ * leader proposes it. A member that misses the commit can therefore prove that it belongs to the
+ * cluster. No second UUID can be generated, because all members have applied what earlier leaders
+ * proposed.
  */
 export class UuidAssigner {
   readonly #dependencies: UuidAssignerDependencies;
@@ -43,20 +44,20 @@ export class UuidAssigner {
     this.#dependencies = dependencies;
   }
 
-  /** This server leads, and has applied all that its epoch began with. */
+  /** Starts the assignment. Called once this server leads and has applied all earlier commits. */
   begin(): void {
     if (this.#dependencies.hasUuid()) return;
-    this.#timer ??= setInterval(() => this.#look(), LOOK_EVERY_MS);
+    this.#timer ??= setInterval(() => this.#check(), CHECK_EVERY_MS);
   }
 
-  /** It leads no more. */
+  /** Abandons the assignment. Called when this server is no longer the leader. */
   end(): void {
     clearInterval(this.#timer);
     this.#timer = undefined;
     this.#reset();
   }
 
-  /** A member has this id on its disk. */
+  /** Called when a member confirms that it has stored the candidate UUID. */
   onKept(from: ServerId, candidate: Uint8Array): void {
     if (this.#candidate === undefined || !this.#candidate.equals(candidate)) return;
     this.#dependencies.onKept(from, candidate);
@@ -64,14 +65,14 @@ export class UuidAssigner {
     this.#proposeIfKept();
   }
 
-  #look(): void {
+  #check(): void {
     const { hasUuid, knownElsewhere, connectedSpeak, membership, keep, send } = this.#dependencies;
     if (hasUuid()) return this.end();
-    // It was committed once, so it needs nobody's consent. Who has it already, and nothing else in
-    // common with this server, is let in only then: waiting for all would be for ever.
+    // A UUID that a peer knows was committed before, so propose it without waiting for all members.
+    // That peer may be unable to connect until this server has the same UUID.
     const known = knownElsewhere();
     if (known !== undefined && connectedSpeak(2)) return this.#propose(Buffer.from(known, 'hex'));
-    if (!this.#isAllHere()) return this.#reset();
+    if (!this.#areAllSynced()) return this.#reset();
     if (this.#candidate === undefined) {
       const candidate = randomId();
       this.#candidate = candidate;
@@ -87,11 +88,11 @@ export class UuidAssigner {
     for (const id of membership.peers) {
       if (!this.#kept.has(id)) send(id, { case: 'keepCandidate', value: this.#candidate });
     }
-    // One of them may have been away for the moment in which the last word came.
+    // Check again, since a member may have been disconnected when the last confirmation arrived.
     this.#proposeIfKept();
   }
 
-  #isAllHere(): boolean {
+  #areAllSynced(): boolean {
     const { membership, peers, allSpeak } = this.#dependencies;
     const counting = new Set(peers().flatMap(({ id, synced, counts }) => (synced && counts ? [id] : [])));
     return allSpeak(2) && membership.peers.every((id) => counting.has(id));
@@ -100,7 +101,7 @@ export class UuidAssigner {
   #proposeIfKept(): void {
     const { membership } = this.#dependencies;
     const candidate = this.#candidate;
-    if (candidate === undefined || this.#isProposed || !this.#isOwnKept || !this.#isAllHere()) return;
+    if (candidate === undefined || this.#isProposed || !this.#isOwnKept || !this.#areAllSynced()) return;
     if (!membership.peers.every((id) => this.#kept.has(id))) return;
     this.#propose(candidate);
   }
@@ -115,7 +116,10 @@ export class UuidAssigner {
     });
   }
 
-  /** What is proposed stays: it may be committed though a member is lost meanwhile. */
+  /**
+   * Discards the candidate, unless it has been proposed: a proposal can still commit after a member
+   * is lost.
+   */
   #reset(): void {
     if (this.#isProposed && this.#timer !== undefined) return;
     this.#candidate = undefined;
@@ -126,5 +130,5 @@ export class UuidAssigner {
 }
 
 function randomId(): Buffer {
-  return Buffer.from(crypto.getRandomValues(new Uint8Array(HISTORY_BYTES)));
+  return Buffer.from(crypto.getRandomValues(new Uint8Array(UUID_BYTES)));
 }

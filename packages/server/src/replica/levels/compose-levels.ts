@@ -4,7 +4,7 @@ import { missingRoom } from '../../options/message-sizes.js';
 import type { ReplicaCore } from '../replica-core.js';
 import { FeatureLevels } from './feature-levels.js';
 
-/** From this version of the peer protocol on servers tell their levels. */
+/** The first peer protocol version in which servers report their feature levels. */
 const VERSION_WITH_LEVELS = 2;
 
 /**
@@ -27,12 +27,12 @@ export function composeLevels(
     store: logStore,
     isConnected: (id) => transport.isConnected(id) && transport.versionOf(id) >= VERSION_WITH_LEVELS,
     isOld: (id) => transport.isConnected(id) && transport.versionOf(id) < VERSION_WITH_LEVELS,
-    askToPrepare: (id, level) => transport.sendControl(id, { case: 'prepareLevel', value: level }),
-    tellPrepared: (id, level) => transport.sendControl(id, { case: 'levelPrepared', value: level }),
+    sendPrepare: (id, level) => transport.sendControl(id, { case: 'prepareLevel', value: level }),
+    sendPrepared: (id, level) => transport.sendControl(id, { case: 'levelPrepared', value: level }),
     onPrepared: () => transport.speakFrom(VERSION_WITH_LEVELS),
     readBarrier: (done) => node.readBarrier(done),
     propose: (operation, done) => node.propose(operation, () => done()),
-    isNew: () => beginsWithName(logStore),
+    isNew: () => startsWithUuid(logStore),
     logger,
   });
   transport.on('prepareLevel', (from, level) => levels.onAsked(from, level));
@@ -40,13 +40,16 @@ export function composeLevels(
   return levels;
 }
 
-/** What servers of release 0.1 have begun does not begin with the name of its history. */
-async function beginsWithName(logStore: LogStore): Promise<boolean> {
+/**
+ * Whether the log's first write assigns the cluster UUID, which shows that release 0.1 did not
+ * bootstrap this cluster.
+ */
+async function startsWithUuid(logStore: LogStore): Promise<boolean> {
   let after = ZXID_ZERO;
   for (;;) {
     const read = await logStore.read(after, 1);
     const blocks = read.kind === 'blocks' ? read.blocks : [];
-    // Blocks without a write only begin an epoch.
+    // Skip blocks without a write, which only mark the start of an epoch.
     const first = blocks.find(({ payload }) => payload.byteLength > 0);
     const [operation] = first === undefined ? [] : splitOperations(first.payload);
     if (operation !== undefined && operation.byteLength > 0) {

@@ -7,37 +7,45 @@ import { VERSION } from '../../base/version.js';
 import type { Membership } from '../membership.js';
 import { nextStep, type LevelStep, type MemberLevel } from './next-step.js';
 
-/** How often it is looked whether the cluster can go on. */
-const LOOK_EVERY_MS = 250;
-/** The format of a data folder that is prepared for no level. */
+/** How often the leader checks whether it can raise the feature level. */
+const CHECK_EVERY_MS = 250;
+/** The data directory format at feature level 0. Each higher level adds one. */
 const FIRST_FORMAT = 1;
 
-/** What a server says of itself when there is a new link. */
+/** The part of a peer's handshake info that concerns feature levels. */
 export interface PeerLevelInfo {
-  /** False while it opens its log. */
+  /** False while the peer is still recovering its log, and does not know its prepared level. */
   readonly logRecovered: boolean;
   readonly release: string;
   readonly levelMax: number;
   readonly levelPrepared: number;
   readonly levelPlan: LevelPlan;
   readonly valueBytesPossible: number;
-  /** What its log of level 0 is read with. */
+  /**
+   * The limits with which the peer applies the part of its log that was written at feature level 0.
+   */
   readonly limits: ClusterLimits;
 }
 
-/** What the keeper needs of the rest of the server. */
+/** What `FeatureLevels` needs from the rest of the server. */
 export interface FeatureLevelsDependencies {
   readonly membership: Pick<Membership, 'selfId' | 'peers'>;
   readonly levelMax: number;
-  /** The highest level that this server has a use for now. */
+  /** The highest feature level that this server's configuration needs. */
   readonly levelWanted: () => number;
-  /** How long all servers must have known the next level before the cluster rises by itself. */
+  /**
+   * The rollback window: how long all members must have supported the next feature level before it
+   * is raised automatically.
+   */
   readonly delayMs: number;
-  /** What the options say; from level 1 on they are for new clusters alone. */
+  /**
+   * The limits in this server's options. From feature level 1 on they only initialize a new
+   * cluster.
+   */
   readonly options: ClusterLimits;
   /**
-   * The options that must be higher for this server to have room for values of this size; undefined
-   * when it has.
+   * Names the options that must be raised for this server to handle values of this size. Undefined
+   * if they suffice.
    */
   readonly missingRoom: (valueBytes: number) => string | undefined;
   readonly state: {
@@ -46,35 +54,44 @@ export interface FeatureLevelsDependencies {
     recall(known: RecalledRules): void;
   };
   readonly store: Pick<LogStore, 'format' | 'raiseFormat' | 'notes' | 'note'>;
-  /** Whether messages go both ways, in a version of the peer protocol that tells levels. */
+  /** Whether a peer is connected, with a protocol version that reports feature levels. */
   readonly isConnected: (server: ServerId) => boolean;
-  /** Whether it is connected, and speaks an earlier version: it is of release 0.1. */
+  /** Whether a peer is connected with protocol version 1, which means that it runs release 0.1. */
   readonly isOld: (server: ServerId) => boolean;
-  readonly askToPrepare: (server: ServerId, level: number) => void;
-  readonly tellPrepared: (server: ServerId, level: number) => void;
-  /** From now on only releases that know this level are talked to. */
+  readonly sendPrepare: (server: ServerId, level: number) => void;
+  readonly sendPrepared: (server: ServerId, level: number) => void;
+  /**
+   * Called once the data directory is prepared for a level. Peers with older releases must be
+   * rejected from then on.
+   */
   readonly onPrepared: (level: number) => void;
-  /** Calls back when all that was committed before is applied here, or with why that cannot be said. */
+  /**
+   * Calls back once all earlier commits are applied here, or with the reason why that cannot be
+   * confirmed.
+   */
   readonly readBarrier: (done: (refusal: unknown) => void) => void;
   readonly propose: (operation: Uint8Array, done: () => void) => void;
-  /** Whether no release before 0.2 has written into this log. */
+  /**
+   * Whether the cluster was bootstrapped by release 0.2 or later, and so needs no rollback window.
+   */
   readonly isNew: () => Promise<boolean>;
   readonly logger: Logger;
 }
 
 /**
- * Brings the cluster to the next level, once all of its servers know it: each prepares its data folder, so
- * that no earlier release opens it any more, and then the leader raises the level. docs/internals tells
- * why that holds.
+ * Makes rolling upgrades safe. A new release must not write commands that an older member cannot
+ * apply, so new commands belong to a feature level, which the cluster enables only when all members
+ * support it. First each member prepares its data directory, after which older releases refuse to
+ * open it. Then the leader commits the new level. See docs/internals/protocol.md.
  */
 export class FeatureLevels {
   readonly #dependencies: FeatureLevelsDependencies;
-  readonly #introduced = new Map<ServerId, PeerLevelInfo>();
+  readonly #peerInfos = new Map<ServerId, PeerLevelInfo>();
   #timer: NodeJS.Timeout | undefined;
-  /** Since when all other members are known to know the next level. */
+  /** Since when all peers have been known to support the next feature level. */
   #knownSinceMs: number | undefined;
   #leading = false;
-  /** Undefined until the history has an id. */
+  /** Whether the cluster is new and skips the rollback window. Undefined until it has a UUID. */
   #isNew: boolean | undefined;
   #isOpen = false;
   #isBusy = false;
@@ -85,23 +102,26 @@ export class FeatureLevels {
     this.#dependencies = dependencies;
   }
 
-  /** The highest level that the data folder is prepared for. */
+  /** The highest feature level that the data directory is prepared for. */
   get prepared(): number {
     const { store, state } = this.#dependencies;
     return Math.max((store.format ?? FIRST_FORMAT) - FIRST_FORMAT, state.rules.level);
   }
 
-  /** Where the cluster stops rising. A level that any server is prepared for is finished. */
+  /**
+   * The feature level to reach. It includes any level that a member is already prepared for, since
+   * that cannot be undone.
+   */
   get goal(): number {
     const { levelMax, levelWanted } = this.#dependencies;
     return Math.min(levelMax, Math.max(levelWanted(), this.prepared, ...this.members.map(({ prepared }) => prepared)));
   }
 
-  /** In the order of their ids, without this server. */
+  /** The feature levels of the peers, in ascending order of id. */
   get members(): readonly MemberLevel[] {
     const { membership, isConnected, isOld } = this.#dependencies;
     return membership.peers.map((id) => {
-      const known = isOld(id) ? undefined : this.#introduced.get(id);
+      const known = isOld(id) ? undefined : this.#peerInfos.get(id);
       return {
         id,
         connected: isConnected(id) || isOld(id),
@@ -112,7 +132,7 @@ export class FeatureLevels {
     });
   }
 
-  /** All members, in the order of their ids: those, and this server. */
+  /** The feature levels of all members, this server included, in ascending order of id. */
   get allMembers(): readonly MemberLevel[] {
     const { membership, levelMax } = this.#dependencies;
     const own = { id: membership.selfId, release: VERSION, connected: true, levelMax, prepared: this.prepared };
@@ -120,7 +140,10 @@ export class FeatureLevels {
     return all.sort((a, b) => a.id - b.id);
   }
 
-  /** In how many milliseconds the cluster rises by itself; undefined when this server does not lead, or something is missing. */
+  /**
+   * The time until the feature level is raised automatically. Undefined if this server is not the
+   * leader, or if no raise is scheduled.
+   */
   get risesInMs(): number | undefined {
     const { state } = this.#dependencies;
     const isOnItsWay = this.#leading && state.rules.plan !== 'hold' && state.rules.level < this.goal;
@@ -128,7 +151,10 @@ export class FeatureLevels {
     return state.rules.plan === 'now' ? 0 : this.#leftMs();
   }
 
-  /** The store is open: what it notes about the time before level 1 counts for all that is read now. */
+  /**
+   * Loads the limits and the upgrade plan from the directory's metadata, because snapshots at
+   * feature level 0 do not contain them. Call it before the state is read.
+   */
   recall(): void {
     const { store, state } = this.#dependencies;
     const { notes } = store;
@@ -147,15 +173,18 @@ export class FeatureLevels {
     this.checkRoom();
   }
 
-  /** This server leads, and has applied all that its epoch began with. */
+  /**
+   * Starts raising the feature level. Called once this server leads and has applied all earlier
+   * commits.
+   */
   begin(): void {
     this.#leading = true;
     this.#isBusy = false;
-    this.#timer ??= setInterval(() => this.#look(), LOOK_EVERY_MS);
-    this.#look();
+    this.#timer ??= setInterval(() => this.#check(), CHECK_EVERY_MS);
+    this.#check();
   }
 
-  /** It leads no more. */
+  /** Stops raising the feature level. Called when this server is no longer the leader. */
   end(): void {
     this.#leading = false;
     clearInterval(this.#timer);
@@ -163,52 +192,61 @@ export class FeatureLevels {
   }
 
   /**
-   * There is to be a link with a server that says this of itself. False when one of the two is prepared
-   * for a level and the other is not: then there is none, until that one has prepared itself too. So no
-   * block of a level ever comes into a folder that an earlier release would open.
+   * Called in each peer handshake. Returns false if the two data directories are prepared for
+   * different feature levels: the connection is then refused until the one behind has prepared too.
+   * This keeps commands of a new level out of any directory that an older release could open.
    */
   onPeerInfo(from: ServerId, theirs: PeerLevelInfo, isEmpty: boolean): boolean {
-    this.#introduced.set(from, theirs);
+    this.#peerInfos.set(from, theirs);
     this.#noteKnown();
-    // A server that still opens its log does not know what it is prepared for, and has no links.
+    // A server that is still recovering its log does not know its prepared level, and accepts no
+    // peer connections yet.
     if (!this.#isOpen || !theirs.logRecovered) return true;
     const { prepared } = this;
     if (theirs.levelPrepared > prepared) void this.#prepare(theirs.levelPrepared, isEmpty ? theirs.limits : undefined);
     return theirs.levelPrepared === prepared;
   }
 
-  /** Which of the others has no room for values of this size, and for which. */
+  /**
+   * Finds a peer whose options do not allow values of this size, and returns the largest size that
+   * they allow.
+   */
   withoutRoom(valueBytes: number): { readonly id: ServerId; readonly possible: number } | undefined {
-    for (const [id, { valueBytesPossible: possible }] of this.#introduced)
+    for (const [id, { valueBytesPossible: possible }] of this.#peerInfos)
       if (possible < valueBytes) return { id, possible };
     return undefined;
   }
 
-  /** A snapshot comes from a server that says this of itself: at level 0 it does not hold the plan. */
+  /**
+   * Stores the upgrade plan of a peer that is about to send a snapshot, because a snapshot at
+   * feature level 0 does not contain it.
+   */
   async beforeSnapshot({ levelPlan: plan }: Pick<PeerLevelInfo, 'levelPlan'>): Promise<void> {
     const { state, store } = this.#dependencies;
     if (state.rules.level === 0 && plan !== state.rules.plan) await keep(store, { plan });
   }
 
-  /** The leader asks this server to prepare its folder. It may have missed that this was done. */
+  /**
+   * Handles the leader's request to prepare for a level. If that is already done, confirms again,
+   * since the leader may have missed it.
+   */
   onAsked(from: ServerId, level: number): void {
-    if (level <= this.prepared) this.#dependencies.tellPrepared(from, this.prepared);
+    if (level <= this.prepared) this.#dependencies.sendPrepared(from, this.prepared);
     else void this.#prepare(level);
   }
 
   onPreparedElsewhere(by: ServerId, level: number): void {
-    const known = this.#introduced.get(by);
-    if (known !== undefined) this.#introduced.set(by, { ...known, levelPrepared: level });
-    this.#look();
+    const known = this.#peerInfos.get(by);
+    if (known !== undefined) this.#peerInfos.set(by, { ...known, levelPrepared: level });
+    this.#check();
   }
 
   /**
-   * To be called when the state was made from a snapshot, and whenever the limits have changed.
-   * They can rise above what a server has room for that is away meanwhile: it would refuse what the
-   * others take.
+   * Checks that this server's options allow the cluster's largest value. The cluster's limit can be
+   * raised while a server is down, and that server would then reject writes that the others accept.
+   * Call it after a snapshot is restored, and whenever the limits change.
    *
-   * @throws ServerError, which ends the run, when this server has no room for the values of the
-   * cluster.
+   * @throws ServerError, which stops the server, if its options are too low.
    */
   checkRoom(): void {
     const { state, options, missingRoom } = this.#dependencies;
@@ -217,11 +255,14 @@ export class FeatureLevels {
     if (missing === undefined) return;
     throw new ServerError(
       'CONFIGURATION',
-      `the cluster takes values of ${limits.valueBytesMax} bytes, and this server has no room for them with limits.valueBytesMax = ${options.valueBytesMax}: start it with ${missing}`,
+      `the cluster accepts values of up to ${limits.valueBytesMax} bytes, which this server cannot handle with limits.valueBytesMax = ${options.valueBytesMax}: start it with ${missing}`,
     );
   }
 
-  /** To be called when blocks were applied. Throws as `checkRoom` does. */
+  /**
+   * Reacts to a changed feature level, plan or limit after each applied block. Throws like
+   * `checkRoom`.
+   */
   onApplied(): void {
     const { state, store, logger } = this.#dependencies;
     const { rules } = state;
@@ -232,13 +273,13 @@ export class FeatureLevels {
       this.checkRoom();
       this.#warnOfOptions(rules.limits);
     }
-    // A snapshot of level 0 does not hold the plan.
+    // A snapshot at feature level 0 does not contain the upgrade plan, so store it in the metadata.
     if (rules.level === 0 && rules.plan !== (before?.plan ?? 'wait')) void keep(store, { plan: rules.plan });
     if (before !== undefined && rules.level > before.level) {
       this.#knownSinceMs = undefined;
       this.#noteKnown();
       const { level } = rules;
-      logger.info({ event: 'level_raised', clusterLevel: level }, `the cluster is at level ${level}`);
+      logger.info({ event: 'level_raised', clusterLevel: level }, `the cluster is at feature level ${level}`);
     }
   }
 
@@ -248,25 +289,25 @@ export class FeatureLevels {
       if (options[name] === inForce[name]) continue;
       logger.warn(
         { event: 'option_superseded', option: `limits.${name}` },
-        `the option limits.${name} is ${options[name]}, and ${inForce[name]} counts: the limits of a running cluster are changed with "zkl limits"`,
+        `the option limits.${name} is ${options[name]}, but the cluster's stored limit of ${inForce[name]} applies: change the limits of a running cluster with "zkl limits"`,
       );
     }
   }
 
-  #look(): void {
+  #check(): void {
     const { membership, isOld, state, levelMax } = this.#dependencies;
     if (membership.peers.some((id) => isOld(id))) this.#knownSinceMs = undefined;
     else this.#noteKnown();
     const { level, plan, historyId } = state.rules;
     if (!this.#leading || this.#isBusy || level >= this.goal) return;
-    const isNamed = historyId !== undefined;
-    if (isNamed && this.#isNew === undefined) return this.#findAge();
+    const hasUuid = historyId !== undefined;
+    if (hasUuid && this.#isNew === undefined) return this.#checkIsNew();
     const own = { levelMax, prepared: this.prepared };
-    const step = nextStep({ target: level + 1, plan, own, others: this.members, isNamed, leftMs: this.#leftMs() });
+    const step = nextStep({ target: level + 1, plan, own, others: this.members, hasUuid, leftMs: this.#leftMs() });
     this.#take(step, level + 1);
   }
 
-  #findAge(): void {
+  #checkIsNew(): void {
     this.#isBusy = true;
     void this.#dependencies
       .isNew()
@@ -274,19 +315,19 @@ export class FeatureLevels {
       .then((isNew) => {
         this.#isNew = isNew;
         this.#isBusy = false;
-        this.#look();
+        this.#check();
       });
   }
 
   #take(step: LevelStep, target: number): void {
-    const { askToPrepare } = this.#dependencies;
+    const { sendPrepare } = this.#dependencies;
     switch (step.kind) {
       case 'none':
         return;
       case 'begin':
         return this.#begin(target);
       case 'prepare':
-        for (const id of step.members) askToPrepare(id, target);
+        for (const id of step.members) sendPrepare(id, target);
         return;
       case 'prepareSelf':
         void this.#prepare(target);
@@ -296,14 +337,17 @@ export class FeatureLevels {
     }
   }
 
-  /** The last moment at which the plan counts: what was planned before is applied first. */
+  /**
+   * Asks the members to prepare, which cannot be undone. A read barrier comes first, so that an
+   * operator's earlier `hold` is applied and respected.
+   */
   #begin(target: number): void {
-    const { readBarrier, state, membership, askToPrepare } = this.#dependencies;
+    const { readBarrier, state, membership, sendPrepare } = this.#dependencies;
     this.#isBusy = true;
     readBarrier((refusal) => {
       this.#isBusy = false;
       if (refusal !== undefined || !this.#leading || state.rules.plan === 'hold') return;
-      for (const id of membership.peers) askToPrepare(id, target);
+      for (const id of membership.peers) sendPrepare(id, target);
       if (membership.peers.length === 0) void this.#prepare(target);
     });
   }
@@ -320,13 +364,16 @@ export class FeatureLevels {
     });
   }
 
-  /** Durable before it is told. What fails for want of room is asked for again. */
+  /**
+   * Prepares the data directory for a level, and then confirms that to the peers. If it fails, for
+   * example on a full disk, the leader asks again.
+   */
   #prepare(level: number, limits?: ClusterLimits): Promise<void> {
     if (level <= this.prepared || level > this.#dependencies.levelMax) return Promise.resolve();
     this.#preparing ??= this.#write(level, limits)
       .catch((error: unknown) => {
-        const words = 'the data folder could not be prepared for the next level: it is tried again';
-        this.#dependencies.logger.warn({ event: 'level_not_prepared', clusterLevel: level, error }, words);
+        const message = 'could not prepare the data directory for the next feature level; will retry';
+        this.#dependencies.logger.warn({ event: 'level_not_prepared', clusterLevel: level, error }, message);
       })
       .finally(() => {
         this.#preparing = undefined;
@@ -335,7 +382,7 @@ export class FeatureLevels {
   }
 
   async #write(level: number, limits: ClusterLimits | undefined): Promise<void> {
-    const { store, state, membership, tellPrepared, onPrepared, logger } = this.#dependencies;
+    const { store, state, membership, sendPrepared, onPrepared, logger } = this.#dependencies;
     if (limits !== undefined) state.recall({ limits });
     const { valueBytesMax, sessionsMax } = state.firstLimits;
     if (state.rules.level === 0) await keep(store, { limits: `${valueBytesMax} ${sessionsMax}` });
@@ -344,16 +391,16 @@ export class FeatureLevels {
     const release = LEVEL_RELEASES[level];
     logger.info(
       { event: 'level_prepared', clusterLevel: level },
-      `servers that do not know level ${level} of release ${release} cannot open the data folder any more`,
+      `the data directory is prepared for feature level ${level}: releases before ${release} can no longer open it`,
     );
-    for (const id of membership.peers) tellPrepared(id, level);
-    this.#look();
+    for (const id of membership.peers) sendPrepared(id, level);
+    this.#check();
   }
 
   #noteKnown(): void {
     const { membership, state } = this.#dependencies;
     const target = state.rules.level + 1;
-    const isKnown = membership.peers.every((id) => (this.#introduced.get(id)?.levelMax ?? 0) >= target);
+    const isKnown = membership.peers.every((id) => (this.#peerInfos.get(id)?.levelMax ?? 0) >= target);
     this.#knownSinceMs = isKnown ? (this.#knownSinceMs ?? performance.now()) : undefined;
   }
 
@@ -371,7 +418,10 @@ async function keep(
   await store.note?.(notes);
 }
 
-/** Reads the note `limits`: what a log of level 0 was written with. */
+/**
+ * Parses the metadata entry `limits`: the limits under which the log was written at feature level
+ * 0.
+ */
 export function limitsOf(note: string | undefined): ClusterLimits | undefined {
   const [valueBytesMax = 0, sessionsMax = 0] = (note ?? '').split(' ').map(Number);
   return valueBytesMax > 0 && sessionsMax > 0 ? { valueBytesMax, sessionsMax } : undefined;

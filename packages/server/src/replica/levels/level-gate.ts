@@ -2,22 +2,22 @@ import { KIND_MASK, KIND_SET_LIMITS, LEVEL_RELEASES, levelOfKind } from '@zkl/wi
 import { rejected, type Failure } from '../../base/failure.js';
 import type { MemberLevel } from './next-step.js';
 
-/** What the gate needs to know. */
+/** What `LevelGate` needs from the rest of the server. */
 export interface LevelGateDependencies {
-  /** Of the cluster, as it is applied here. */
+  /** The cluster's feature level, as applied on this server. */
   readonly level: () => number;
-  /** All members, this server among them. */
+  /** The feature levels of all members, this server included. */
   readonly members: () => readonly MemberLevel[];
 }
 
-/** What cannot be done below its level, in the words of an error. */
+/** For each command that needs a feature level, the start of the error message that rejects it. */
 const CHANGES: ReadonlyMap<number, string> = new Map([[KIND_SET_LIMITS, 'Limits can be changed']]);
 
 /**
- * Keeps commands out of the log that not every server would understand: one that does not know a
- * kind would answer as if nothing had been asked, and go on with another state than the others. All
- * writes of clients pass here where they come in, and again on the leader, which other releases
- * forward to.
+ * Keeps commands above the cluster's feature level out of the log. A server that does not know a
+ * command would apply it as a no-op and diverge from the others. Each client write is checked on
+ * the server that receives it, and again on the leader, because the forwarding server may run
+ * another release.
  */
 export class LevelGate {
   readonly #dependencies: LevelGateDependencies;
@@ -27,9 +27,11 @@ export class LevelGate {
   }
 
   /**
-   * Why a command may not stand in the log, or not yet; undefined when it may.
+   * The error for a command that is unknown or needs a higher feature level, or undefined if it may
+   * be proposed.
    *
-   * @param tag - Its first byte, which holds its kind. None: it is empty, which others tell.
+   * @param tag - The command's first byte, which holds its kind. Undefined for an empty command,
+   *   which other checks reject.
    */
   refusal(tag: number | undefined): Failure | undefined {
     if (tag === undefined) return undefined;
@@ -39,24 +41,24 @@ export class LevelGate {
     if (needed !== undefined && needed <= level()) return undefined;
     const message =
       needed === undefined
-        ? 'This server does not know this kind of write, and has not passed it on: upgrade the servers to the release of the client.'
-        : missingWords(members(), CHANGES.get(kind) ?? 'This can be written', needed);
+        ? 'This server does not support this kind of write, and did not apply it. Upgrade the servers to the release of the client.'
+        : levelNeededMessage(members(), CHANGES.get(kind) ?? 'This can be written', needed);
     return rejected('UNIMPLEMENTED', { message });
   }
 }
 
 /**
- * Why something cannot be had yet: which members stand in the way of the level that it needs, and
- * what raises it.
+ * The error message for a feature that needs a higher feature level. It names the members that
+ * block the level, and the command that raises it.
  */
-export function missingWords(members: readonly MemberLevel[], what: string, level: number): string {
+export function levelNeededMessage(members: readonly MemberLevel[], what: string, level: number): string {
   const release = LEVEL_RELEASES[level] ?? '';
   const away = members.filter(({ connected }) => !connected).map(({ id }) => id);
   const old = members.filter(({ connected, levelMax }) => connected && levelMax < level).map(({ id }) => id);
   const reasons = [
     ...(old.length > 0 ? [`server ${old.join(', ')} must be upgraded to release ${release}`] : []),
-    ...(away.length > 0 ? [`server ${away.join(', ')} is away`] : []),
+    ...(away.length > 0 ? [`server ${away.join(', ')} is not connected`] : []),
   ];
-  const why = reasons.length > 0 ? `${reasons.join(', and ')}; then` : 'all servers know it, so';
-  return `${what} once the cluster is at level ${level}: ${why} "zkl level --now" brings it there.`;
+  const why = reasons.length > 0 ? `${reasons.join(', and ')}; then` : 'all servers support it, so';
+  return `${what} once the cluster is at feature level ${level}: ${why} "zkl level --now" raises the level.`;
 }

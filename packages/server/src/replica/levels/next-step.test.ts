@@ -16,7 +16,7 @@ const view = (changes: Partial<LevelView> = {}): LevelView => ({
   plan: 'wait',
   own: { levelMax: 1, prepared: 0 },
   others: [member(2), member(3)],
-  isNamed: true,
+  hasUuid: true,
   leftMs: 0,
   ...changes,
 });
@@ -27,7 +27,7 @@ describe('the way to the next level', () => {
     expect(nextStep(view({ leftMs: 1 }))).toEqual({ kind: 'none' });
     expect(nextStep(view({ leftMs: 1, plan: 'now' }))).toEqual({ kind: 'begin' });
     expect(nextStep(view({ plan: 'hold' }))).toEqual({ kind: 'none' });
-    expect(nextStep(view({ isNamed: false, plan: 'now' }))).toEqual({ kind: 'none' });
+    expect(nextStep(view({ hasUuid: false, plan: 'now' }))).toEqual({ kind: 'none' });
     for (const missing of [{ connected: false }, { levelMax: 0 }]) {
       expect(nextStep(view({ plan: 'now', others: [member(2), member(3, missing)] }))).toEqual({ kind: 'none' });
     }
@@ -61,14 +61,14 @@ describe('the way to the next level', () => {
       plan: fc.constantFrom('wait' as const, 'now' as const, 'hold' as const),
       own: fc.record({ levelMax: level, prepared: level }),
       others,
-      isNamed: fc.boolean(),
+      hasUuid: fc.boolean(),
       leftMs: fc.nat(1),
     });
     fc.assert(
       fc.property(any, (state) => {
         if (nextStep(state).kind !== 'raise') return;
-        const { target, own, isNamed } = state;
-        expect(isNamed && own.prepared >= target).toBe(true);
+        const { target, own, hasUuid } = state;
+        expect(hasUuid && own.prepared >= target).toBe(true);
         for (const { connected, prepared } of state.others) expect(connected && prepared >= target).toBe(true);
       }),
       { numRuns: 5000 },

@@ -1,36 +1,39 @@
 import type { ServerId } from '@zkl/consensus';
 import type { LevelPlan } from '@zkl/wire';
 
-/** What the leader knows of another member. */
+/** What this server knows about a member's support for feature levels. */
 export interface MemberLevel {
   readonly id: ServerId;
-  /** Messages go both ways at this moment. */
+  /** Whether the member is connected at the moment. */
   readonly connected: boolean;
-  /** Its release; empty when it has not said so. */
+  /** The member's release. Empty if it has not reported one. */
   readonly release: string;
-  /** The highest level that it knows, and the highest that its data folder is prepared for. */
+  /** The highest feature level that the member supports. */
   readonly levelMax: number;
+  /** The highest feature level that the member's data directory is prepared for. */
   readonly prepared: number;
 }
 
-/** All that decides what a leader does next on the way to a level. */
+/** The inputs from which a leader decides its next step towards a feature level. */
 export interface LevelView {
-  /** The level after the one in force. */
+  /** The feature level to reach: one above the current one. */
   readonly target: number;
   readonly plan: LevelPlan;
   readonly own: Pick<MemberLevel, 'levelMax' | 'prepared'>;
   readonly others: readonly MemberLevel[];
-  /** Whether the history has an id. */
-  readonly isNamed: boolean;
-  /** How long it must still wait if the plan is to wait; 0: no longer. */
+  /** Whether the cluster has a UUID, without which the feature level cannot be raised. */
+  readonly hasUuid: boolean;
+  /** The remaining rollback window if the plan is `wait`. 0 once it has passed. */
   readonly leftMs: number;
 }
 
 export type LevelStep =
   | { readonly kind: 'none' }
-  /** Nobody is prepared, and all could be. */
+  /** No member is prepared for the level yet, and all of them could be. */
   | { readonly kind: 'begin' }
-  /** There is no way back any more: these are to prepare themselves. */
+  /**
+   * One member is prepared, so a rollback is no longer possible: ask these members to prepare too.
+   */
   | { readonly kind: 'prepare'; readonly members: readonly ServerId[] }
   | { readonly kind: 'prepareSelf' }
   | { readonly kind: 'raise' };
@@ -38,12 +41,12 @@ export type LevelStep =
 const NONE: LevelStep = { kind: 'none' };
 
 /**
- * What a leader does next. It follows from what is so, and not from what was done: so a leader may die
- * at any point, and the next one goes on.
+ * Decides the leader's next step towards a feature level. It depends only on the members' current
+ * state, so a new leader can continue wherever the previous one failed.
  */
-export function nextStep({ target, plan, own, others, isNamed, leftMs }: LevelView): LevelStep {
+export function nextStep({ target, plan, own, others, hasUuid, leftMs }: LevelView): LevelStep {
   if (own.levelMax < target) return NONE;
-  const isAllHere = isNamed && others.every(({ connected, levelMax }) => connected && levelMax >= target);
+  const isAllHere = hasUuid && others.every(({ connected, levelMax }) => connected && levelMax >= target);
   const isBegun = own.prepared >= target || others.some(({ prepared }) => prepared >= target);
   if (!isBegun) return isAllHere && (plan === 'now' || (plan === 'wait' && leftMs <= 0)) ? { kind: 'begin' } : NONE;
   const members = others
