@@ -5,7 +5,7 @@ import { VALUE_BYTES_LIMIT_MAX } from '@zkl/wire';
 import { ServerError } from '../../base/server-error.js';
 import { WatchedFiles } from '../../base/watched-files.js';
 import type { HandshakeInfo } from '../../peer/handshake-info.js';
-import { nameOf } from '../../replica/identity/find-mismatch.js';
+import { describeUuid } from '../../replica/identity/find-mismatch.js';
 import { silentLogger } from '../../base/logger.js';
 import { formatAddress, type MemberAddress, type Members } from '../../options/members.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
@@ -145,7 +145,7 @@ function describe(answer: Answer): string {
   }
   if (answer?.history === undefined) return 'is still running';
   const { serving, history, committed } = answer;
-  return `is still ${serving ? 'serving' : 'running with'} ${nameOf(history)}, up to ${formatZxid(committed)}`;
+  return `is still ${serving ? 'serving' : 'running with'} ${describeUuid(history)}, up to ${formatZxid(committed)}`;
 }
 
 function askerOf(options: ServerOptions): LocalIdentity {
