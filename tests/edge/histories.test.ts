@@ -58,7 +58,7 @@ describe.concurrent('one cluster has one history', () => {
     await write(cluster, '/new');
     const end = await exitOf(cluster, 3);
     expect(end).toMatchObject({ code: 'CONFIGURATION' });
-    expect(String(end)).toMatch(/history [0-9a-f]{8} up to .*Start the one that does not belong here with an empty/);
+    expect(String(end)).toMatch(/cluster UUID [0-9a-f]{8} up to .*Start that server with an empty/);
     await cluster.wipe([3]);
     await cluster.serve([3]);
     await cluster.untilConverged([1, 2, 3]);
@@ -125,7 +125,7 @@ describe.concurrent('one cluster has one history', () => {
     await write(cluster, '/other');
     const end = await exitOf(cluster, 2);
     expect(end).toMatchObject({ code: 'CONFIGURATION' });
-    expect(String(end)).toMatch(/epoch \d+ began twice: .*Keep both folders/);
+    expect(String(end)).toMatch(/epoch \d+ was started twice.*Keep both data directories/);
   });
 });
 
@@ -162,7 +162,7 @@ describe.concurrent('new servers', () => {
     // On a busy machine a call may time out before it has any response.
     await expect
       .poll(() => client.create('/lock', '').catch(String), { timeout: PATIENCE_MS })
-      .toMatch(/a cluster with the members 1, 2, 3 counts on it/);
+      .toMatch(/a cluster with the members 1, 2, 3 lists it as a member/);
     expect(alone.status().serving).toBe(false);
     held.dependencies.bounds.identity.exitAfterMs = 500;
     expect(await alone.failed).toMatchObject({ code: 'CONFIGURATION' });
@@ -246,7 +246,7 @@ describe.concurrent('servers that are set up differently', () => {
     await cluster.stop([3]);
     const end = await exitOf(cluster, 3, { members: { 3: cluster.members[3]! } });
     expect(end).toMatchObject({ code: 'CONFIGURATION' });
-    expect(String(end)).toMatch(/members 1, 2, 3, and the option members has 3/);
+    expect(String(end)).toMatch(/members 1, 2, 3, but the option members lists 3/);
   });
 
   it.each([

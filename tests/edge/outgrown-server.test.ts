@@ -20,7 +20,9 @@ it('a server that was away while the limit rose above what it has room for ends,
   for (let start = 0; start < 2; start += 1) {
     const { code, stdout } = await endOf(cluster.start(3));
     expect(code).toBe(2);
-    expect(stdout).toMatch(/takes values of 8000000 bytes.* with limits\.valueBytesMax = 1048576: start it with /);
+    expect(stdout).toMatch(
+      /accepts values of up to 8000000 bytes.* with limits\.valueBytesMax = 1048576: start it with /,
+    );
     expect(stdout).not.toContain('"event":"serving"');
   }
   expect((await client.get('/large')).data?.length).toBe(value.length);

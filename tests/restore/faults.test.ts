@@ -85,7 +85,7 @@ describe.concurrent('a restore', () => {
     await site.kill([1]);
     await site.untilConverged([2, 3]);
     const own = site.path(1);
-    await expect(site.restore(1, own)).rejects.toThrow(/server 2 at .* history .*\nserver 3 at .* history/);
+    await expect(site.restore(1, own)).rejects.toThrow(/server 2 at .* cluster UUID .*\nserver 3 at .* cluster UUID/);
     await expect(site.restore(1, own, { peerSecret: 'another secret, by mistake' })).rejects.toThrow(
       'seems to be running',
     );

@@ -61,7 +61,9 @@ describe.concurrent('a restored cluster', () => {
     await site.untilConverged([1, 2]);
     const end = await old.failed;
     expect(end.exitCode).toBe(2);
-    expect(end.message).toMatch(new RegExp(`3 holds history ${parentHistory.slice(0, 8)}.*${history.slice(0, 8)}`));
+    expect(end.message).toMatch(
+      new RegExp(`3 holds cluster UUID ${parentHistory.slice(0, 8)}.*${history.slice(0, 8)}`),
+    );
     await site.wipe([3]);
     await site.serve([3], EXISTING);
     expect(await site.list()).toEqual(['/kept']);
@@ -82,7 +84,7 @@ describe.concurrent('a restored cluster', () => {
 
     site.log.lines.length = 0;
     await Promise.all([site.start(2, EXISTING), site.start(3)]);
-    await site.logged(/joined a quorum|joins no other history.*holds history/);
+    await site.logged(/joined a quorum|joins no other cluster.*holds cluster UUID/);
     expect(site.log.events('serving')).toEqual([]);
     await site.kill([2]);
     await site.start(1);
@@ -124,7 +126,7 @@ describe.concurrent('a restored cluster', () => {
     await alone.kill();
     const site = await Site.of(cleanup, 5);
     await Promise.all([1, 3, 4, 5].map((id) => site.start(id, EXISTING)));
-    await site.logged(/initialClusterState is "existing": it waits/);
+    await site.logged(/initialClusterState is "existing", so it is waiting/);
     const { warnings } = await site.restore(2, alone.path(1));
     expect(warnings).toEqual([
       expect.stringContaining('The members were 1, and are 1, 2, 3, 4, 5 now'),

@@ -34,6 +34,6 @@ it('does not serve whoever knows a history while its own data have no name: they
 it('says what is wrong with what is no id', () => {
   expect(viewOf(own).otherThan(new Uint8Array(3))).toMatchObject({
     code: 'BAD_ARGUMENTS',
-    message: 'A history has an id of 16 bytes, and not 3.',
+    message: 'A cluster UUID has 16 bytes, not 3.',
   });
 });

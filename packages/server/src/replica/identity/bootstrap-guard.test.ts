@@ -49,7 +49,9 @@ describe('servers without data begin no cluster', () => {
     expect(founding.onFound(blank(3, [1, 2, 3, 4, 5]), false)).toBe(false);
     const later = run();
     expect(later.refuse(blank(2, [1, 2, 3]))).toMatchObject({ code: 'MEMBERS_DIFFER' });
-    expect(later.reason).toMatch(/server 1 has the members 1, 2, 3, server 3 has 1, 2, 3, 4, 5: no cluster begins/);
+    expect(later.reason).toMatch(
+      /server 1 has the members 1, 2, 3, server 3 has 1, 2, 3, 4, 5: no cluster is bootstrapped/,
+    );
     // Who has data is joined, and begins nothing.
     expect(later.refuse(blank(2, [1, 2, 3], WITH_DATA))).toBeUndefined();
     later.onFound(blank(3, [1, 2, 3]), true);
@@ -66,7 +68,7 @@ describe('servers without data begin no cluster', () => {
   it('but need not care for one that neither counts on them nor serves', () => {
     const founding = folderOf([1, 2, 3])();
     founding.onFound(blank(3, [3], { serving: true }), false);
-    expect(founding.reason).toMatch(/server 3 has 3: no cluster begins/);
+    expect(founding.reason).toMatch(/server 3 has 3: no cluster is bootstrapped/);
     founding.onFound(blank(3, [3]), false);
     expect(founding.reason).toBeUndefined();
   });
@@ -84,7 +86,7 @@ describe('servers without data begin no cluster', () => {
     const later = run();
     expect(later.refuse(blank(2, [1, 2, 3]))).toMatchObject({ code: 'WAITS_FOR_DATA' });
     expect(later.refuse(blank(3, [1, 2, 3], WITH_DATA))).toBeUndefined();
-    expect(later.reason).toMatch(/has seen those of server 3: it waits for a leader that has them/);
+    expect(later.reason).toMatch(/has seen data on server 3: it is waiting for a leader with that data/);
   });
 
   it('unless the operator says that empty folders vote', () => {

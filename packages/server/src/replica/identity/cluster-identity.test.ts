@@ -207,7 +207,7 @@ describe('a server with another list of members', () => {
     const { keeper, logStore } = keeperOf();
     logStore.notes.set('members', '3');
     await expect(keeper.beforeVoting(WITH_DATA)).rejects.toThrow(
-      /of a cluster with the members 3, and the option members has 1, 2, 3: give .* or, .* an empty data folder$/,
+      /belongs to a cluster with the members 3, but the option members lists 1, 2, 3: start .* If .* an empty data directory$/,
     );
   });
 });

@@ -7,7 +7,7 @@ it('names who has no vote, and who has the data', () => {
     { id: 2, empty: true },
     { id: 1, empty: true },
   ]);
-  expect(words).toMatch(/^no vote for servers 1, 2: their data folders are empty, and server 3 can be seen with data/);
+  expect(words).toMatch(/^servers 1, 2 cannot vote: their data directories are empty, while there is data on server 3/);
   expect(words).toContain('zkl-server restore');
 });
 

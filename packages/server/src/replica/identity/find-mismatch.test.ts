@@ -47,28 +47,28 @@ describe('two servers belong together', () => {
 
 describe('two servers have nothing to do with each other', () => {
   it.each<[string, string, Partial<ServerInfo>, Partial<ServerInfo>, RegExp]>([
-    ['OTHER_HISTORY', 'of two histories', { history: X }, { history: Y }, /server 1 holds history aaaaaaaa/],
-    ['OTHER_HISTORY', 'without proof', { history: X }, { candidate: Y }, /without an id up to 0x200000007/],
+    ['OTHER_HISTORY', 'of two histories', { history: X }, { history: Y }, /server 1 holds cluster UUID aaaaaaaa/],
+    ['OTHER_HISTORY', 'without proof', { history: X }, { candidate: Y }, /without a cluster UUID up to 0x200000007/],
     [
       'OTHER_HISTORY',
       'when one without a past would win the election',
       { history: X },
       { committed: ZXID_ZERO, currentEpoch: 3 },
-      /Start the one that does not belong here with an empty data folder/,
+      /Start that server with an empty data directory/,
     ],
     [
       'TWO_HISTORIES',
       'when an epoch began with two leaders',
       { history: X, epochs: [mark(2, 1, 9)] },
       { history: X, epochs: [mark(2, 3, 9)] },
-      /epoch 2 began twice/,
+      /epoch 2 was started twice/,
     ],
     [
       'TWO_HISTORIES',
       'when one leader began an epoch twice',
       { epochs: [mark(2, 1, 9)] },
       { epochs: [mark(2, 1, 8)] },
-      /Keep both folders/,
+      /Keep both data directories/,
     ],
     ['MEMBERS_DIFFER', 'with other members', {}, { members: [1, 2, 3, 4, 5] }, /1, 2, 3.*1, 2, 3, 4, 5|4, 5.*1, 2, 3/],
     ['LIMITS_DIFFER', 'under other limits', {}, { limits: { ...LIMITS, sessionsMax: 9 } }, /sessionsMax is (9|10) on/],

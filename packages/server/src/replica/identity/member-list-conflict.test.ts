@@ -40,7 +40,9 @@ it('a new server serves nobody beside a cluster that counts on it, and ends afte
   server.claims.onDialled(from(1));
   expect(server.claims.reason).toBeUndefined();
   server.claims.onDialled(from(2));
-  expect(server.claims.reason).toMatch(/has the members 3, and a cluster with the members 1, 2, 3 counts on it/);
+  expect(server.claims.reason).toMatch(
+    /has the members 3, but a cluster with the members 1, 2, 3 lists it as a member/,
+  );
   expect(endsAfter(server, 0)).toBe(30_000);
   // Started again as it was, it serves nobody from the first moment on.
   const again = alone({ isBlank: false });

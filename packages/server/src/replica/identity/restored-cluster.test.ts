@@ -32,7 +32,7 @@ it('goes over to a second restore of the same server, and to none of another', (
   const choice = new RestoredCluster(2, newStore());
   choice.onFound(restored);
   choice.onFound({ ...restored, id: 3, history: 'cc' });
-  expect(choice.reason).toContain('history aa');
+  expect(choice.reason).toContain('cluster UUID aa');
   choice.onFound({ ...restored, history: 'dd' });
-  expect(choice.reason).toContain('history dd');
+  expect(choice.reason).toContain('cluster UUID dd');
 });

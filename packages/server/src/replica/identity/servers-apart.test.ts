@@ -45,12 +45,12 @@ it('a server without its list of members refuses clients beside the cluster that
   const cluster = await Promise.all([1, 2].map((id) => start(id, { 1: a, 2: b, 3: c })));
   await Promise.all(cluster.map(({ ready }) => ready));
   const alone = await start(3, { 3: c });
-  await vi.waitFor(() => expect(alone.status().notServing).toMatch(/members 1, 2, 3 counts on it/), 20_000);
+  await vi.waitFor(() => expect(alone.status().notServing).toMatch(/members 1, 2, 3 lists it as a member/), 20_000);
   const register = createClient(
     RegisterService,
     createConnectTransport({ baseUrl: `http://${c}`, httpVersion: '1.1' }),
   );
-  await expect(register.read({})).rejects.toThrow(/members 1, 2, 3 counts on it: it serves no clients/);
+  await expect(register.read({})).rejects.toThrow(/members 1, 2, 3 lists it as a member, so it rejects clients/);
   expect(alone.status().serving).toBe(false);
   expect(cluster.every((server) => server.status().serving)).toBe(true);
 }, 60_000);

@@ -23,17 +23,17 @@ function gateAt(level: number, ...others: MemberLevel[]): LevelGate {
 
 describe('a write above the level of the cluster', () => {
   it.each([
-    [[member(2)], 'all servers know it, so "zkl level --now" brings it there.'],
+    [[member(2)], 'all servers support it, so "zkl level --now" raises the level.'],
     [
       [member(2, { levelMax: 0 })],
-      'server 2 must be upgraded to release 0.2.0; then "zkl level --now" brings it there.',
+      'server 2 must be upgraded to release 0.2.0; then "zkl level --now" raises the level.',
     ],
     [
       [member(2, { levelMax: 0 }), member(3, { connected: false })],
-      'server 2 must be upgraded to release 0.2.0, and server 3 is away; then "zkl level --now" brings it there.',
+      'server 2 must be upgraded to release 0.2.0, and server 3 is not connected; then "zkl level --now" raises the level.',
     ],
   ])('is refused, with what holds the cluster back: %#', (others, words) => {
-    const message = `Limits can be changed once the cluster is at level 1: ${words}`;
+    const message = `Limits can be changed once the cluster is at feature level 1: ${words}`;
     const expected = { code: 'UNIMPLEMENTED', outcome: 'rejected', retryable: false, message };
     expect(gateAt(0, ...others).refusal(LIMITS[0])).toEqual(expected);
     expect(gateAt(1, ...others).refusal(LIMITS[0])).toBeUndefined();
