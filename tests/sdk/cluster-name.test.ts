@@ -62,7 +62,7 @@ describe('a cluster that has a name', () => {
       .poll(() => failure(client.get('/a')), { timeout: PATIENCE_MS })
       .toMatchObject({
         code: 'CONNECTION_LOSS',
-        message: expect.stringContaining('DNS has no SRV records _zkl._tcp.nobody.test') as string,
+        message: expect.stringContaining('DNS has no SRV records for _zkl._tcp.nobody.test') as string,
       });
   });
 });
