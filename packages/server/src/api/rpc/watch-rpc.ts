@@ -2,12 +2,12 @@ import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import type { Zxid } from '@zkl/consensus';
 import { WatchRequestSchema, WatchResponseSchema, type WatchBatch, type WatchRequest } from '@zkl/protocol';
 import type { ErrorCode } from '@zkl/wire';
-import { NEEDS } from '../../security/auth/needs.js';
 import type { Permit } from '../../security/auth/permit.js';
 import { toConnectError } from './connect-error.js';
 import { rejected, type Failure } from '../../base/failure.js';
 import type { UnaryRequests } from '../services/unary-requests.js';
 import { watchStartOf } from '../services/watch-service.js';
+import { openWatch } from '../../coordination/watch/open-watch.js';
 import type { EventBatch } from '../../coordination/watch/shared-events.js';
 import { eventsToProto, progressToProto, snapshotToProto } from '../../coordination/watch/watch-messages.js';
 import type { WatchHub } from '../../coordination/watch/watch-hub.js';
@@ -37,19 +37,16 @@ export function serveWatch(
   const onShutdown = (): void => sink.end(rejected('SHUTTING_DOWN'));
   shutdown.addEventListener('abort', onShutdown, { once: true });
   const timer = setTimeout(() => sink.end(rejected('REQUEST_TIMEOUT')), REQUEST_WAIT_MS);
-  const stopListening = permit?.onChange(() => {
-    const failure = watcher && permit.check(NEEDS.watch, watcher.spec.path);
-    if (failure !== undefined) sink.end(failure);
-  });
   rpc.open({
     onMessage: (bytes) => {
       clearTimeout(timer);
       const request = decode(bytes);
       if (request === undefined || watcher !== undefined) return sink.end(rejected('MARSHALLING_ERROR'));
-      const start = unary.closedTo(request.history) ?? watchStartOf(request, permit);
+      const start = unary.closedTo(request.history) ?? watchStartOf(request);
       if ('code' in start) return sink.end(start);
-      watcher = hub.add({ ...start, sink });
-      if (watcher === undefined) return sink.end(rejected('TOO_MANY_WATCHES'));
+      const opened = openWatch(hub, { ...start, sink }, permit, (_watcher, failure) => sink.end(failure));
+      if ('code' in opened) return sink.end(opened);
+      watcher = opened;
       const header = unary.header(unary.state.appliedZxid);
       rpc.send(frameOf(toBinary(WatchResponseSchema, create(WatchResponseSchema, { header }))));
       return undefined;
@@ -62,7 +59,6 @@ export function serveWatch(
     },
     onClose: () => {
       clearTimeout(timer);
-      stopListening?.();
       shutdown.removeEventListener('abort', onShutdown);
       if (watcher !== undefined) hub.remove(watcher);
     },

@@ -18,17 +18,14 @@ import {
   type Result,
   type ZnodeStateMachine,
 } from '@zkl/state-machine';
-import { CommandReader } from '@zkl/wire';
 import { NEEDS } from '../../security/auth/needs.js';
 import type { Permit } from '../../security/auth/permit.js';
-import { WriteNamer } from '../../security/auth/write-namer.js';
 import { toConnectError } from '../rpc/connect-error.js';
-import type { LevelGate } from '../../replica/levels/level-gate.js';
 import type { Admission } from '../../coordination/request/admission.js';
+import { admitWrite, type WriteRules } from '../../coordination/request/admit-write.js';
 import type { ClusterView } from '../../replica/cluster-view.js';
 import { deadlineOf, type GiveUp } from '../../coordination/request/deadline.js';
 import { rejected, type Failure } from '../../base/failure.js';
-import { tooLargeWords } from '../../options/message-sizes.js';
 import { awaitRead, type ReadPathDependencies } from '../../coordination/request/read-path.js';
 import {
   submitWrite,
@@ -42,7 +39,7 @@ import { readWriteId } from './write-id.js';
 import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
 
 /** What every service needs of the server. */
-export interface UnaryRequestsDependencies {
+export interface UnaryRequestsDependencies extends WriteRules {
   readonly serverId: ServerId;
   readonly view: ClusterView;
   readonly state: ZnodeStateMachine;
@@ -50,9 +47,6 @@ export interface UnaryRequestsDependencies {
   readonly writePath: WritePathDependencies;
   readonly readPath: ReadPathDependencies;
   readonly access: SessionAccess;
-  readonly levelGate: LevelGate;
-  /** Of one write, as it goes to the log. */
-  readonly writeBytesMax: number;
   readonly requestTimeoutMs: number;
   /** Told of every request that ends: the method's name, its error code or OK, and how long it took. */
   readonly onRequestEnd: (method: string, code: ErrorCode | 'OK', durationMs: number) => void;
@@ -63,8 +57,6 @@ const READ_BYTES = 1024;
 
 /** What a write weighs on top of its bytes. */
 const WRITE_BYTES = 512;
-
-const commandReader = new CommandReader();
 
 /** The way from a decoded request of any service to the request path and back: no logic of its own. */
 export class UnaryRequests {
@@ -116,7 +108,8 @@ export class UnaryRequests {
       const claim = session === undefined ? undefined : claimOf(session);
       if (claim !== undefined && !isSession(claim.session)) return end(NO_SESSION);
       const permit = permitOf(context);
-      const operation = this.#forLog(encodeCommand(command, { writeId, session: claim?.session }), permit);
+      const encoded = encodeCommand(command, { writeId, session: claim?.session });
+      const operation = admitWrite(this.#dependencies, encoded, permit);
       if ('code' in operation) return end(operation);
       const request = { operation, hasWriteId: writeId !== undefined, deadlineMs: this.#deadline(context) };
       return this.#admitted(operation.byteLength + WRITE_BYTES, end, (settle) => {
@@ -141,16 +134,6 @@ export class UnaryRequests {
         };
       });
     });
-  }
-
-  /** A command as it goes into the log, or why it may not. */
-  #forLog(command: Uint8Array, permit: Permit | undefined): Uint8Array | Failure {
-    if (permit !== undefined && !commandReader.read(command, 0, command.length)) return rejected('MARSHALLING_ERROR');
-    const failure = permit?.checkCommand(commandReader) ?? this.#dependencies.levelGate.refusal(command[0]);
-    if (failure !== undefined) return failure;
-    const operation = permit === undefined ? command : new WriteNamer(permit).named(command, this.state.rules.level);
-    if (operation.byteLength <= this.writeBytesMax) return operation;
-    return rejected('MESSAGE_TOO_LARGE', { message: tooLargeWords(operation.byteLength, this.writeBytesMax) });
   }
 
   /** As submitWrite, after the claim was found right. */

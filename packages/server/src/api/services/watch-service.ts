@@ -8,12 +8,11 @@ import {
   type WatchResponse,
   type WatchService,
 } from '@zkl/protocol';
-import { NEEDS } from '../../security/auth/needs.js';
-import type { Permit } from '../../security/auth/permit.js';
 import { permitOf } from '../rpc/rpc-call.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import { rejected, type Failure } from '../../base/failure.js';
 import { turnShare } from './turn-share.js';
+import { openWatch } from '../../coordination/watch/open-watch.js';
 import { PROGRESS_INTERVAL_MS } from '../../coordination/watch/progress-interval.js';
 import { WatchQueue } from './watch-queue.js';
 import { ALL_TYPES, TYPE_BITS, type ChangeType, type WatchScope } from '../../coordination/watch/watch-spec.js';
@@ -48,19 +47,14 @@ async function* watch(
   context: HandlerContext,
 ): AsyncGenerator<WatchResponse> {
   const queue = new WatchQueue();
-  const permit = permitOf(context);
-  const start = unary.closedTo(request.history) ?? watchStartOf(request, permit);
-  const watcher = 'code' in start ? start : (hub.add({ ...start, sink: queue }) ?? rejected('TOO_MANY_WATCHES'));
+  const start = unary.closedTo(request.history) ?? watchStartOf(request);
+  const watcher =
+    'code' in start
+      ? start
+      : openWatch(hub, { ...start, sink: queue }, permitOf(context), (revoked, { code }) => queue.fail(revoked, code));
   if ('code' in watcher) throw toConnectError(watcher, unary.leaderId);
   const onAbort = (): void => queue.wake();
   context.signal.addEventListener('abort', onAbort, { once: true });
-  const checkAgain = (): void => {
-    const failure = permit?.check(NEEDS.watch, request.path);
-    if (failure === undefined) return;
-    hub.remove(watcher);
-    queue.fail(watcher, failure.code);
-  };
-  const stopListening = permit?.onChange(checkAgain);
   try {
     yield create(WatchResponseSchema, { header: unary.header(unary.state.appliedZxid) });
     while (!context.signal.aborted) {
@@ -79,17 +73,16 @@ async function* watch(
     // The server stops, or the caller went away: then nobody hears it.
     context.signal.throwIfAborted();
   } finally {
-    stopListening?.();
     context.signal.removeEventListener('abort', onAbort);
     hub.remove(watcher);
   }
 }
 
 /** How a request's watch is to begin, or the first thing that is wrong with the request. */
-export function watchStartOf(request: WatchRequest, permit: Permit | undefined): Omit<WatchStart, 'sink'> | Failure {
+export function watchStartOf(request: WatchRequest): Omit<WatchStart, 'sink'> | Failure {
   const scope = SCOPES[request.scope];
   if (scope === undefined) return rejected('BAD_ARGUMENTS', { message: 'scope must be given.' });
-  const failure = pathFailure(request.path, false) ?? permit?.check(NEEDS.watch, request.path);
+  const failure = pathFailure(request.path, false);
   if (failure !== undefined) return failure;
   const types = typesOf(request.types);
   if (types === undefined) return rejected('BAD_ARGUMENTS', { message: 'types holds a type that is not known.' });

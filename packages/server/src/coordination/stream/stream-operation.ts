@@ -1,9 +1,6 @@
 import type { ErrorCode } from '@zkl/wire';
 import type { OperationsTicket, StreamWrite } from './stream-write.js';
 
-/** Why a write is refused before it is sent. */
-export type RefusedCode = 'BAD_ARGUMENTS' | 'AUTH_FAILED' | 'MARSHALLING_ERROR' | 'MESSAGE_TOO_LARGE' | 'UNIMPLEMENTED';
-
 /** An operation of a stream that was not answered yet. For `counted` see `countedKind`. */
 export type StreamOperation =
   | StreamWrite

@@ -120,7 +120,7 @@ export class WatchHub {
   }
 
   /** Begins a watch; undefined when there are too many. Nothing is given to the sink from within this call: it fell behind from the first if its state says so. */
-  add(start: WatchStart): Watcher | undefined {
+  add(start: WatchStart, onRemoved?: () => void): Watcher | undefined {
     if (this.#all.size >= this.#watchesMax) return undefined;
     this.pump();
     const watcher = new Watcher({
@@ -129,6 +129,7 @@ export class WatchHub {
       id: start.id,
       after: start.from ?? ZXID_ZERO,
       progressTicks: Math.max(1, Math.ceil(start.progressIntervalMs / PROGRESS_TICK_MS)),
+      onRemoved,
     });
     this.#all.add(watcher);
     const cursor = start.from === undefined ? this.#source.end : this.#source.positionAfter(start.from);
@@ -149,6 +150,7 @@ export class WatchHub {
   remove(watcher: Watcher): void {
     if (!this.#all.delete(watcher)) return;
     watcher.state = 'ended';
+    watcher.onRemoved?.();
     this.#present.index.delete(watcher);
     this.#near.remove(watcher);
     this.#far.remove(watcher);

@@ -59,6 +59,8 @@ export class Watcher implements Due {
   readonly id: number;
   /** Between marks of progress while nothing happens. */
   readonly progressTicks: number;
+  /** Called once, when the hub removes this watch for any reason. */
+  readonly onRemoved: (() => void) | undefined;
   state: WatcherState = 'behind';
   /** While behind: the position of the next change to look at. */
   cursor = 0;
@@ -83,6 +85,7 @@ export class Watcher implements Due {
     readonly id: number;
     readonly after: Zxid;
     readonly progressTicks: number;
+    readonly onRemoved?: (() => void) | undefined;
   }) {
     this.spec = options.spec;
     this.flags = flagsOf(options.spec);
@@ -90,6 +93,7 @@ export class Watcher implements Due {
     this.id = options.id;
     this.after = options.after;
     this.progressTicks = options.progressTicks;
+    this.onRemoved = options.onRemoved;
   }
 
   /** False while the client may see something by a read of which its watch has not told it. */

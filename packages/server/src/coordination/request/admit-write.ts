@@ -1,0 +1,61 @@
+import { CommandReader, KIND_MASK, levelOfKind } from '@zkl/wire';
+import { rejected, type Failure } from '../../base/failure.js';
+import { tooLargeWords } from '../../options/message-sizes.js';
+import type { LevelGate } from '../../replica/levels/level-gate.js';
+import type { Permit } from '../../security/auth/permit.js';
+import { WriteNamer } from '../../security/auth/write-namer.js';
+
+/** The server state and limits against which `admitWrite` checks a write. */
+export interface WriteRules {
+  readonly state: { readonly rules: { readonly level: number } };
+  readonly levelGate: Pick<LevelGate, 'refusal'>;
+  /** Size limit of one write as it is stored in the log, including the caller's name. */
+  readonly writeBytesMax: number;
+}
+
+/**
+ * A front end's own check of a well-formed command, which `reader` has just parsed. Returns the
+ * command, possibly rewritten, or the failure that rejects it.
+ */
+export type PrepareWrite = (reader: CommandReader, command: Uint8Array) => Uint8Array | Failure;
+
+/** Shared by all calls, which are synchronous, so that parsing a command allocates nothing. */
+const reader = new CommandReader();
+
+/**
+ * Decides whether a client's encoded command may be proposed, whatever protocol it arrived by.
+ * Returns the bytes to append to the log, or the failure to send to the client.
+ *
+ * The caller's grants are checked before the feature level and the size, because those errors
+ * describe the cluster (its members, their releases, its limits), which an unauthorised caller must
+ * not learn. An accepted write is returned without a copy unless the caller's name must be added.
+ *
+ * @param permit - Undefined on a server without access control.
+ * @param namer - A connection that pipelines writes must pass the same one for all of them.
+ */
+export function admitWrite(
+  rules: WriteRules,
+  command: Uint8Array,
+  permit: Permit | undefined,
+  namer: WriteNamer | undefined = permit && new WriteNamer(permit),
+  prepare?: PrepareWrite,
+): Uint8Array | Failure {
+  if (!reader.read(command, 0, command.length)) return tooLarge(rules, command) ?? unreadable(rules, command[0]);
+  const prepared = prepare?.(reader, command) ?? command;
+  if (!(prepared instanceof Uint8Array)) return prepared;
+  const failure = permit?.checkCommand(reader) ?? rules.levelGate.refusal(command[0]);
+  if (failure !== undefined) return failure;
+  const named = namer?.named(prepared, rules.state.rules.level) ?? prepared;
+  return tooLarge(rules, named) ?? named;
+}
+
+function tooLarge({ writeBytesMax }: WriteRules, { length }: Uint8Array): Failure | undefined {
+  if (length <= writeBytesMax) return undefined;
+  return rejected('MESSAGE_TOO_LARGE', { message: tooLargeWords(length, writeBytesMax) });
+}
+
+/** A command of an unknown kind probably comes from a newer client: report UNIMPLEMENTED for it. */
+function unreadable({ levelGate }: WriteRules, tag: number | undefined): Failure {
+  const isUnknownKind = tag !== undefined && levelOfKind(tag & KIND_MASK) === undefined;
+  return (isUnknownKind ? levelGate.refusal(tag) : undefined) ?? rejected('MARSHALLING_ERROR');
+}
