@@ -9,6 +9,7 @@ import type { DirectOptions } from './api/direct/direct-connection.js';
 import { PlainGrpc } from './api/grpc/plain-grpc.js';
 import { ArrivingRequests } from './api/http/arriving-requests.js';
 import { createHttpHandler } from './api/http/http-handler.js';
+import { metricsRoute } from './api/http/metrics-route.js';
 import type { HttpRequest, HttpResponse } from './api/http/http-types.js';
 import { serveAttach, serveExchange } from './api/rpc/attach-rpc.js';
 import { addToBoth } from './api/rpc/both-routers.js';
@@ -83,7 +84,7 @@ export function composeApi(
     corsAllowedOrigins: options.corsAllowedOrigins,
     hosts: [...options.allowedHosts, options.host, ...[...membership.members.values()].map(({ host }) => host)],
     logger,
-    metrics: renderMetrics,
+    httpRoutes: renderMetrics === undefined ? [] : [metricsRoute(renderMetrics)],
     routes: (router) => addServices(guarded(wrapped(addToBoth(router, grpc), spans), accessControl), services),
   });
   context.dependencies.onCalls?.(grpc);

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
-import type { HttpHandlerOptions } from '../http/http-handler.js';
+import type { RenderMetrics } from '../http/metrics-route.js';
 import { targetOf } from '../http/request-target.js';
 import type { Logger } from '../../base/logger.js';
 import { formatAddress, type MemberAddress } from '../../options/members.js';
@@ -11,7 +11,7 @@ import { PortError, portErrorOf } from '../../base/port-error.js';
 export interface AdminSource {
   /** Undefined while the server is ready. */
   readonly whyNotReady: () => string | undefined;
-  readonly metrics: HttpHandlerOptions['metrics'];
+  readonly metrics: RenderMetrics | undefined;
 }
 
 /** Beyond it the oldest connection goes: a probe that is turned away gets the server killed. */

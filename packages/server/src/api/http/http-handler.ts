@@ -10,6 +10,14 @@ import { discardRest, endWithAnswer } from './request-body.js';
 import { targetOf } from './request-target.js';
 import { createRpcHandler, type RpcHandlerOptions } from './rpc-handler.js';
 
+/** A plain HTTP endpoint on the client port, such as `/metrics`. */
+export interface HttpRoute {
+  /** Matched exactly. Under a policy, a path without an entry in `METHOD_NEEDS` is refused. */
+  readonly path: string;
+  /** Called for any HTTP method, once the request has passed the browser guard and access control. */
+  readonly serve: (request: HttpRequest, response: HttpResponse) => void;
+}
+
 /** Options of `createHttpHandler`. */
 export interface HttpHandlerOptions
   extends Pick<RpcHandlerOptions, 'routes' | 'logger' | 'arrivals'>, BrowserGuardOptions {
@@ -17,8 +25,8 @@ export interface HttpHandlerOptions
   readonly valueBytesMax: number;
   /** Bytes of the largest message that is read. */
   readonly readMaxBytes: number;
-  /** Answers GET /metrics; undefined when metrics are switched off. */
-  readonly metrics: (() => Promise<{ readonly contentType: string; readonly text: string }>) | undefined;
+  /** The paths that are served in addition to the RPC services. */
+  readonly httpRoutes: readonly HttpRoute[];
 }
 
 /** A page of children is at most a megabyte and one more child, as base64 in JSON a third more; and names may be many. */
@@ -41,9 +49,10 @@ export function createHttpHandler(options: HttpHandlerOptions): (request: HttpRe
   const guard = new BrowserGuard(options);
   const serve = (path: string, request: HttpRequest, response: HttpResponse, permit: Permit | undefined): void => {
     if (rpc.has(path)) return rpc.serve(path, request, response, permit);
-    if (path !== '/metrics' || options.metrics === undefined) return notFound(request, response);
+    const route = options.httpRoutes.find((candidate) => candidate.path === path);
+    if (route === undefined) return notFound(request, response);
     const failure = permit?.checkMethod(path);
-    if (failure === undefined) void answerMetrics(options.metrics, request, response);
+    if (failure === undefined) route.serve(request, response);
     else refuse(response, failure);
   };
   return (request, response) => {
@@ -72,26 +81,6 @@ function refuse(response: HttpResponse, { code, message }: Failure): void {
   response.end(
     JSON.stringify({ code: isUnknown ? 'unauthenticated' : 'permission_denied', message: `${code}: ${message}` }),
   );
-}
-
-async function answerMetrics(
-  metrics: NonNullable<HttpHandlerOptions['metrics']>,
-  request: HttpRequest,
-  response: HttpResponse,
-): Promise<void> {
-  if (request.method !== 'GET' && request.method !== 'HEAD') {
-    response.writeHead(405, { allow: 'GET, HEAD' });
-    response.end();
-    return;
-  }
-  try {
-    const { contentType, text } = await metrics();
-    response.writeHead(200, { 'content-type': contentType });
-    response.end(text);
-  } catch {
-    response.writeHead(500);
-    response.end();
-  }
 }
 
 const NO_PROCEDURE = 'there is no such procedure; gRPC reflection lists those there are';

@@ -1,5 +1,6 @@
 import { STATUS_CODES } from 'node:http';
 import { constants } from 'node:http2';
+import { encodeRefusal } from '../../peer/handshake-codec.js';
 
 /** Why the port serves a connection nothing, in a form that every protocol can tell. */
 export interface Rejection {
@@ -31,6 +32,11 @@ export function inHttp1({ code, message }: Rejection): string {
   const status = code === 'BAD_ARGUMENTS' ? 400 : 403;
   const headers = `connection: close\r\ncontent-type: text/plain\r\ncontent-length: ${Buffer.byteLength(message) + 1}`;
   return `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? ''}\r\n${headers}\r\n\r\n${message}\n`;
+}
+
+/** Encodes a rejection as the peer protocol's refusal frame. Peers are only rejected here over TLS. */
+export function inPeerFrame({ message }: Rejection): Buffer {
+  return encodeRefusal({ code: 'TLS_FAILED', detail: message });
 }
 
 const SETTINGS = 4;
