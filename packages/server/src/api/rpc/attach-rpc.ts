@@ -37,7 +37,7 @@ export function serveAttach(
     if (waiting.length === 0) rpc.resume();
     if (waiting.length === 0 && inputEnded) stream.onInputEnd();
   };
-  stream.onWantsMore = goOn;
+  stream.whenWantsMore(goOn);
   rpc.open({
     onMessage: (bytes) => {
       const operations = waiting.length === 0 && stream.wantsMore ? operationsOf(bytes) : undefined;

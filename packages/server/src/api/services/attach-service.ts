@@ -78,7 +78,7 @@ async function* serve(
 
 async function readAll(stream: SessionStream, requests: AsyncIterable<AttachRequest>): Promise<void> {
   let wake = (): void => undefined;
-  stream.onWantsMore = () => wake();
+  stream.whenWantsMore(() => wake());
   for await (const request of requests) {
     tellStream(stream, request);
     while (!stream.wantsMore && !stream.ended) {
@@ -105,12 +105,12 @@ export function tellStream(stream: SessionStream, { hello, operations, ping }: A
  */
 export function tellExchange(stream: SessionStream, { hello, operations, stay }: ExchangeRequest): void {
   let isTold = false;
-  stream.onWantsMore = () => {
+  stream.whenWantsMore(() => {
     if (isTold || !stream.wantsMore) return;
     isTold = true;
     if (operations.byteLength > 0) stream.onOperations(operations);
     if (!stay) stream.onInputEnd();
-  };
+  });
   tellStream(stream, create(AttachRequestSchema, hello && { hello }));
 }
 
