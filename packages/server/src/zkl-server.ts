@@ -48,6 +48,8 @@ export class ZklServer implements AsyncDisposable {
   readonly #files: WatchedFiles;
   readonly #tls: ServerTls | undefined;
   #admin: AdminPort | undefined;
+  /** The reason that `/readyz` reports while the server waits for its listen address to exist. */
+  #addressWait: string | undefined;
   #stopping: Promise<void> | undefined;
   readonly #resyncs = new ResyncQueue((options, onRunEnded) =>
     this.#resync(options, onRunEnded).catch((error: unknown) => this.#onFatal(error)),
@@ -219,7 +221,8 @@ export class ZklServer implements AsyncDisposable {
     const { adminAddress } = this.#options;
     if (adminAddress === undefined) return;
     const address = parseAddress(adminAddress);
-    const admin = (this.#admin = new AdminPort(() => this.#run.parts.api.admin, this.#logger));
+    const whyNotReady = (): string | undefined => this.#addressWait ?? this.#run.parts.api.admin.whyNotReady();
+    const admin = (this.#admin = new AdminPort(() => ({ ...this.#run.parts.api.admin, whyNotReady }), this.#logger));
     await this.#openAt(address.host, () => admin.listen(address));
   }
 
@@ -228,12 +231,12 @@ export class ZklServer implements AsyncDisposable {
     if (waits !== true) return listen();
     onAddressWait?.(() => this.stop());
     const opened = await waitForAddress(listen, ({ message }) => {
-      if (this.#admin !== undefined) this.#admin.obstacle = `This server is waiting for its address: ${message}.`;
+      this.#addressWait = `This server is waiting for its address: ${message}.`;
       this.#logger.warn({ event: 'waits_for_address', host }, `${message}; retrying every second`);
     });
     if (this.#isStopping()) throw new ServerError('INTERNAL', 'the server was stopped before it started listening');
     onAddressWait?.(undefined);
-    if (this.#admin !== undefined) this.#admin.obstacle = undefined;
+    this.#addressWait = undefined;
     return opened;
   }
 

@@ -25,8 +25,6 @@ const SILENCE_MS = 10_000;
 export class AdminPort {
   /** Where it listens; undefined before it does. */
   address: MemberAddress | undefined;
-  /** Why the server is not ready, where its parts cannot know. */
-  obstacle: string | undefined;
   readonly #source: () => AdminSource;
   readonly #logger: Logger;
   readonly #server: Server;
@@ -80,7 +78,7 @@ export class AdminPort {
       case '/livez':
         return say(response, 200, 'ok');
       case '/readyz':
-        return this.#answerReady(response, this.obstacle ?? whyNotReady());
+        return this.#answerReady(response, whyNotReady());
       case '/metrics':
         if (metrics === undefined) return say(response, 404, 'The option `metrics` is off.');
         return void metrics().then(
