@@ -1,0 +1,43 @@
+import { silentLogger } from '../../base/logger.js';
+import { AuditLog } from '../../security/audit-log.js';
+import { ANYONE } from '../../security/auth/caller.js';
+import type { Trust } from '../../security/auth/identify.js';
+import { Permit } from '../../security/auth/permit.js';
+import { Policy } from '../../security/auth/policy.js';
+import { Refusals } from '../../security/auth/refusals.js';
+import { readToken } from '../../security/auth/tokens.js';
+
+/** An anonymous client under an enforced policy that a unit test can change. */
+export interface TestPermit {
+  readonly permit: Permit;
+  /** Replaces the policy by one that gives the client access to this subtree only. */
+  readonly grantOnly: (path: string) => void;
+  /** True while anything is subscribed to changes of the permit. */
+  readonly isObserved: () => boolean;
+}
+
+/** Creates a client that may read and write the subtree at `path`, and has no cluster grants. */
+export function permitFor(path: string): TestPermit {
+  const audit = new AuditLog('off', silentLogger);
+  const refusals = new Refusals(audit, silentLogger);
+  const issuer = { trust: trustOf(path), audit, refusals, held: new Set<Permit>(), hasPolicy: true, check: readToken };
+  const permit = new Permit(issuer, { address: '127.0.0.1', encrypted: false, certificate: undefined });
+  const grantOnly = (other: string): void => {
+    issuer.trust = trustOf(other);
+    permit.refresh();
+  };
+  return { permit, grantOnly, isObserved: () => issuer.held.size > 0 };
+}
+
+function trustOf(path: string): Trust {
+  const policy = new Policy({
+    digest: '',
+    enforce: true,
+    callers: new Set(),
+    owners: { certificate: new Map(), token: new Map(), subject: new Map() },
+    groups: new Map(),
+    grants: [{ to: ANYONE, path, allow: ['admin'], line: 0 }],
+    cluster: [],
+  });
+  return { policy, signed: undefined };
+}

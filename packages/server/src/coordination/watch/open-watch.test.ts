@@ -1,0 +1,53 @@
+import { describe, expect, it, vi } from 'vitest';
+import { permitFor } from '../request/test-permit.js';
+import { openWatch } from './open-watch.js';
+import { RecordingSink, TestTree } from './test-tree.js';
+import type { WatchStart } from './watch-hub.js';
+import { ALL_TYPES } from './watch-spec.js';
+import type { Watcher } from './watcher.js';
+
+function startOf(path: string): WatchStart {
+  const spec = {
+    scope: 'node',
+    path,
+    types: ALL_TYPES,
+    withData: false,
+    withStat: false,
+    withPrevious: false,
+  } as const;
+  return { spec, sink: new RecordingSink(), id: 1, from: undefined, withSnapshot: false, progressIntervalMs: 60_000 };
+}
+
+describe('openWatch', () => {
+  it('checks the grant before the limits, and leaves no subscription behind when it refuses', () => {
+    const { permit, isObserved } = permitFor('/a');
+    const full = new TestTree({}, { watchesMax: 0 }).hub;
+    const { hub } = new TestTree();
+    expect(openWatch(full, startOf('/b'), permit, vi.fn(), true)).toMatchObject({ code: 'NO_AUTH', path: '/b' });
+    expect(openWatch(full, startOf('/a'), permit, vi.fn())).toMatchObject({ code: 'TOO_MANY_WATCHES' });
+    expect(openWatch(hub, startOf('/a'), permit, vi.fn(), true)).toMatchObject({ code: 'TOO_MANY_WATCHES' });
+    expect([hub.size, isObserved()]).toEqual([0, false]);
+  });
+
+  it('closes the watch when a new policy takes its grant away, and only then', () => {
+    const { permit, grantOnly, isObserved } = permitFor('/a');
+    const { hub } = new TestTree();
+    const onRevoked = vi.fn();
+    const watcher = openWatch(hub, startOf('/a'), permit, onRevoked);
+    grantOnly('/');
+    expect(hub.size).toBe(1);
+    grantOnly('/b');
+    grantOnly('/c');
+    expect(onRevoked.mock.calls).toEqual([[watcher, expect.objectContaining({ code: 'NO_AUTH' })]]);
+    expect([hub.size, isObserved()]).toEqual([0, false]);
+  });
+
+  it('stops checking a watch that was removed from the hub', () => {
+    const { permit, isObserved } = permitFor('/a');
+    const { hub } = new TestTree();
+    const watcher = openWatch(hub, startOf('/a'), permit, vi.fn());
+    expect(isObserved()).toBe(true);
+    hub.remove(watcher as Watcher);
+    expect(isObserved()).toBe(false);
+  });
+});
