@@ -17,6 +17,7 @@ import { PROGRESS_INTERVAL_MS } from '../../coordination/watch/progress-interval
 import { WatchQueue } from './watch-queue.js';
 import { ALL_TYPES, TYPE_BITS, type ChangeType, type WatchScope } from '../../coordination/watch/watch-spec.js';
 import type { WatchHub, WatchStart } from '../../coordination/watch/watch-hub.js';
+import type { Watcher } from '../../coordination/watch/watcher.js';
 import type { UnaryRequests } from './unary-requests.js';
 import { pathFailure } from './request-checks.js';
 import { zxidFromBigint } from '../../base/zxid-codec.js';
@@ -48,10 +49,8 @@ async function* watch(
 ): AsyncGenerator<WatchResponse> {
   const queue = new WatchQueue();
   const start = unary.closedTo(request.history) ?? watchStartOf(request);
-  const watcher =
-    'code' in start
-      ? start
-      : openWatch(hub, { ...start, sink: queue }, permitOf(context), (revoked, { code }) => queue.fail(revoked, code));
+  const onRevoked = (revoked: Watcher, { code }: Failure): void => queue.fail(revoked, code);
+  const watcher = 'code' in start ? start : openWatch(hub, { ...start, sink: queue }, permitOf(context), onRevoked);
   if ('code' in watcher) throw toConnectError(watcher, unary.leaderId);
   const onAbort = (): void => queue.wake();
   context.signal.addEventListener('abort', onAbort, { once: true });
