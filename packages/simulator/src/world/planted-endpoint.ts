@@ -14,7 +14,7 @@ export function plantInEndpoint(bugs: ReadonlySet<string>, door: RpcCalls): RpcC
 
 /** Gathers what is sent in one turn, up to a bound of its own. When that has left there is room again, and whoever found that there was none is not told. */
 class ForgetfulStream implements RpcStream {
-  readonly tellsClientGone = false;
+  readonly detectsClientGone = false;
   readonly #stream: RpcStream;
   #frames: Uint8Array[] = [];
   #bytes = 0;

@@ -130,7 +130,7 @@ interface EndpointStreamHooks {
 /** A stream of the lane that messages come to from the virtual network. */
 class EndpointStream implements RpcStream {
   /** No session of a world ends with its connection. */
-  readonly tellsClientGone = false;
+  readonly detectsClientGone = false;
   readonly #bufferedBytesMax: number;
   readonly #hooks: EndpointStreamHooks;
   #events: RpcStreamEvents | undefined;

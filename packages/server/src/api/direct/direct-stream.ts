@@ -14,7 +14,7 @@ export interface StreamCarrier {
 
 /** A streaming call on a direct connection. */
 export class DirectStream implements RpcStream {
-  readonly tellsClientGone = true;
+  readonly detectsClientGone = true;
   readonly #carrier: StreamCarrier;
   readonly #id: number;
   #events: RpcStreamEvents | undefined;

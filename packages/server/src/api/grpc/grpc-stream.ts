@@ -12,7 +12,7 @@ const HEADERS: OutgoingHttpHeaders = { ':status': 200, 'content-type': 'applicat
 /** A streaming gRPC call over HTTP/2. */
 export class GrpcStream implements RpcStream {
   /** A proxy may be in between: its connections are not the clients'. */
-  readonly tellsClientGone = false;
+  readonly detectsClientGone = false;
   readonly #stream: ServerHttp2Stream;
   readonly #readMaxBytes: number;
   readonly #arrivals: ArrivingRequests;

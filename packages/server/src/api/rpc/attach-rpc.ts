@@ -28,7 +28,7 @@ export function serveAttach(
   context: OutboxContext,
   permit: Permit | undefined,
 ): void {
-  const stream = new SessionStream(dependencies, new RpcPort(rpc, context, rpc.tellsClientGone), permit);
+  const stream = new SessionStream(dependencies, new RpcPort(rpc, context, rpc.detectsClientGone), permit);
   const waiting: AttachRequest[] = [];
   let inputEnded = false;
   // One chunk of the socket may bring several messages: those that come while the stream takes no more wait here.
@@ -89,10 +89,10 @@ const SHARED_BYTES_MIN = 16 * 1024;
 class RpcPort implements StreamPort {
   readonly #rpc: RpcStream;
   readonly #context: OutboxContext;
-  readonly tellsClientGone: boolean;
+  readonly detectsClientGone: boolean;
 
-  constructor(rpc: RpcStream, context: OutboxContext, tellsClientGone: boolean) {
-    this.tellsClientGone = tellsClientGone;
+  constructor(rpc: RpcStream, context: OutboxContext, detectsClientGone: boolean) {
+    this.detectsClientGone = detectsClientGone;
     this.#rpc = rpc;
     this.#context = context;
   }

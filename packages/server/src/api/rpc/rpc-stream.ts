@@ -23,7 +23,7 @@ export interface RpcStream {
   /** Reads from now on. */
   open(events: RpcStreamEvents): void;
   /** Whether the end of the client's side of the connection is known for what it is. */
-  readonly tellsClientGone: boolean;
+  readonly detectsClientGone: boolean;
   /** False while more waits for the socket than should. */
   readonly writable: boolean;
   /** Sends frames that are made already: the same bytes may go to many. */

@@ -18,7 +18,7 @@ export interface WaitingMessage {
 
 /** The port of a stream over Connect: messages that wait until the transport takes them. */
 export class AttachOutbox implements StreamPort {
-  readonly tellsClientGone = false;
+  readonly detectsClientGone = false;
   readonly #context: OutboxContext;
   #messages: WaitingMessage[] = [];
   #bytes = 0;

@@ -42,7 +42,7 @@ export interface StreamPort {
   /** While false the stream makes no more: `SessionStream.onWritable` goes on. */
   readonly writable: boolean;
   /** Whether the end of the client's side of the connection is known for what it is. */
-  readonly tellsClientGone: boolean;
+  readonly detectsClientGone: boolean;
   welcome(zxid: Zxid, times: WelcomeTimes): void;
   step(step: StreamStep): void;
   /** The last: why the stream ends; undefined when the client ended it. */
