@@ -46,7 +46,7 @@ export class Acceptor {
     const sizes = { frameBytesMax: HANDSHAKE_FRAME_BYTES_MAX, bufferedBytesMax: this.#limits.bufferedBytesMax };
     const frames = new FrameSocket(socket, sizes, first);
     if (this.#stopped) {
-      frames.refuse(new PeerError('STOPPING', 'this server stops'));
+      frames.refuse(new PeerError('STOPPING', 'the server is shutting down and accepts no peer connections'));
       return;
     }
     this.#makeRoom();
@@ -57,14 +57,17 @@ export class Acceptor {
   /** Ends the handshakes under way and takes no more. */
   stop(): void {
     this.#stopped = true;
-    for (const frames of this.#pending) frames.close(new PeerError('STOPPING', 'this server stops'));
+    for (const frames of this.#pending)
+      frames.close(new PeerError('STOPPING', 'the server is shutting down and accepts no peer connections'));
   }
 
   /** The oldest gives way: honest ones take milliseconds. */
   #makeRoom(): void {
     if (this.#pending.size < this.#limits.handshakesMax) return;
     for (const oldest of this.#pending) {
-      oldest.refuse(new PeerError('OVERLOADED', 'too many handshakes at once'));
+      oldest.refuse(
+        new PeerError('OVERLOADED', 'too many peer handshakes are in progress, so the oldest one was dropped'),
+      );
       this.#pending.delete(oldest);
       return;
     }
@@ -73,7 +76,12 @@ export class Acceptor {
   async #handshake(frames: FrameSocket): Promise<void> {
     const { handshakeTimeoutMs } = this.#limits;
     const timer = setTimeout(() => {
-      frames.close(new PeerError('HANDSHAKE_TIMEOUT', `no handshake in ${handshakeTimeoutMs} ms`));
+      frames.close(
+        new PeerError(
+          'HANDSHAKE_TIMEOUT',
+          `an incoming peer connection did not complete the handshake within ${handshakeTimeoutMs} ms`,
+        ),
+      );
     }, handshakeTimeoutMs);
     let newcomer: Newcomer | undefined;
     try {
@@ -87,7 +95,7 @@ export class Acceptor {
       clearTimeout(timer);
     }
     if (newcomer === undefined) {
-      frames.end(new PeerError('LINK_CLOSED', 'it only asked'));
+      frames.end(new PeerError('LINK_CLOSED', 'the peer only queried the handshake info, so the connection is closed'));
       return;
     }
     // Not in the try: what the owner throws is no fault of the newcomer.

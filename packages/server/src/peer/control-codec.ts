@@ -21,7 +21,7 @@ export function decodeControlMessage(cursor: FrameCursor): ControlMessage | unde
     const { what } = fromBinary(peerV1.WordSchema, body);
     return what.case === undefined ? undefined : what;
   } catch {
-    throw cursor.fault('words that cannot be read');
+    throw cursor.fault('the control message is not valid protobuf');
   }
 }
 

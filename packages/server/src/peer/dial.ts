@@ -70,13 +70,13 @@ async function shakeHands(socket: Socket, { peer, purpose, local, limits, signal
     frameBytesMax: HANDSHAKE_FRAME_BYTES_MAX,
     bufferedBytesMax: limits.bufferedBytesMax,
   });
-  const onAbort = (): void => frames.close(new PeerError('LINK_CLOSED', 'given up'));
+  const onAbort = (): void => frames.close(new PeerError('LINK_CLOSED', 'the peer handshake was cancelled'));
   signal.addEventListener('abort', onAbort);
   const timer = setTimeout(() => {
     frames.close(
       new PeerError(
         'HANDSHAKE_TIMEOUT',
-        `server ${peer} at ${frames.remote} did not complete the handshake in ${limits.handshakeTimeoutMs} ms`,
+        `server ${peer} at ${frames.remote} did not complete the handshake within ${limits.handshakeTimeoutMs} ms`,
       ),
     );
   }, limits.handshakeTimeoutMs);
@@ -125,8 +125,8 @@ function whenOpen(socket: Socket, event: 'connect' | 'secureConnect', timeoutMs:
         ? fail(error.code ?? error.message, error)
         : fail(`TLS failed: ${explainTlsError(error)}`, error, 'TLS_FAILED');
     const onClose = (): void => onError(new Error('the connection was closed'));
-    const onAbort = (): void => fail('given up');
-    const timer = setTimeout(() => fail(`no answer in ${timeoutMs} ms`), timeoutMs);
+    const onAbort = (): void => fail('the connection attempt was cancelled');
+    const timer = setTimeout(() => fail(`no response within ${timeoutMs} ms`), timeoutMs);
     const finish = (): void => {
       clearTimeout(timer);
       signal.removeEventListener('abort', onAbort);

@@ -112,7 +112,9 @@ export class Dialer {
 
   #onDialled(link: Dialled): void {
     if (this.#state === 'stopped') {
-      link.frames.close(peerErrorOf(new Error('the transport has stopped'), 'LINK_CLOSED'));
+      link.frames.close(
+        peerErrorOf(new Error('the peer transport stopped while the connection was being established'), 'LINK_CLOSED'),
+      );
       return;
     }
     this.#state = 'linked';

@@ -85,7 +85,7 @@ function decode(cursor: FrameCursor): DigestMessage {
   const epoch = cursor.u32();
   const point = readPoint(cursor);
   const count = cursor.u32();
-  if (count > MEMBERS_MAX) throw cursor.fault(`${count} members; ${MEMBERS_MAX} are allowed`);
+  if (count > MEMBERS_MAX) throw cursor.fault(`it lists ${count} members, but the limit is ${MEMBERS_MAX}`);
   return { kind: 'resync', epoch, point, agreeing: Array.from({ length: count }, () => cursor.u32()) };
 }
 

@@ -118,7 +118,7 @@ function readBatch<T>(cursor: FrameCursor, read: () => T): readonly T[] {
   const count = cursor.u32();
   const items: T[] = [];
   while (items.length < count) {
-    if (cursor.remaining === 0) throw cursor.fault(`${items.length} parts of ${count}`);
+    if (cursor.remaining === 0) throw cursor.fault(`it ends after ${items.length} of ${count} entries`);
     items.push(read());
   }
   cursor.end();

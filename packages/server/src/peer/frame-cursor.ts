@@ -16,7 +16,7 @@ export class FrameCursor {
     this.kind = frame.readUInt8(4);
     const checked = frame.subarray(4, checkedBytes(this.kind, frame.byteLength));
     if (crc32(checked, frame.byteLength) !== frame.readUInt32LE(0)) {
-      throw new PeerError('CORRUPT_FRAME', `the checksum of a frame of ${frame.byteLength} bytes is wrong`);
+      throw new PeerError('CORRUPT_FRAME', `a peer frame of ${frame.byteLength} bytes has a wrong checksum`);
     }
     this.#frame = frame;
   }
@@ -49,7 +49,7 @@ export class FrameCursor {
   u53(): number {
     const low = this.u32();
     const high = this.u32();
-    if (high > U53_HIGH_MAX) throw this.fault('a number of more than 53 bits');
+    if (high > U53_HIGH_MAX) throw this.fault('an integer field exceeds 53 bits');
     return high * TWO_TO_32 + low;
   }
 
@@ -63,7 +63,7 @@ export class FrameCursor {
   choice<T>(values: readonly T[]): T {
     const index = this.u8();
     const value = values[index];
-    if (value === undefined) throw this.fault(`the unknown value ${index}`);
+    if (value === undefined) throw this.fault(`an enum field has the unknown value ${index}`);
     return value;
   }
 
@@ -78,16 +78,16 @@ export class FrameCursor {
 
   /** Throws unless every byte was read. */
   end(): void {
-    if (this.remaining !== 0) throw this.fault(`${this.remaining} bytes too many`);
+    if (this.remaining !== 0) throw this.fault(`${this.remaining} extra bytes follow the last field`);
   }
 
-  fault(what: string): PeerError {
-    return new PeerError('MALFORMED_FRAME', `a frame of kind ${this.kind} with ${what}`);
+  fault(problem: string): PeerError {
+    return new PeerError('MALFORMED_FRAME', `malformed peer frame of kind ${this.kind}: ${problem}`);
   }
 
   #advance(bytes: number): number {
     const at = this.#at;
-    if (bytes < 0 || bytes > this.#frame.byteLength - at) throw this.fault('fields missing');
+    if (bytes < 0 || bytes > this.#frame.byteLength - at) throw this.fault('it ends before its last field');
     this.#at = at + bytes;
     return at;
   }

@@ -37,9 +37,13 @@ export class FrameReader {
     if (available < FRAME_LENGTH_BYTES) return undefined;
     const length = this.#piece.readUInt32LE(this.#at);
     if (length > this.bytesMax) {
-      throw new PeerError('FRAME_TOO_LARGE', `a frame of ${length} bytes; ${this.bytesMax} are allowed`);
+      throw new PeerError(
+        'FRAME_TOO_LARGE',
+        `a peer frame of ${length} bytes exceeds the limit of ${this.bytesMax} bytes`,
+      );
     }
-    if (length < FRAME_FIXED_BYTES) throw new PeerError('MALFORMED_FRAME', `a frame of ${length} bytes`);
+    if (length < FRAME_FIXED_BYTES)
+      throw new PeerError('MALFORMED_FRAME', `a peer frame of ${length} bytes is shorter than a frame header`);
     this.#at += FRAME_LENGTH_BYTES;
     if (available - FRAME_LENGTH_BYTES >= length) {
       this.#at += length;

@@ -55,12 +55,12 @@ export class FrameSocket {
     socket.pause();
     socket.on('data', (piece: Buffer) => this.#onData(piece));
     socket.on('error', (error) =>
-      this.#closed(new PeerError('LINK_CLOSED', `the connection failed: ${error.message}`, { cause: error })),
+      this.#closed(new PeerError('LINK_CLOSED', `the peer connection failed: ${error.message}`, { cause: error })),
     );
     // Half a connection is of no use, whatever the socket was made to allow.
-    socket.on('end', () => this.close(new PeerError('LINK_CLOSED', 'the other side closed the connection')));
-    socket.on('close', () => this.#closed(new PeerError('LINK_CLOSED', 'the connection was closed')));
-    if (socket.destroyed) this.#closed(new PeerError('LINK_CLOSED', 'the connection was closed'));
+    socket.on('end', () => this.close(new PeerError('LINK_CLOSED', 'the peer closed the connection')));
+    socket.on('close', () => this.#closed(new PeerError('LINK_CLOSED', 'the peer connection was closed')));
+    if (socket.destroyed) this.#closed(new PeerError('LINK_CLOSED', 'the peer connection was closed'));
   }
 
   /** Why it ended; undefined while it has not. */
@@ -152,8 +152,8 @@ export class FrameSocket {
   }
 
   #tooSlow(): PeerError {
-    const detail = `${this.bufferedBytes} bytes wait for it; ${this.#bufferedBytesMax} are allowed`;
-    return new PeerError('SLOW_PEER', `the peer does not keep up: ${detail}`);
+    const detail = `${this.bufferedBytes} bytes are waiting to be sent, and the limit is ${this.#bufferedBytesMax}`;
+    return new PeerError('SLOW_PEER', `disconnecting from a peer that reads too slowly: ${detail}`);
   }
 
   /** Hands what was written to the socket, in one write. True when the socket wants more at once. */

@@ -47,7 +47,7 @@ export class FrameWriter {
 
   /** A whole number up to 2^53 - 1, as 64 bits. */
   u53(value: number): void {
-    if (!Number.isSafeInteger(value) || value < 0) throw new RangeError(`${value} is no whole number of 53 bits`);
+    if (!Number.isSafeInteger(value) || value < 0) throw new RangeError(`${value} is not an unsigned 53-bit integer`);
     this.#at = this.#slab.writeUInt32LE(value % TWO_TO_32, this.#at);
     this.#at = this.#slab.writeUInt32LE(Math.floor(value / TWO_TO_32), this.#at);
   }

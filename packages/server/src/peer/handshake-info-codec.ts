@@ -40,12 +40,12 @@ export function decodeAbout(cursor: FrameCursor, key: AboutKey): HandshakeInfo {
   const proof = cursor.bytes(PROOF_BYTES);
   const body = cursor.bytes(cursor.remaining);
   if (!timingSafeEqual(proof, proofOf(key, body))) {
-    throw new PeerError('BAD_PROOF', 'what the other server says of itself was changed on its way');
+    throw new PeerError('BAD_PROOF', 'the peer handshake info failed its HMAC check: it was modified in transit');
   }
   try {
     return fromMessage(fromBinary(peerV1.AboutSchema, body));
   } catch (error) {
-    throw new PeerError('MALFORMED_FRAME', 'what the other server says of itself cannot be read', { cause: error });
+    throw new PeerError('MALFORMED_FRAME', 'the peer handshake info cannot be decoded', { cause: error });
   }
 }
 

@@ -210,7 +210,7 @@ function decodeAppend(cursor: FrameCursor): Message {
   const count = cursor.u32();
   const blocks: Block[] = [];
   while (blocks.length < count) {
-    if (cursor.remaining === 0) throw cursor.fault(`${blocks.length} blocks of ${count}`);
+    if (cursor.remaining === 0) throw cursor.fault(`it ends after ${blocks.length} of ${count} log blocks`);
     blocks.push(decodeBlock(cursor));
   }
   return { kind: 'append', attempt, blocks, committed };

@@ -31,20 +31,23 @@ export function peerSecurityOf(
   if (peers === 'off') {
     logger.warn(
       { event: 'peers_in_clear_text' },
-      'other servers are dialled in clear text: see tls.caFile and tls.peers',
+      'connections to other servers are not encrypted: set tls.caFile and tls.peers to use TLS between servers',
     );
     return { secrets };
   }
   if (peers === 'optional' && options.tls.mode === 'required') {
     const message =
-      'clients need TLS, but links between servers may fall back to clear text: set tls.peers to required';
+      'TLS is required for clients, but peer connections may fall back to clear text: set tls.peers to required';
     logger.warn({ event: 'peer_tls_optional' }, message);
   }
   const told = new Map<number, string>();
   const onClearText: PeerTls['onClearText'] = (peer, { message }) => {
     if (told.get(peer) === message) return;
     told.set(peer, message);
-    logger.warn({ event: 'peers_in_clear_text', peer }, `${message}. TLS is optional, so it is dialled in clear text`);
+    logger.warn(
+      { event: 'peers_in_clear_text', peer },
+      `${message}. Connected in clear text instead, because tls.peers is optional`,
+    );
   };
   return { secrets, tls: { isRequired: peers === 'required', context: () => tls.material.context, onClearText } };
 }
@@ -65,9 +68,11 @@ function secretsIn(text: string, file: string): PeerSecrets {
   const [first, ...others] = text.split('\n').filter((line, at) => {
     if (line.trim() === '') return false;
     if (/^\s*(?:#|-----)/.test(line))
-      throw new Error(`${file}: line ${at + 1} begins with # or -----, but each line is a secret`);
+      throw new Error(
+        `${file}: line ${at + 1} starts with # or -----, but comments and PEM are not supported: each line is a secret`,
+      );
     if (line.length >= min && line.length <= max) return true;
-    throw new Error(`${file}: line ${at + 1} has ${line.length} characters, and a secret has ${min} to ${max}`);
+    throw new Error(`${file}: line ${at + 1} has ${line.length} characters, but a secret must have ${min} to ${max}`);
   });
   if (first === undefined) throw new Error(`${file} holds no secret`);
   if (others.length >= SECRETS_MAX) throw new Error(`${file} holds more than ${SECRETS_MAX} secrets`);

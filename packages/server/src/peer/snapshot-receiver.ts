@@ -32,7 +32,8 @@ export async function receiveSnapshot(
   const alive = setInterval(sendAlive, ALIVE_INTERVAL_MS);
   try {
     await install(stream.chunks());
-    if (!stream.whole) throw new PeerError('SNAPSHOT_REFUSED', 'the snapshot was not read to its end');
+    if (!stream.whole)
+      throw new PeerError('SNAPSHOT_REFUSED', 'the receiver stopped reading before the end of the snapshot');
     if (frames.error !== undefined) return frames.error;
     encodeSnapshotInstalled(frames.writer);
     frames.end(new PeerError('LINK_CLOSED', 'the snapshot is installed'));
@@ -107,19 +108,23 @@ class SnapshotStream {
   }
 
   #onFrame(cursor: FrameCursor): void {
-    if (this.whole) throw cursor.fault('no place after the end of a snapshot');
+    if (this.whole) throw cursor.fault('it arrived after the end of the snapshot');
     if (cursor.kind === FRAME.snapshotEnd) {
       const end = decodeSnapshotEnd(cursor);
       const right = end.sizeBytes === this.#sizeBytes && end.sizeBytes === this.#receivedBytes && end.crc === this.#crc;
-      if (!right) throw new PeerError('SNAPSHOT_BROKEN', 'the snapshot differs from what its sender announced');
+      if (!right)
+        throw new PeerError(
+          'SNAPSHOT_BROKEN',
+          'the size or checksum of the received snapshot differs from what its sender announced',
+        );
       this.whole = true;
       return;
     }
-    if (cursor.kind !== FRAME.snapshotChunk) throw cursor.fault('no place in a snapshot');
+    if (cursor.kind !== FRAME.snapshotChunk) throw cursor.fault('this kind is not valid in a snapshot transfer');
     const chunk = decodeSnapshotChunk(cursor);
     this.#receivedBytes += chunk.byteLength;
     if (this.#receivedBytes > this.#sizeBytes)
-      throw new PeerError('SNAPSHOT_BROKEN', 'the snapshot is larger than announced');
+      throw new PeerError('SNAPSHOT_BROKEN', 'the received snapshot is larger than announced by its sender');
     this.#crc = crc32(chunk, this.#crc);
     this.#queue.push(chunk);
     this.#queuedBytes += chunk.byteLength;
@@ -133,7 +138,10 @@ class SnapshotStream {
     let timer: NodeJS.Timeout | undefined;
     await new Promise<void>((resolve, reject) => {
       const { snapshotStallMs } = this.#limits;
-      const stalled = new PeerError('SNAPSHOT_STALLED', `nothing came of the snapshot in ${snapshotStallMs} ms`);
+      const stalled = new PeerError(
+        'SNAPSHOT_STALLED',
+        `the snapshot transfer stalled: no data was received for ${snapshotStallMs} ms`,
+      );
       // What came during a pause of this process is handled first.
       timer = setTimeout(() => setImmediate(reject, stalled), snapshotStallMs);
       this.#wake = resolve;
@@ -150,5 +158,5 @@ class SnapshotStream {
 }
 
 function brokenBy(error: PeerError): PeerError {
-  return new PeerError('SNAPSHOT_BROKEN', `the snapshot broke off: ${error.message}`, { cause: error });
+  return new PeerError('SNAPSHOT_BROKEN', `the snapshot transfer was interrupted: ${error.message}`, { cause: error });
 }

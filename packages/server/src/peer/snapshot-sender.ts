@@ -21,10 +21,12 @@ export async function streamSnapshot(
 ): Promise<void> {
   const outcome = watchReceiver(frames);
   const stalled = (): void =>
-    frames.close(new PeerError('SNAPSHOT_STALLED', `the snapshot made no progress in ${limits.snapshotStallMs} ms`));
+    frames.close(
+      new PeerError('SNAPSHOT_STALLED', `the snapshot transfer made no progress for ${limits.snapshotStallMs} ms`),
+    );
   const stall = new StallTimer(limits.snapshotStallMs, stalled);
   const onAbort = (): void =>
-    frames.close(new PeerError('SNAPSHOT_ABORTED', 'the transfer was aborted', { cause: signal.reason }));
+    frames.close(new PeerError('SNAPSHOT_ABORTED', 'the snapshot transfer was aborted', { cause: signal.reason }));
   signal.addEventListener('abort', onAbort);
   if (signal.aborted) onAbort();
   outcome.onProgress = () => stall.progress();
@@ -35,7 +37,7 @@ export async function streamSnapshot(
   } finally {
     signal.removeEventListener('abort', onAbort);
     stall.stop();
-    frames.close(new PeerError('LINK_CLOSED', 'the snapshot is done'));
+    frames.close(new PeerError('LINK_CLOSED', 'the snapshot transfer has ended'));
   }
 }
 
@@ -69,7 +71,9 @@ function watchReceiver(frames: FrameSocket): ReceiverWatch {
           consumedBytes = bytes;
           check();
         } else {
-          throw cursor.kind === FRAME.refusal ? decodeRefusal(cursor) : cursor.fault('no place in a snapshot');
+          throw cursor.kind === FRAME.refusal
+            ? decodeRefusal(cursor)
+            : cursor.fault('this kind is not valid in a snapshot transfer');
         }
       } catch (error) {
         frames.close(peerErrorOf(error, 'MALFORMED_FRAME'));
@@ -123,7 +127,10 @@ async function sendChunks(
     throw peerErrorOf(error, 'SNAPSHOT_BROKEN');
   }
   if (sizeBytes !== snapshot.sizeBytes) {
-    throw new PeerError('SNAPSHOT_BROKEN', `the snapshot has ${sizeBytes} bytes, and not ${snapshot.sizeBytes}`);
+    throw new PeerError(
+      'SNAPSHOT_BROKEN',
+      `the snapshot being sent has ${sizeBytes} bytes, not ${snapshot.sizeBytes} as announced`,
+    );
   }
   encodeSnapshotEnd(frames.writer, { sizeBytes, crc });
   frames.flush();

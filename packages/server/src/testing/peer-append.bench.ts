@@ -113,7 +113,7 @@ async function send(seconds: number): Promise<void> {
     `${Math.round(frames / tookSeconds)} appends/s of 100 writes, ${Math.round((frames * PAYLOAD_BYTES) / tookSeconds / 1e6)} MB/s`,
   );
   say(
-    `CPU an append: sender ${senderMicros.toFixed(1)} us (making block and checksum included), receiver ${receiverMicros.toFixed(1)} us`,
+    `CPU per append: sender ${senderMicros.toFixed(1)} us (including block creation and checksum), receiver ${receiverMicros.toFixed(1)} us`,
   );
   say(`round trip ${transport.roundTripMs(2)?.toFixed(2)} ms`);
   child.kill();

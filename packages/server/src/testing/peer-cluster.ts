@@ -170,7 +170,7 @@ function senderOf(head: Buffer): ServerId {
 export async function until(condition: () => boolean, deadlineMs = 10_000): Promise<void> {
   const endMs = performance.now() + deadlineMs;
   while (!condition()) {
-    if (performance.now() > endMs) throw new Error(`waited in vain until ${condition.toString()}`);
+    if (performance.now() > endMs) throw new Error(`timed out waiting until ${condition.toString()}`);
     await new Promise((resolve) => setTimeout(resolve, 1));
   }
 }
