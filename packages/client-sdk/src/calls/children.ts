@@ -12,7 +12,7 @@ export async function* iterateChildren(
   path: string,
   options: ChildrenOptions,
 ): AsyncGenerator<Child, void, undefined> {
-  if (typeof options !== 'object' || options === null) throw badArguments('The options of children must be an object');
+  if (typeof options !== 'object' || options === null) throw badArguments('Invalid options for children');
   let atLeast = zxid('atLeast', options.atLeast);
   let startAfter = options.startAfter;
   for (;;) {

@@ -43,7 +43,7 @@ export class Cluster implements ClusterApi {
     checkCallOptions('cluster.status', options, ['endpoint', 'serverId']);
     const { endpoint, serverId, ...call } = options;
     if (endpoint !== undefined && serverId !== undefined) {
-      throw badArguments('cluster.status was given both endpoint and serverId', 'Pass only one of them');
+      throw badArguments('cluster.status has both endpoint and serverId', 'Pass only one of them');
     }
     if (endpoint !== undefined) return this.#statusAt(endpoint, call);
     if (serverId === undefined) return this.#clusterAccess.read(STATUS, call);

@@ -59,7 +59,7 @@ export class TransactionBuilder implements Transaction {
   }
 
   otherwise(): Transaction {
-    if (this.#steps === this.#else) throw badArguments('otherwise() was already called on this transaction');
+    if (this.#steps === this.#else) throw badArguments('otherwise() was already called');
     this.#steps = this.#else;
     return this;
   }
@@ -124,7 +124,7 @@ export class TransactionBuilder implements Transaction {
     }
     throw makeError({
       code: 'PROTOCOL',
-      message: 'The server reported a failed transaction without an error code',
+      message: 'The transaction failed without an error code',
       outcome: 'rejected',
     });
   }

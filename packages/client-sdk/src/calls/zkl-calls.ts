@@ -176,8 +176,7 @@ export abstract class ZklCalls implements Calls {
       checkCallOptions('setQuota', options, []);
       requirePath(path);
       if (quota !== null) {
-        if (typeof quota !== 'object')
-          throw badArguments(`Invalid quota: ${show(quota)}`, 'Pass an object of limits, or null');
+        if (typeof quota !== 'object') throw badArguments(`Invalid quota: ${show(quota)}`, 'Pass an object, or null');
         onlyKnown('the quota', quota, ['countSoft', 'countHard', 'bytesSoft', 'bytesHard']);
         for (const [name, bound] of Object.entries(quota)) wholeNumber(name, bound, 0, Number.MAX_SAFE_INTEGER, 0);
       }

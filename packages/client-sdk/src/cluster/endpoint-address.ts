@@ -59,8 +59,5 @@ function requireClusterName(text: string, protocol = 'http:'): EndpointAddress {
   const spoken = /^zkls/i.test(text) ? 'https:' : protocol;
   // The port 80 is a placeholder: the SRV records supply the real ports.
   if (service !== undefined) return { address: text, url: `${spoken}//${service}:80`, isClusterName: true };
-  throw badArguments(
-    `${show(text)} is not a valid SRV name`,
-    'Use zkl+srv://name without a port: the SRV records contain the ports',
-  );
+  throw badArguments(`${show(text)} is not a valid SRV name`, 'Use zkl+srv://name without a port');
 }

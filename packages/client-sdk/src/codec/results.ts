@@ -26,7 +26,7 @@ import { toBigint } from './zxid.js';
 
 /** Narrows a reply to the expected kind. @throws {@link GarbledReply} */
 export function expectKind<K extends Reply['kind']>(reply: Reply, kind: K): Extract<Reply, { kind: K }> {
-  if (reply.kind !== kind) throw new GarbledReply(`Expected a reply of kind ${kind}, got ${reply.kind}`);
+  if (reply.kind !== kind) throw new GarbledReply(`Expected a ${kind} reply, got ${reply.kind}`);
   return reply as Extract<Reply, { kind: K }>;
 }
 
@@ -57,7 +57,7 @@ export function toCreateResult(
   root: string,
 ): CreateResult {
   const { path, stat, created, zxid } = expectKind(reply, 'created');
-  if (!path.startsWith(prefix)) throw new GarbledReply('The reply is for a different path than the request');
+  if (!path.startsWith(prefix)) throw new GarbledReply('The reply does not match the requested path');
   return {
     path: root === '' ? path : path.slice(root.length),
     stat: toStat(stat),
@@ -132,8 +132,7 @@ export function toChildrenPage(reply: Reply, { serverId, leaderId }: Origin, req
     last = child.name;
     return toChild(child, request);
   });
-  if (page.more && children.length === 0)
-    throw new GarbledReply('The reply is an empty page but reports more children');
+  if (page.more && children.length === 0) throw new GarbledReply('The reply has an empty page before the last');
   return { children, more: page.more, stat: toStat(page.stat), zxid: toBigint(page.zxid), serverId, leaderId };
 }
 

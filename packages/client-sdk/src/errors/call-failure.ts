@@ -113,11 +113,11 @@ function withoutRoot(path: string, root = ''): string {
 export function replacedError(history: CallHistory): ZklError {
   return makeError({
     code: 'OTHER_HISTORY',
-    message: "The cluster's data were restored or replaced before a response arrived",
+    message: "The cluster's data were replaced during the call",
     outcome: outcomeOf(history),
     retryable: true,
     path: history.path,
-    hint: 'Re-read the data that the call depends on before you retry',
+    hint: 'Read the data again before you retry',
     attempts: history.attempts,
   });
 }
@@ -129,11 +129,7 @@ export function otherHistoryRefusal(): Refusal {
 
 /** The refusal for a server that does not support this client's requests. */
 export function tooOldRefusal(): Refusal {
-  return ownRefusal(
-    'UNIMPLEMENTED',
-    'The servers are too old for this client: upgrade servers before clients and web pages',
-    false,
-  );
+  return ownRefusal('UNIMPLEMENTED', 'The servers are too old: upgrade servers before clients and web pages', false);
 }
 
 /** Builds a refusal that the client detected itself, in the format of a server's refusal. */
@@ -146,10 +142,10 @@ export function ownRefusal(code: string, hint: string, retryable = true): Refusa
 export function garbledError(history: CallHistory, failure: Garbled, address: string): ZklError {
   return makeError({
     code: 'PROTOCOL',
-    message: `${address} does not respond like a zkl server: ${lowerFirst(failure.reason)}`,
+    message: `${address} sent invalid responses: ${lowerFirst(failure.reason)}`,
     outcome: outcomeOf(history),
     path: history.path,
-    hint: 'Check that the endpoint is the client port of a zkl server, and check any proxy in between',
+    hint: 'Check that the endpoint is a zkl server, and check any proxy',
     attempts: history.attempts,
     cause: failure.cause,
   });
@@ -185,7 +181,7 @@ function connectionLossError(history: CallHistory, failure: Failure & { kind: 'l
     outcome: outcomeOf(history),
     retryable: true,
     path: history.path,
-    hint: 'Check that the servers are running and that the endpoints are correct',
+    hint: 'Check the endpoints, and that the servers are running',
     attempts: history.attempts,
     cause,
   });
@@ -215,7 +211,7 @@ export function overloadedError(history: CallHistory): ZklError {
     outcome: 'rejected',
     retryable: true,
     path: history.path,
-    hint: 'Await earlier calls before making more',
+    hint: 'Await earlier calls first',
   });
 }
 
@@ -235,8 +231,8 @@ export function deadlineError(
   if (last === undefined) {
     const message =
       history.server === undefined
-        ? `The call waited in the client's queue and was not sent ${within}`
-        : `Server ${history.server}, which the call is pinned to, was not found ${within}`;
+        ? `The call is still queued and was not sent ${within}`
+        : `The pinned server ${history.server} was not found ${within}`;
     return makeError({ ...base, code: 'TIMEOUT', message });
   }
   const { failure, address } = last;

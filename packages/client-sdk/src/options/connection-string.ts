@@ -71,8 +71,8 @@ function parseServers(text: string): { readonly endpoints: readonly string[]; re
   const other = isOnce ? undefined : roots.find((each) => each !== root);
   if (other !== undefined) {
     throw badArguments(
-      `The servers of the connection string have different roots: ${show(other)} and ${show(root)}`,
-      'Write the root once, after the last server',
+      `The connection string has different roots: ${show(other)} and ${show(root)}`,
+      'Write the root after the last server',
     );
   }
   return { endpoints: servers.map(({ endpoint }) => endpoint).filter((endpoint) => endpoint !== ''), root };

@@ -31,7 +31,7 @@ export function requirePath(path: unknown, prefix = false): string {
 
 function findProblem(path: string, prefix: boolean): string | undefined {
   if (!path.startsWith('/')) return 'does not start with /';
-  if (FORBIDDEN.test(path)) return 'has a character that is not allowed';
+  if (FORBIDDEN.test(path)) return 'has an invalid character';
   // A character takes at most three bytes, so most paths need not be encoded for this check.
   if (path.length * 3 > PATH_BYTES_MAX && encoder.encode(path).byteLength > PATH_BYTES_MAX) {
     return `is longer than ${PATH_BYTES_MAX} bytes`;

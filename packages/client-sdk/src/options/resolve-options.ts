@@ -85,10 +85,7 @@ export function resolveOptions(input: unknown, surroundings: ClientSurroundings)
   const server = options.server === undefined ? undefined : requireServerId('server', options.server);
   const discover = flag('discover', options.discover, surroundings.discover);
   if (server !== undefined && !discover) {
-    throw badArguments(
-      'The option server needs discover: true',
-      'Without discovery the client cannot map server ids to endpoints',
-    );
+    throw badArguments('The option server needs discover: true', 'Server ids need discovery');
   }
   const writesInFlightMax = wholeNumber('writesInFlightMax', options.writesInFlightMax, 1, REPLIES_KEPT_MAX / 2, 1_024);
   const { noClusterNames, protocol } = surroundings;

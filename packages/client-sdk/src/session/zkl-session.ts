@@ -177,7 +177,7 @@ export class ZklSession extends ZklCalls implements Session {
         if (!FINAL_CODES.has(code)) return false;
         // We closed the session and only the reply was lost, so there is nothing left to wait for.
         if (this.#isOver) this.#release();
-        else this.#expire(code, 'is no longer valid, according to the cluster');
+        else this.#expire(code, 'was rejected by the cluster');
         return true;
       },
       onUnsupported: () => this.caller.turnToRequests(),
@@ -251,7 +251,7 @@ export class ZklSession extends ZklCalls implements Session {
 
   #error(code: string, what: string): ZklError {
     const message = `The session 0x${this.id.toString(16)} ${what}`;
-    const hint = 'Its ephemeral znodes are deleted, or soon will be: open a new session';
+    const hint = 'Its ephemeral znodes are lost: open a new session';
     return makeError({ code, message, outcome: 'rejected', hint });
   }
 

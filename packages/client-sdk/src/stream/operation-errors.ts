@@ -18,7 +18,7 @@ import type { Refusal } from '../channel/channel.js';
  * The rejection of a pipeline's operations if streams are unsupported. `Caller` catches it and
  * falls back to individual requests, so applications never see it.
  */
-export const UNSUPPORTED = Symbol('session streams are not supported');
+export const UNSUPPORTED = Symbol('no streams');
 
 /** The error codes that end a session. */
 const SESSION_CODES: ReadonlySet<string> = new Set(['SESSION_EXPIRED', 'SESSION_MOVED']);
@@ -64,11 +64,10 @@ export function abortedError(operation: Operation, signal: AbortSignal): ZklErro
 export function forgottenError(operation: Operation): ZklError {
   return makeError({
     code: 'CLIENT_FORGOTTEN',
-    message:
-      'The cluster no longer knows whether the write took effect, because this client was disconnected for too long',
+    message: 'The client was disconnected for so long that the cluster dropped the results of its writes',
     outcome: 'unknown',
     path: operation.path,
-    hint: 'Read the affected znodes, and repeat the write only if it did not take effect',
+    hint: 'Read the affected znodes before you retry',
     attempts: operation.attempts,
   });
 }

@@ -86,7 +86,7 @@ class FetchChannel implements Channel {
       const type = response.headers.get('content-type');
       if (type !== STREAM_TYPE || response.body === null) {
         controller.abort();
-        return garbled(`The response stream has the unexpected content-type ${JSON.stringify(type)}`);
+        return garbled(`The reply has the unexpected content-type ${JSON.stringify(type)}`);
       }
       const stream: OpenStream = {
         heardAtMs: performance.now(),
@@ -119,7 +119,7 @@ class FetchChannel implements Channel {
     setTimeout(() => {
       this.#isProbed = false;
       for (const { heardAtMs, lose } of [...this.#streams]) {
-        if (performance.now() - heardAtMs > STREAM_SILENCE_MS) lose('The server stopped sending on the stream');
+        if (performance.now() - heardAtMs > STREAM_SILENCE_MS) lose('The stream timed out');
       }
     }, timeoutMs);
   }
@@ -193,10 +193,7 @@ class FetchChannel implements Channel {
           void reader.read().catch(() => undefined);
           return toStreamEnd(parseEndOfStream(payload));
         }
-        const wrong =
-          kind === 0
-            ? await onPayload(payload)
-            : garbled('The message is compressed, but the client did not ask for compression');
+        const wrong = kind === 0 ? await onPayload(payload) : garbled('The message is unexpectedly compressed');
         if (wrong !== undefined) return giveUp(reader, wrong);
       }
       if (cutter.isTooLarge) return giveUp(reader, garbled(`The message is larger than ${messageBytesMax} bytes`));
