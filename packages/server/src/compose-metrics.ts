@@ -1,6 +1,6 @@
 import type { NodeStatus } from '@zkl/consensus';
 import { VERSION } from './base/version.js';
-import { roomOf } from './metrics/disk-metrics.js';
+import { diskSpaceOf } from './metrics/disk-metrics.js';
 import { ServerMetrics, type MetricsSource } from './metrics/metrics.js';
 import { isTroubled } from './replica/digests/digest-checker.js';
 import type { RunContext } from './server-context.js';
@@ -25,7 +25,7 @@ export function composeMetrics(context: RunContext, layers: DataLayers): ServerM
     coordination: () => coordination.counts,
     membersCounting: () => membersCounting(replica.node.status),
     level: () => replica.state.rules.level,
-    disk: () => roomOf(options.dataFolder),
+    disk: () => diskSpaceOf(options.dataFolder),
     status: () => {
       const status = layers.status();
       const stateDiverged = isTroubled({ verdict: status.stateVerdict });

@@ -7,7 +7,7 @@ import { RESTORE_EPOCHS } from './replica/identity/find-mismatch.js';
 import type { OrHostname } from './options/define-options.js';
 import { resolveOptions, type ServerOptions } from './options/resolve-options.js';
 import { zxidToBigint } from './base/zxid-codec.js';
-import { beginHistory } from './backup/restore/begin-history.js';
+import { bootstrapRestoredData } from './backup/restore/bootstrap-restored-data.js';
 import { findSource, type FoundSource } from './backup/restore/find-source.js';
 import { OldServers } from './backup/restore/old-servers.js';
 import { parseUntil } from './backup/restore/parse-until.js';
@@ -88,7 +88,7 @@ async function prepare(
   const epoch = Math.max(source.epochMax, replacedEpoch, afterEpoch ?? 0) + RESTORE_EPOCHS;
   const history = hexOf(randomId(HISTORY_ID_BYTES));
   const parent = copy ? undefined : source.history;
-  await target.prepare(beginHistory(state, { history, parent, epoch }, options));
+  await target.prepare(bootstrapRestoredData(state, { history, parent, epoch }, options));
 
   const seconds = Math.ceil((safeAtMs - performance.now()) / 1_000);
   if (seconds > 0) onProgress?.(`Waiting ${seconds} s, until the sessions and locks of the old cluster have expired.`);

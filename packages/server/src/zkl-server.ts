@@ -9,7 +9,7 @@ import { ServerError } from './base/server-error.js';
 import { toServerError } from './base/to-server-error.js';
 import { WatchedFiles } from './base/watched-files.js';
 import type { Logger } from './base/logger.js';
-import { doubtfulOptions } from './options/doubtful-options.js';
+import { optionWarnings } from './options/option-warnings.js';
 import { formatAddress, isLoopback, parseAddress, type MemberAddress } from './options/members.js';
 import type { ServerOptions } from './options/resolve-options.js';
 import { peerSecurityOf } from './peer/peer-security.js';
@@ -97,8 +97,8 @@ export class ZklServer implements AsyncDisposable {
     dependencies: ServerDependencies = {},
   ): Promise<ZklServer> {
     const bound = logger.child({ serverId: options.serverId, clusterId: options.clusterId });
-    for (const { key, doubt } of doubtfulOptions(options)) {
-      bound.warn({ event: 'option_doubtful', option: key }, `${key}: ${doubt}`);
+    for (const { key, warning } of optionWarnings(options)) {
+      bound.warn({ event: 'option_doubtful', option: key }, `${key}: ${warning}`);
     }
     const files = new WatchedFiles(bound, dependencies.reloadEveryMs);
     try {

@@ -13,7 +13,7 @@ import fc from 'fast-check';
 import { explain } from '../../../packages/server/src/security/auth/explain.js';
 import { identify } from '../../../packages/server/src/security/auth/identify.js';
 import { parseKeySet } from '../../../packages/server/src/security/auth/key-set.js';
-import { lackOfCommand } from '../../../packages/server/src/security/auth/lacks.js';
+import { missingRightForCommand } from '../../../packages/server/src/security/auth/missing-rights.js';
 import { parsePolicy } from '../../../packages/server/src/security/auth/parse-policy.js';
 import { SignedTokens } from '../../../packages/server/src/security/auth/signed-tokens.js';
 import { bearerOf, looksSigned, readToken } from '../../../packages/server/src/security/auth/tokens.js';
@@ -132,7 +132,7 @@ const rights: FuzzTarget = {
   run: (input) => {
     const reader = new CommandReader();
     if (!reader.read(input, 0, input.length)) return 'malformed';
-    if (lackOfCommand(policy.caller('app'), reader) !== undefined) return 'refused';
+    if (missingRightForCommand(policy.caller('app'), reader) !== undefined) return 'refused';
     const decoded = decodeCommand(input);
     for (const path of decoded === undefined ? [] : touched(decoded.command)) {
       must(!isValidPath(path, false) || `${path}/`.startsWith('/app/'), `${path} is allowed`);

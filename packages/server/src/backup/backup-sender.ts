@@ -5,7 +5,7 @@ import { rejected, type Failure } from '../base/failure.js';
 import type { Page } from './backup-pages.js';
 
 /** A request for a page gets a response after this time, with no data if the page is not ready. */
-const ANSWER_MS = 250;
+const RESPONSE_MS = 250;
 /**
  * A client that requests no page for this long loses its transfer if another client asks for a
  * backup.
@@ -14,7 +14,7 @@ const YIELD_MS = 5_000;
 /**
  * An idle transfer is always aborted after this time, because its open snapshot holds disk space.
  */
-const SILENT_MS_MAX = 300_000;
+const IDLE_MS_MAX = 300_000;
 /**
  * The transfer is aborted if one page takes longer: the disk may be hung, and another server can
  * send the backup.
@@ -77,10 +77,10 @@ export class BackupSender {
   begin(isFresh: boolean, caller: string | undefined, dataBytes = 0): string | Failure {
     const askedAtMs = performance.now();
     if (this.#transfer !== undefined && askedAtMs - this.#transfer.askedAtMs < YIELD_MS) return BUSY;
-    const onSilence = (): void => this.giveUp('the client stopped requesting pages');
-    onSilence();
+    const onIdle = (): void => this.giveUp('the client stopped requesting pages');
+    onIdle();
     const id = randomUUID();
-    const timer = setTimeout(onSilence, SILENT_MS_MAX).unref();
+    const timer = setTimeout(onIdle, IDLE_MS_MAX).unref();
     const pages = this.#pagesOf(isFresh);
     const times = { askedAtMs, waitedMs: 0, snapshotMs: isFresh ? dataBytes / SNAPSHOT_BYTES_PER_MS : 0 };
     this.#transfer = { id, caller, pages, timer, ...times, offset: 0, isAsked: false, coming: undefined };
@@ -143,12 +143,12 @@ async function awaitPage(transfer: Transfer): Promise<Page | Error> {
     (error: unknown) => error as Error,
   );
   let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<Page>((resolve) => (timer = setTimeout(resolve, ANSWER_MS, NO_PAGE)));
+  const late = new Promise<Page>((resolve) => (timer = setTimeout(resolve, RESPONSE_MS, NO_PAGE)));
   const page = await Promise.race([transfer.coming, late]);
   clearTimeout(timer);
   transfer.isAsked = false;
   if (page !== NO_PAGE) transfer.coming = undefined;
-  transfer.waitedMs = page === NO_PAGE ? transfer.waitedMs + ANSWER_MS : 0;
+  transfer.waitedMs = page === NO_PAGE ? transfer.waitedMs + RESPONSE_MS : 0;
   if (transfer.waitedMs <= PAGE_MS_MAX + (transfer.offset === 0 ? transfer.snapshotMs : 0)) return page;
   return new Error(
     `no data was ready for ${Math.round(transfer.waitedMs / 1_000)} s, so the disk of this server may be hung`,

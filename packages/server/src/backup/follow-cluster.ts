@@ -84,7 +84,7 @@ class Follower {
   readonly #options: FollowOptions;
   #saving: Saving | undefined;
   #savedAtMs: number;
-  #told: FollowEvent['kind'] | undefined;
+  #lastEventKind: FollowEvent['kind'] | undefined;
 
   constructor(source: FollowSource, folder: FollowFolder, options: FollowOptions) {
     this.#source = source;
@@ -96,7 +96,7 @@ class Follower {
   async run(): Promise<void> {
     const { signal } = this.#options;
     try {
-      while (!signal.aborted) await this.#step().catch((error: unknown) => this.#waitOut(error));
+      while (!signal.aborted) await this.#step().catch((error: unknown) => this.#retryAfter(error));
     } finally {
       await this.#abandonSaving();
     }
@@ -123,13 +123,13 @@ class Follower {
     const after = zxidToBigint(log.last);
     const page = await this.#source.readLog({ history: log.head.history, after }, this.#options.signal);
     if (page === undefined) {
-      this.#tell({ kind: 'gap', reason: `no server has the log that follows 0x${after.toString(16)}` });
+      this.#emit({ kind: 'gap', reason: `no server has the log that follows 0x${after.toString(16)}` });
       await this.#folder.endLog();
       return this.#pause(1);
     }
     await log.append(page.records, page.digest);
     if (page.digest === undefined) return;
-    this.#tell({ kind: 'following', zxid: zxidToBigint(log.last) });
+    this.#emit({ kind: 'following', zxid: zxidToBigint(log.last) });
     await this.#pause(1);
   }
 
@@ -138,10 +138,10 @@ class Follower {
     const { log, newest, incoming } = this.#folder;
     if (log === undefined || newest === undefined) return;
     // A new log file was started for a full backup that then failed, so that backup is still due.
-    const isOwed = compareZxid(log.head.after, newest.zxid) > 0;
+    const isPending = compareZxid(log.head.after, newest.zxid) > 0;
     const isLong = log.bytes >= everyBytes && compareZxid(log.last, newest.zxid) > 0;
-    if (!isOwed && !isLong && Date.now() - this.#savedAtMs < everyMs) return;
-    if (!isOwed) await this.#folder.beginLog();
+    if (!isPending && !isLong && Date.now() - this.#savedAtMs < everyMs) return;
+    if (!isPending) await this.#folder.beginLog();
     const abort = new AbortController();
     const saving = (this.#saving = {
       abort,
@@ -165,10 +165,10 @@ class Follower {
     this.#saving = undefined;
   }
 
-  async #waitOut(error: unknown): Promise<void> {
+  async #retryAfter(error: unknown): Promise<void> {
     if (this.#options.signal.aborted) return;
     if (!this.#source.isTransient(error)) throw error;
-    this.#tell({ kind: 'waiting', reason: (error as Error).message });
+    this.#emit({ kind: 'waiting', reason: (error as Error).message });
     await this.#pause(RETRY_POLLS);
   }
 
@@ -178,8 +178,8 @@ class Follower {
   }
 
   /** Emits an event. Repeated `waiting` or `following` events are emitted only once. */
-  #tell(event: FollowEvent): void {
-    if (event.kind !== this.#told || event.kind === 'gap') this.#options.onEvent?.(event);
-    this.#told = event.kind;
+  #emit(event: FollowEvent): void {
+    if (event.kind !== this.#lastEventKind || event.kind === 'gap') this.#options.onEvent?.(event);
+    this.#lastEventKind = event.kind;
   }
 }

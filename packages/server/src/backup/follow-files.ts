@@ -56,7 +56,7 @@ export function logsAfter(backup: FollowFile, { logs }: FollowFiles): readonly F
  * Returns the files that the newest `keep` backups do not need. Backups are listed first, so that
  * an interrupted deletion never leaves a backup without its log.
  */
-export function dispensable(files: FollowFiles, keep: number): readonly FollowFile[] {
+export function prunable(files: FollowFiles, keep: number): readonly FollowFile[] {
   const needed = new Set(files.backups.slice(-keep).flatMap((backup) => [backup, ...logsAfter(backup, files)]));
   return [...files.backups, ...files.logs].filter((file) => !needed.has(file));
 }

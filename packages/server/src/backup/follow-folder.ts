@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { lockFolder, LogStoreError, nodeDisk, type FolderLock } from '@zkl/log-store';
 import { BackupError, unusable } from './backup-error.js';
 import { readBackupHead } from './backup-file.js';
-import { dispensable, followPath, isFollowFolder, listFollowFiles } from './follow-files.js';
+import { prunable, followPath, isFollowFolder, listFollowFiles } from './follow-files.js';
 import type { BackupHead } from './heads.js';
 import { LogAppender } from './log-file.js';
 
@@ -121,7 +121,7 @@ export class FollowFolder implements AsyncDisposable {
 
   /** Deletes the files that the newest `keep` backups do not need. */
   async prune(keep: number): Promise<void> {
-    for (const { path } of dispensable(await listFollowFiles(this.#folder), keep)) {
+    for (const { path } of prunable(await listFollowFiles(this.#folder), keep)) {
       await rm(path, { force: true });
       await nodeDisk().syncFolder(this.#folder);
     }

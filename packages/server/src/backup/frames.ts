@@ -174,14 +174,14 @@ export async function withFrames<T>(path: string, use: (frames: FrameReader) => 
   let rest = Buffer.alloc(0);
   const take: TakeBytes = async (length) => {
     if (rest.length < length) {
-      const room = Buffer.allocUnsafe(Math.max(length, READ_BYTES));
-      let filled = rest.copy(room);
+      const buffer = Buffer.allocUnsafe(Math.max(length, READ_BYTES));
+      let filled = rest.copy(buffer);
       while (filled < length) {
-        const { bytesRead } = await file.read(room, filled, room.length - filled, null).catch(unreadable(path));
+        const { bytesRead } = await file.read(buffer, filled, buffer.length - filled, null).catch(unreadable(path));
         if (bytesRead === 0) break;
         filled += bytesRead;
       }
-      rest = room.subarray(0, filled);
+      rest = buffer.subarray(0, filled);
     }
     const taken = rest.subarray(0, length);
     rest = rest.subarray(length);

@@ -28,7 +28,7 @@ export interface FileGroup<Files extends ByOption, Value> {
    * Used instead of `parse` on a reload, for files so large that parsing must yield to the event
    * loop.
    */
-  readonly parseInTurns?: (texts: Files) => Promise<Value>;
+  readonly parseAsync?: (texts: Files) => Promise<Value>;
   /** Called after a reload has replaced the value. Not called for the initial value. */
   readonly onChange?: (value: Value, before: Value) => void;
 }
@@ -84,11 +84,11 @@ export class WatchedFiles {
    * @throws {@link ServerError} `CONFIGURATION` if the files are unreadable or invalid.
    */
   watch<Files extends ByOption, Value>(group: FileGroup<Files, Value>): Watched<Value> {
-    const { what, files, parse, parseInTurns = parse, onChange } = group;
+    const { what, files, parse, parseAsync = parse, onChange } = group;
     const texts = Object.fromEntries(named(files).map(([option, file]) => [option, readTextFileSync(option, file)]));
     const watched = { value: parseAtStart(() => parse(texts as Files)), stop: () => void this.#entries.delete(entry) };
     const take = async (newTexts: ByOption): Promise<void> => {
-      const value = await parseInTurns(newTexts as Files);
+      const value = await parseAsync(newTexts as Files);
       if (!this.#entries.has(entry)) return;
       const before = watched.value;
       watched.value = value;

@@ -1,7 +1,7 @@
 import { isValidPath } from '@zkl/wire';
 import type { Command } from 'commander';
 import { ANYONE } from '../security/auth/caller.js';
-import { doubtsOf, explain } from '../security/auth/explain.js';
+import { policyWarnings, explain } from '../security/auth/explain.js';
 import { parsePolicy } from '../security/auth/parse-policy.js';
 import type { Policy } from '../security/auth/policy.js';
 import { ServerError } from '../base/server-error.js';
@@ -19,7 +19,7 @@ export function addPolicyCommands(program: Command): void {
     .action((file: string) => {
       const policy = readPolicy(file);
       const { digest, callers, groups, grants, cluster } = policy.content;
-      for (const doubt of doubtsOf(policy)) console.log(`note: ${doubt}`);
+      for (const warning of policyWarnings(policy)) console.log(`note: ${warning}`);
       const counts = `callers: ${callers.size}, groups: ${groups.size}, grants: ${grants.length + cluster.length}`;
       console.log(`the policy is valid (digest: ${digest}, ${counts})`);
     });

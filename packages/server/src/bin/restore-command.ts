@@ -26,7 +26,7 @@ export function addRestoreCommand(program: Command): void {
       'a backup file, a directory of backups, a directory written by "zkl backup follow", or a data directory',
     )
     .option('--until <time|zxid>', 'the last write to keep: 2026-03-14T09:30:00Z, or 0x100000002')
-    .option('--after-epoch <number>', 'the latest epoch of the old cluster, if it was restored before', wholeNumber)
+    .option('--after-epoch <number>', 'the latest epoch of the old cluster, if it was restored before', parseInteger)
     .option('--no-wait', 'do not wait for the old sessions to expire; safe only if all clients have stopped')
     .option('--copy', 'create an independent second cluster instead of replacing the original')
     .option('--json', 'print the report as JSON');
@@ -48,7 +48,7 @@ function interrupt(): never {
   process.exit(1);
 }
 
-function wholeNumber(text: string): number {
+function parseInteger(text: string): number {
   return /^\d+$/.test(text) ? Number(text) : NaN;
 }
 

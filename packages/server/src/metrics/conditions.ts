@@ -6,16 +6,16 @@ import type { Logger } from '../base/logger.js';
  * A nearly full disk alternates between full and not full. To avoid flooding the log, it is
  * reported as recovered only after it has had free space for this long.
  */
-const ROOM_LASTS_MS = 5_000;
+const DISK_RECOVERY_MS = 5_000;
 /**
  * How long a server may be without a quorum before it logs a warning. A normal election is much
  * shorter.
  */
-const APART_MS = 10_000;
+const NOT_SERVING_MS = 10_000;
 /** Rejected connections are logged at most once per this interval, with a count. */
-const AGAIN_MS = 60_000;
+const LOG_REPEAT_MS = 60_000;
 
-const WITHOUT_ROOM: ReadonlySet<ConnectionRefusal> = new Set(['too-many-connections', 'too-many-from-address']);
+const LIMIT_REASONS: ReadonlySet<ConnectionRefusal> = new Set(['too-many-connections', 'too-many-from-address']);
 
 /** The logger, and the sources of the details in the log messages. */
 export interface ConditionsOptions {
@@ -44,14 +44,14 @@ type Watched = Pick<NodeStatus, 'caughtUp' | 'standing' | 'writesRefused' | 'sna
 export class Conditions {
   readonly #options: ConditionsOptions;
   #isFull = false;
-  #roomTimer: NodeJS.Timeout | undefined;
-  #apartTimer: NodeJS.Timeout | undefined;
-  #isApart = false;
+  #diskTimer: NodeJS.Timeout | undefined;
+  #quorumTimer: NodeJS.Timeout | undefined;
+  #isQuorumLost = false;
   #hasServed = false;
   #status: Watched | undefined;
   #refused = 0;
   #refusedTimer: NodeJS.Timeout | undefined;
-  #isOver = false;
+  #isStopped = false;
 
   constructor(options: ConditionsOptions) {
     this.#options = options;
@@ -59,7 +59,7 @@ export class Conditions {
 
   /** Must be called whenever the status of the consensus node changes. */
   onStatus(status: Watched): void {
-    if (this.#isOver) return;
+    if (this.#isStopped) return;
     const before = this.#status;
     this.#status = status;
     this.#onDisk(status.writesRefused !== undefined);
@@ -81,30 +81,30 @@ export class Conditions {
    * limit.
    */
   onRefused(reason: ConnectionRefusal): void {
-    if (this.#isOver || !WITHOUT_ROOM.has(reason)) return;
+    if (this.#isStopped || !LIMIT_REASONS.has(reason)) return;
     this.#refused += 1;
     if (this.#refusedTimer !== undefined) return;
-    this.#tellRefused(reason);
+    this.#logRefused(reason);
     this.#refusedTimer = setInterval(() => {
-      if (this.#refused > 0) return this.#tellRefused(reason);
+      if (this.#refused > 0) return this.#logRefused(reason);
       clearInterval(this.#refusedTimer);
       this.#refusedTimer = undefined;
       return undefined;
-    }, AGAIN_MS).unref();
+    }, LOG_REPEAT_MS).unref();
   }
 
   /** Cancels the timers and stops logging. */
   stop(): void {
-    this.#isOver = true;
-    clearTimeout(this.#roomTimer);
-    clearTimeout(this.#apartTimer);
+    this.#isStopped = true;
+    clearTimeout(this.#diskTimer);
+    clearTimeout(this.#quorumTimer);
     clearInterval(this.#refusedTimer);
   }
 
   #onDisk(isFull: boolean): void {
     if (isFull) {
-      clearTimeout(this.#roomTimer);
-      this.#roomTimer = undefined;
+      clearTimeout(this.#diskTimer);
+      this.#diskTimer = undefined;
       if (this.#isFull) return;
       this.#isFull = true;
       const { logger, dataFolder } = this.#options;
@@ -113,30 +113,30 @@ export class Conditions {
         `the disk of ${dataFolder} is full: this server rejects writes but still serves reads; free some space, and writes resume automatically`,
       );
     } else if (this.#isFull) {
-      this.#roomTimer ??= setTimeout(() => {
-        this.#roomTimer = undefined;
+      this.#diskTimer ??= setTimeout(() => {
+        this.#diskTimer = undefined;
         this.#isFull = false;
         this.#options.logger.info(
           { event: 'disk_has_room' },
           'the disk has free space again: this server accepts writes',
         );
-      }, ROOM_LASTS_MS).unref();
+      }, DISK_RECOVERY_MS).unref();
     }
   }
 
   #onQuorum(isServing: boolean): void {
     if (isServing) {
       this.#hasServed = true;
-      clearTimeout(this.#apartTimer);
-      this.#apartTimer = undefined;
-      this.#isApart = false;
-    } else if (!this.#isApart) {
-      this.#isApart = true;
-      this.#apartTimer = setTimeout(() => this.#tellApart(), APART_MS).unref();
+      clearTimeout(this.#quorumTimer);
+      this.#quorumTimer = undefined;
+      this.#isQuorumLost = false;
+    } else if (!this.#isQuorumLost) {
+      this.#isQuorumLost = true;
+      this.#quorumTimer = setTimeout(() => this.#logNotServing(), NOT_SERVING_MS).unref();
     }
   }
 
-  #tellApart(): void {
+  #logNotServing(): void {
     const { logger, unreachable, refusing, withoutVotes } = this.#options;
     const refused = refusing();
     const missing = unreachable().filter((id) => refused.every((other) => other.id !== id));
@@ -152,11 +152,11 @@ export class Conditions {
     const votes = this.#hasServed ? undefined : withoutVotes();
     logger.warn(
       { event: 'still_not_serving', unreachable: missing },
-      `this server has not been serving clients for ${APART_MS / 1_000} s; ${why}${others.join('')}${votes === undefined ? '' : `; ${votes}`}`,
+      `this server has not been serving clients for ${NOT_SERVING_MS / 1_000} s; ${why}${others.join('')}${votes === undefined ? '' : `; ${votes}`}`,
     );
   }
 
-  #tellRefused(reason: ConnectionRefusal): void {
+  #logRefused(reason: ConnectionRefusal): void {
     const limit = reason === 'too-many-connections' ? 'limits.connectionsMax' : 'limits.connectionsPerAddressMax';
     this.#options.logger.warn(
       { event: 'connections_refused', reason, count: this.#refused },

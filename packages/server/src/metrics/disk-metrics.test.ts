@@ -1,13 +1,13 @@
 import { Registry } from 'prom-client';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { deferred } from '../base/deferred.js';
-import { addDiskMetrics, type DiskRoom } from './disk-metrics.js';
+import { addDiskMetrics, type DiskSpace } from './disk-metrics.js';
 
 it('leaves out a disk that hangs, asks it once, and goes on when it answers', async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const registry = new Registry();
-  const hanging = deferred<DiskRoom>();
+  const hanging = deferred<DiskSpace>();
   const ask = vi.fn(async () => ({ freeBytes: 1, sizeBytes: 2 })).mockReturnValueOnce(hanging.promise);
   addDiskMetrics(registry, ask);
   const [first] = await Promise.all([registry.metrics(), vi.runAllTimersAsync()]);

@@ -2,7 +2,7 @@ import { statfs } from 'node:fs/promises';
 import { Gauge, type Registry } from 'prom-client';
 
 /** The free space and the total size of a file system. */
-export interface DiskRoom {
+export interface DiskSpace {
   readonly freeBytes: number;
   readonly sizeBytes: number;
 }
@@ -17,34 +17,34 @@ const WAIT_MS = 1_000;
  * Measures the file system that contains `folder`. Free space excludes the blocks reserved for
  * root.
  */
-export async function roomOf(folder: string): Promise<DiskRoom> {
+export async function diskSpaceOf(folder: string): Promise<DiskSpace> {
   const { bavail, blocks, bsize } = await statfs(folder);
   return { freeBytes: bavail * bsize, sizeBytes: blocks * bsize };
 }
 
 /** Registers the disk space metrics. They have no value if `statfs` fails or times out. */
-export function addDiskMetrics(registry: Registry, ask: () => Promise<DiskRoom>): void {
-  let asking: Promise<DiskRoom | undefined> | undefined;
+export function addDiskMetrics(registry: Registry, measure: () => Promise<DiskSpace>): void {
+  let pending: Promise<DiskSpace | undefined> | undefined;
   // Run one `statfs` at a time: each hanging call occupies a libuv thread that log writes need.
-  const room = (): Promise<DiskRoom | undefined> =>
-    (asking ??= new Promise((resolve) => {
+  const space = (): Promise<DiskSpace | undefined> =>
+    (pending ??= new Promise((resolve) => {
       const timer = setTimeout(() => resolve(undefined), WAIT_MS);
-      const end = (answer?: DiskRoom): void => {
+      const end = (result?: DiskSpace): void => {
         clearTimeout(timer);
-        asking = undefined;
-        resolve(answer);
+        pending = undefined;
+        resolve(result);
       };
-      ask().then(end, () => end());
+      measure().then(end, () => end());
     }));
-  const gauge = (name: string, help: string, field: keyof DiskRoom): void => {
+  const gauge = (name: string, help: string, field: keyof DiskSpace): void => {
     new Gauge({
       name,
       help,
       registers: [registry],
       async collect() {
-        const answer = await room();
-        if (answer === undefined) this.remove();
-        else this.set(answer[field]);
+        const result = await space();
+        if (result === undefined) this.remove();
+        else this.set(result[field]);
       },
     });
   };

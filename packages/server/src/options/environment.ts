@@ -23,8 +23,8 @@ const OTHER_VARIABLES: readonly string[] = [
  * Variables that Kubernetes (and Docker links) inject for a Service whose name starts with `zkl`,
  * such as ZKL_SERVICE_HOST and ZKL_PORT=tcp://10.96.3.7:7001. They must not be read as options.
  */
-const OF_A_SERVICE = /^ZKL_(?:\w+_)?(?:SERVICE_HOST|SERVICE_PORT(?:_\w+)?|PORT_\d+_(?:TCP|UDP|SCTP)(?:_\w+)?)$/;
-const ADDRESS_OF_A_SERVICE = /^(?:tcp|udp|sctp):\/\//;
+const SERVICE_VARIABLE = /^ZKL_(?:\w+_)?(?:SERVICE_HOST|SERVICE_PORT(?:_\w+)?|PORT_\d+_(?:TCP|UDP|SCTP)(?:_\w+)?)$/;
+const SERVICE_ADDRESS = /^(?:tcp|udp|sctp):\/\//;
 
 /**
  * Returns the value of an option's environment variable, or undefined if the variable is unset,
@@ -32,7 +32,7 @@ const ADDRESS_OF_A_SERVICE = /^(?:tcp|udp|sctp):\/\//;
  */
 export function optionVariable(option: OptionDescription, environment: Environment): string | undefined {
   const value = environment[option.environment];
-  if (value === undefined || isOfAService(option.environment, value)) return undefined;
+  if (value === undefined || isServiceVariable(option.environment, value)) return undefined;
   // Compose files and templates set a variable to the empty string when they have no value for it,
   // so empty means unset. For a list option, it means the empty list.
   return value.trim() === '' && option.kind !== 'list' ? undefined : value;
@@ -45,10 +45,10 @@ export function optionVariable(option: OptionDescription, environment: Environme
 export function unknownVariables(environment: Environment): string[] {
   const known = new Set([...describeOptions().map((option) => option.environment), ...OTHER_VARIABLES]);
   return Object.entries(environment)
-    .filter(([name, value]) => name.startsWith('ZKL_') && !known.has(name) && !isOfAService(name, value ?? ''))
+    .filter(([name, value]) => name.startsWith('ZKL_') && !known.has(name) && !isServiceVariable(name, value ?? ''))
     .map(([name]) => name);
 }
 
-function isOfAService(name: string, value: string): boolean {
-  return OF_A_SERVICE.test(name) || (name.endsWith('_PORT') && ADDRESS_OF_A_SERVICE.test(value));
+function isServiceVariable(name: string, value: string): boolean {
+  return SERVICE_VARIABLE.test(name) || (name.endsWith('_PORT') && SERVICE_ADDRESS.test(value));
 }

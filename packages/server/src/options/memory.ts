@@ -15,20 +15,20 @@ const DATA_SHARE = 0.7;
 const DATA_BYTES_MIN = 16 * MIB;
 
 /** How long the memory limit is cached. The cgroup limit can change while the server runs. */
-const LOOK_MS = 10_000;
+const CACHE_MS = 10_000;
 
 /**
  * Returns a function that computes the default of `limits.dataBytesMax` from the memory available
  * to this process.
  */
 export function dataBytesByMemory(): () => number {
-  let looked: { readonly atMs: number; readonly dataBytes: number } | undefined;
+  let cached: { readonly atMs: number; readonly dataBytes: number } | undefined;
   return () => {
     const nowMs = performance.now();
-    if (looked === undefined || nowMs - looked.atMs > LOOK_MS) {
-      looked = { atMs: nowMs, dataBytes: dataBytesFor(memoryBytes()) };
+    if (cached === undefined || nowMs - cached.atMs > CACHE_MS) {
+      cached = { atMs: nowMs, dataBytes: dataBytesFor(memoryBytes()) };
     }
-    return looked.dataBytes;
+    return cached.dataBytes;
   };
 }
 

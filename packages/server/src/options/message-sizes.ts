@@ -40,7 +40,7 @@ export function messageBytesMax(limits: Limits): number {
 }
 
 /** The error message for a write that exceeds `writeBytesMax`. */
-export function tooLargeWords(bytes: number, bytesMax: number): string {
+export function writeTooLargeMessage(bytes: number, bytesMax: number): string {
   return `The write has ${bytes} bytes, and the limit is ${bytesMax}. Use smaller values, or split the transaction.`;
 }
 
@@ -53,7 +53,7 @@ const CHANGE_BYTES = 8 * KIB;
  * Lists the options that must be raised before this server can handle values of `valueBytes`, as
  * text such as `limits.pendingBytesMax = 2097152`. Returns undefined if the limits suffice.
  */
-export function missingRoom(valueBytes: number, limits: ServerOptions['limits']): string | undefined {
+export function limitsToRaise(valueBytes: number, limits: ServerOptions['limits']): string | undefined {
   if (valueBytesPossible(limits) >= valueBytes) return undefined;
   const least = {
     valueBytesMax: valueBytes,

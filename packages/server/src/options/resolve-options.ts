@@ -57,9 +57,9 @@ function settle(parsed: ParsedOptions & { readonly serverId: ServerId }): Server
   const given = parsed.host ?? own?.host ?? DEFAULT_HOST;
   // Replace `*` with a real address here. The host is later added to the allowed host names, where
   // `*` would allow every name.
-  const [host, told] = given === '*' ? ['::', '0.0.0.0'] : [given, given];
+  const [host, advertised] = given === '*' ? ['::', '0.0.0.0'] : [given, given];
   const port = parsed.port ?? own?.port ?? DEFAULT_PORT;
-  const members: Members = parsed.members ?? new Map([[parsed.serverId, { host: told, port }]]);
+  const members: Members = parsed.members ?? new Map([[parsed.serverId, { host: advertised, port }]]);
   return { ...parsed, members, host, port, peerSecret: parsed.peerSecret, tls: settleTls(parsed.tls) };
 }
 

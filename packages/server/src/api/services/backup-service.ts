@@ -2,7 +2,7 @@ import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import type { HandlerContext, ServiceImpl } from '@connectrpc/connect';
 import { endOf, sameZxid } from '@zkl/consensus';
 import { ReadOptionsSchema, type BackupService, type BackupSummarySchema } from '@zkl/protocol';
-import { NEEDS, type Line } from '../../security/auth/needs.js';
+import { NEEDS, type Requirement } from '../../security/auth/needs.js';
 import type { BackupOrigin, Page } from '../../backup/backup-pages.js';
 import type { BackupSender } from '../../backup/backup-sender.js';
 import { joinRecords } from '../../backup/records.js';
@@ -25,7 +25,7 @@ export interface BackupServiceDependencies extends Pick<BackupOrigin, 'node'> {
 /** BackupService. Each page is a call of its own, so a grant that is taken away counts at once. */
 export function backupService({ unary, backups, node }: BackupServiceDependencies): ServiceImpl<typeof BackupService> {
   const refusal = (failure: Failure): Error => toConnectError(failure, unary.leaderId);
-  const admit = (context: HandlerContext, line: Line, history: Uint8Array): void => {
+  const admit = (context: HandlerContext, line: Requirement, history: Uint8Array): void => {
     const failure = permitOf(context)?.check(line) ?? unary.closedTo(history);
     if (failure !== undefined) throw refusal(failure);
   };

@@ -18,7 +18,7 @@ import { peerSecurityOf } from '../../peer/peer-security.js';
 import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/empty-handshake-hooks.js';
 import { ServerTls } from '../../security/tls/server-tls.js';
 
-const ASK_EVERY_MS = 1_000;
+const PROBE_EVERY_MS = 1_000;
 /**
  * How long to wait for a server that is just starting to find out whether its data directory is
  * empty.
@@ -29,7 +29,7 @@ const STARTING_MS = 500;
  * Errors that mean no server is running. LINK_CLOSED is included because a proxy in front of a
  * stopped server accepts the connection and then closes it.
  */
-const NOBODY: ReadonlySet<PeerErrorCode> = new Set(['CONNECT_FAILED', 'LINK_CLOSED']);
+const NOT_RUNNING: ReadonlySet<PeerErrorCode> = new Set(['CONNECT_FAILED', 'LINK_CLOSED']);
 
 /**
  * Verifies that no reachable member of the old cluster is still running with data. Checking that
@@ -51,7 +51,7 @@ export class OldServers {
    */
   constructor(options: ServerOptions, isStrict: boolean, signal: AbortSignal) {
     this.#options = options;
-    this.#local = askerOf(options);
+    this.#local = probeIdentityOf(options);
     this.#isStrict = isStrict;
     this.#signal = signal;
     this.add(options.members);
@@ -75,14 +75,14 @@ export class OldServers {
   async check(): Promise<void> {
     const { members, serverId } = this.#options;
     const asked = [...this.#members.values()];
-    const answers = await Promise.all(asked.map(([id, address]) => this.#askPatiently(id, address)));
+    const answers = await Promise.all(asked.map(([id, address]) => this.#probeWithRetry(id, address)));
     this.#signal.throwIfAborted();
     const unreached: string[] = [];
     const running: string[] = [];
     for (const [at, [id, address]] of asked.entries()) {
       const answer = answers[at];
       const who = `server ${id} at ${formatAddress(address)}`;
-      if (answer instanceof PeerError && (NOBODY.has(answer.code) || (!this.#isStrict && isUnclear(answer)))) {
+      if (answer instanceof PeerError && (NOT_RUNNING.has(answer.code) || (!this.#isStrict && isUnclear(answer)))) {
         if (address !== members.get(serverId)) unreached.push(who);
       } else if (answer instanceof PeerError || !answer?.logRecovered || !answer.empty || answer.serving) {
         running.push(`${who} ${describe(answer)}`);
@@ -101,18 +101,18 @@ export class OldServers {
     for (let leftMs = Infinity; leftMs > 0;) {
       leftMs = untilMs - performance.now();
       await this.check();
-      if (leftMs > 0) await delay(Math.min(leftMs, ASK_EVERY_MS), undefined, { signal: this.#signal });
+      if (leftMs > 0) await delay(Math.min(leftMs, PROBE_EVERY_MS), undefined, { signal: this.#signal });
     }
   }
 
-  async #askPatiently(id: ServerId, address: MemberAddress): Promise<Answer> {
-    const answer = await this.#ask(id, address);
+  async #probeWithRetry(id: ServerId, address: MemberAddress): Promise<ProbeResult> {
+    const answer = await this.#probe(id, address);
     if (answer instanceof PeerError || answer?.logRecovered !== false) return answer;
     await delay(STARTING_MS);
-    return this.#ask(id, address);
+    return this.#probe(id, address);
   }
 
-  async #ask(id: ServerId, address: MemberAddress): Promise<Answer> {
+  async #probe(id: ServerId, address: MemberAddress): Promise<ProbeResult> {
     // Probe with a server id that is unlikely to be a member's, so that the remote server does not
     // record the probe as a real peer.
     const local = { ...this.#local, id: id === SERVER_ID_MAX ? id - 1 : SERVER_ID_MAX };
@@ -127,7 +127,7 @@ export class OldServers {
 }
 
 /** The result of a probe. Undefined for a server of release 0.1, which sends no handshake info. */
-type Answer = HandshakeInfo | PeerError | undefined;
+type ProbeResult = HandshakeInfo | PeerError | undefined;
 
 /**
  * Whether something accepted the connection but timed out or closed it during TLS. It may be a
@@ -137,7 +137,7 @@ function isUnclear({ code, cause }: PeerError): boolean {
   return code === 'HANDSHAKE_TIMEOUT' || (code === 'TLS_FAILED' && cause !== undefined);
 }
 
-function describe(answer: Answer): string {
+function describe(answer: ProbeResult): string {
   if (answer instanceof PeerError) {
     return answer.code === 'UNKNOWN_SERVER'
       ? 'is still running'
@@ -148,7 +148,7 @@ function describe(answer: Answer): string {
   return `is still ${serving ? 'serving' : 'running with'} ${describeUuid(history)}, up to ${formatZxid(committed)}`;
 }
 
-function askerOf(options: ServerOptions): LocalIdentity {
+function probeIdentityOf(options: ServerOptions): LocalIdentity {
   const files = new WatchedFiles(silentLogger);
   try {
     const hasFiles = options.tls.mode !== 'off' && options.tls.mode !== 'auto';

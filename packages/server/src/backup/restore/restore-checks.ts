@@ -5,7 +5,7 @@ import { ServerError } from '../../base/server-error.js';
 import { toServerError } from '../../base/to-server-error.js';
 import { idsOf } from '../../replica/identity/recovered-log.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
-import { missingRoom } from '../../options/message-sizes.js';
+import { limitsToRaise } from '../../options/message-sizes.js';
 import type { RestoreRequest } from './restore-types.js';
 import type { Source } from './source.js';
 
@@ -41,7 +41,7 @@ export function checkSource({ path, clusterId, state }: Source, options: ServerO
     );
   }
   const { valueBytesMax } = state.rules.limits;
-  const missing = missingRoom(valueBytesMax, options.limits);
+  const missing = limitsToRaise(valueBytesMax, options.limits);
   if (missing !== undefined)
     refuse(`the cluster allows values of ${valueBytesMax} bytes: configure its servers with ${missing}`);
 }

@@ -1,9 +1,9 @@
 import { CommandReader, KIND_MASK, levelOfKind } from '@zkl/wire';
 import { rejected, type Failure } from '../../base/failure.js';
-import { tooLargeWords } from '../../options/message-sizes.js';
+import { writeTooLargeMessage } from '../../options/message-sizes.js';
 import type { LevelGate } from '../../replica/levels/level-gate.js';
 import type { Permit } from '../../security/auth/permit.js';
-import { WriteNamer } from '../../security/auth/write-namer.js';
+import { CallerStamper } from '../../security/auth/caller-stamper.js';
 
 /** The server state and limits against which `admitWrite` checks a write. */
 export interface WriteRules {
@@ -31,13 +31,13 @@ const reader = new CommandReader();
  * not learn. An accepted write is returned without a copy unless the caller's name must be added.
  *
  * @param permit - Undefined on a server without access control.
- * @param namer - A connection that pipelines writes must pass the same one for all of them.
+ * @param stamper - A connection that pipelines writes must pass the same one for all of them.
  */
 export function admitWrite(
   rules: WriteRules,
   command: Uint8Array,
   permit: Permit | undefined,
-  namer: WriteNamer | undefined = permit && new WriteNamer(permit),
+  stamper: CallerStamper | undefined = permit && new CallerStamper(permit),
   prepare?: PrepareWrite,
 ): Uint8Array | Failure {
   if (!reader.read(command, 0, command.length)) return tooLarge(rules, command) ?? unreadable(rules, command[0]);
@@ -45,13 +45,13 @@ export function admitWrite(
   if (!(prepared instanceof Uint8Array)) return prepared;
   const failure = permit?.checkCommand(reader) ?? rules.levelGate.refusal(command[0]);
   if (failure !== undefined) return failure;
-  const named = namer?.named(prepared, rules.state.rules.level) ?? prepared;
+  const named = stamper?.named(prepared, rules.state.rules.level) ?? prepared;
   return tooLarge(rules, named) ?? named;
 }
 
 function tooLarge({ writeBytesMax }: WriteRules, { length }: Uint8Array): Failure | undefined {
   if (length <= writeBytesMax) return undefined;
-  return rejected('MESSAGE_TOO_LARGE', { message: tooLargeWords(length, writeBytesMax) });
+  return rejected('MESSAGE_TOO_LARGE', { message: writeTooLargeMessage(length, writeBytesMax) });
 }
 
 /** A command of an unknown kind probably comes from a newer client: report UNIMPLEMENTED for it. */

@@ -1,6 +1,6 @@
 import { splitOperations, ZXID_ZERO, type LogStore } from '@zkl/consensus';
 import { decodeCommand, LEVEL_OF_CALLERS, LEVEL_WITHOUT_POLICY } from '@zkl/wire';
-import { missingRoom } from '../../options/message-sizes.js';
+import { limitsToRaise } from '../../options/message-sizes.js';
 import type { ReplicaCore } from '../replica-core.js';
 import { FeatureLevels } from './feature-levels.js';
 
@@ -22,7 +22,7 @@ export function composeLevels(
     levelWanted: () => (isEnforcing() ? LEVEL_OF_CALLERS : LEVEL_WITHOUT_POLICY),
     delayMs: options.timing.upgradeDelayMs,
     options: options.limits,
-    missingRoom: (valueBytes) => missingRoom(valueBytes, options.limits),
+    limitsToRaise: (valueBytes) => limitsToRaise(valueBytes, options.limits),
     state,
     store: logStore,
     isConnected: (id) => transport.isConnected(id) && transport.versionOf(id) >= VERSION_WITH_LEVELS,

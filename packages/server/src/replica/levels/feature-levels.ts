@@ -47,7 +47,7 @@ export interface FeatureLevelsDependencies {
    * Names the options that must be raised for this server to handle values of this size. Undefined
    * if they suffice.
    */
-  readonly missingRoom: (valueBytes: number) => string | undefined;
+  readonly limitsToRaise: (valueBytes: number) => string | undefined;
   readonly state: {
     readonly rules: ClusterRules;
     readonly firstLimits: ClusterLimits;
@@ -249,9 +249,9 @@ export class FeatureLevels {
    * @throws ServerError, which stops the server, if its options are too low.
    */
   checkRoom(): void {
-    const { state, options, missingRoom } = this.#dependencies;
+    const { state, options, limitsToRaise } = this.#dependencies;
     const { level, limits } = state.rules;
-    const missing = level > 0 ? missingRoom(limits.valueBytesMax) : undefined;
+    const missing = level > 0 ? limitsToRaise(limits.valueBytesMax) : undefined;
     if (missing === undefined) return;
     throw new ServerError(
       'CONFIGURATION',

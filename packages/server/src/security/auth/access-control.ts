@@ -14,13 +14,13 @@ import { securityOf } from '../tls/socket-security.js';
 import { ANYONE } from './caller.js';
 import type { Origin, Trust } from './identify.js';
 import { parseKeySet } from './key-set.js';
-import { parsePolicy, parsePolicyInTurns } from './parse-policy.js';
+import { parsePolicy, parsePolicyAsync } from './parse-policy.js';
 import { Permit, type PermitIssuer } from './permit.js';
 import { Policy } from './policy.js';
 import { logWarnings, statusOf, type PolicyStatus } from './policy-status.js';
 import { Refusals } from './refusals.js';
 import { SignedTokens } from './signed-tokens.js';
-import { bearerOf, looksSigned, readToken, type ShownToken } from './tokens.js';
+import { bearerOf, looksSigned, readToken, type PresentedToken } from './tokens.js';
 
 /** A socket, or the proxy that node:http2 exposes instead of one. */
 type ClientSocket = { readonly remoteAddress?: string | undefined } | undefined;
@@ -94,7 +94,7 @@ export class AccessControl implements PermitIssuer {
     return new Permit(this, origin, token);
   }
 
-  check(text: string, { address }: Origin): ShownToken | Promise<ShownToken> {
+  check(text: string, { address }: Origin): PresentedToken | Promise<PresentedToken> {
     const { policy, signed } = this.#trust;
     const token = readToken(text);
     if (!('hash' in token) || policy.content.owners.token.has(token.hash) || !looksSigned(text)) return token;
@@ -117,7 +117,7 @@ export class AccessControl implements PermitIssuer {
       what: 'policy',
       files: { 'auth.policyFile': file },
       parse: (texts) => parsePolicy(texts['auth.policyFile'], file),
-      parseInTurns: (texts) => parsePolicyInTurns(texts['auth.policyFile'], file),
+      parseAsync: (texts) => parsePolicyAsync(texts['auth.policyFile'], file),
       onChange: (policy) => {
         this.#change({ ...this.#trust, policy }, 'ReloadPolicy', file);
         this.#warn();

@@ -10,7 +10,7 @@ const reader = new CommandReader();
 /**
  * Builds the audit entries of a write. A transaction gets one entry for each path that it changes.
  */
-export function linesOfWrite(operation: Uint8Array, outcome: Result | ErrorCode): Omit<AuditEntry, 'caller'>[] {
+export function auditEntriesOf(operation: Uint8Array, outcome: Result | ErrorCode): Omit<AuditEntry, 'caller'>[] {
   const decoded = decodeCommand(operation);
   reader.read(operation, 0, operation.length);
   const { method, path } = KIND_NEEDS.get(reader.kind) ?? UNKNOWN;

@@ -42,7 +42,7 @@ const LARGE =
   'a server stalls while it loads such a large policy, which may cause an election: use groups to shorten it';
 
 /** Finds settings in a policy that are valid but rarely intended. */
-export function doubtsOf(policy: Policy): string[] {
+export function policyWarnings(policy: Policy): string[] {
   const { enforce, callers, grants } = policy.content;
   const anyone = policy.caller('anyone');
   const wide = [

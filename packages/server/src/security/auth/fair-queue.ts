@@ -1,6 +1,6 @@
 const WAITING_MAX = 4_096;
 /** Above this queue length, a job is accepted only from an address that has none queued. */
-const CROWDED = 2_048;
+const CONGESTED = 2_048;
 const PER_ADDRESS_MAX = 512;
 
 /**
@@ -17,7 +17,7 @@ export class FairQueue {
   /** Queues a job and returns its result, or returns undefined if the queue is full. */
   add<T>(address: string, job: () => Promise<T>): Promise<T> | undefined {
     const own = this.#jobs.get(address) ?? [];
-    if (own.length >= PER_ADDRESS_MAX || this.#waiting >= (own.length > 0 ? CROWDED : WAITING_MAX)) return undefined;
+    if (own.length >= PER_ADDRESS_MAX || this.#waiting >= (own.length > 0 ? CONGESTED : WAITING_MAX)) return undefined;
     return new Promise((resolve, reject) => {
       own.push(() => job().then(resolve, reject));
       this.#jobs.set(address, own);

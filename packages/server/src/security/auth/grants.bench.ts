@@ -10,7 +10,7 @@ import { parsePolicy } from './parse-policy.js';
 import { Permit } from './permit.js';
 import { Refusals } from './refusals.js';
 import { readToken } from './tokens.js';
-import { WriteNamer } from './write-namer.js';
+import { CallerStamper } from './caller-stamper.js';
 
 const GRANTS = 1_000;
 const ROUNDS = 1_000;
@@ -29,7 +29,7 @@ const issuer = {
   check: readToken,
 };
 const permit = new Permit(issuer, { encrypted: false, certificate: undefined, address: undefined });
-const namer = new WriteNamer(permit);
+const stamper = new CallerStamper(permit);
 
 const calls = tops.map((top) => {
   const path = `${top}/config/limits`;
@@ -55,7 +55,7 @@ function measure(what: string, call: (one: (typeof calls)[number]) => unknown): 
 
 measure('check a write', ({ reader }) => permit.checkCommand(reader));
 measure('check a read', ({ path }) => permit.check(QUERY_NEEDS.get(QUERY_GET), path));
-measure('name the caller of a write', ({ command }) => namer.named(command, LEVEL_OF_CALLERS));
+measure('name the caller of a write', ({ command }) => stamper.named(command, LEVEL_OF_CALLERS));
 process.stdout.write(`read the policy: ${medianMs(3, () => parsePolicy(text, 'bench')).toFixed(0)} ms\n`);
 if (refusals.counts.length > 0)
   throw new Error('some calls were rejected, so the results do not measure authorized calls');

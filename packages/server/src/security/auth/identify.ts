@@ -2,8 +2,8 @@ import type { SocketSecurity } from '../tls/socket-security.js';
 import { isLoopback } from '../../options/members.js';
 import { ANYONE, type Caller } from './caller.js';
 import type { Policy } from './policy.js';
-import { CLOCK_TOLERANCE_MS, NO_KEY, RUN_OUT, type SignedTokens } from './signed-tokens.js';
-import type { ShownToken } from './tokens.js';
+import { CLOCK_TOLERANCE_MS, NO_KEY, EXPIRED, type SignedTokens } from './signed-tokens.js';
+import type { PresentedToken } from './tokens.js';
 
 /**
  * The client's address and TLS state. They come from the socket, so request headers cannot forge
@@ -39,7 +39,7 @@ const IN_CLEAR_TEXT =
   'The bearer token was sent in plaintext from another machine and may have been intercepted: replace it, and connect with TLS.';
 
 /** Maps credentials to a caller. A bearer token takes precedence over a client certificate. */
-export function identify(trust: Trust, origin: Origin, token: ShownToken | undefined): Identity {
+export function identify(trust: Trust, origin: Origin, token: PresentedToken | undefined): Identity {
   const {
     name = ANYONE,
     problem,
@@ -58,7 +58,7 @@ function byCertificate({ policy }: Trust, { certificate }: Origin): Found {
   };
 }
 
-function byToken({ policy, signed }: Trust, { encrypted, address = '' }: Origin, token: ShownToken): Found {
+function byToken({ policy, signed }: Trust, { encrypted, address = '' }: Origin, token: PresentedToken): Found {
   if (!encrypted && !isLoopback(address)) return { problem: IN_CLEAR_TEXT };
   if ('problem' in token) return token;
   const { owners } = policy.content;
@@ -67,7 +67,7 @@ function byToken({ policy, signed }: Trust, { encrypted, address = '' }: Origin,
     return name === undefined ? { problem: 'The bearer token matches no caller in the policy.' } : { name };
   }
   const untilMs = token.expiresAtMs + CLOCK_TOLERANCE_MS;
-  if (Date.now() >= untilMs) return { problem: RUN_OUT };
+  if (Date.now() >= untilMs) return { problem: EXPIRED };
   if (signed?.hasKey(token.key) !== true) return { problem: NO_KEY };
   const name = owners.subject.get(token.subject);
   return name === undefined

@@ -8,7 +8,7 @@ export type Need =
   'nothing' | 'no wrong credentials' | 'any grant' | 'write somewhere' | 'observe' | 'operate' | 'to be a server';
 
 /** The rights that a command, a transaction step, a query or another operation requires. */
-export interface Line {
+export interface Requirement {
   /** The name of the operation in the audit log and in error messages. */
   readonly method: string;
   readonly need?: Need;
@@ -19,7 +19,7 @@ export interface Line {
 }
 
 /** The requirement of an operation that has no entry. No client can meet it. */
-export const UNKNOWN: Line = { method: 'Unknown', need: 'to be a server' };
+export const UNKNOWN: Requirement = { method: 'Unknown', need: 'to be a server' };
 
 function methods(service: string, need: Need, ...names: string[]): [string, Need][] {
   return names.map((name) => [`/${service}/${name}`, need]);
@@ -56,7 +56,7 @@ export const METHOD_NEEDS: ReadonlyMap<string, Need> = new Map([
  * space in the log and in the deduplication table, which all callers share, so it needs `write
  * somewhere`.
  */
-export const KIND_NEEDS: ReadonlyMap<number, Line> = new Map<number, Line>([
+export const KIND_NEEDS: ReadonlyMap<number, Requirement> = new Map<number, Requirement>([
   [w.KIND_CREATE, { method: 'Create', rights: WRITE }],
   [w.KIND_SET, { method: 'Set', rights: WRITE }],
   [w.KIND_DELETE, { method: 'Delete', rights: WRITE }],
@@ -80,7 +80,7 @@ export const KIND_NEEDS: ReadonlyMap<number, Line> = new Map<number, Line>([
   [w.KIND_NAME_HISTORY, { method: 'NameHistory', need: 'to be a server' }],
 ]);
 
-export const QUERY_NEEDS: ReadonlyMap<number, Line> = new Map<number, Line>([
+export const QUERY_NEEDS: ReadonlyMap<number, Requirement> = new Map<number, Requirement>([
   [w.QUERY_GET, { method: 'Get', rights: READ }],
   [w.QUERY_EXISTS, { method: 'Exists', rights: EXISTS }],
   [w.QUERY_CHILDREN, { method: 'ListChildren', rights: READ }],
@@ -94,7 +94,7 @@ export const QUERY_NEEDS: ReadonlyMap<number, Line> = new Map<number, Line>([
  * Requirements of the operation classes on a session stream. Writes, reads and watches are then
  * also checked by their content.
  */
-export const CLASS_NEEDS: ReadonlyMap<number, Line> = new Map<number, Line>([
+export const CLASS_NEEDS: ReadonlyMap<number, Requirement> = new Map<number, Requirement>([
   [w.CLASS_WRITE, { method: 'Write' }],
   [w.CLASS_READ, { method: 'Read' }],
   [w.CLASS_WATCH, { method: 'Watch' }],
@@ -120,4 +120,4 @@ export const NEEDS = {
    * would still be logged, so it needs a grant.
    */
   writeOfEndedSession: { method: 'Close', need: 'write somewhere' },
-} as const satisfies Record<string, Line>;
+} as const satisfies Record<string, Requirement>;

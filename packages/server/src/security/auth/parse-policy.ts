@@ -5,12 +5,12 @@ import { ServerError } from '../../base/server-error.js';
 import { ANYONE, type Grant, type PathGrant } from './caller.js';
 import { CREDENTIAL_KINDS, Policy, type CredentialKind } from './policy.js';
 import { CLUSTER_RIGHT_NAMES, PATH_RIGHT_NAMES } from './rights.js';
-import { quoted, YamlReader, type Mistake, type Part, type Word } from './yaml-reader.js';
+import { quoted, YamlReader, type YamlProblem, type YamlNode, type YamlScalar } from './yaml-reader.js';
 import { yamlSteps } from './yaml-syntax.js';
 
 const NAME = /^[A-Za-z0-9][\w.-]{0,63}$/;
 const TOKEN_HASH = /^sha256:[\da-f]{64}$/;
-const MISTAKES_SHOWN_MAX = 20;
+const PROBLEMS_SHOWN_MAX = 20;
 
 /**
  * Parses and validates the text of a policy file.
@@ -28,7 +28,7 @@ export function parsePolicy(text: string, file: string): Policy {
  * Like `parsePolicy`, but yields to the event loop between steps, so that a running server keeps
  * sending heartbeats and serving requests.
  */
-export async function parsePolicyInTurns(text: string, file: string): Promise<Policy> {
+export async function parsePolicyAsync(text: string, file: string): Promise<Policy> {
   for (const steps = policySteps(text, file); ; await setImmediate()) {
     const step = steps.next();
     if (step.done === true) return step.value;
@@ -38,13 +38,13 @@ export async function parsePolicyInTurns(text: string, file: string): Promise<Po
 function* policySteps(text: string, file: string): Generator<undefined, Policy> {
   const yaml = new YamlReader(yield* yamlSteps(text));
   const policy = new PolicyParser(yaml).parse(createHash('sha256').update(text).digest('hex').slice(0, 8));
-  if (yaml.mistakes.length > 0) throw new ServerError('CONFIGURATION', describe(yaml.mistakes, file));
+  if (yaml.problems.length > 0) throw new ServerError('CONFIGURATION', describe(yaml.problems, file));
   return policy;
 }
 
-function describe(mistakes: Mistake[], file: string): string {
-  const lines = mistakes.sort((a, b) => a.line - b.line).map(({ line, problem }) => `${file}:${line}: ${problem}`);
-  const rest = lines.splice(MISTAKES_SHOWN_MAX).length;
+function describe(problems: YamlProblem[], file: string): string {
+  const lines = problems.sort((a, b) => a.line - b.line).map(({ line, problem }) => `${file}:${line}: ${problem}`);
+  const rest = lines.splice(PROBLEMS_SHOWN_MAX).length;
   return [...lines, ...(rest > 0 ? [`${file}: and ${rest} more`] : [])].join('\n');
 }
 
@@ -66,7 +66,7 @@ class PolicyParser {
     const top = yaml.map(yaml.root, 'the policy', ['enforce', 'callers', 'groups', 'grants', 'cluster']);
     // Reject an empty file: a file is briefly empty while it is rewritten, and loading it then
     // would lock out every client.
-    if (top.size === 0 && yaml.mistakes.length === 0) {
+    if (top.size === 0 && yaml.problems.length === 0) {
       yaml.note(yaml.root, 'the policy is empty; to allow nothing, write "grants: []"');
     }
     const callers = yaml.map(top.get('callers'), 'callers');
@@ -88,14 +88,14 @@ class PolicyParser {
     });
   }
 
-  #readEnforce(part: Part | undefined): boolean {
-    const word = part && this.#yaml.word(part, 'the value of enforce');
-    if (word !== undefined && !/^(?:true|false)$/i.test(word.text))
-      this.#yaml.note(word, 'enforce must be true or false');
-    return word?.text.toLowerCase() !== 'false';
+  #readEnforce(part: YamlNode | undefined): boolean {
+    const scalar = part && this.#yaml.scalar(part, 'the value of enforce');
+    if (scalar !== undefined && !/^(?:true|false)$/i.test(scalar.text))
+      this.#yaml.note(scalar, 'enforce must be true or false');
+    return scalar?.text.toLowerCase() !== 'false';
   }
 
-  #define(name: Word): void {
+  #define(name: YamlScalar): void {
     const { text } = name;
     if (text === ANYONE) this.#yaml.note(name, '"anyone" means every caller: choose another name');
     else if (this.#names.has(text)) this.#yaml.note(name, `${quoted(text)} is both a caller and a group: rename one`);
@@ -108,16 +108,17 @@ class PolicyParser {
     this.#names.add(text);
   }
 
-  #readCaller(name: string, part: Part): void {
+  #readCaller(name: string, part: YamlNode): void {
     const yaml = this.#yaml;
     const what = `the caller ${quoted(name)}`;
-    const before = yaml.mistakes.length;
+    const before = yaml.problems.length;
     const fields = yaml.map(part, what, CREDENTIAL_KINDS);
-    if (fields.size === 0 && yaml.mistakes.length === before) {
+    if (fields.size === 0 && yaml.problems.length === before) {
       yaml.note(part, `${what} needs a certificate, a token or a subject`);
     }
     for (const [kind, field] of fields) {
-      for (const word of yaml.words(field, `the ${kind} of ${what}`)) this.#own(name, kind as CredentialKind, word);
+      for (const scalar of yaml.scalars(field, `the ${kind} of ${what}`))
+        this.#own(name, kind as CredentialKind, scalar);
     }
   }
 
@@ -125,53 +126,57 @@ class PolicyParser {
    * Assigns a credential to the caller `name`. Error messages never quote it, because the user may
    * have written a token instead of its hash.
    */
-  #own(name: string, kind: CredentialKind, word: Word): void {
-    const text = kind === 'token' ? word.text.toLowerCase() : word.text;
+  #own(name: string, kind: CredentialKind, scalar: YamlScalar): void {
+    const text = kind === 'token' ? scalar.text.toLowerCase() : scalar.text;
     const owner = this.#owners[kind].get(text) ?? name;
     if (kind === 'token' && !TOKEN_HASH.test(text)) {
       this.#yaml.note(
-        word,
+        scalar,
         'a token must be given as its hash, "sha256:" and 64 hex digits: "zkl auth token" prints it',
       );
-    } else if (owner !== name) this.#yaml.note(word, `${quoted(name)} has the same ${kind} as ${quoted(owner)}`);
+    } else if (owner !== name) this.#yaml.note(scalar, `${quoted(name)} has the same ${kind} as ${quoted(owner)}`);
     this.#owners[kind].set(text, name);
   }
 
-  #readNames(part: Part, what: string): string[] {
-    return this.#yaml.words(part, what).map((name) => {
+  #readNames(part: YamlNode, what: string): string[] {
+    return this.#yaml.scalars(part, what).map((name) => {
       if (!this.#names.has(name.text))
         this.#yaml.note(name, `${quoted(name.text)} is not a caller, a group or "anyone"`);
       return name.text;
     });
   }
 
-  #readPathGrant(part: Part): PathGrant[] {
+  #readPathGrant(part: YamlNode): PathGrant[] {
     const fields = this.#yaml.map(part, 'a grant', ['to', 'path', 'allow']);
     const grants = this.#readGrant(part, fields, PATH_RIGHT_NAMES);
-    const path = this.#yaml.word(fieldOf(part, fields, 'path'), '"path"');
+    const path = this.#yaml.scalar(fieldOf(part, fields, 'path'), '"path"');
     if (path === undefined) return [];
     const problem = pathProblem(path.text);
     if (problem !== undefined) this.#yaml.note(path, `the path ${quoted(path.text)} ${problem}`);
     return grants.map((grant) => ({ ...grant, path: path.text }));
   }
 
-  #readGrant<Right extends string>(part: Part, fields: Map<string, Part>, rights: readonly Right[]): Grant<Right>[] {
+  #readGrant<Right extends string>(
+    part: YamlNode,
+    fields: Map<string, YamlNode>,
+    rights: readonly Right[],
+  ): Grant<Right>[] {
     const yaml = this.#yaml;
-    const before = yaml.mistakes.length;
-    const allow = yaml.words(fieldOf(part, fields, 'allow'), '"allow"').flatMap((word) => {
-      const found = rights.filter((right) => right === word.text);
+    const before = yaml.problems.length;
+    const allow = yaml.scalars(fieldOf(part, fields, 'allow'), '"allow"').flatMap((scalar) => {
+      const found = rights.filter((right) => right === scalar.text);
       if (found.length === 0)
-        yaml.note(word, `${quoted(word.text)} is not a valid right here; allowed: ${rights.join(', ')}`);
+        yaml.note(scalar, `${quoted(scalar.text)} is not a valid right here; allowed: ${rights.join(', ')}`);
       return found;
     });
-    if (allow.length === 0 && yaml.mistakes.length === before) {
+    if (allow.length === 0 && yaml.problems.length === before) {
       yaml.note(part, '"allow" is empty: a grant only adds rights, and cannot revoke those of another grant');
     }
     return this.#readNames(fieldOf(part, fields, 'to'), '"to"').map((to) => ({ to, allow, line: part.line }));
   }
 }
 
-function fieldOf({ line }: Part, fields: Map<string, Part>, key: string): Part {
+function fieldOf({ line }: YamlNode, fields: Map<string, YamlNode>, key: string): YamlNode {
   return fields.get(key) ?? { node: undefined, line };
 }
 

@@ -1,14 +1,14 @@
 import { TIMER_MS_MAX, type CommandReader, type ErrorCode, type Result } from '@zkl/wire';
 import type { AuditEntry, AuditLog } from '../audit-log.js';
 import { rejected, shownPath, type Failure } from '../../base/failure.js';
-import { linesOfWrite } from './audit-write.js';
+import { auditEntriesOf } from './audit-write.js';
 import { ANYONE } from './caller.js';
 import { identify, type Identity, type Origin, type Trust } from './identify.js';
-import { lackOf, lackOfCommand, type Lack } from './lacks.js';
-import { KIND_NEEDS, METHOD_NEEDS, UNKNOWN, type Line } from './needs.js';
+import { missingRight, missingRightForCommand, type MissingRight } from './missing-rights.js';
+import { KIND_NEEDS, METHOD_NEEDS, UNKNOWN, type Requirement } from './needs.js';
 import type { Refusals } from './refusals.js';
 import { CLOCK_TOLERANCE_MS } from './signed-tokens.js';
-import type { ShownToken } from './tokens.js';
+import type { PresentedToken } from './tokens.js';
 
 /** The state that all permits of a server share. */
 export interface PermitIssuer {
@@ -22,7 +22,7 @@ export interface PermitIssuer {
   readonly held: Set<Permit>;
   readonly hasPolicy: boolean;
   /** Hashes a bearer token, and verifies its signature if it is a JWT. Never rejects. */
-  check(token: string, origin: Origin): ShownToken | Promise<ShownToken>;
+  check(token: string, origin: Origin): PresentedToken | Promise<PresentedToken>;
 }
 
 /**
@@ -32,13 +32,13 @@ export interface PermitIssuer {
 const CLIENT_ID_CHARS_MIN = 22;
 const SHORT_ID = `With a policy, a client id must have at least ${CLIENT_ID_CHARS_MIN} characters: generate it randomly.`;
 const OTHER_CALLER = 'The new bearer token belongs to a different caller than the previous one: open a new connection.';
-const LINE_GONE = 'The client certificate no longer matches a caller in the policy.';
+const CERTIFICATE_REMOVED = 'The client certificate no longer matches a caller in the policy.';
 
 /**
  * Token expiry is rechecked at least this often, because the wall clock may be changed while a
  * timer runs.
  */
-const EXPIRY_LOOK_MS = 10_000;
+const EXPIRY_CHECK_MS = 10_000;
 
 /**
  * Authorizes the calls of one direct-protocol connection or one HTTP request. Each check returns
@@ -48,14 +48,14 @@ const EXPIRY_LOOK_MS = 10_000;
 export class Permit {
   readonly origin: Origin;
   readonly #issuer: PermitIssuer;
-  #token: ShownToken | undefined;
+  #token: PresentedToken | undefined;
   #trust: Trust;
   #identity: Identity;
   #isRevoked = false;
   #listeners: Set<() => void> | undefined;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(issuer: PermitIssuer, origin: Origin, token?: ShownToken) {
+  constructor(issuer: PermitIssuer, origin: Origin, token?: PresentedToken) {
     this.origin = origin;
     this.#issuer = issuer;
     this.#token = token;
@@ -101,21 +101,21 @@ export class Permit {
   }
 
   /** Checks a requirement from `needs.ts` at `path`. An undefined requirement is denied. */
-  check(line: Line | undefined, path?: string): Failure | undefined {
+  check(line: Requirement | undefined, path?: string): Failure | undefined {
     // The policy may have changed while the request was queued. A permit with listeners is already
     // refreshed on every change.
     if (this.#listeners === undefined) this.refresh();
     const asked = line ?? UNKNOWN;
     const { caller, problem } = this.#identity;
     const wrong = problem === undefined ? undefined : this.#refuse('CREDENTIALS_REFUSED', asked.method, problem);
-    return wrong ?? this.#refuseLack(lackOf(caller, asked, path));
+    return wrong ?? this.#refuseIfMissing(missingRight(caller, asked, path));
   }
 
   /** Authorizes the write command that `reader` has parsed. */
   checkCommand(reader: CommandReader): Failure | undefined {
     const { caller, problem } = this.#identity;
     const wrong = problem === undefined ? undefined : this.#refuse('CREDENTIALS_REFUSED', methodOf(reader), problem);
-    const failure = wrong ?? this.#refuseLack(lackOfCommand(caller, reader));
+    const failure = wrong ?? this.#refuseIfMissing(missingRightForCommand(caller, reader));
     if (failure !== undefined || !reader.hasWriteId) return failure;
     const isLong = reader.clientChars >= CLIENT_ID_CHARS_MIN;
     return isLong ? undefined : this.#refuse('BAD_ARGUMENTS', methodOf(reader), SHORT_ID);
@@ -124,7 +124,7 @@ export class Permit {
   /** Audits an authorized write, with its result or with the error code that it failed with. */
   auditWrite(operation: Uint8Array, outcome: Result | ErrorCode): void {
     if (!this.auditsWrites) return;
-    for (const line of linesOfWrite(operation, outcome)) this.#issuer.audit.changed({ ...this.#who(), ...line });
+    for (const line of auditEntriesOf(operation, outcome)) this.#issuer.audit.changed({ ...this.#who(), ...line });
   }
 
   /**
@@ -160,7 +160,7 @@ export class Permit {
     this.#trust = trust;
     const next = identify(trust, this.origin, this.#token);
     const isNameGone = before.caller.name !== ANYONE && next.caller.name === ANYONE;
-    const problem = next.problem ?? (isNameGone ? LINE_GONE : undefined);
+    const problem = next.problem ?? (isNameGone ? CERTIFICATE_REMOVED : undefined);
     if (this.isEnforced && problem !== undefined) this.#revoke(problem);
     else this.#become(next);
   }
@@ -208,12 +208,12 @@ export class Permit {
       this.refresh();
       this.#awaitExpiry();
     };
-    this.#timer = setTimeout(look, Math.max(1, Math.min(EXPIRY_LOOK_MS, untilMs - Date.now()))).unref();
+    this.#timer = setTimeout(look, Math.max(1, Math.min(EXPIRY_CHECK_MS, untilMs - Date.now()))).unref();
   }
 
-  #refuseLack(lack: Lack | undefined): Failure | undefined {
-    if (lack === undefined) return undefined;
-    const { method, needs, path } = lack;
+  #refuseIfMissing(missing: MissingRight | undefined): Failure | undefined {
+    if (missing === undefined) return undefined;
+    const { method, needs, path } = missing;
     const reason = `${method} needs ${needs}${path === undefined ? '' : ' at this path'}, which the policy does not give to "${this.#identity.caller.name}": see "zkl whoami".`;
     return this.#refuse('NO_AUTH', method, reason, path === undefined ? undefined : shownPath(path));
   }

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { Caller } from './caller.js';
 import { doubtsOf } from './explain.js';
 import { CLASS_NEEDS, KIND_NEEDS, QUERY_NEEDS } from './needs.js';
-import { parsePolicy, parsePolicyInTurns } from './parse-policy.js';
+import { parsePolicy, parsePolicyAsync } from './parse-policy.js';
 import { EXISTS, PATH_RIGHT_NAMES, PATH_RIGHTS, READ, WRITE } from './rights.js';
 
 const parse = (text: string) => parsePolicy(text, 'p.yaml');
@@ -49,7 +49,7 @@ describe('a policy file', () => {
       turns++;
       next = setImmediate(count);
     });
-    const { content } = await parsePolicyInTurns(text, 'p.yaml');
+    const { content } = await parsePolicyAsync(text, 'p.yaml');
     clearImmediate(next);
     expect(content).toEqual(parse(text).content);
     expect(turns).toBeGreaterThan(5);

@@ -31,8 +31,8 @@ export class Refusals {
   readonly #audit: AuditLog;
   readonly #logger: Logger;
   readonly #counts = new Map<string, RefusalCount>();
-  readonly #told = new Map<string, Set<string>>();
-  #toldSinceMs = -Infinity;
+  readonly #logged = new Map<string, Set<string>>();
+  #loggedSinceMs = -Infinity;
 
   constructor(audit: AuditLog, logger: Logger) {
     this.#audit = audit;
@@ -51,15 +51,15 @@ export class Refusals {
   wouldRefuse(refusal: Refusal): void {
     this.#countOf(refusal).wouldRefuse++;
     const nowMs = performance.now();
-    if (nowMs - this.#toldSinceMs >= REPEAT_MS) {
-      this.#told.clear();
-      this.#toldSinceMs = nowMs;
+    if (nowMs - this.#loggedSinceMs >= REPEAT_MS) {
+      this.#logged.clear();
+      this.#loggedSinceMs = nowMs;
     }
     const { reason, ...entry } = refusal;
-    const told = this.#told.get(entry.caller) ?? new Set();
+    const logged = this.#logged.get(entry.caller) ?? new Set();
     const kind = `${entry.method} ${reason} ${entry.path}`;
-    if (told.size >= LINES_MAX || told.has(kind)) return;
-    this.#told.set(entry.caller, told.add(kind));
+    if (logged.size >= LINES_MAX || logged.has(kind)) return;
+    this.#logged.set(entry.caller, logged.add(kind));
     this.#logger.warn({ event: 'would_refuse', ...entry }, reason);
   }
 

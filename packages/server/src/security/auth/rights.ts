@@ -26,7 +26,7 @@ export function rightsOf(words: readonly PathRight[]): number {
 }
 
 /** Names the rights that a grant must allow to cover the bit mask, for error messages. */
-export function wordsOf(rights: number): string {
+export function describeRights(rights: number): string {
   if ((rights & ADMIN) !== 0) return 'admin';
   if ((rights & WRITE) === 0) return 'read';
   return rights === WRITE ? 'write' : 'read and write';

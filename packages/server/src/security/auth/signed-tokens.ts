@@ -1,7 +1,7 @@
 import type { JWTVerifyGetKey } from 'jose';
 import { FairQueue } from './fair-queue.js';
 import type { SigningKey } from './key-set.js';
-import type { ShownToken } from './tokens.js';
+import type { PresentedToken } from './tokens.js';
 
 /** The allowed clock skew between the JWT issuer and this server. */
 export const CLOCK_TOLERANCE_MS = 30_000;
@@ -23,9 +23,9 @@ const ALGORITHMS = [
   'EdDSA',
   'Ed25519',
 ];
-const REMEMBERED_MAX = 10_000;
+const CACHED_MAX = 10_000;
 
-export const RUN_OUT = 'The JWT has expired: get a new one.';
+export const EXPIRED = 'The JWT has expired: get a new one.';
 export const NO_KEY = 'The JWT is not signed by any key in auth.jwksFile.';
 const BUSY = 'The server has too many JWT signatures to verify: try again in a moment.';
 
@@ -40,8 +40,8 @@ const CLAIMS_MISSING = 'A JWT must have a subject (sub) and an expiration time (
 export class SignedTokens {
   readonly #expected: { readonly issuer: string; readonly audience: string };
   /** Verified tokens and verifications in progress, both keyed by the hash of the token. */
-  readonly #remembered = new Map<string, ShownToken>();
-  readonly #waiting = new Map<string, Promise<ShownToken>>();
+  readonly #remembered = new Map<string, PresentedToken>();
+  readonly #waiting = new Map<string, Promise<PresentedToken>>();
   readonly #imported = new WeakMap<SigningKey, JWTVerifyGetKey>();
   #keys: readonly SigningKey[] = [];
   readonly #queue = new FairQueue();
@@ -63,7 +63,7 @@ export class SignedTokens {
    * Verifies a JWT. Never rejects. Signatures are verified one at a time, because each verification
    * occupies a thread of the libuv pool that also writes the log.
    */
-  check(text: string, hash: string, address = ''): ShownToken | Promise<ShownToken> {
+  check(text: string, hash: string, address = ''): PresentedToken | Promise<PresentedToken> {
     const known = this.#remembered.get(hash) ?? this.#waiting.get(hash);
     if (known !== undefined) return known;
     const checked = this.#queue.add(address, async () => {
@@ -77,9 +77,9 @@ export class SignedTokens {
     return checked;
   }
 
-  #remember(hash: string, token: ShownToken): void {
+  #remember(hash: string, token: PresentedToken): void {
     const [oldest] = this.#remembered.keys();
-    if (oldest !== undefined && this.#remembered.size >= REMEMBERED_MAX) this.#remembered.delete(oldest);
+    if (oldest !== undefined && this.#remembered.size >= CACHED_MAX) this.#remembered.delete(oldest);
     this.#remembered.set(hash, token);
   }
 
@@ -87,7 +87,7 @@ export class SignedTokens {
    * Tries the keys one by one to learn which signed the token. Removing that key from the set then
    * closes the connections that use the token.
    */
-  async #verify(text: string): Promise<ShownToken> {
+  async #verify(text: string): Promise<PresentedToken> {
     // Import jose lazily, because most servers do not use JWTs.
     const { createLocalJWKSet, errors, jwtVerify } = await import('jose');
     const options = { ...this.#expected, algorithms: ALGORITHMS, clockTolerance: CLOCK_TOLERANCE_MS / 1000 };
@@ -109,14 +109,14 @@ export class SignedTokens {
   }
 }
 
-function refused(problem: string): ShownToken {
+function refused(problem: string): PresentedToken {
   return { by: 'jwt', problem };
 }
 
 /** Maps an error from jose to a fixed message, because jose's messages may quote the token. */
 function problemOf(error: unknown): string {
   const { code, claim } = error as { code?: string; claim?: string };
-  if (code === 'ERR_JWT_EXPIRED') return RUN_OUT;
+  if (code === 'ERR_JWT_EXPIRED') return EXPIRED;
   if (code === 'ERR_JOSE_ALG_NOT_ALLOWED') return `The token must be signed with one of ${ALGORITHMS.join(', ')}.`;
   if (claim !== undefined) return CLAIM_PROBLEMS[claim] ?? CLAIMS_MISSING;
   return 'The bearer token matches no caller in the policy, and is not a well-formed JWT.';

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
  * What the server keeps of a bearer token that a client presented: its hash, its verified claims,
  * or why it is invalid. Never the token itself.
  */
-export type ShownToken =
+export type PresentedToken =
   | { readonly by: 'token'; readonly hash: string }
   | {
       readonly by: 'jwt';
@@ -30,7 +30,7 @@ export function bearerOf(header: string | undefined): string | undefined {
 /**
  * Hashes a bearer token in the form that the policy uses, or returns why the token is malformed.
  */
-export function readToken(text: string): ShownToken {
+export function readToken(text: string): PresentedToken {
   if (text.length <= TOKEN_CHARS_MAX && /^[!-~]+$/.test(text)) {
     return { by: 'token', hash: `sha256:${createHash('sha256').update(text).digest('hex')}` };
   }

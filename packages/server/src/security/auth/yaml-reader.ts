@@ -2,19 +2,19 @@ import { isAlias, isMap, isNode, isScalar, isSeq, type LineCounter } from 'yaml'
 import type { YamlSyntax } from './yaml-syntax.js';
 
 /** A validation error and its line in the file. */
-export interface Mistake {
+export interface YamlProblem {
   readonly line: number;
   readonly problem: string;
 }
 
 /** A YAML node and the line on which it starts. */
-export interface Part {
+export interface YamlNode {
   readonly node: unknown;
   readonly line: number;
 }
 
 /** A YAML scalar as a string, and its line. */
-export interface Word {
+export interface YamlScalar {
   readonly text: string;
   readonly line: number;
 }
@@ -24,8 +24,8 @@ export interface Word {
  * numbers. Scalars stay strings, so that a 21-digit JWT subject does not lose precision.
  */
 export class YamlReader {
-  readonly mistakes: Mistake[] = [];
-  readonly root: Part;
+  readonly problems: YamlProblem[] = [];
+  readonly root: YamlNode;
   readonly #lines: LineCounter;
 
   constructor({ documents: [document, second], lines }: YamlSyntax) {
@@ -39,19 +39,19 @@ export class YamlReader {
   }
 
   note({ line }: { readonly line: number }, problem: string): void {
-    this.mistakes.push({ line, problem });
+    this.problems.push({ line, problem });
   }
 
   /**
    * Returns the entries of a map, each with the line of its key. If `keys` is given, any other key
    * is an error.
    */
-  map(part: Part | undefined, what: string, keys?: readonly string[]): Map<string, Part> {
-    const entries = new Map<string, Part>();
+  map(part: YamlNode | undefined, what: string, keys?: readonly string[]): Map<string, YamlNode> {
+    const entries = new Map<string, YamlNode>();
     if (part === undefined || isBlank(part.node)) return entries;
     if (!isMap(part.node)) this.#wrongShape(part, `${what} must be a map of "key: value"`);
     for (const { key, value } of isMap(part.node) ? part.node.items : []) {
-      const name = this.word(this.#part(key, part.line), `a key of ${what}`);
+      const name = this.scalar(this.#part(key, part.line), `a key of ${what}`);
       if (name === undefined) continue;
       if (entries.has(name.text)) this.note(name, `${quoted(name.text)} appears twice in ${what}`);
       else if (keys?.includes(name.text) === false) {
@@ -66,14 +66,14 @@ export class YamlReader {
     return entries;
   }
 
-  list(part: Part | undefined, what: string): Part[] {
+  list(part: YamlNode | undefined, what: string): YamlNode[] {
     if (part === undefined || isBlank(part.node)) return [];
     if (isSeq(part.node)) return part.node.items.map((item) => this.#part(item, part.line));
     this.#wrongShape(part, `${what} must be a list: start each entry with "- "`);
     return [];
   }
 
-  word(part: Part, what: string): Word | undefined {
+  scalar(part: YamlNode, what: string): YamlScalar | undefined {
     const { node, line } = part;
     if (isScalar(node) && typeof node.value === 'string' && node.value !== '') return { text: node.value, line };
     this.#wrongShape(part, isBlank(node) ? `${what} is missing` : `${what} must be a single string`);
@@ -81,18 +81,18 @@ export class YamlReader {
   }
 
   /** Reads either one scalar or a list of scalars. */
-  words(part: Part, what: string): Word[] {
-    return (isSeq(part.node) ? this.list(part, what) : [part]).flatMap((item) => this.word(item, what) ?? []);
+  scalars(part: YamlNode, what: string): YamlScalar[] {
+    return (isSeq(part.node) ? this.list(part, what) : [part]).flatMap((item) => this.scalar(item, what) ?? []);
   }
 
-  #wrongShape(part: Part, problem: string): void {
+  #wrongShape(part: YamlNode, problem: string): void {
     this.note(
       part,
       isAlias(part.node) ? 'YAML aliases are not supported: write the value out, or use a group' : problem,
     );
   }
 
-  #part(node: unknown, otherwise: number): Part {
+  #part(node: unknown, otherwise: number): YamlNode {
     const start = isNode(node) ? node.range?.[0] : undefined;
     return { node, line: start === undefined ? otherwise : this.#lines.linePos(start).line };
   }

@@ -46,7 +46,7 @@ export class CertifiedClients {
     const nowMs = Date.now();
     const trusted = this.#trusted();
     const stillTrusted = new Map<Authorities, boolean>();
-    const doubtful: TLSSocket[] = [];
+    const toReverify: TLSSocket[] = [];
     for (const [secure, { expiresAtMs, authorities }] of this.#clients) {
       if (!stillTrusted.has(authorities))
         stillTrusted.set(
@@ -54,12 +54,12 @@ export class CertifiedClients {
           [...authorities].every((one) => trusted.has(one)),
         );
       if (expiresAtMs < nowMs) secure.destroy();
-      else if (stillTrusted.get(authorities) === false) doubtful.push(secure);
+      else if (stillTrusted.get(authorities) === false) toReverify.push(secure);
     }
     // Keep the disconnect rate computed for the initial backlog, so that it does not slow down as
     // the backlog shrinks.
-    const needed = Math.ceil(doubtful.length / SWEEPS_MAX);
+    const needed = Math.ceil(toReverify.length / SWEEPS_MAX);
     this.#perSweep = needed === 0 ? PER_SWEEP_MIN : Math.max(this.#perSweep, needed);
-    for (const secure of doubtful.slice(0, this.#perSweep)) secure.destroy();
+    for (const secure of toReverify.slice(0, this.#perSweep)) secure.destroy();
   }
 }

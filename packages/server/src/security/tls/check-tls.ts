@@ -1,7 +1,7 @@
 import { ServerError } from '../../base/server-error.js';
 import type { WatchedFiles } from '../../base/watched-files.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
-import { whyUnfitForPeers } from './own-certificate.js';
+import { whyPeersWouldReject } from './own-certificate.js';
 import { watchTlsFiles } from './tls-files.js';
 
 /**
@@ -14,8 +14,8 @@ export function checkTls(options: ServerOptions, files: WatchedFiles): string | 
   const { tls } = options;
   if (tls.mode === 'off' || tls.mode === 'auto') return undefined;
   const material = watchTlsFiles(tls, files, () => undefined).value;
-  if (material.untimely !== undefined) throw new ServerError('CONFIGURATION', material.untimely);
-  const reason = whyUnfitForPeers(material, options);
+  if (material.validityError !== undefined) throw new ServerError('CONFIGURATION', material.validityError);
+  const reason = whyPeersWouldReject(material, options);
   if (reason === undefined) return undefined;
   const message = `peers will reject TLS connections with this server: ${reason}`;
   if (tls.peers === 'required') throw new ServerError('CONFIGURATION', message);

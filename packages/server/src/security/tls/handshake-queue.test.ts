@@ -8,7 +8,7 @@ afterEach(() => void vi.useRealTimers());
 
 function queueOf(...addresses: string[]) {
   const begun: Socket[] = [];
-  const limits = { underWayMax: 2, lookMs: 100, silentLooksMax: 2, looksMax: 5 };
+  const limits = { activeMax: 2, checkIntervalMs: 100, idleChecksMax: 2, checksMax: 5 };
   const queue = new HandshakeQueue((socket) => begun.push(socket), limits);
   const sockets = addresses.map((remoteAddress) => {
     const destroy = (): boolean => (socket.destroyed = socket.emit('close'));

@@ -6,28 +6,28 @@ import type { Socket } from 'node:net';
  */
 export interface HandshakeLimits {
   /** Maximum number of concurrent handshakes. Further connections wait without being read. */
-  readonly underWayMax: number;
-  readonly lookMs: number;
+  readonly activeMax: number;
+  readonly checkIntervalMs: number;
   /**
    * While connections are waiting, a handshake is aborted after this many checks without receiving
-   * data, or after `looksMax` checks in total.
+   * data, or after `checksMax` checks in total.
    */
-  readonly silentLooksMax: number;
-  readonly looksMax: number;
+  readonly idleChecksMax: number;
+  readonly checksMax: number;
 }
 
-const LIMITS: HandshakeLimits = { underWayMax: 128, lookMs: 500, silentLooksMax: 4, looksMax: 12 };
+const LIMITS: HandshakeLimits = { activeMax: 128, checkIntervalMs: 500, idleChecksMax: 4, checksMax: 12 };
 
 /**
  * Handshakes started per event loop iteration. Each blocks for 1 to 2 ms, and heartbeats must be
  * sent in between.
  */
-const BEGUN_PER_TURN_MAX = 8;
+const STARTS_PER_ITERATION_MAX = 8;
 
-interface UnderWay {
+interface ActiveHandshake {
   bytesRead: number;
-  looks: number;
-  silentLooks: number;
+  checks: number;
+  idleChecks: number;
 }
 
 /**
@@ -39,7 +39,7 @@ export class HandshakeQueue {
   readonly #begin: (socket: Socket) => void;
   readonly #limits: HandshakeLimits;
   readonly #waiting = new Map<string, Set<Socket>>();
-  readonly #underWay = new Map<Socket, UnderWay>();
+  readonly #active = new Map<Socket, ActiveHandshake>();
   #timer: NodeJS.Timeout | undefined;
   #isScheduled = false;
 
@@ -61,16 +61,16 @@ export class HandshakeQueue {
 
   /** Releases the slot of a handshake that has completed or failed. */
   done(socket: Socket): void {
-    if (this.#underWay.delete(socket)) this.#schedule();
+    if (this.#active.delete(socket)) this.#schedule();
   }
 
   #schedule(): void {
-    if (this.#isScheduled || this.#waiting.size === 0 || this.#underWay.size >= this.#limits.underWayMax) return;
+    if (this.#isScheduled || this.#waiting.size === 0 || this.#active.size >= this.#limits.activeMax) return;
     this.#isScheduled = true;
     setImmediate(() => {
       this.#isScheduled = false;
-      const places = Math.min(BEGUN_PER_TURN_MAX, this.#limits.underWayMax - this.#underWay.size);
-      for (let begun = 0; begun < places; begun++) this.#beginNext();
+      const slots = Math.min(STARTS_PER_ITERATION_MAX, this.#limits.activeMax - this.#active.size);
+      for (let begun = 0; begun < slots; begun++) this.#beginNext();
       this.#schedule();
     });
   }
@@ -83,8 +83,8 @@ export class HandshakeQueue {
     this.#waiting.delete(address);
     if (sockets.size > 0) this.#waiting.set(address, sockets);
     if (socket.destroyed) return;
-    this.#underWay.set(socket, { bytesRead: socket.bytesRead, looks: 0, silentLooks: 0 });
-    this.#timer ??= setInterval(() => this.#look(), this.#limits.lookMs).unref();
+    this.#active.set(socket, { bytesRead: socket.bytesRead, checks: 0, idleChecks: 0 });
+    this.#timer ??= setInterval(() => this.#check(), this.#limits.checkIntervalMs).unref();
     this.#begin(socket);
   }
 
@@ -92,16 +92,16 @@ export class HandshakeQueue {
    * Aborts stalled handshakes while others are waiting. Aborting simply the oldest would be wrong,
    * because it may be about to complete.
    */
-  #look(): void {
-    const { silentLooksMax, looksMax, underWayMax } = this.#limits;
-    const isCrowded = this.#waiting.size > 0 && this.#underWay.size > underWayMax / 2;
-    for (const [socket, handshake] of this.#underWay) {
-      handshake.looks += 1;
-      handshake.silentLooks = socket.bytesRead === handshake.bytesRead ? handshake.silentLooks + 1 : 0;
+  #check(): void {
+    const { idleChecksMax, checksMax, activeMax } = this.#limits;
+    const isCongested = this.#waiting.size > 0 && this.#active.size > activeMax / 2;
+    for (const [socket, handshake] of this.#active) {
+      handshake.checks += 1;
+      handshake.idleChecks = socket.bytesRead === handshake.bytesRead ? handshake.idleChecks + 1 : 0;
       handshake.bytesRead = socket.bytesRead;
-      if (isCrowded && (handshake.silentLooks > silentLooksMax || handshake.looks > looksMax)) socket.destroy();
+      if (isCongested && (handshake.idleChecks > idleChecksMax || handshake.checks > checksMax)) socket.destroy();
     }
-    if (this.#underWay.size > 0) return;
+    if (this.#active.size > 0) return;
     clearInterval(this.#timer);
     this.#timer = undefined;
   }

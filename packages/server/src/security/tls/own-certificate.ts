@@ -8,7 +8,10 @@ import type { TlsMaterial } from './tls-files.js';
  * Established peer connections would hide such an error until the next restart. This is only for
  * diagnostics: OpenSSL does the real verification.
  */
-export function whyUnfitForPeers({ pems }: TlsMaterial, { tls, members, serverId }: ServerOptions): string | undefined {
+export function whyPeersWouldReject(
+  { pems }: TlsMaterial,
+  { tls, members, serverId }: ServerOptions,
+): string | undefined {
   if (members.size === 1 || tls.peers === 'off') return undefined;
   const chain = certificatesIn(pems.cert, 'tls.certFile');
   const [own] = chain;

@@ -10,17 +10,17 @@ import type { Watched, WatchedFiles } from '../../base/watched-files.js';
 import type { Logger } from '../../base/logger.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import { CertifiedClients } from './certified-clients.js';
-import { whyUnfitForPeers } from './own-certificate.js';
-import { TlsAcceptor, type TlsAcceptRules, type Handshaken } from './tls-acceptor.js';
+import { whyPeersWouldReject } from './own-certificate.js';
+import { TlsAcceptor, type TlsAcceptRules, type HandshakeResult } from './tls-acceptor.js';
 import { watchTlsFiles, type TlsMaterial } from './tls-files.js';
 
 /**
  * Within this interval, each reason for a TLS failure is logged once, up to `REASONS_MAX` reasons.
  */
-const TELL_AGAIN_MS = 60_000;
+const LOG_REPEAT_MS = 60_000;
 const REASONS_MAX = 32;
 
-type Visitors = TlsAcceptRules['visitors'];
+type RemoteRole = TlsAcceptRules['role'];
 
 /**
  * Performs the TLS handshakes of a port with the configured certificates. Peers have their own
@@ -30,10 +30,10 @@ export class ServerTls {
   readonly #options: ServerOptions['tls'];
   readonly #logger: Logger;
   readonly #material: Watched<TlsMaterial>;
-  readonly #doors: Readonly<Record<Visitors, TlsAcceptor>>;
+  readonly #acceptors: Readonly<Record<RemoteRole, TlsAcceptor>>;
   readonly #certified = new CertifiedClients(() => this.material.authorities);
-  readonly #told = new Set<string>();
-  #toldSinceMs = 0;
+  readonly #logged = new Set<string>();
+  #loggedSinceMs = 0;
 
   /**
    * @throws {@link ServerError} `CONFIGURATION` if the certificate, key or CA file is unreadable or
@@ -44,21 +44,21 @@ export class ServerTls {
     this.#options = options;
     this.#logger = logger;
     this.#material = watchTlsFiles(options, files, (renewed) => {
-      for (const door of Object.values(this.#doors)) door.renew(renewed);
-      this.#warnIfUnfit(server);
+      for (const acceptor of Object.values(this.#acceptors)) acceptor.renew(renewed);
+      this.#warnIfPeersWouldReject(server);
     });
     const { material } = this;
     const certificates = options.clientCertificates;
-    this.#doors = {
-      client: new TlsAcceptor(material, { visitors: 'client', certificates }),
+    this.#acceptors = {
+      client: new TlsAcceptor(material, { role: 'client', certificates }),
       server: new TlsAcceptor(material, {
-        visitors: 'server',
+        role: 'server',
         certificates: certificates === 'required' ? 'required' : 'none',
       }),
     };
-    this.#warnIfUnfit(server);
-    if (material.untimely !== undefined)
-      logger.error({ event: 'certificate_invalid' }, `${material.untimely}: clients and peers will reject it`);
+    this.#warnIfPeersWouldReject(server);
+    if (material.validityError !== undefined)
+      logger.error({ event: 'certificate_invalid' }, `${material.validityError}: clients and peers will reject it`);
   }
 
   /** The certificates and key currently in use. */
@@ -67,26 +67,26 @@ export class ServerTls {
   }
 
   /** Whether plaintext connections from clients, or from peers, are rejected. */
-  isRequiredOf(visitors: Visitors): boolean {
-    return visitors === 'server' ? this.#options.peers === 'required' : this.#options.mode !== 'optional';
+  isRequiredOf(role: RemoteRole): boolean {
+    return role === 'server' ? this.#options.peers === 'required' : this.#options.mode !== 'optional';
   }
 
   /**
    * Performs the handshake, and calls `done` exactly once. `head` is the part of the ClientHello
    * that was already read.
    */
-  accept(visitors: Visitors, socket: Socket, head: Buffer, done: (result: Handshaken) => void): void {
+  accept(role: RemoteRole, socket: Socket, head: Buffer, done: (result: HandshakeResult) => void): void {
     const address = socket.remoteAddress ?? '';
-    this.#doors[visitors].accept(socket, head, (result) => {
-      if (result.refusal !== undefined) this.#tell(result.refusal, address);
-      if (result.secure !== undefined && visitors === 'client')
+    this.#acceptors[role].accept(socket, head, (result) => {
+      if (result.refusal !== undefined) this.#logFailure(result.refusal, address);
+      if (result.secure !== undefined && role === 'client')
         this.#certified.add(result.secure, result.material.authorities);
       done(result);
     });
   }
 
-  #warnIfUnfit(server: ServerOptions): void {
-    const reason = whyUnfitForPeers(this.material, server);
+  #warnIfPeersWouldReject(server: ServerOptions): void {
+    const reason = whyPeersWouldReject(this.material, server);
     if (reason === undefined) return;
     this.#logger.error(
       { event: 'certificate_invalid' },
@@ -94,14 +94,14 @@ export class ServerTls {
     );
   }
 
-  #tell(reason: string, address: string): void {
+  #logFailure(reason: string, address: string): void {
     const nowMs = performance.now();
-    if (nowMs - this.#toldSinceMs > TELL_AGAIN_MS) {
-      this.#told.clear();
-      this.#toldSinceMs = nowMs;
+    if (nowMs - this.#loggedSinceMs > LOG_REPEAT_MS) {
+      this.#logged.clear();
+      this.#loggedSinceMs = nowMs;
     }
-    if (this.#told.has(reason) || this.#told.size >= REASONS_MAX) return;
-    this.#told.add(reason);
+    if (this.#logged.has(reason) || this.#logged.size >= REASONS_MAX) return;
+    this.#logged.add(reason);
     this.#logger.warn({ event: 'tls_failed', reason, address }, `a TLS connection from ${address} failed: ${reason}`);
   }
 }

@@ -16,12 +16,12 @@ const HANDSHAKE_MS = 15_000;
 
 /** Whether an acceptor serves clients or peers, and whether they must present a certificate. */
 export interface TlsAcceptRules {
-  readonly visitors: 'client' | 'server';
+  readonly role: 'client' | 'server';
   readonly certificates: 'none' | 'optional' | 'required';
 }
 
 /** The result of a TLS handshake. `secure` is undefined if the handshake failed. */
-export type Handshaken =
+export type HandshakeResult =
   | {
       readonly secure: TLSSocket;
       /** The certificates and CAs that were in effect for this handshake. */
@@ -37,7 +37,7 @@ export type Handshaken =
 interface Handshake {
   material: TlsMaterial;
   timer: NodeJS.Timeout;
-  readonly done: (result: Handshaken) => void;
+  readonly done: (result: HandshakeResult) => void;
 }
 
 /**
@@ -58,7 +58,7 @@ export class TlsAcceptor {
     this.#server = createServer(optionsOf(material, rules));
     this.#server.on('secureConnection', (secure: TLSSocket) => this.#onSecure(secure));
     this.#server.on('tlsClientError', (error: Error & { reason?: string }, secure: TLSSocket) => {
-      const socket = this.#socketBelow(secure);
+      const socket = this.#rawSocketOf(secure);
       // Node.js does not close the socket after a handshake error.
       secure.destroy();
       if (socket !== undefined) this.#fail(socket, error.reason ?? ENDED);
@@ -75,7 +75,7 @@ export class TlsAcceptor {
    * Performs the handshake on a paused socket, and calls `done` exactly once. `head` is the part of
    * the ClientHello that was already read.
    */
-  accept(socket: Socket, head: Buffer, done: (result: Handshaken) => void): void {
+  accept(socket: Socket, head: Buffer, done: (result: HandshakeResult) => void): void {
     // Sockets from node:http are half-open by default, and would stay open after the remote side
     // closes.
     socket.allowHalfOpen = false;
@@ -105,10 +105,10 @@ export class TlsAcceptor {
     // Node.js emits an error for a corrupt TLS record, but leaves the socket open.
     secure.on('error', () => secure.destroy());
     secure.disableRenegotiation();
-    const socket = this.#socketBelow(secure);
+    const socket = this.#rawSocketOf(secure);
     const handshake = socket && this.#take(socket);
     if (handshake === undefined) secure.destroy();
-    else handshake.done({ secure, material: handshake.material, refusal: judge(secure, this.#rules) });
+    else handshake.done({ secure, material: handshake.material, refusal: verifyRemote(secure, this.#rules) });
   }
 
   #fail(socket: Socket, refusal: string): void {
@@ -129,7 +129,7 @@ export class TlsAcceptor {
    * also work for failed and in-memory sockets. If they are ever removed, matching by address is
    * the fallback.
    */
-  #socketBelow(secure: TLSSocket): Socket | undefined {
+  #rawSocketOf(secure: TLSSocket): Socket | undefined {
     const { _parent, _handle } = secure as { _parent?: Socket; _handle?: { _parentWrap?: { stream?: Socket } } };
     const isBelow = (socket: Socket): boolean => ENDS.every((end) => socket[end] === secure[end]);
     return _handle?._parentWrap?.stream ?? _parent ?? [...this.#handshakes.keys()].find(isBelow);
@@ -144,12 +144,12 @@ const ENDED =
  * Builds the TLS options for both startup and renewal, because `setSecureContext` resets every
  * omitted option to the Node.js default.
  */
-function optionsOf({ pems }: TlsMaterial, { visitors, certificates }: TlsAcceptRules): TlsOptions {
+function optionsOf({ pems }: TlsMaterial, { role, certificates }: TlsAcceptRules): TlsOptions {
   return {
     ...pems,
     // Peer authentication is bound to the connection with exported keying material, which only TLS
     // 1.3 guarantees to be unique.
-    minVersion: visitors === 'server' ? 'TLSv1.3' : 'TLSv1.2',
+    minVersion: role === 'server' ? 'TLSv1.3' : 'TLSv1.2',
     requestCert: certificates !== 'none',
     // Complete the handshake for any certificate. `verifyRemote` then rejects it, with a reason
     // that the remote side can read.
@@ -165,15 +165,15 @@ function optionsOf({ pems }: TlsMaterial, { visitors, certificates }: TlsAcceptR
  * Returns why the remote side must be rejected. If it is accepted, records its certificate for
  * `securityOf` and returns undefined.
  */
-function judge(secure: TLSSocket, { visitors, certificates }: TlsAcceptRules): string | undefined {
+function verifyRemote(secure: TLSSocket, { role, certificates }: TlsAcceptRules): string | undefined {
   const certificate = certificates === 'none' ? undefined : secure.getPeerX509Certificate();
   if (certificate === undefined) {
     if (certificates === 'required')
-      return `The ${visitors} presented no certificate, but one is required: set certFile and keyFile.`;
+      return `The ${role} presented no certificate, but one is required: set certFile and keyFile.`;
   } else if (!secure.authorized) {
     const code = String(secure.authorizationError);
-    return `The certificate of the ${visitors} is not trusted (${code}): ${CURES[code] ?? OTHER_AUTHORITY}.`;
-  } else if (visitors === 'server' && !hasUse(certificate, 'server')) {
+    return `The certificate of the ${role} is not trusted (${code}): ${FIXES[code] ?? OTHER_AUTHORITY}.`;
+  } else if (role === 'server' && !hasUse(certificate, 'server')) {
     return 'The connecting server presented a client-only certificate: it needs both serverAuth and clientAuth.';
   }
   markSecure(secure, certificate && factsOf(certificate));
@@ -181,7 +181,7 @@ function judge(secure: TLSSocket, { visitors, certificates }: TlsAcceptRules): s
 }
 
 const OTHER_AUTHORITY = 'it must be signed by a CA in the tls.caFile of the server that it connects to';
-const CURES: Readonly<Record<string, string>> = {
+const FIXES: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: 'it has expired; renew it',
   CERT_NOT_YET_VALID: 'it is not valid yet; compare the clocks',
   INVALID_PURPOSE: 'it lacks the extended key usage clientAuth',

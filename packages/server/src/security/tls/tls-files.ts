@@ -17,7 +17,7 @@ export interface TlsMaterial {
   readonly expiresAtMs: number;
   readonly authorityExpiresAtMs: number | undefined;
   /** An error message if the certificate was expired or not yet valid when it was loaded. */
-  readonly untimely: string | undefined;
+  readonly validityError: string | undefined;
 }
 
 /**
@@ -31,7 +31,7 @@ export function watchTlsFiles(
   files: WatchedFiles,
   onChange: (material: TlsMaterial, before: TlsMaterial) => void,
 ): Watched<TlsMaterial> {
-  let inForce: string | undefined;
+  let currentCert: string | undefined;
   return files.watch({
     what: 'tls',
     files: { 'tls.certFile': options.certFile, 'tls.keyFile': options.keyFile, 'tls.caFile': options.caFile },
@@ -39,8 +39,9 @@ export function watchTlsFiles(
       const material = materialOf({ cert, key, ca }, options);
       // On a reload, reject a new certificate that is outside its validity period. At startup
       // accept it: there is no alternative, and the machine's clock may not be set yet.
-      if (material.untimely !== undefined && (inForce ?? cert) !== cert) throw new Error(material.untimely);
-      inForce = cert;
+      if (material.validityError !== undefined && (currentCert ?? cert) !== cert)
+        throw new Error(material.validityError);
+      currentCert = cert;
       return material;
     },
     onChange,
@@ -63,7 +64,9 @@ function materialOf(pems: TlsMaterial['pems'], options: ServerOptions['tls']): T
     authorities: new Set(authorities.map(({ fingerprint256 }) => fingerprint256)),
     expiresAtMs,
     authorityExpiresAtMs: ends.length === 0 ? undefined : Math.min(...ends),
-    untimely: isValid ? undefined : `${certFile} is not valid now: it is valid from ${own.validFrom} to ${own.validTo}`,
+    validityError: isValid
+      ? undefined
+      : `${certFile} is not valid now: it is valid from ${own.validFrom} to ${own.validTo}`,
   };
 }
 

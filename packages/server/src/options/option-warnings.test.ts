@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { doubtfulOptions } from './doubtful-options.js';
+import { optionWarnings } from './option-warnings.js';
 import { resolveOptions } from './resolve-options.js';
 
 it.each([
@@ -10,7 +10,7 @@ it.each([
   [{ dataFolder: './data\r' }, ['dataFolder: the name "./data\\r" ends with a line break']],
   [{ dataFolder: '~/zkl' }, ['dataFolder: only a shell expands "~" to the home directory']],
 ])('tells what looks like a slip in %j, and no secret', (given, expected) => {
-  const told = doubtfulOptions(resolveOptions(given)).map(({ key, doubt }) => `${key}: ${doubt}`);
+  const told = optionWarnings(resolveOptions(given)).map(({ key, warning }) => `${key}: ${warning}`);
   expect(told).toEqual(expected.map((text) => expect.stringContaining(text) as string));
   expect(told.join()).not.toContain('horse');
 });

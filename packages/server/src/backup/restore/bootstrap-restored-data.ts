@@ -15,7 +15,7 @@ const SESSIONS_PER_WRITE = 256;
  * The identity of a restored cluster: its new cluster UUID, the UUID that it replaces (both in
  * hex), and its first epoch.
  */
-export interface NewHistory {
+export interface RestoredIdentity {
   readonly history: string;
   readonly parent: string | undefined;
   readonly epoch: number;
@@ -27,7 +27,11 @@ export interface NewHistory {
  * not in a log. So a watch that resumes from any zxid of the old cluster gets a reset, even if its
  * client does not know about cluster UUIDs.
  */
-export function beginHistory(state: ZnodeStateMachine, begun: NewHistory, options: ServerOptions): RestoredData {
+export function bootstrapRestoredData(
+  state: ZnodeStateMachine,
+  begun: RestoredIdentity,
+  options: ServerOptions,
+): RestoredData {
   const { history, parent, epoch } = begun;
   const name = { id: Buffer.from(history, 'hex'), parent: parent === undefined ? parent : Buffer.from(parent, 'hex') };
   // Raise the feature level to at least 1, where snapshots store the cluster UUID and servers of

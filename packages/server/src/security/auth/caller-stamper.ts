@@ -11,7 +11,7 @@ import type { Permit } from './permit.js';
  * write were rejected under one name and the next applied under another (or none), the second would
  * be applied twice.
  */
-export class WriteNamer {
+export class CallerStamper {
   readonly #permit: Permit;
   #caller: Pick<Caller, 'name' | 'nameBytes'> | undefined;
 

@@ -1,32 +1,32 @@
 import type { ServerOptions } from './resolve-options.js';
 
 /** A warning about an option whose value is valid but probably a mistake. */
-export interface DoubtfulOption {
+export interface OptionWarning {
   readonly key: string;
   /** What is suspicious about the value, and how to fix it. Never contains a secret. */
-  readonly doubt: string;
+  readonly warning: string;
 }
 
 /**
  * Finds option values that are valid but rarely intended. The server logs a warning for each at
  * startup, and uses the value unchanged.
  */
-export function doubtfulOptions({ peerSecret, dataFolder }: ServerOptions): DoubtfulOption[] {
-  const doubts: DoubtfulOption[] = [];
+export function optionWarnings({ peerSecret, dataFolder }: ServerOptions): OptionWarning[] {
+  const warnings: OptionWarning[] = [];
   const secretSpace = peerSecret === undefined ? undefined : spaceAround(peerSecret);
   if (secretSpace !== undefined) {
-    const doubt = `the secret ${secretSpace}, which is part of the secret: remove it, or make sure that every server has it`;
-    doubts.push({ key: 'peerSecret', doubt });
+    const warning = `the secret ${secretSpace}, which is part of the secret: remove it, or make sure that every server has it`;
+    warnings.push({ key: 'peerSecret', warning });
   }
   const folderSpace = spaceAround(dataFolder);
   if (folderSpace !== undefined) {
-    doubts.push({ key: 'dataFolder', doubt: `the data directory ${JSON.stringify(dataFolder)} ${folderSpace}` });
+    warnings.push({ key: 'dataFolder', warning: `the data directory ${JSON.stringify(dataFolder)} ${folderSpace}` });
   }
   if (dataFolder === '~' || dataFolder.startsWith('~/')) {
-    const doubt = `only a shell expands "~" to the home directory, so the server uses a directory named "~": give the full path`;
-    doubts.push({ key: 'dataFolder', doubt });
+    const warning = `only a shell expands "~" to the home directory, so the server uses a directory named "~": give the full path`;
+    warnings.push({ key: 'dataFolder', warning });
   }
-  return doubts;
+  return warnings;
 }
 
 function spaceAround(text: string): string | undefined {

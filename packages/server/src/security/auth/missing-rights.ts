@@ -1,10 +1,10 @@
 import { CommandReader, CompareReader, KIND_AS, KIND_TRANSACTION, PATH_BYTES_MAX } from '@zkl/wire';
 import type { Caller } from './caller.js';
-import { KIND_NEEDS, NEEDS, UNKNOWN, type Line } from './needs.js';
-import { READ, wordsOf } from './rights.js';
+import { KIND_NEEDS, NEEDS, UNKNOWN, type Requirement } from './needs.js';
+import { READ, describeRights } from './rights.js';
 
 /** A right that a call requires and the caller does not have. */
-export interface Lack {
+export interface MissingRight {
   readonly method: string;
   /**
    * The missing right as it appears in the error message, such as `write`, `observe` or `any
@@ -27,9 +27,9 @@ const decoder = new TextDecoder();
  * Checks a requirement from `needs.ts` at a path. Returns the missing right, or undefined if
  * the caller is authorized.
  */
-export function lackOf(caller: Caller, line: Line, askedPath = '/'): Lack | undefined {
+export function missingRight(caller: Caller, line: Requirement, askedPath = '/'): MissingRight | undefined {
   const { method, need, rights, path = askedPath } = line;
-  if (rights !== undefined && !caller.mayAt(rights, path)) return { method, needs: wordsOf(rights), path };
+  if (rights !== undefined && !caller.mayAt(rights, path)) return { method, needs: describeRights(rights), path };
   return need === undefined || caller.meets(need) ? undefined : { method, needs: need };
 }
 
@@ -37,22 +37,22 @@ export function lackOf(caller: Caller, line: Line, askedPath = '/'): Lack | unde
  * Returns the first right that the caller is missing for the command, or transaction step, in
  * `reader`.
  */
-export function lackOfCommand(caller: Caller, reader: CommandReader): Lack | undefined {
+export function missingRightForCommand(caller: Caller, reader: CommandReader): MissingRight | undefined {
   const line = KIND_NEEDS.get(reader.callerLength < 0 ? reader.kind : KIND_AS) ?? UNKNOWN;
   if (reader.kind === KIND_TRANSACTION) {
-    const lack =
-      lackOfComparisons(caller, reader) ??
-      lackOfSteps(caller, reader.bytes, reader.thenStart, reader.thenCount) ??
-      lackOfSteps(caller, reader.bytes, reader.elseStart, reader.elseCount);
-    if (lack !== undefined) return { ...lack, method: line.method };
+    const missing =
+      missingRightForComparisons(caller, reader) ??
+      missingRightForSteps(caller, reader.bytes, reader.thenStart, reader.thenCount) ??
+      missingRightForSteps(caller, reader.bytes, reader.elseStart, reader.elseCount);
+    if (missing !== undefined) return { ...missing, method: line.method };
   }
-  if (!reader.hasPath || line.rights === undefined) return lackOf(caller, line);
+  if (!reader.hasPath || line.rights === undefined) return missingRight(caller, line);
   const { bytes, pathStart } = reader;
   // A create with `ifAbsent` returns the existing znode, so it also requires `read`.
   const rights = reader.ifAbsent ? line.rights | READ : line.rights;
   const end = reader.sequential ? endOfParent(reader) : reader.pathEnd;
   if (caller.may(rights, bytes, pathStart, end)) return undefined;
-  return { method: line.method, needs: wordsOf(rights), path: textOf(bytes, pathStart, end) };
+  return { method: line.method, needs: describeRights(rights), path: textOf(bytes, pathStart, end) };
 }
 
 /**
@@ -64,22 +64,30 @@ function endOfParent({ bytes, pathStart, pathEnd }: CommandReader): number {
   return Math.min(pathStart + 1, pathEnd);
 }
 
-function lackOfComparisons(caller: Caller, { bytes, listStart, listCount }: CommandReader): Lack | undefined {
+function missingRightForComparisons(
+  caller: Caller,
+  { bytes, listStart, listCount }: CommandReader,
+): MissingRight | undefined {
   const { method, rights } = NEEDS.comparison;
   for (let i = 0, at = listStart; i < listCount; i++) {
     at = comparison.read(bytes, at, bytes.length);
     const { pathStart, pathEnd } = comparison;
     if (caller.may(rights, bytes, pathStart, pathEnd)) continue;
-    return { method, needs: wordsOf(rights), path: textOf(bytes, pathStart, pathEnd) };
+    return { method, needs: describeRights(rights), path: textOf(bytes, pathStart, pathEnd) };
   }
   return undefined;
 }
 
-function lackOfSteps(caller: Caller, bytes: Uint8Array, start: number, count: number): Lack | undefined {
+function missingRightForSteps(
+  caller: Caller,
+  bytes: Uint8Array,
+  start: number,
+  count: number,
+): MissingRight | undefined {
   for (let i = 0, at = start; i < count; i++) {
     at = step.readOperation(bytes, at, bytes.length);
-    const lack = lackOfCommand(caller, step);
-    if (lack !== undefined) return lack;
+    const missing = missingRightForCommand(caller, step);
+    if (missing !== undefined) return missing;
   }
   return undefined;
 }
