@@ -2,7 +2,7 @@ import * as wire from '@zkl/wire';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Caller } from './caller.js';
-import { doubtsOf } from './explain.js';
+import { policyWarnings } from './explain.js';
 import { CLASS_NEEDS, KIND_NEEDS, QUERY_NEEDS } from './needs.js';
 import { parsePolicy, parsePolicyAsync } from './parse-policy.js';
 import { EXISTS, PATH_RIGHT_NAMES, PATH_RIGHTS, READ, WRITE } from './rights.js';
@@ -16,7 +16,7 @@ describe('a policy file', () => {
     ['- a', 'must be a map'],
     ['grants: [', 'invalid YAML'],
     ['grants: []\n---\nenforce: false', 'must contain one YAML document'],
-    ['grants: []\ngrants: []', ':2: "grants" stands twice'],
+    ['grants: []\ngrants: []', ':2: "grants" appears twice'],
     ['deny: []', 'no key "deny"'],
     ['enforce: no', 'true or false'],
     ['enforce:', 'is missing'],
@@ -68,7 +68,7 @@ groups: { outer: [inner], inner: [a, outer], all: [anyone] }
 grants: [{ to: outer, path: /a, allow: read }, { to: all, path: /all, allow: write }]`);
     const paths = (name: string) => policy.caller(name).grants.map(({ path }) => path);
     expect(['a', 'b', 'anyone'].map(paths)).toEqual([['/a', '/all'], ['/all'], ['/all']]);
-    expect(doubtsOf(policy)).toEqual(['line 3 gives write to clients without credentials']);
+    expect(policyWarnings(policy)).toEqual(['line 3 gives write to clients without credentials']);
   });
 });
 

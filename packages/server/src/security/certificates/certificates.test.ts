@@ -58,5 +58,7 @@ it('renews a certificate that ends soon, and keeps one that does not', async () 
   const renewed = await textOf(await ensureCertificate(server));
   expect(renewed).not.toBe(old);
   expect(await textOf(await ensureCertificate(server))).toBe(renewed);
-  expect(() => certificatesIn(old + renewed.slice(0, 200), 'list')).toThrow('certificate 2 of list is damaged');
+  expect(() => certificatesIn(old + renewed.slice(0, 200), 'list')).toThrow(
+    'certificate 2 of list is corrupt or truncated',
+  );
 });
