@@ -5,7 +5,7 @@ import type { ZklServer } from '@zkl/server';
 import { describe, expect, it } from 'vitest';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { planCluster, startCluster, startServer } from '../support/cluster.js';
-import { until } from '../support/until.js';
+import { NEVER_MS, until } from '../support/until.js';
 
 const RECORDED = join(import.meta.dirname, '../../packages/log-store/testdata/releases/0.1/data');
 
@@ -24,7 +24,7 @@ async function codeOf(call: Promise<unknown>): Promise<string> {
 describe('the level of a cluster', () => {
   it('rises by itself in a new cluster, and then limits change for all servers at once', async () => {
     await using cleanup = new Cleanup();
-    const cluster = await startCluster(cleanup, 3);
+    const cluster = await startCluster(cleanup, 3, { timing: { upgradeDelayMs: NEVER_MS } });
     const client = clientOf(cleanup, cluster.servers.values());
     const level = await until('level 1', async () => {
       const found = await client.cluster.level();

@@ -48,7 +48,9 @@ describe('a client is told at once, and with the cause', () => {
     expect(larger).toMatchObject({ code: 'MESSAGE_TOO_LARGE', outcome: 'rejected' });
     expect(larger.message).toContain('4194304');
     expect(legal.zxid).toBeLessThan(set.zxid);
-    expect(get.stat.version).toBe(0);
+    // The large value was not applied. The read may see the small one, which was sent after it.
+    expect(set.stat.version).toBe(1);
+    expect(get.stat.dataLength).toBeLessThanOrEqual(1);
     expect((await client.get('/legal-39')).data?.byteLength).toBe(40_000);
   });
 

@@ -47,7 +47,7 @@ describe.concurrent('while the cluster is away for longer than every timeout', (
       held = signal;
       return until(() => signal.aborted);
     });
-    const lost = expect(losing).rejects.toMatchObject({ code: 'LOCK_LOST' });
+    const lost = failure(losing);
     const lock = await until(() => held);
     let ran = 0;
     const waiting = withLock(client, '/held', () => (ran += 1));
@@ -56,7 +56,7 @@ describe.concurrent('while the cluster is away for longer than every timeout', (
     await outlastCalls(client);
     expect([tokens.length, ran]).toEqual([1, 0]);
     await cluster.serve(cluster.ids);
-    await lost;
+    expect((await lost).code).toBe('LOCK_LOST');
     await waiting;
     expect(ran).toBe(1);
     await until(() => tokens.length === 2);
