@@ -2,7 +2,7 @@
 // @module-tag stepped-clock
 import { createRequire } from 'node:module';
 import { startTestCluster } from '@zkl/testing';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import * as ours from './index.js';
 import { isRedisInstalled, startRedis } from './testing/redis.js';
 import * as oursV4 from './v4/index.js';
@@ -23,6 +23,8 @@ interface Side extends AsyncDisposable {
 }
 
 async function startOriginal(): Promise<Side> {
+  // Redis expires keys by the real clock, so its client must use that clock too.
+  vi.useRealTimers();
   const { redis, [Symbol.asyncDispose]: stop } = await startRedis();
   // Their own types are for ioredis, and those of redlock 5 are not found by its `exports`.
   const load = createRequire(import.meta.url);
