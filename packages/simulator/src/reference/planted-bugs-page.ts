@@ -6,7 +6,7 @@ import { PLANTED_WORLD_BUGS } from '../world/planted-bugs.js';
 import { CORE_DESCRIPTIONS, NODE_DESCRIPTIONS, WORLD_DESCRIPTIONS, type BugDescriptions } from './bug-descriptions.js';
 
 /** The planted bugs of one simulation level, and their descriptions. */
-export interface DescribedLevel {
+interface DescribedLevel {
   readonly title: string;
   readonly bugs: readonly PlantedBug[];
   readonly descriptions: BugDescriptions;
