@@ -171,7 +171,7 @@ describe('the telemetry of a client', () => {
     [{ meter: null }, 'getMeter'],
     [{ paths: 'false' }, 'must be a boolean'],
     [{ path: true }, 'no option path'],
-    [{ shouldTrace: 0.01 }, 'no function'],
+    [{ shouldTrace: 0.01 }, 'not a function'],
   ])('refuses what is malformed (%#)', (telemetry, words) => {
     expect(() => createClient({ endpoints, telemetry: telemetry as never })).toThrow(words);
   });

@@ -21,7 +21,9 @@ afterEach(async () => {
   await cluster[Symbol.asyncDispose]();
 });
 
-/** The default of `attemptTimeoutMs`. A client that reacts sooner has not waited for the timeout. */
+/**
+ * The default of `attemptTimeoutMs`. A client that reacts sooner has not waited for the timeout.
+ */
 const SILENCE_MS = 2_000;
 
 function open(options: Partial<ClientOptions> = {}): Client {
