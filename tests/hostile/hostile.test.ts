@@ -15,6 +15,8 @@ import { attacks } from './attacks.js';
 const ATTACK_MS = Number(process.env['ZKL_HOSTILE_SECONDS'] ?? 0.5) * 1_000;
 const SCALE = Number(process.env['ZKL_HOSTILE_SCALE'] ?? 1);
 const RSS_MIB_MAX = 1_024;
+/** An attack does not stop before this many calls of the other client have a response. */
+const CALLS_UNDER_ATTACK_MIN = 4;
 
 const cleanup = new Cleanup();
 const figures: Record<string, unknown> = {};
@@ -63,6 +65,7 @@ function rssMiB(): number {
 /** Another client, on a connection of its own: reads and writes, one after the other, until told. */
 async function bystander(
   signal: AbortSignal,
+  onServed?: () => void,
 ): Promise<{ p50Ms: number; p99Ms: number; calls: number; rssMaxMiB: number }> {
   const baseUrl = `http://127.0.0.1:${port}`;
   const sessionManager = new Http2SessionManager(baseUrl);
@@ -75,6 +78,7 @@ async function bystander(
       if (at % 2 === 0) await register.write({ value: new Uint8Array(1_000) }, { timeoutMs: 60_000 });
       else await register.read({}, { timeoutMs: 60_000 });
       times.push(performance.now() - startedMs);
+      if (times.length === CALLS_UNDER_ATTACK_MIN) onServed?.();
       rssMaxMiB = Math.max(rssMaxMiB, rssMiB());
       await delay(5);
     }
@@ -86,11 +90,11 @@ async function bystander(
   return { p50Ms: at(0.5), p99Ms: at(0.99), calls: times.length, rssMaxMiB };
 }
 
-async function watched(ms: number): ReturnType<typeof bystander> {
+async function watched(ms: number, onServed?: () => void): ReturnType<typeof bystander> {
   const end = new AbortController();
   const timer = setTimeout(() => end.abort(), ms);
   try {
-    return await bystander(end.signal);
+    return await bystander(end.signal, onServed);
   } finally {
     clearTimeout(timer);
   }
@@ -106,8 +110,8 @@ describe('while a hostile client does its worst, another is served and memory st
     const before = rssMiB();
     const attacked = once(attacker, 'message') as Promise<[{ count: number }]>;
     attacker.send({ name, port, ms: ATTACK_MS, scale: SCALE });
-    // The attack continues until all these calls have a response. Their latency is in the figures.
-    const served = await watched(ATTACK_MS).finally(() => attacker.send('served'));
+    // A call without a response throws. The latency is only reported, since it depends on the machine.
+    const served = await watched(ATTACK_MS, () => attacker.send('served'));
     const [{ count }] = await attacked;
     figures[name] = { ...served, count, rssBeforeMiB: before, rssAfterMiB: rssMiB() };
     expect(count, 'the attack did something').toBeGreaterThan(0);

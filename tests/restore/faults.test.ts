@@ -37,7 +37,7 @@ describe.concurrent('a restore', () => {
     expect(stderr).toMatch(/belongs to server 1, but this is server 2.*\n.*no data were changed/);
     for (const [more, message] of [
       [{ clusterId: 'other', copy: true }, 'belongs to cluster "zkl"'],
-      [{ dataFolder: site.path('') }, "files that are not a zkl server's"],
+      [{ dataFolder: site.path('') }, 'files that do not belong to a zkl server'],
       [{ from: site.path('missing') }, 'no such file'],
       [{ afterEpoch: 0x7_0000_0012 }, 'divided by 2^32'],
       [{ limits: { valueBytesMax: 1_024, historyBytesMax: 1_048_576 } }, 'configure its servers with limits.'],

@@ -18,10 +18,11 @@ it('does not let a lost disk elect a guest that was never admitted', async () =>
   await site.create('/late');
   await site.kill();
   await site.wipe([2]);
+  site.log.clear();
   const timing = { electionTimeoutMs: 200 };
   await site.start(3, { timing });
   const empty = await site.start(2, { timing });
-  await until('their connection', () => empty.status().peers.some(({ connected }) => connected));
+  await site.log.untilLoggedBy('peer_refused', 2);
   // New servers wait six election timeouts for an absent member. No event marks the end of that.
   await delay(14 * timing.electionTimeoutMs);
   expect(empty.status().epoch).toBe(0);
