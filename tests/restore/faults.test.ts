@@ -34,7 +34,7 @@ describe.concurrent('a restore', () => {
     const { site, file, restore, before } = await stoppedServer(cleanup);
     const { code, stderr } = await endOf(restore(file, '--server-id', '2', '--members', `2=${site.members[1]}`));
     expect(code).toBe(2);
-    expect(stderr).toMatch(/belongs to server 1, but this is server 2.*\n.*no data were changed/);
+    expect(stderr).toMatch(/belongs to server 1, but this is server 2.*\n.*no data was changed/);
     for (const [more, message] of [
       [{ clusterId: 'other', copy: true }, 'belongs to cluster "zkl"'],
       [{ dataFolder: site.path('') }, 'files that do not belong to a zkl server'],

@@ -42,14 +42,14 @@ export async function restoreServer(options: OrHostname<RestoreServerOptions>): 
 export async function restore(options: ServerOptions, request: RestoreRequest): Promise<RestoreReport> {
   let found: FoundSource | undefined;
   let target: RestoreTarget | undefined;
-  let outcome = 'Nothing was restored, and no data were changed';
+  let outcome = 'Nothing was restored, and no data was changed';
   try {
     checkRequest(request);
     const until = request.until === undefined ? undefined : parseUntil(request.until, Date.now());
     found = await findSource(request.from, options, until);
     target = await RestoreTarget.open(options.dataFolder, options);
     const report = await prepare(found, target, options, request);
-    outcome = 'The restore is not finished, and no data are lost: run it again';
+    outcome = 'The restore is not finished, and no data is lost: run it again';
     return { ...report, oldDataFolder: await target.commit() };
   } catch (error) {
     request.signal?.throwIfAborted();
