@@ -47,7 +47,7 @@ describe('the level of a cluster', () => {
     await client.set('/a', large);
     await cluster.untilConverged();
     expect(await codeOf(client.cluster.setLimits({ valueBytesMax: 16_000_000 }))).toMatch(
-      /BAD_ARGUMENTS: .*server \d has room for values of \d+ bytes at most/i,
+      /BAD_ARGUMENTS: .*server \d supports values of \d+ bytes at most/i,
     );
     expect((await client.get('/a')).data?.length).toBe(2_000_000);
   });

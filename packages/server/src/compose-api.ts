@@ -7,7 +7,7 @@ import type { AdminSource } from './api/admin/admin-port.js';
 import { whyNotReady } from './api/admin/readiness.js';
 import type { DirectOptions } from './api/direct/direct-connection.js';
 import { PlainGrpc } from './api/grpc/plain-grpc.js';
-import { ArrivingRequests } from './api/http/arriving-requests.js';
+import { PartialRequests } from './api/http/partial-requests.js';
 import { createHttpHandler } from './api/http/http-handler.js';
 import { metricsRoute } from './api/http/metrics-route.js';
 import type { HttpRequest, HttpResponse } from './api/http/http-types.js';
@@ -69,15 +69,15 @@ export function composeApi(
     shutdownSignal: shutdown.signal,
   };
   const readMaxBytes = messageBytesMax(options.limits);
-  const arrivals = new ArrivingRequests({
+  const partialRequests = new PartialRequests({
     bytesMax: options.limits.requestBytesInFlightMax,
     timeoutMs: REQUEST_ARRIVES_MS,
   });
-  const grpc = new PlainGrpc({ readMaxBytes, arrivals, logger, accessControl });
+  const grpc = new PlainGrpc({ readMaxBytes, partialRequests, logger, accessControl });
   addStreams(grpc, services);
   const renderMetrics = options.metrics ? metrics?.render.bind(metrics) : undefined;
   const serve = createHttpHandler({
-    arrivals,
+    partialRequests,
     accessControl,
     valueBytesMax: valueBytesPossible(options.limits),
     readMaxBytes,
@@ -95,7 +95,7 @@ export function composeApi(
       serve(request, response);
     },
     handleStream: (stream, headers) => grpc.take(stream, headers),
-    direct: { services: grpc, readMaxBytes, arrivals, accessControl },
+    direct: { services: grpc, readMaxBytes, partialRequests, accessControl },
     admin: { whyNotReady: () => whyNotReady(view, node.status.standing), metrics: renderMetrics },
     closeStreams: () => shutdown.abort(toConnectError(rejected('SHUTTING_DOWN'), view.leaderId)),
   };

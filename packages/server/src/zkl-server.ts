@@ -251,8 +251,8 @@ export class ZklServer implements AsyncDisposable {
       get services() {
         return parts().api.direct.services;
       },
-      get arrivals() {
-        return parts().api.direct.arrivals;
+      get partialRequests() {
+        return parts().api.direct.partialRequests;
       },
     };
     return listenOnePort({

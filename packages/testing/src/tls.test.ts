@@ -14,7 +14,7 @@ it('speaks TLS in memory, through the death of a leader, and leaves no files', a
     await client.set('/a', 'y');
     await cluster.restart(killed.id);
     expect((await cluster.client({ of: [killed.id] }).get('/a')).stat.version).toBe(1);
-    await expect(cluster.client({ tls: undefined }).get('/a')).rejects.toThrow('speaks TLS only');
+    await expect(cluster.client({ tls: undefined }).get('/a')).rejects.toThrow('This port requires TLS');
     expect(existsSync(caFile)).toBe(true);
   }
   expect(existsSync(caFile)).toBe(false);

@@ -3,8 +3,8 @@ import { crc32 } from 'node:zlib';
 import { LogStoreError } from '@zkl/log-store';
 import fc from 'fast-check';
 import { comparable, sampleMessages } from '../../../packages/consensus/src/testing/sample-messages.js';
-import { arriving } from '../../../packages/server/src/api/http/arriving.js';
-import { ArrivingRequests } from '../../../packages/server/src/api/http/arriving-requests.js';
+import { limitedBody } from '../../../packages/server/src/api/http/limited-body.js';
+import { PartialRequests } from '../../../packages/server/src/api/http/partial-requests.js';
 import {
   decodeForwardReplies,
   decodeForwards,
@@ -290,13 +290,13 @@ const handshakes: FuzzTarget = {
 
 const stream: FuzzTarget = {
   name: 'server-arriving',
-  covers: ['packages/server/src/api/http/arriving.ts'],
+  covers: ['packages/server/src/api/http/limited-body.ts'],
   valid: fc.array(fc.uint8Array({ maxLength: 60 }), { maxLength: 5 }).map((list) => {
     const head = (length: number): Buffer => Buffer.from([0, 0, 0, length >> 8, length & 255]);
     return new Uint8Array(Buffer.concat(list.flatMap((one) => [head(one.length), one])));
   }),
   run: async (input) => {
-    const arrivals = new ArrivingRequests({ bytesMax: 1_000_000, timeoutMs: 60_000 });
+    const partialRequests = new PartialRequests({ bytesMax: 1_000_000, timeoutMs: 60_000 });
     const random = new Random(input.length);
     async function* pieces(): AsyncGenerator<Uint8Array> {
       for (let at = 0; at < input.length;) {
@@ -305,9 +305,9 @@ const stream: FuzzTarget = {
       }
     }
     const seen: Uint8Array[] = [];
-    for await (const piece of arriving(pieces(), arrivals, true)) seen.push(piece);
+    for await (const piece of limitedBody(pieces(), partialRequests, true)) seen.push(piece);
     must(Buffer.concat(seen).equals(input), 'bytes that are others when they have arrived');
-    must(arrivals.size === 0 && arrivals.bytes === 0, 'something is still held when all is over');
+    must(partialRequests.size === 0 && partialRequests.bytes === 0, 'something is still held when all is over');
     return `${Math.min(3, seen.length)}`;
   },
 };

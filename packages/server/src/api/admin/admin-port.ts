@@ -7,23 +7,29 @@ import type { Logger } from '../../base/logger.js';
 import { formatAddress, type MemberAddress } from '../../options/members.js';
 import { PortError, portErrorOf } from '../../base/port-error.js';
 
-/** What the admin port asks its server at each request. */
+/** The server state that the admin port reads for each request. */
 export interface AdminSource {
-  /** Undefined while the server is ready. */
+  /** Returns the reason that `/readyz` reports, or undefined while the server is ready. */
   readonly whyNotReady: () => string | undefined;
   readonly metrics: RenderMetrics | undefined;
 }
 
-/** Beyond it the oldest connection goes: a probe that is turned away gets the server killed. */
+/**
+ * Connection limit of the admin port. Above it the oldest connection is closed, not the newest,
+ * because a rejected liveness probe gets the server killed.
+ */
 const CONNECTIONS_MAX = 128;
-const SILENCE_MS = 10_000;
+const IDLE_TIMEOUT_MS = 10_000;
 
 /**
- * `/livez`, `/readyz` and `/metrics` over plain HTTP, for probes that can show no credentials. It
- * tells nothing of the data, and changes nothing.
+ * A separate plain HTTP port that serves `/livez`, `/readyz` and `/metrics`.
+ *
+ * The client port may require TLS and credentials, which Kubernetes probes and many metrics
+ * scrapers cannot present. This port needs neither. That is safe because it exposes no znode data
+ * and changes nothing.
  */
 export class AdminPort {
-  /** Where it listens; undefined before it does. */
+  /** The bound address; undefined until `listen` has succeeded. */
   address: MemberAddress | undefined;
   readonly #source: () => AdminSource;
   readonly #logger: Logger;
@@ -35,15 +41,16 @@ export class AdminPort {
     this.#source = source;
     this.#logger = logger;
     this.#server = createServer((request, response) => this.#answer(request, response));
-    this.#server.setTimeout(SILENCE_MS);
+    this.#server.setTimeout(IDLE_TIMEOUT_MS);
     this.#server.on('connection', (socket) => this.#admit(socket));
-    // Such as EMFILE: it costs one connection.
+    // An accept error such as EMFILE loses one connection. Without a listener it would crash the
+    // process.
     this.#server.on('error', () => undefined);
   }
 
-  /** Rejects with a `PortError`, and may then be called again. */
+  /** Starts listening. Rejects with a `PortError`, after which it may be called again. */
   async listen({ host, port }: MemberAddress): Promise<void> {
-    // Without a host Node.js takes `::`, or `0.0.0.0` on a machine without IPv6.
+    // Without a host, Node.js binds to `::`, or to `0.0.0.0` on a machine without IPv6.
     this.#server.listen({ host: host === '*' || host === '::' ? undefined : host, port });
     await once(this.#server, 'listening').catch((cause: unknown) => {
       const { code, message } = portErrorOf(cause as NodeJS.ErrnoException, host, port);
@@ -52,7 +59,7 @@ export class AdminPort {
     const bound = this.#server.address() as AddressInfo;
     this.address = { host: bound.address, port: bound.port };
     const address = formatAddress(this.address);
-    this.#logger.info({ event: 'admin_listening', address }, `health and metrics are on ${address}`);
+    this.#logger.info({ event: 'admin_listening', address }, `serving health checks and metrics on ${address}`);
   }
 
   async close(): Promise<void> {
@@ -71,34 +78,37 @@ export class AdminPort {
 
   #answer(request: IncomingMessage, response: ServerResponse): void {
     if (request.method !== 'GET' && request.method !== 'HEAD') {
-      return say(response.setHeader('allow', 'GET, HEAD'), 405, 'Use GET.');
+      return sendText(response.setHeader('allow', 'GET, HEAD'), 405, 'Use GET.');
     }
     const { metrics, whyNotReady } = this.#source();
     switch (targetOf(request).path) {
       case '/livez':
-        return say(response, 200, 'ok');
+        return sendText(response, 200, 'ok');
       case '/readyz':
         return this.#answerReady(response, whyNotReady());
       case '/metrics':
-        if (metrics === undefined) return say(response, 404, 'The option `metrics` is off.');
+        if (metrics === undefined) return sendText(response, 404, 'Metrics are disabled by the option `metrics`.');
         return void metrics().then(
           ({ contentType, text }) => response.writeHead(200, { 'content-type': contentType }).end(text),
-          () => say(response, 500, 'The metrics could not be collected.'),
+          () => sendText(response, 500, 'The metrics could not be collected.'),
         );
       default:
-        return say(response, 404, 'This address has /livez, /readyz and /metrics.');
+        return sendText(response, 404, 'Not found. The admin port serves /livez, /readyz and /metrics.');
     }
   }
 
-  /** Kubernetes shows only the status, so each new reason goes to the log too. */
+  /**
+   * Responds to `/readyz`. Kubernetes shows only the HTTP status of a probe, so each new reason for
+   * not being ready is also logged.
+   */
   #answerReady(response: ServerResponse, reason: string | undefined): void {
     if (reason !== undefined && reason !== this.#lastReason) this.#logger.warn({ event: 'not_ready' }, reason);
     this.#lastReason = reason;
-    say(response, reason === undefined ? 200 : 503, reason ?? 'ok');
+    sendText(response, reason === undefined ? 200 : 503, reason ?? 'ok');
   }
 }
 
-function say(response: ServerResponse, status: number, text: string): void {
+function sendText(response: ServerResponse, status: number, text: string): void {
   response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8', 'cache-control': 'no-store' });
   response.end(`${text}\n`);
 }

@@ -15,7 +15,7 @@ it('names what keeps a server from being ready, from its start to its stop', () 
   expect(whyNotReady(view, 'damaged')).toContain('does not count');
   expect(whyNotReady(view, 'voter')).toBeUndefined();
   view.diverge(2);
-  expect(whyNotReady(view, 'voter')).toContain('other data');
+  expect(whyNotReady(view, 'voter')).toContain('differs from that of the majority');
   view.stop();
   expect(whyNotReady(view, 'voter')).toContain('stopping');
 });

@@ -1,11 +1,15 @@
 import type { Socket } from 'node:net';
 
 /**
- * The other side says that there is no such connection any more. Other errors tell of the network.
+ * Socket errors which mean that the client's host has closed the connection. Other errors, such as
+ * a timeout, may only indicate a network problem.
  */
 const RESET_CODES: ReadonlySet<string> = new Set(['ECONNRESET', 'EPIPE']);
 
-/** Calls back when the client's side of a connection has ended: not when nothing is heard of it. */
+/**
+ * Calls `callback` when the client's side closes or resets the connection. A connection that merely
+ * goes silent does not trigger it, because the client may still be alive.
+ */
 export function onClientGone(socket: Socket, callback: () => void): void {
   socket.on('end', callback);
   socket.on('error', ({ code = '' }: NodeJS.ErrnoException) => {

@@ -1,7 +1,6 @@
 import type { Socket } from 'node:net';
-import { toBinary } from '@bufbuild/protobuf';
 import { Code, ConnectError } from '@connectrpc/connect';
-import { AuthService, ErrorDetailSchema } from '@zkl/protocol';
+import { AuthService } from '@zkl/protocol';
 import {
   CALL_GREETING,
   CALL_MAGIC,
@@ -26,35 +25,40 @@ import {
 import type { AccessControl } from '../../security/auth/access-control.js';
 import type { Permit } from '../../security/auth/permit.js';
 import { toConnectError } from '../rpc/connect-error.js';
-import type { Arrival, ArrivingRequests } from '../http/arriving-requests.js';
+import type { PartialRequest, PartialRequests } from '../http/partial-requests.js';
 import { refusalOf, type CallAnswer, type RpcCalls } from '../rpc/rpc-calls.js';
 import { frameOf } from '../grpc/grpc-body.js';
 import type { ResolvedPortLimits } from '../../options/port-limits.js';
 import { ControlWindow, ResetBucket } from '../port/flood-limits.js';
 import { rejected } from '../../base/failure.js';
+import { DRAINING, refusalIn, UNIMPLEMENTED } from './call-refusal.js';
 import { onClientGone } from './client-gone.js';
 import { DirectStream, type StreamCarrier } from './direct-stream.js';
-import { UnaryCall, type Served } from './unary-call.js';
+import { UnaryCall, type RunningCall } from './unary-call.js';
 
 const AUTHENTICATE = `/${AuthService.typeName}/Authenticate`;
 
-/** What a connection's socket has not taken, at most, before its streams are not writable. */
+/** Unsent bytes in the socket at which the connection's streams stop being writable. */
 const BUFFERED_BYTES_MAX = 256 * 1024;
-/** And before no more is read from it: whoever does not read the answers to calls gets no more of them. */
+/**
+ * Unsent bytes in the socket at which the server stops reading requests, so that a client that does
+ * not read its responses cannot make them pile up.
+ */
 const CLOGGED_BYTES = 4 * 1024 * 1024;
 
-/** What the connections of a port share. */
+/** Dependencies shared by all direct connections of a port. */
 export interface DirectOptions {
   readonly services: RpcCalls;
-  /** Bytes of one message. */
+  /** Size limit of one incoming message, in bytes. */
   readonly readMaxBytes: number;
-  readonly arrivals: ArrivingRequests;
+  readonly partialRequests: PartialRequests;
   readonly accessControl: AccessControl;
 }
 
 /**
- * One connection of a client that speaks frames: its calls, for the server. All of them share the
- * socket, so while one of them, or the socket, can take no more, nothing is read.
+ * The server side of one direct connection: decodes frames and dispatches them to the client's
+ * calls. All calls share the socket and have no flow control of their own, so reading stops while
+ * any stream is paused or the socket's send buffer is too full.
  */
 export class DirectConnection implements StreamCarrier {
   readonly #socket: Socket;
@@ -63,31 +67,39 @@ export class DirectConnection implements StreamCarrier {
   readonly #permit: Permit | undefined;
   readonly #stopListening: (() => void) | undefined;
   readonly #cutter: FrameCutter;
-  readonly #calls = new Map<number, Served>();
-  /** Made when they are needed: a connection that lives quietly needs neither. */
+  readonly #calls = new Map<number, RunningCall>();
+  /**
+   * Flood limiters for pings and for cancelled calls. Created lazily: most connections need
+   * neither.
+   */
   #control: ControlWindow | undefined;
   #resets: ResetBucket | undefined;
-  /** Whose messages come, and whose were sent last. */
+  /**
+   * The call id that incoming message frames belong to, and the one selected for outgoing frames.
+   */
   #incoming = 0;
   #outgoing = 0;
-  /** Streams that take no more at present. */
+  /** Ids of the streams that currently accept no more messages. */
   readonly #paused = new Set<number>();
   #isClogged = false;
   #isReading = false;
-  #isGoing = false;
-  /** This server ends it: what the socket says from then on tells nothing of the client. */
+  #isDraining = false;
+  /**
+   * Set once the server closes the connection, so that later socket events are not mistaken for the
+   * client having gone.
+   */
   #isEnding = false;
   #isClientGone = false;
   #isOver = false;
-  #arrival: Arrival | undefined;
-  /** When a call ended last, or the connection began. */
+  #partialRequest: PartialRequest | undefined;
+  /** Monotonic time at which the connection was opened or its last running call finished. */
   idleSinceMs = performance.now();
-  /** Whether anything came since this was last set to false. */
-  heard = true;
-  /** It was silent, and was asked whether it lives. */
-  askedAtTurn = false;
+  /** Set whenever data arrives. The keepalive timer of `DirectPort` clears it at each check. */
+  hasReceived = true;
+  /** True if the last keepalive check found the connection silent and sent a ping. */
+  isPingPending = false;
 
-  /** `head`: what was read already, the magic included. The socket is paused. */
+  /** `socket` is paused, and `head` holds the bytes already read from it, including the magic. */
   constructor(socket: Socket, head: Buffer, options: DirectOptions, limits: ResolvedPortLimits) {
     this.#socket = socket;
     this.#options = options;
@@ -95,12 +107,12 @@ export class DirectConnection implements StreamCarrier {
     this.#cutter = new FrameCutter(options.readMaxBytes);
     this.#permit = options.accessControl.ofConnection(socket);
     this.#stopListening = this.#permit?.onChange(() => {
-      // Its streams say why first.
+      // Deferred, so that the connection's streams first report why the credentials were revoked.
       if (this.#permit?.isRevoked === true) queueMicrotask(() => this.goAway());
     });
     socket.on('data', (chunk: Buffer) => this.#onData(chunk));
     socket.on('drain', () => this.#onDrain());
-    // Half a connection is of no use, whatever the socket was made to allow.
+    // A half-closed connection is useless, so close it even if the socket has `allowHalfOpen` set.
     socket.on('end', () => socket.destroy());
     onClientGone(socket, () => (this.#isClientGone = !this.#isEnding));
     socket.on('close', () => this.#onClose());
@@ -109,25 +121,28 @@ export class DirectConnection implements StreamCarrier {
     this.#read();
   }
 
-  /** Calls that are under way. */
+  /** Number of calls in progress. */
   get calls(): number {
     return this.#calls.size;
   }
 
-  /** Takes no new calls, and ends when those under way have. */
+  /** Like HTTP/2's GOAWAY: rejects new calls, and closes once the running ones have finished. */
   goAway(): void {
-    if (this.#isGoing || this.#isOver) return;
-    this.#isGoing = true;
+    if (this.#isDraining || this.#isOver) return;
+    this.#isDraining = true;
     this.#socket.write(encodeGoing());
     this.#endIfDone();
   }
 
-  /** Whether the client has said something that is not read, or not all of it: what it asks now waits behind that. */
+  /**
+   * True if the server has paused reading or holds an incomplete frame. Anything else that the
+   * client sends, including a ping, has to wait behind that input.
+   */
   get isBehind(): boolean {
     return this.#mustHold() || this.#cutter.held > 0;
   }
 
-  /** Asks whether the client lives, and so tells it that this server does. */
+  /** Sends a ping. It checks that the client is alive, and shows the client that the server is. */
   ping(): void {
     if (!this.#isOver) this.#socket.write(encodePing(FRAME_PING, 0));
   }
@@ -144,7 +159,7 @@ export class DirectConnection implements StreamCarrier {
     if (this.#paused.delete(id)) this.#read();
   }
 
-  /** Ends a stream. */
+  /** Finishes a streaming call, with an error or successfully. */
   end(id: number, error: ConnectError | undefined): void {
     const call = this.#calls.get(id);
     if (call === undefined) return;
@@ -152,7 +167,10 @@ export class DirectConnection implements StreamCarrier {
     call.onGone();
   }
 
-  /** Sends a message of a call, as a frame. */
+  /**
+   * Sends an encoded message frame of a call, preceded by a select frame if the previous message
+   * belonged to another call.
+   */
   send(id: number, frame: Uint8Array): void {
     if (this.#isOver || !this.#calls.has(id)) return;
     if (this.#outgoing === id) return this.#write(frame);
@@ -163,7 +181,7 @@ export class DirectConnection implements StreamCarrier {
     this.#socket.uncork();
   }
 
-  /** Ends the connection now. */
+  /** Closes the connection immediately, without waiting for running calls. */
   destroy(): void {
     this.#isEnding = true;
     this.#socket.destroy();
@@ -171,14 +189,15 @@ export class DirectConnection implements StreamCarrier {
 
   #onData(chunk: Buffer): void {
     if (this.#isOver) return;
-    this.heard = true;
+    this.hasReceived = true;
     this.#cutter.push(chunk);
     this.#read();
   }
 
-  /** Reads frames as long as somebody takes them. */
+  /** Dispatches buffered frames until none is complete or backpressure stops reading. */
   #read(): void {
-    // A stream that takes messages again from within its own is served by the loop that called it.
+    // A stream may call `resume` from its own message handler. The outer loop then continues
+    // reading.
     if (this.#isReading) return;
     this.#isReading = true;
     try {
@@ -199,23 +218,29 @@ export class DirectConnection implements StreamCarrier {
     return this.#isClogged || this.#paused.size > 0;
   }
 
-  /** The rest of a frame has to come in time, and what is there of it counts; but what does not come because nothing is read is not the client's fault. */
+  /**
+   * Charges an incomplete frame to the memory limit and the timeout for partial requests. Both are
+   * suspended while the server has paused reading, since that delay is not the client's fault.
+   */
   #await(): void {
     const { held } = this.#cutter;
     if (held === 0 || this.#mustHold()) {
-      this.#arrival?.end();
-      this.#arrival = undefined;
+      this.#partialRequest?.end();
+      this.#partialRequest = undefined;
       return;
     }
-    this.#arrival ??= this.#options.arrivals.begin((why) => this.#failAll(toConnectError(rejected(why), 0)));
-    this.#arrival.hold(held);
+    this.#partialRequest ??= this.#options.partialRequests.begin((why) =>
+      this.#failAll(toConnectError(rejected(why), 0)),
+    );
+    this.#partialRequest.hold(held);
   }
 
-  /** False: no client of ours says such a thing. */
+  /** Handles a frame. Returns false on a protocol violation or a flood, to close the connection. */
   #onFrame(kind: number, payload: Uint8Array): boolean {
     switch (kind) {
       case FRAME_MESSAGE:
-        // Of a call that has ended meanwhile: the client did not know.
+        // Messages for a finished call are dropped: the client may have sent them before it saw the
+        // end.
         this.#calls.get(this.#incoming)?.onMessage(payload);
         return this.#incoming !== 0;
       case FRAME_CALL:
@@ -249,7 +274,7 @@ export class DirectConnection implements StreamCarrier {
     const { id } = start;
     this.#incoming = id;
     const { services } = this.#options;
-    if (this.#isGoing) this.#end(id, refusalIn(refusalOf(toConnectError(GOING, 0))));
+    if (this.#isDraining) this.#end(id, refusalIn(refusalOf(toConnectError(DRAINING, 0))));
     else if (this.#calls.size >= this.#limits.http2StreamsMax)
       this.#end(id, refusalIn(refusalOf(toConnectError(rejected('THROTTLED'), 0))));
     else this.#serve(services, start);
@@ -260,12 +285,12 @@ export class DirectConnection implements StreamCarrier {
     const { id, path, timeoutMs } = start;
     const stream = new DirectStream(this, id);
     this.#calls.set(id, stream);
-    // A call with a limit in time is none of the streams that the server has: those live for as
-    // long as they are wanted.
+    // Streaming methods ignore `timeoutMs`: they stay open for as long as the client wants.
     if (services.stream(path, stream, this.#permit)) return;
     const onAnswer = (answer: CallAnswer): void => this.#onAnswer(id, answer);
     const begin = (message: Uint8Array): (() => void) => {
-      // What was sent behind a token is read when that is checked.
+      // Stop reading until the token is verified, so that the calls behind it run with the new
+      // identity.
       if (path === AUTHENTICATE) this.pause(id);
       return services.call(path, message, timeoutMs, onAnswer, this.#permit);
     };
@@ -277,7 +302,7 @@ export class DirectConnection implements StreamCarrier {
     const call = this.#calls.get(close.id);
     if (call === undefined) return this.#admitControl();
     if (!close.gaveUp) {
-      call.onSaidAll();
+      call.onHalfClose();
       return true;
     }
     this.#forget(close.id);
@@ -294,7 +319,7 @@ export class DirectConnection implements StreamCarrier {
     else this.#end(id, refusalIn(answer));
   }
 
-  /** Tells the client how a call ended. */
+  /** Forgets a call and sends its final status to the client. */
   #end(id: number, refusal: CallRefusal | undefined): void {
     this.#forget(id);
     this.#write(encodeCallEnd({ id, refusal }));
@@ -308,10 +333,10 @@ export class DirectConnection implements StreamCarrier {
   }
 
   #endIfDone(): void {
-    if (!this.#isGoing || this.#calls.size > 0 || this.#isOver) return;
+    if (!this.#isDraining || this.#calls.size > 0 || this.#isOver) return;
     this.#isEnding = true;
     this.#socket.end();
-    // What still comes is of no use.
+    // Keep reading, and discard the input, so that the client's close is noticed.
     this.#socket.resume();
   }
 
@@ -321,7 +346,10 @@ export class DirectConnection implements StreamCarrier {
     if (this.#holds(CLOGGED_BYTES)) this.#isClogged = true;
   }
 
-  /** Whether the socket has so much to send, and will say when it has sent it: a socket whose own bound is higher says nothing below that. */
+  /**
+   * True if at least `bytes` are unsent and the socket will emit `drain`. A socket emits no `drain`
+   * while it stays below its own high-water mark, so waiting for one would hang.
+   */
   #holds(bytes: number): boolean {
     return this.#socket.writableLength >= bytes && this.#socket.writableNeedDrain;
   }
@@ -339,7 +367,10 @@ export class DirectConnection implements StreamCarrier {
     this.#failAll(new ConnectError(why, Code.ResourceExhausted));
   }
 
-  /** What comes next cannot be read: the call that it is of is told why, and the connection ends. */
+  /**
+   * Closes a connection whose next frame cannot be read, after reporting the error to the call that
+   * the frame belongs to.
+   */
   #failAll(error: ConnectError): void {
     const id = this.#incoming;
     const call = this.#calls.get(id);
@@ -355,18 +386,9 @@ export class DirectConnection implements StreamCarrier {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#stopListening?.();
-    this.#arrival?.end();
+    this.#partialRequest?.end();
     const calls = [...this.#calls.values()];
     this.#calls.clear();
     for (const call of calls) call.onGone(this.#isClientGone);
   }
-}
-
-const NONE = new Uint8Array(0);
-const UNIMPLEMENTED: CallRefusal = { code: 'unimplemented', message: '', detail: NONE };
-const GOING = rejected('SHUTTING_DOWN', { message: 'This connection is closing: send the request on another one.' });
-
-/** A refusal as a frame holds it. */
-export function refusalIn({ code, message, detail }: ReturnType<typeof refusalOf>): CallRefusal {
-  return { code, message, detail: detail === undefined ? NONE : toBinary(ErrorDetailSchema, detail) };
 }

@@ -5,15 +5,28 @@ import { refusalOf } from '../rpc/rpc-calls.js';
 import type { Rejection } from '../port/rejection.js';
 import type { ResolvedPortLimits } from '../../options/port-limits.js';
 import { rejected } from '../../base/failure.js';
-import { DirectConnection, refusalIn, type DirectOptions } from './direct-connection.js';
+import { refusalIn } from './call-refusal.js';
+import { DirectConnection, type DirectOptions } from './direct-connection.js';
 
-/** Calls that a client may have waiting for its connection, at most, that are told why there is none. */
+/**
+ * How many calls get an error response in advance when a connection is refused. A client may have
+ * this many calls queued for a new connection.
+ */
 const FIRST_CALLS = 16;
 
-/** How often those are told that the server lives who wait for it to read what they sent, in milliseconds. Clients ask others who leads after 600 ms without a word. */
-const ALIVE_MS = 250;
+/**
+ * Interval in milliseconds at which the server pings clients whose input it has not finished
+ * reading. After 600 ms of silence a client would start asking other servers for the leader.
+ */
+const HEARTBEAT_MS = 250;
 
-/** The direct connections of a port: takes them in, and sees to those that do nothing, died without saying so, or wait. One timer for each. */
+/**
+ * Serves the direct protocol: zkl's own framing of RPC calls over TCP or TLS, which the Node.js
+ * client uses because it costs much less CPU than HTTP/2. The services are the same as over gRPC.
+ *
+ * This class accepts the connections of one port. It closes idle ones, detects dead ones by pings,
+ * and sends heartbeats to clients that wait for a busy server, with one shared timer for each task.
+ */
 export class DirectPort {
   readonly #options: DirectOptions;
   readonly #limits: ResolvedPortLimits;
@@ -25,30 +38,37 @@ export class DirectPort {
     this.#limits = limits;
     const { http2IdleTimeoutMs, http2KeepAliveMs } = limits;
     if (http2IdleTimeoutMs > 0) this.#every(Math.max(50, http2IdleTimeoutMs / 4), () => this.#closeIdle());
-    this.#every(ALIVE_MS, () => this.#tellWaiting());
+    this.#every(HEARTBEAT_MS, () => this.#pingWaiting());
     if (http2KeepAliveMs > 0) this.#every(http2KeepAliveMs, () => this.#pingSilent());
   }
 
-  /** Serves a connection that began with the magic. `head` is what was read so far, the magic included; the socket is paused. */
+  /** Takes over a paused socket. `head` holds the bytes read so far, including the magic. */
   accept(socket: Socket, head: Buffer): void {
     const connection = new DirectConnection(socket, head, this.#options, this.#limits);
     this.#connections.add(connection);
     socket.once('close', () => this.#connections.delete(connection));
   }
 
-  /** A connection beyond what the port may have: the first calls on it, which clients make as soon as they are greeted, have their answer already. */
+  /**
+   * Tells a client why its connection is refused. The protocol has no connection-level error, so
+   * the server sends its greeting followed by an error for each of the first call ids that the
+   * client will use.
+   */
   refuse(socket: Socket, why: 'TOO_MANY_CONNECTIONS' | Rejection): void {
     const failure = typeof why === 'string' ? rejected(why) : rejected(why.code, { message: why.message });
     const refused = refusalOf(toConnectError(failure, 0));
-    // What is special about this case says more than the code's own words.
+    // The specific message is more useful as a hint than the error code's generic one.
     if (refused.detail !== undefined && failure.message !== undefined) refused.detail.hint = failure.message;
     const refusal = refusalIn(refused);
     const ends = Array.from({ length: FIRST_CALLS }, (_, at) => encodeCallEnd({ id: at + 1, refusal }));
-    // Else a call that follows at once would take this connection, and only find it lost.
+    // The going-away frame keeps the client from starting further calls on this connection, which
+    // would only fail with a connection loss.
     socket.write(Buffer.concat([CALL_GREETING, ...ends, encodeGoing()]));
   }
 
-  /** No connection takes new calls; each ends when those under way have. */
+  /**
+   * Drains all connections: each rejects new calls and closes once its running calls have finished.
+   */
   closeAll(): void {
     for (const connection of this.#connections) connection.goAway();
   }
@@ -69,21 +89,27 @@ export class DirectPort {
     }
   }
 
-  /** Else a client that has sent much would take a busy server for a dead one, go elsewhere, and send all of it again. */
-  #tellWaiting(): void {
+  /**
+   * Pings the clients whose input is not fully read yet. Otherwise a client that has sent a lot
+   * would take a busy server for dead, switch servers and send everything again.
+   */
+  #pingWaiting(): void {
     for (const connection of this.#connections) if (connection.isBehind) connection.ping();
   }
 
-  /** Who said something lives; who said nothing is asked, and ends when it has still said nothing at the next turn. */
+  /**
+   * Keepalive check: pings a connection that was silent since the previous check, and closes it if
+   * it is still silent at the next one.
+   */
   #pingSilent(): void {
     for (const connection of this.#connections) {
-      if (connection.heard) connection.askedAtTurn = false;
-      else if (connection.askedAtTurn) connection.destroy();
+      if (connection.hasReceived) connection.isPingPending = false;
+      else if (connection.isPingPending) connection.destroy();
       else {
-        connection.askedAtTurn = true;
+        connection.isPingPending = true;
         connection.ping();
       }
-      connection.heard = false;
+      connection.hasReceived = false;
     }
   }
 }

@@ -1,12 +1,12 @@
 import type { ConnectError } from '@connectrpc/connect';
 import type { RpcStream, RpcStreamEvents } from '../rpc/rpc-stream.js';
 
-/** What streams ask of their connection. */
+/** The operations that a `DirectStream` needs from its connection. */
 export interface StreamCarrier {
-  /** Whether the socket takes more. */
+  /** False while the socket's send buffer is full or the connection is closed. */
   readonly isWritable: boolean;
   send(id: number, frame: Uint8Array): void;
-  /** Reading stops, and goes on, for this stream's sake. */
+  /** Stops reading from the whole connection until this stream calls `resume`. */
   pause(id: number): void;
   resume(id: number): void;
   end(id: number, error: ConnectError | undefined): void;
@@ -18,7 +18,7 @@ export class DirectStream implements RpcStream {
   readonly #carrier: StreamCarrier;
   readonly #id: number;
   #events: RpcStreamEvents | undefined;
-  /** Somebody found that it took no more, and is to be told when it does. */
+  /** Set when `writable` has returned false, so that `onWritable` is reported at the next drain. */
   #wasFull = false;
   #isOver = false;
 
@@ -53,13 +53,13 @@ export class DirectStream implements RpcStream {
     if (!this.#isOver) this.#carrier.end(this.#id, error);
   }
 
-  // As its connection tells it.
+  // The following methods are called by the connection.
 
   onMessage(message: Uint8Array): void {
     if (!this.#isOver) this.#events?.onMessage(message);
   }
 
-  onSaidAll(): void {
+  onHalfClose(): void {
     if (!this.#isOver) this.#events?.onEnd();
   }
 
@@ -69,7 +69,10 @@ export class DirectStream implements RpcStream {
     this.#events?.onWritable();
   }
 
-  /** It is over: the client is gone, or gave it up, or it was ended here. Its owner hears of it in a turn of its own, as of HTTP/2's `close`. */
+  /**
+   * The call is over: the client disconnected or cancelled it, or the server finished it. `onClose`
+   * is delivered asynchronously, like the `close` event of an HTTP/2 stream.
+   */
   onGone(isClientGone = false): void {
     if (this.#isOver) return;
     this.#isOver = true;

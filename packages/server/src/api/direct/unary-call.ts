@@ -1,24 +1,28 @@
 import { Code, ConnectError } from '@connectrpc/connect';
 import { refusalOf, type CallAnswer } from '../rpc/rpc-calls.js';
 
-/** A call that is under way. */
-export interface Served {
-  /** A message of the client. */
+/** A running call on a direct connection, unary or streaming, as the connection sees it. */
+export interface RunningCall {
+  /** Delivers a message from the client. */
   onMessage(message: Uint8Array): void;
-  /** The client says no more. */
-  onSaidAll(): void;
+  /** The client has half-closed the call: it sends no more messages. */
+  onHalfClose(): void;
   /**
-   * Nobody waits for an answer. @param isClientGone - The client's side of the connection has
-   * ended.
+   * The call is over, and no response can be delivered.
+   *
+   * @param isClientGone - True if the client's side has closed the whole connection.
    */
   onGone(isClientGone?: boolean): void;
 }
 
-/** Serves a request. Returns what is to be called when the caller goes away. */
+/** Starts serving a request. Returns a function that cancels it. */
 type Begin = (message: Uint8Array) => () => void;
 
-/** A unary call: the client's message, and then the services. */
-export class UnaryCall implements Served {
+/**
+ * A unary call on a direct connection: waits for the request message, then passes it to the
+ * service.
+ */
+export class UnaryCall implements RunningCall {
   readonly #begin: Begin;
   readonly #onAnswer: (answer: CallAnswer) => void;
   #cancel: (() => void) | undefined;
@@ -29,13 +33,13 @@ export class UnaryCall implements Served {
   }
 
   onMessage(message: Uint8Array): void {
-    // There is one request, and what comes after it is none of it.
+    // A unary call has one request. Further messages are ignored.
     this.#cancel ??= this.#begin(message);
   }
 
-  onSaidAll(): void {
+  onHalfClose(): void {
     if (this.#cancel !== undefined) return;
-    const answer = refusalOf(new ConnectError('no message', Code.InvalidArgument));
+    const answer = refusalOf(new ConnectError('the call has no request message', Code.InvalidArgument));
     this.#onAnswer(answer);
   }
 

@@ -1,7 +1,7 @@
 import type { ServerHttp2Stream } from 'node:http2';
 import { Code, ConnectError } from '@connectrpc/connect';
 import { toConnectError } from '../rpc/connect-error.js';
-import type { ArrivingRequests } from '../http/arriving-requests.js';
+import type { PartialRequests } from '../http/partial-requests.js';
 import { rejected } from '../../base/failure.js';
 
 /** A gRPC message's prefix: 1 byte of flags, and its length as a big-endian uint32. */
@@ -10,16 +10,18 @@ export const PREFIX_BYTES = 5;
 const FLAG_COMPRESSED = 1;
 
 /**
- * Collects the one message of a unary gRPC call, within what the server has room for. `done` is
- * called once, with the message or with what is wrong; not at all when the stream ends before the
- * request does. `onClose` is called once when the stream has closed, whoever closed it: one
- * listener for all that want to know, since each costs a call what a small
- * field of its message does.
+ * Reads the single request message of a unary gRPC call, subject to the limits on message size and
+ * on partial requests.
+ *
+ * @param onClose - Called once when either side closes the stream. It shares this function's
+ *   `close` listener, because every additional listener adds CPU time to each call.
+ * @param done - Called once, with the message or an error. Not called if the stream closes before
+ *   the request is complete.
  */
 export function readMessage(
   stream: ServerHttp2Stream,
   readMaxBytes: number,
-  arrivals: ArrivingRequests,
+  partialRequests: PartialRequests,
   onClose: () => void,
   done: (message: Uint8Array | undefined, error: ConnectError | undefined) => void,
 ): void {
@@ -29,47 +31,47 @@ export function readMessage(
   let over = false;
   const fail = (error: ConnectError): void => {
     over = true;
-    arrival.end();
+    partialRequest.end();
     first = more = undefined;
     done(undefined, error);
   };
-  const arrival = arrivals.begin((why) => fail(toConnectError(rejected(why), 0)));
+  const partialRequest = partialRequests.begin((why) => fail(toConnectError(rejected(why), 0)));
   stream.on('close', () => {
-    arrival.end();
+    partialRequest.end();
     onClose();
   });
   stream.on('data', (chunk: Buffer) => {
     if (over) return;
     bytes += chunk.byteLength;
-    arrival.hold(bytes);
+    partialRequest.hold(bytes);
     if (over) return;
     if (bytes > readMaxBytes + PREFIX_BYTES) return fail(tooLarge(readMaxBytes));
     if (first === undefined) {
       first = chunk;
-      // It says itself how large it will be: nobody has to send it all to hear that it is too
-      // large.
+      // The prefix announces the length, so an oversized message is rejected before it is uploaded.
       if (bytes >= PREFIX_BYTES && chunk.readUInt32BE(1) > readMaxBytes) return fail(tooLarge(readMaxBytes));
     } else (more ??= [first]).push(chunk);
   });
   stream.on('end', () => {
     if (over) return;
-    arrival.end();
+    partialRequest.end();
     const body = more === undefined ? first : Buffer.concat(more, bytes);
-    // As Connect, and the gRPC specification: zero messages is a number of messages that the method does not have.
+    // The gRPC specification, like Connect, prescribes UNIMPLEMENTED for a wrong number of
+    // messages.
     if (body === undefined) return fail(new ConnectError('missing input message', Code.Unimplemented));
-    if (body.byteLength < PREFIX_BYTES) return fail(malformed('a prefix that is cut off'));
+    if (body.byteLength < PREFIX_BYTES) return fail(malformed('the length prefix of the message is truncated'));
     if ((body[0]! & FLAG_COMPRESSED) !== 0)
-      return fail(new ConnectError('a compressed message, but no grpc-encoding', Code.Internal));
+      return fail(new ConnectError('the message is marked as compressed, but grpc-encoding is not set', Code.Internal));
     const length = body.readUInt32BE(1);
-    if (length > body.byteLength - PREFIX_BYTES) return fail(malformed('a message that is cut off'));
+    if (length > body.byteLength - PREFIX_BYTES) return fail(malformed('the message is truncated'));
     if (length < body.byteLength - PREFIX_BYTES)
-      return fail(new ConnectError('more than one message', Code.Unimplemented));
+      return fail(new ConnectError('a unary call must not have more than one message', Code.Unimplemented));
     over = true;
     done(body.subarray(PREFIX_BYTES), undefined);
   });
 }
 
-/** A message with its prefix, in one piece. */
+/** Copies a message into a new buffer behind its gRPC length prefix. */
 export function frameOf(message: Uint8Array): Buffer {
   const frame = Buffer.allocUnsafe(PREFIX_BYTES + message.byteLength);
   frame[0] = 0;

@@ -1,7 +1,7 @@
 import type { OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import { Code, ConnectError } from '@connectrpc/connect';
 import { toConnectError } from '../rpc/connect-error.js';
-import type { Arrival, ArrivingRequests } from '../http/arriving-requests.js';
+import type { PartialRequest, PartialRequests } from '../http/partial-requests.js';
 import { rejected } from '../../base/failure.js';
 import type { RpcStream, RpcStreamEvents } from '../rpc/rpc-stream.js';
 import { PREFIX_BYTES } from './grpc-body.js';
@@ -11,14 +11,17 @@ const HEADERS: OutgoingHttpHeaders = { ':status': 200, 'content-type': 'applicat
 
 /** A streaming gRPC call over HTTP/2. */
 export class GrpcStream implements RpcStream {
-  /** A proxy may be in between: its connections are not the clients'. */
+  /**
+   * Over HTTP/2 the connection may belong to a proxy, so its end does not prove that the client is
+   * gone.
+   */
   readonly detectsClientGone = false;
   readonly #stream: ServerHttp2Stream;
   readonly #readMaxBytes: number;
-  readonly #arrivals: ArrivingRequests;
-  #arrival: Arrival | undefined;
+  readonly #partialRequests: PartialRequests;
+  #partialRequest: PartialRequest | undefined;
   #events: RpcStreamEvents | undefined;
-  /** What came of the next message, and how many bytes there must be before it is looked at again. */
+  /** The chunks received of the next message. They are parsed once `#wanted` bytes have arrived. */
   #pieces: Buffer[] = [];
   #bytes = 0;
   #wanted = PREFIX_BYTES;
@@ -26,11 +29,11 @@ export class GrpcStream implements RpcStream {
 
   constructor(
     stream: ServerHttp2Stream,
-    options: { readonly readMaxBytes: number; readonly arrivals: ArrivingRequests },
+    options: { readonly readMaxBytes: number; readonly partialRequests: PartialRequests },
   ) {
     this.#stream = stream;
     this.#readMaxBytes = options.readMaxBytes;
-    this.#arrivals = options.arrivals;
+    this.#partialRequests = options.partialRequests;
     stream.on('error', () => undefined);
   }
 
@@ -42,7 +45,7 @@ export class GrpcStream implements RpcStream {
     stream.on('end', () => {
       if (this.#ended) return;
       if (this.#bytes === 0) events.onEnd();
-      else this.end(new ConnectError('protocol error: a message that is cut off', Code.InvalidArgument));
+      else this.end(new ConnectError('protocol error: the message is truncated', Code.InvalidArgument));
     });
     stream.on('drain', () => this.#events?.onWritable());
     stream.once('close', () => {
@@ -54,8 +57,8 @@ export class GrpcStream implements RpcStream {
   }
 
   get writable(): boolean {
-    // No bound of our own: whoever is told that there is no room is woken by `drain`, which comes
-    // for the stream's bound alone.
+    // Use the stream's own high-water mark. A blocked writer is woken by `drain`, which Node.js
+    // emits only after that mark was reached.
     return !this.#ended && !this.#stream.writableNeedDrain;
   }
 
@@ -63,12 +66,12 @@ export class GrpcStream implements RpcStream {
     if (!this.#ended && !this.#stream.destroyed) this.#stream.write(frame);
   }
 
-  /** By HTTP/2's flow control. */
+  /** Stops reading, so that HTTP/2 flow control holds the client back. */
   pause(): void {
     this.#stream.pause();
-    // What does not come now is not the caller's fault.
-    this.#arrival?.end();
-    this.#arrival = undefined;
+    // Suspend the timeout for a partial message: the delay is not the client's fault.
+    this.#partialRequest?.end();
+    this.#partialRequest = undefined;
   }
 
   resume(): void {
@@ -86,11 +89,11 @@ export class GrpcStream implements RpcStream {
     stream.once('wantTrailers', () => {
       if (stream.destroyed || stream.closed) return;
       stream.sendTrailers(trailers);
-      // The caller need not say all that it has to say (RFC 9113, 8.1).
+      // Reset the stream if the client is still sending, to make it stop (RFC 9113, 8.1).
       if (!stream.readableEnded) setImmediate(() => stream.close());
     });
     stream.end();
-    // What is still sent is of no use.
+    // Discard whatever the client still sends.
     stream.resume();
   }
 
@@ -104,7 +107,9 @@ export class GrpcStream implements RpcStream {
     while (bytes.byteLength >= PREFIX_BYTES) {
       const length = bytes.readUInt32BE(1);
       if (bytes[0] !== 0)
-        return this.end(new ConnectError('a compressed message, but no grpc-encoding', Code.Internal));
+        return this.end(
+          new ConnectError('the message is marked as compressed, but grpc-encoding is not set', Code.Internal),
+        );
       if (length > this.#readMaxBytes) {
         return this.end(
           new ConnectError(`the message is larger than ${this.#readMaxBytes} bytes`, Code.ResourceExhausted),
@@ -123,16 +128,16 @@ export class GrpcStream implements RpcStream {
     this.#await();
   }
 
-  /** The rest of a message has to come in time, and what is there of it counts. */
+  /** Charges an incomplete message to the memory limit and the timeout for partial requests. */
   #await(): void {
-    this.#arrival ??= this.#arrivals.begin((why) => this.end(toConnectError(rejected(why), 0)));
-    this.#arrival.hold(this.#bytes);
+    this.#partialRequest ??= this.#partialRequests.begin((why) => this.end(toConnectError(rejected(why), 0)));
+    this.#partialRequest.hold(this.#bytes);
   }
 
   #drop(): void {
     this.#pieces = [];
     this.#bytes = 0;
-    this.#arrival?.end();
-    this.#arrival = undefined;
+    this.#partialRequest?.end();
+    this.#partialRequest = undefined;
   }
 }

@@ -13,7 +13,7 @@ import { parseTimeout } from '@connectrpc/connect/protocol-grpc';
 import type { AccessControl } from '../../security/auth/access-control.js';
 import type { Permit } from '../../security/auth/permit.js';
 import { toConnectError } from '../rpc/connect-error.js';
-import type { ArrivingRequests } from '../http/arriving-requests.js';
+import type { PartialRequests } from '../http/partial-requests.js';
 import type { Logger } from '../../base/logger.js';
 import { frameOf, readMessage } from './grpc-body.js';
 import { RpcCall } from '../rpc/rpc-call.js';
@@ -24,9 +24,9 @@ import { trailersOf } from './trailers.js';
 
 /** Options of `PlainGrpc`. */
 export interface PlainGrpcOptions {
-  /** Bytes of one request's message. */
+  /** Size limit of one request message, in bytes. */
   readonly readMaxBytes: number;
-  readonly arrivals: ArrivingRequests;
+  readonly partialRequests: PartialRequests;
   readonly logger: Logger;
   readonly accessControl: AccessControl;
 }
@@ -38,20 +38,27 @@ interface UnaryMethod {
   readonly call: (request: Message, context: HandlerContext) => Promise<Message> | Message;
 }
 
-/** A call that gives more than this is refused by Connect too. */
+/**
+ * Largest accepted `grpc-timeout`. A call with a larger one is left to Connect, which rejects it.
+ */
 const TIMEOUT_MS_MAX = 2 ** 53;
 
 const REPLY_HEADERS: OutgoingHttpHeaders = { ':status': 200, 'content-type': 'application/grpc+proto' };
-/** No date: gRPC has no use for one, and Node.js would write it into each reply. */
+/**
+ * Response options. `sendDate` is off because gRPC does not need the `date` header that Node.js
+ * would add to every response.
+ */
 const WITH_TRAILERS = { waitForTrailers: true, sendDate: false };
 const OK_TRAILERS: OutgoingHttpHeaders = { 'grpc-status': '0' };
 const CONTENT_TYPES: ReadonlySet<string | undefined> = new Set(['application/grpc', 'application/grpc+proto']);
 
 /**
- * Serves plain gRPC, unary calls and streams, without the adapters between node:http2 and Connect,
- * which cost several times what a call needs. The services are the same, and so are the answers. It
- * takes what every gRPC client sends in everyday use. Anything else (JSON, compression, other
- * protocols, browsers) goes to Connect, so nobody has to know of it.
+ * The fast path for gRPC. The adapters between node:http2 and the Connect library cost several
+ * times the CPU time of the call itself, so this class serves unary and streaming calls on raw
+ * HTTP/2 streams. It calls the same service implementations and gives the same responses.
+ *
+ * It handles only what gRPC clients send by default: uncompressed binary protobuf. Everything else
+ * (JSON, compression, other protocols, browsers) falls back to Connect, invisibly to the client.
  */
 export class PlainGrpc implements RpcCalls {
   readonly #options: PlainGrpcOptions;
@@ -63,8 +70,8 @@ export class PlainGrpc implements RpcCalls {
   }
 
   /**
-   * Takes the unary methods of a service. Its implementation may use of the context what
-   * `RpcContext` has.
+   * Registers the unary methods of a service. The implementation may use only those members of the
+   * handler context that `RpcContext` has.
    */
   add<S extends DescService>(service: S, implementation: Partial<ServiceImpl<S>>): void {
     for (const desc of service.methods) {
@@ -75,8 +82,8 @@ export class PlainGrpc implements RpcCalls {
   }
 
   /**
-   * Takes a streaming method: `open` serves each of its calls, and calls `RpcStream.open`. Calls
-   * with a deadline are left to Connect.
+   * Registers a streaming method. `open` is called for each authorised call, and must call
+   * `RpcStream.open`. HTTP/2 calls with a deadline are left to Connect.
    */
   addStream(path: string, open: OpenStream): void {
     this.#streams.set(path, (stream, permit) => {
@@ -87,7 +94,10 @@ export class PlainGrpc implements RpcCalls {
     });
   }
 
-  /** Serves a call that came as a whole message, by whatever way. */
+  /**
+   * Serves a unary call whose request message another transport, such as a direct connection, has
+   * already read.
+   */
   call(
     path: string,
     message: Uint8Array,
@@ -108,21 +118,27 @@ export class PlainGrpc implements RpcCalls {
     return () => call.signal.abort();
   }
 
-  /** Serves a stream of whole messages. */
+  /**
+   * Serves a streaming call of another transport. Returns false if `path` is no streaming method.
+   */
   stream(path: string, stream: RpcStream, permit = this.#options.accessControl.ofConnection(undefined)): boolean {
     const open = this.#streams.get(path);
     open?.(stream, permit);
     return open !== undefined;
   }
 
-  /** Takes a request, or answers false and has not touched it. */
+  /**
+   * Serves an HTTP/2 request if the fast path supports it. Otherwise returns false and leaves the
+   * stream untouched for Connect.
+   */
   take(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): boolean {
     if (!isPlain(headers)) return false;
     const { accessControl } = this.#options;
     const permit = accessControl.isActive
       ? accessControl.ofRequest(stream.session?.socket, headers.authorization)
       : undefined;
-    // Connect waits for the check of a new signature. Later calls find it remembered.
+    // A signed token seen for the first time is verified asynchronously, so that call falls back to
+    // Connect. The result is cached for later calls.
     return !(permit instanceof Promise) && this.#take(stream, headers, permit);
   }
 
@@ -136,13 +152,15 @@ export class PlainGrpc implements RpcCalls {
     if (method === undefined) return false;
     const timeout = parseTimeout((headers['grpc-timeout'] as string | null) ?? null, TIMEOUT_MS_MAX);
     if (timeout.error !== undefined) return false;
-    // A stream that fails ends the call, and nothing else: its caller is gone.
+    // A stream error only means that the client is gone. The `close` listener cancels the call.
     stream.on('error', ignore);
     const call = new RpcCall(method.desc, timeout.timeoutMs, permit, headers);
-    // Not `aborted`, which does not come when the caller had sent all it had to send. After the answer nobody listens any more.
+    // Cancel on `close`, not on `aborted`, which Node.js omits once the request was sent in full.
+    // After a normal response the abort is harmless, because the signal has no listeners left.
     const onClose = (): void => call.signal.abort();
-    readMessage(stream, this.#options.readMaxBytes, this.#options.arrivals, onClose, (message, error) => {
-      if (message === undefined) fail(stream, error ?? new ConnectError('no message', Code.InvalidArgument));
+    readMessage(stream, this.#options.readMaxBytes, this.#options.partialRequests, onClose, (message, error) => {
+      if (message === undefined)
+        fail(stream, error ?? new ConnectError('the call has no request message', Code.InvalidArgument));
       else void this.#serve(stream, method, message, call);
     });
     return true;
@@ -156,7 +174,10 @@ export class PlainGrpc implements RpcCalls {
     }
   }
 
-  /** Rejects with a ConnectError, and nothing else. */
+  /**
+   * Decodes the request, calls the service and encodes the response. Rejects only with a
+   * `ConnectError`.
+   */
   async #answer({ desc, call }: UnaryMethod, message: Uint8Array, context: RpcCall): Promise<Uint8Array> {
     try {
       const request = decode(desc, message);
@@ -166,7 +187,7 @@ export class PlainGrpc implements RpcCalls {
       if (error instanceof ConnectError) throw error;
       this.#options.logger.error(
         { event: 'defect', method: desc.name, error },
-        'a request failed in a way that nobody expected',
+        'a request failed with an unexpected error; this is a bug in zkl',
       );
       throw new ConnectError('internal error', Code.Internal);
     }
@@ -174,10 +195,13 @@ export class PlainGrpc implements RpcCalls {
 }
 
 function ignore(): void {
-  // See where it listens.
+  // Intentionally empty: a listener for events that need no handling.
 }
 
-/** Everyday gRPC: binary, not compressed, and no browser, whose origin has to be looked at. */
+/**
+ * True for a request that the fast path can serve: binary, uncompressed gRPC without an `origin`
+ * header. Requests from browsers must go through the origin check in the HTTP handler.
+ */
 function isPlain(headers: IncomingHttpHeaders): boolean {
   const encoding = headers['grpc-encoding'];
   return (
@@ -212,13 +236,13 @@ function sendOk(this: ServerHttp2Stream): void {
   if (!this.destroyed && !this.closed) this.sendTrailers(OK_TRAILERS);
 }
 
-/** Trailers only: a failed call has no message. */
+/** Sends an error as a gRPC "Trailers-Only" response, which has no message. */
 function fail(stream: ServerHttp2Stream, error: ConnectError): void {
   if (stream.destroyed || stream.closed) return;
   stream.respond({ ...REPLY_HEADERS, ...trailersOf(error) }, { endStream: true });
   if (stream.readableEnded) return;
-  // What the caller still sends is of no use: it is told so (RFC 9113, 8.1), or the call would stay
-  // open for as long as that takes.
+  // The client is still sending. Reset the stream (RFC 9113, 8.1), or it would stay open until the
+  // upload finishes.
   stream.resume();
   setImmediate(() => stream.close(constants.NGHTTP2_NO_ERROR));
 }

@@ -4,18 +4,18 @@ import { setTrailerStatus } from '@connectrpc/connect/protocol-grpc';
 import { ErrorDetailSchema } from '@zkl/protocol';
 import { addGrpcDetail } from '../http/framework-errors.js';
 
-/** How a gRPC call ended, as its trailers say it. Without an error it ended well. */
+/** Builds the gRPC trailers that carry a call's final status: OK if `error` is undefined. */
 export function trailersOf(error?: ConnectError): OutgoingHttpHeaders {
-  const trailers = setTrailerStatus(new Headers(error?.metadata), error && asGrpcHasIt(error));
+  const trailers = setTrailerStatus(new Headers(error?.metadata), error && withGrpcStatus(error));
   addGrpcDetail(trailers);
   return Object.fromEntries(trailers);
 }
 
 /**
- * A message that cannot be read is an internal error to gRPC, where Connect has an invalid
- * argument.
+ * Changes the status of an undecodable message to INTERNAL, as gRPC specifies. Connect uses
+ * `invalid_argument` for it.
  */
-function asGrpcHasIt(error: ConnectError): ConnectError {
+function withGrpcStatus(error: ConnectError): ConnectError {
   const [detail] = error.code === Code.InvalidArgument ? error.findDetails(ErrorDetailSchema) : [];
   if (detail?.code !== 'MARSHALLING_ERROR') return error;
   return new ConnectError(error.rawMessage, Code.Internal, error.metadata, [

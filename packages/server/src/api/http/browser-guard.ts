@@ -10,26 +10,29 @@ const ALLOWED_HEADERS = cors.allowedHeaders.join(', ');
 const EXPOSED_HEADERS = cors.exposedHeaders.join(', ');
 
 /**
- * How long a browser may remember a preflight, in seconds: two hours, the most that any of them
- * does.
+ * How long a browser may cache a CORS preflight response, in seconds. Chromium allows two hours at
+ * most.
  */
 const PREFLIGHT_MAX_AGE_S = '7200';
 
 /** Options of `BrowserGuard`. */
 export interface BrowserGuardOptions {
-  /** Origins; `loopback` for all of this machine; `*` for any. */
+  /** Allowed origins. `loopback` allows all origins on this machine, and `*` allows any. */
   readonly corsAllowedOrigins: readonly string[];
-  /** Names of this server beside those that are known to be private. */
+  /**
+   * Host names of this server, in addition to the private names that `TrustedHosts` always accepts.
+   */
   readonly hosts: readonly string[];
 }
 
 /**
- * What a page in a browser may do. A page of an origin that is not allowed is refused outright, not
- * only kept from reading the answer: otherwise any page that somebody opens could write to a server
- * on their own machine.
+ * Protects the server from web pages: CORS, cross-site requests and DNS rebinding. A request from
+ * an origin that is not allowed is rejected outright. Merely hiding the response, as plain CORS
+ * does, would let any page that a user opens write to a server on the user's machine.
  *
- * Programs are let in by whatever name they use: they need no browser to be lied to. Only of a GET
- * it cannot be told whether a page made it, for to its own host a page sends it without an origin.
+ * Other clients may use any host name, since they can connect directly anyway. The exception is a
+ * GET that reads data: a browser sends a same-origin GET without `Origin`, so its host must be
+ * trusted.
  */
 export class BrowserGuard {
   readonly #origins: readonly string[];
@@ -37,17 +40,17 @@ export class BrowserGuard {
 
   constructor({ corsAllowedOrigins, hosts }: BrowserGuardOptions) {
     this.#origins = corsAllowedOrigins;
-    // A page that may call from anywhere may do so from its own host too: behind a proxy it has the
-    // server's address.
+    // Trust the hosts of the allowed origins too: behind a reverse proxy, such a page and the
+    // server share a host name.
     const ofOrigins = corsAllowedOrigins.map((origin) => (URL.canParse(origin) ? new URL(origin).hostname : origin));
     this.#hosts = new TrustedHosts([...hosts, ...ofOrigins.filter((host) => host !== 'loopback')]);
   }
 
   /**
-   * `pass`: go on, the headers are set; or it is no request of a page at all. `done`: answered, a
-   * preflight or a refusal.
+   * Checks a request. Returns `pass` if the caller should serve it; any CORS headers are then set.
+   * Returns `done` if a preflight response or a rejection was sent.
    *
-   * @param isRead - Whether the request, as a GET, would be answered with what clients keep here.
+   * @param isRead - True if a GET of this path would return stored data.
    */
   handle(request: HttpRequest, response: HttpResponse, target: RequestTarget, isRead: boolean): 'pass' | 'done' {
     const { origin } = request.headers;
@@ -58,13 +61,18 @@ export class BrowserGuard {
     }
     if (!this.#isAllowed(origin)) {
       const isOwn = host !== undefined && isSameHost(origin, target.authority, securityOf(request.socket).encrypted);
-      if (!isOwn) return refuse(response, `pages of ${origin} may not call this server: see corsAllowedOrigins`);
+      if (!isOwn)
+        return refuse(
+          response,
+          `web pages from ${origin} may not call this server: add the origin to corsAllowedOrigins`,
+        );
       if (!this.#hosts.has(host)) return refuse(response, foreignHost(host));
     }
     response.setHeader('access-control-allow-origin', origin);
     response.setHeader('vary', 'origin, access-control-request-headers');
     response.setHeader('access-control-expose-headers', EXPOSED_HEADERS);
-    // An answer holds what anybody wrote: it is never a script, nor a page.
+    // Responses contain data that any client may have written, so a browser must never interpret
+    // one as a script or a page.
     response.setHeader('x-content-type-options', 'nosniff');
     if (request.method !== 'OPTIONS') return 'pass';
     response.writeHead(204, {
@@ -76,11 +84,14 @@ export class BrowserGuard {
     return 'done';
   }
 
-  /** For an image or a link a browser sends no origin, but it does show the user's certificate. */
+  /**
+   * Returns why a GET without `Origin` is rejected, if it is. For an image or a link, a browser
+   * sends no origin but does present the user's client certificate.
+   */
   #problemOfRead(request: HttpRequest, host: string | undefined): string | undefined {
     const site = request.headers['sec-fetch-site'];
     if (site === 'cross-site' || site === 'same-site') {
-      return 'a page of another origin has asked without naming it: nothing was read. Use fetch, and see corsAllowedOrigins';
+      return 'a cross-origin browser request without an Origin header was rejected: nothing was read. Use fetch(), and list the origin in corsAllowedOrigins';
     }
     return host === undefined || this.#hosts.has(host) ? undefined : foreignHost(host);
   }
@@ -93,8 +104,8 @@ export class BrowserGuard {
 }
 
 /**
- * What a client adds of its own, such as a token or the id of a trace, harms nobody: gRPC-Web asks
- * for it to be let in.
+ * Lists the headers that a preflight allows, including all that the page asks for. Extra headers
+ * such as a bearer token or a trace id are harmless, and gRPC-Web requires them to be allowed.
  */
 function allowedHeaders(asked: string | undefined): string {
   const names = asked?.split(',').map((name) => name.trim()) ?? [];
@@ -108,10 +119,13 @@ function refuse(response: HttpResponse, message: string): 'done' {
 }
 
 function foreignHost(host: string): string {
-  return `"${host}" is not known as a name of this server, and a page in a browser could have asked: nothing was read. Add the name to allowedHosts, or use POST, or the server's address`;
+  return `"${host}" is not a known host name of this server, so the request was rejected to prevent DNS rebinding: nothing was read. Add the name to allowedHosts, use POST, or use the server's IP address`;
 }
 
-/** Undefined when it is no host. */
+/**
+ * Extracts the host name from `host:port`. Returns undefined if the authority is missing or
+ * invalid.
+ */
 function hostOf(authority: string | undefined): string | undefined {
   return authority !== undefined && URL.canParse(`http://${authority}`)
     ? new URL(`http://${authority}`).hostname
@@ -119,8 +133,8 @@ function hostOf(authority: string | undefined): string | undefined {
 }
 
 /**
- * Whether a page came from where it asks now. TLS may end before this server, so in clear text
- * both schemes are its own.
+ * True if the page's origin is the host that it is calling. A proxy may terminate TLS in front of
+ * this server, so a cleartext request matches both `http` and `https`.
  */
 function isSameHost(origin: string, authority: string | undefined, isEncrypted: boolean): boolean {
   return (isEncrypted ? ['https'] : ['http', 'https']).some((scheme) => {
@@ -132,6 +146,7 @@ function isSameHost(origin: string, authority: string | undefined, isEncrypted: 
 function isLoopbackOrigin(origin: string): boolean {
   if (!URL.canParse(origin)) return false;
   const { protocol, hostname } = new URL(origin);
-  // Of other protocols the URL parser leaves the host as it was written.
+  // Only for http and https does the URL parser normalise the host name, so only those are
+  // compared.
   return (protocol === 'http:' || protocol === 'https:') && isLoopback(hostname.replace(/^\[(.*)\]$/, '$1'));
 }

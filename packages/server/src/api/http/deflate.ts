@@ -7,8 +7,8 @@ const compress = promisify(deflate);
 const decompress = promisify<Uint8Array, { maxOutputLength: number }, Buffer<ArrayBuffer>>(inflate);
 
 /**
- * The third encoding that gRPC's own libraries know, beside none and gzip; Connect's library brings
- * no such.
+ * The `deflate` message encoding. gRPC's own libraries support it besides identity and gzip, but
+ * Connect has no implementation.
  */
 export const compressionDeflate: Compression = {
   name: 'deflate',

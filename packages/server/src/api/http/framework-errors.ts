@@ -8,9 +8,12 @@ import { errorDetail } from '../rpc/connect-error.js';
 import { rejected } from '../../base/failure.js';
 
 /**
- * Connect makes some errors itself, before any code of ours runs: a message that cannot be decoded, that is larger than the limit, an encoding that
- * is not known. They have a code and a message but no typed detail. This adds it, so that clients need one way only to understand errors.
- * Responses that are no error pass untouched, and so do errors that have a detail, but for the encoding of gRPC's message.
+ * Adds zkl's typed `ErrorDetail` to errors that Connect raises before a service runs, such as an
+ * undecodable or oversized message or an unknown encoding. Clients can then handle all errors in
+ * one way.
+ *
+ * Successful responses pass unchanged. So do errors that already have a detail, except that
+ * `grpc-message` is re-encoded.
  */
 export async function withTypedError(response: UniversalServerResponse): Promise<UniversalServerResponse> {
   const contentType = response.header?.get('content-type') ?? '';
@@ -25,7 +28,7 @@ export async function withTypedError(response: UniversalServerResponse): Promise
 
 const TYPE_NAME = ErrorDetailSchema.typeName;
 
-/** An error of Connect's own, as it is to reach the client. */
+/** An error raised by Connect itself, in the form in which it is sent to the client. */
 interface TypedError {
   readonly code: Code;
   readonly message: string;
@@ -33,13 +36,15 @@ interface TypedError {
 }
 
 /**
- * Such a request reached no code of ours, so it certainly changed nothing. What cannot be read as a
- * message is an invalid argument to Connect, and an internal error to gRPC: so the specification of
- * each has it.
+ * Builds the typed error for a request that Connect rejected. The request reached no service, so
+ * its outcome is always "rejected".
+ *
+ * @param unreadable - The status for an undecodable message: the Connect specification prescribes
+ *   `invalid_argument`, and gRPC's prescribes INTERNAL.
  */
 function typedError(code: Code, message: string, unreadable: Code.InvalidArgument | Code.Internal): TypedError {
-  // Connect's library is not of one mind about it; only its words tell such a request from a defect
-  // of ours.
+  // Connect reports an undecodable request with either of two codes. Only the message text
+  // distinguishes its `internal` from a bug in this server.
   const isDefect = message === 'internal error' || message.startsWith('serialize ');
   const isUnreadable = code === Code.InvalidArgument || (code === Code.Internal && !isDefect);
   const detail = errorDetail(
@@ -65,7 +70,10 @@ const CODES_BY_NAME: ReadonlyMap<string, Code> = new Map(
 
 const NAMES_BY_CODE: ReadonlyMap<Code, string> = new Map([...CODES_BY_NAME].map(([name, code]) => [code, name]));
 
-/** Connect, unary: the body is `{"code": "...", "message": "...", "details": [...]}`. */
+/**
+ * Adds the detail to a unary error of the Connect protocol, whose body is `{"code": "...",
+ * "message": "...", "details": [...]}`.
+ */
 async function connectError(response: UniversalServerResponse): Promise<UniversalServerResponse> {
   const chunks: Uint8Array[] = [];
   for await (const chunk of response.body ?? []) chunks.push(chunk);
@@ -89,7 +97,10 @@ function connectDetail(detail: ErrorDetail): { type: string; value: string } {
   return { type: TYPE_NAME, value };
 }
 
-/** No procedure was reached: a wrong method or content type. People who try with curl should see why. */
+/**
+ * Adds a JSON body to an error that has only an HTTP status, such as a wrong method or content
+ * type, so that a curl user sees the reason.
+ */
 function bareError(response: UniversalServerResponse): UniversalServerResponse {
   const header = new Headers(response.header);
   header.set('content-type', 'application/json');
@@ -103,12 +114,15 @@ function bareError(response: UniversalServerResponse): UniversalServerResponse {
 }
 
 const BARE_ERRORS: ReadonlyMap<number, string> = new Map([
-  [405, 'use POST; GET is for procedures without side effects, with the message in the query'],
+  [405, 'use POST; GET is allowed only for methods without side effects, with the message in the query string'],
   [415, 'set Content-Type to application/json, application/proto, application/grpc or application/grpc-web'],
-  [505, 'this procedure streams both ways, and needs HTTP/2'],
+  [505, 'this method is a bidirectional stream, which needs HTTP/2'],
 ]);
 
-/** gRPC: the error is in the trailers, complete by now because no message went before it. Adds the typed detail to an error that has none. */
+/**
+ * Adds the typed detail to gRPC error trailers that lack one. The trailers of a call that failed
+ * before its first message are already complete at this point.
+ */
 export function addGrpcDetail(trailer: Headers): void {
   const code = Number(trailer.get('grpc-status') ?? 0);
   if (code === 0) return;
@@ -123,12 +137,15 @@ export function addGrpcDetail(trailer: Headers): void {
   trailer.set('grpc-status-details-bin', encodeBinaryHeader(encodeStatus(typed)));
 }
 
-/** As gRPC demands, and no more: Connect encodes spaces and commas too, which some clients (grpc-js) do not decode. */
+/**
+ * Percent-encodes only the characters that gRPC requires. Connect also encodes spaces and commas,
+ * which some clients (grpc-js) do not decode.
+ */
 function encodeGrpcMessage(message: string): string {
   return message.replace(/[^\x20-\x24\x26-\x7e]/gu, (character) => encodeURIComponent(character));
 }
 
-/** A google.rpc.Status with one detail. */
+/** Encodes a `google.rpc.Status` with one detail, the value of `grpc-status-details-bin`. */
 function encodeStatus({ code, message, detail }: TypedError): Uint8Array {
   const any = new BinaryWriter()
     .tag(1, WireType.LengthDelimited)
@@ -147,7 +164,10 @@ function encodeStatus({ code, message, detail }: TypedError): Uint8Array {
 
 const GRPC_WEB_TRAILER_FLAG = 0x80;
 
-/** gRPC-Web: the error is in the body, as a last envelope that holds the trailers as text. */
+/**
+ * Adds the detail to a gRPC-Web error. gRPC-Web sends its trailers as text in the last envelope of
+ * the body.
+ */
 function grpcWebError(response: UniversalServerResponse): UniversalServerResponse {
   const { body } = response;
   if (body === undefined) return response;

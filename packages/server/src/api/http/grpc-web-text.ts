@@ -4,9 +4,11 @@ const TEXT = 'application/grpc-web-text';
 const BINARY = 'application/grpc-web';
 
 /**
- * gRPC-Web as base64, which its own library uses in browsers as soon as a method streams: Connect's
- * library knows the binary form alone. Makes that of a request, and returns what makes text of the
- * response again. Undefined for a request that is no text.
+ * Adds support for base64-encoded gRPC-Web, which the grpc-web browser library uses for streaming
+ * methods. Connect supports only the binary form.
+ *
+ * Converts the request to binary in place, and returns a function that converts the response to
+ * text. Returns undefined if the request is not `application/grpc-web-text`.
  */
 export function fromGrpcWebText(
   request: UniversalServerRequest,
@@ -25,8 +27,8 @@ export function fromGrpcWebText(
 }
 
 /**
- * Text comes in any pieces, and may be padded wherever its sender had no more to say for the
- * moment.
+ * Decodes a base64 body. Chunks may split it anywhere, and padding may occur in the middle,
+ * wherever the sender flushed.
  */
 async function* decoded(body: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
   let rest = '';

@@ -14,35 +14,48 @@ import { createRpcHandler, type RpcHandlerOptions } from './rpc-handler.js';
 export interface HttpRoute {
   /** Matched exactly. Under a policy, a path without an entry in `METHOD_NEEDS` is refused. */
   readonly path: string;
-  /** Called for any HTTP method, once the request has passed the browser guard and access control. */
+  /**
+   * Called for any HTTP method, once the request has passed the browser guard and access control.
+   */
   readonly serve: (request: HttpRequest, response: HttpResponse) => void;
 }
 
 /** Options of `createHttpHandler`. */
 export interface HttpHandlerOptions
-  extends Pick<RpcHandlerOptions, 'routes' | 'logger' | 'arrivals'>, BrowserGuardOptions {
+  extends Pick<RpcHandlerOptions, 'routes' | 'logger' | 'partialRequests'>, BrowserGuardOptions {
   readonly accessControl: AccessControl;
   readonly valueBytesMax: number;
-  /** Bytes of the largest message that is read. */
+  /** Size limit of one request message, in bytes. */
   readonly readMaxBytes: number;
   /** The paths that are served in addition to the RPC services. */
   readonly httpRoutes: readonly HttpRoute[];
 }
 
-/** A page of children is at most a megabyte and one more child, as base64 in JSON a third more; and names may be many. */
+/**
+ * Space allowed in a response besides one value. A page of children holds up to a megabyte plus one
+ * more child, a third more as base64 in JSON, and possibly many names.
+ */
 const PAGE_OVERHEAD_BYTES = 8 * 1024 * 1024;
 
-/** Everything that speaks HTTP on the one port: the services, and what monitoring asks for. */
+/**
+ * Creates the handler for HTTP requests on the client port, except those that the gRPC fast path
+ * takes.
+ *
+ * curl, browsers and gRPC tools must reach the same services under the same rules. So each request
+ * first passes the browser guard (CORS, DNS rebinding), then its caller is identified, and then it
+ * goes to an RPC service (Connect, gRPC or gRPC-Web) or to a plain route such as `/metrics`.
+ */
 export function createHttpHandler(options: HttpHandlerOptions): (request: HttpRequest, response: HttpResponse) => void {
   const base64Bytes = Math.ceil((options.valueBytesMax * 4) / 3);
   const rpc = createRpcHandler({
     routes: options.routes,
     logger: options.logger,
-    arrivals: options.arrivals,
+    partialRequests: options.partialRequests,
     readMaxBytes: options.readMaxBytes,
     writeMaxBytes: base64Bytes + PAGE_OVERHEAD_BYTES,
     acceptCompression: [compressionGzip, compressionDeflate, compressionBrotli],
-    // Requests may be compressed; answers never are: it costs more than the network of a cluster does.
+    // Accept compressed requests, but never compress responses: within a data centre the CPU time
+    // costs more than the bandwidth saves.
     compressMinBytes: 0xffff_ffff,
     jsonOptions: { ignoreUnknownFields: false },
   });
@@ -64,12 +77,13 @@ export function createHttpHandler(options: HttpHandlerOptions): (request: HttpRe
     if (guard.handle(request, response, target, rpc.has(path)) === 'done') return;
     const { accessControl } = options;
     if (!accessControl.isActive) return serve(path, request, response, undefined);
-    // No cache may give one caller's answer to another.
+    // Responses depend on the caller's grants, so no HTTP cache may serve them to another caller.
     if (request.method === 'GET') response.setHeader('cache-control', 'no-store');
     const permit = accessControl.ofRequest(request.socket, request.headers.authorization);
     if (!(permit instanceof Promise)) return serve(path, request, response, permit);
     void permit.then((checked) => {
-      // Nothing would end a stream whose client has gone meanwhile.
+      // Skip a client that disconnected while its token was verified: nothing would ever close its
+      // stream.
       if (!request.socket.destroyed) serve(path, request, response, checked);
     });
   };
@@ -83,12 +97,13 @@ function refuse(response: HttpResponse, { code, message }: Failure): void {
   );
 }
 
-const NO_PROCEDURE = 'there is no such procedure; gRPC reflection lists those there are';
+const NO_PROCEDURE = 'there is no such method; use gRPC reflection to list the available methods';
 
 function notFound(request: HttpRequest, response: HttpResponse): void {
   const contentType = request.headers['content-type'] ?? '';
   if (contentType.startsWith('application/grpc')) {
-    // As gRPC says it: a client makes of a 404 that it met a server that speaks no gRPC.
+    // Report it as a gRPC status. A gRPC client would take a 404 to mean that the server does not
+    // speak gRPC.
     const status = { 'grpc-status': String(Code.Unimplemented), 'grpc-message': NO_PROCEDURE };
     const isWeb = contentType.startsWith('application/grpc-web');
     response.writeHead(200, { 'content-type': contentType, ...(isWeb ? status : {}) });

@@ -1,18 +1,25 @@
 import { constants } from 'node:http2';
 import type { HttpRequest } from './http-types.js';
 
-/** What is still read, and thrown away, of a body that was refused, so that its sender gets to read why. */
+/**
+ * How much of a rejected request's body is still read and discarded, so that the client can finish
+ * sending and then read the error.
+ */
 const DISCARDED_BYTES_MAX = 64 * 1024 * 1024;
 
 /**
- * The body of a request. Over HTTP/1.1 a body that is not read to its end (because it is too large) must not take the connection with
- * it, as Node's own iterator would: the client would never see the answer.
+ * Returns the body of a request as an iterable. Over HTTP/1.1, Node's default iterator destroys the
+ * connection if the body is not read to the end (for example because it is too large), and the
+ * client would never see the error. This one does not.
  */
 export function bodyOf(request: HttpRequest): AsyncIterable<Uint8Array> {
   return 'stream' in request ? request : request.iterator({ destroyOnReturn: false });
 }
 
-/** Once the answer is written: lets a client that still sends its body come to the end of it, within bounds, and then read the answer. */
+/**
+ * Discards the unread rest of an HTTP/1.1 body, up to a limit, after the response was written. Many
+ * clients read the response only once they have sent the whole body.
+ */
 export function discardRest(request: HttpRequest): void {
   if ('stream' in request || request.complete || request.destroyed) return;
   let discarded = 0;
@@ -23,12 +30,15 @@ export function discardRest(request: HttpRequest): void {
   request.resume();
 }
 
-/** For the trailers, which follow on the last of the answer. */
+/**
+ * Delay between the end of a response body and the reset of its HTTP/2 stream, so that the trailers
+ * are sent first.
+ */
 const TRAILERS_MS = 50;
 
 /**
- * A call over HTTP/2 whose answer ends before its client has said all is closed, so that the client says no more (RFC 9113, 8.1), and nobody waits for it:
- * not a server that stops, either.
+ * Resets an HTTP/2 stream whose response finishes before its request does (RFC 9113, 8.1). The
+ * client then stops sending, and the open stream does not delay a graceful shutdown.
  */
 export function endWithAnswer(request: HttpRequest): void {
   if (!('stream' in request)) return;

@@ -1,16 +1,16 @@
 import type { HttpRequest } from './http-types.js';
 
-/** What a request asks for, and of whom. */
+/** The path and host that an HTTP request addresses. */
 export interface RequestTarget {
-  /** Without the query. */
+  /** The URL path without the query string. */
   readonly path: string;
-  /** Host and port as the client wrote them; undefined where it named none, as HTTP/1.0 allows. */
+  /** Host and port as the client sent them; undefined if it sent none, which HTTP/1.0 allows. */
   readonly authority: string | undefined;
 }
 
 /**
- * Also of a request that names the whole address, as clients of proxies do: then what stands there
- * counts, and not the header `Host` (RFC 9112, 3.2.2).
+ * Extracts path and authority from a request. If the request line has an absolute URL, as requests
+ * to proxies do, that URL overrides the `Host` header (RFC 9112, 3.2.2).
  */
 export function targetOf({ url = '', headers }: HttpRequest): RequestTarget {
   const whole = url.startsWith('/') || !URL.canParse(url) ? undefined : new URL(url);

@@ -14,31 +14,34 @@ import type { Logger } from '../../base/logger.js';
 import { withTypedError } from './framework-errors.js';
 import { fromGrpcWebText } from './grpc-web-text.js';
 import type { HttpRequest, HttpResponse } from './http-types.js';
-import { arriving } from './arriving.js';
-import { dropFarDeadline } from './far-deadline.js';
-import type { ArrivingRequests } from './arriving-requests.js';
+import { limitedBody } from './limited-body.js';
+import { dropOversizedTimeout } from './oversized-timeout.js';
+import type { PartialRequests } from './partial-requests.js';
 import { bodyOf } from './request-body.js';
 
 /** Options of `createRpcHandler`. */
 export interface RpcHandlerOptions extends ConnectRouterOptions {
   readonly routes: (router: ConnectRouter) => void;
   readonly logger: Logger;
-  readonly arrivals: ArrivingRequests;
+  readonly partialRequests: PartialRequests;
 }
 
-/** The procedures. */
+/** Serves the RPC methods through the Connect library. */
 export interface RpcHandler {
   has(path: string): boolean;
-  /** Serves a request for a path that it has. */
+  /** Serves a request. Does nothing unless `has(path)` is true. */
   serve(path: string, request: HttpRequest, response: HttpResponse, permit: Permit | undefined): void;
 }
 
 /**
- * Serves gRPC, gRPC-Web and Connect. As connect-node's own adapter, but: it never throws
- * (a `Host` header that is no host is enough for the other to end the process), it logs to our logger, and errors that Connect itself makes
- * (a message that cannot be decoded, or is too large) carry a typed detail like all others.
+ * Serves gRPC, gRPC-Web and Connect. It differs from connect-node's own adapter in three ways:
+ *
+ * - It never throws. In connect-node's adapter an invalid `Host` header crashes the process.
+ * - It logs to the server's logger.
+ * - Errors that Connect raises itself, such as an undecodable or oversized message, carry a typed
+ *   detail like all other errors.
  */
-export function createRpcHandler({ routes, logger, arrivals, ...options }: RpcHandlerOptions): RpcHandler {
+export function createRpcHandler({ routes, logger, partialRequests, ...options }: RpcHandlerOptions): RpcHandler {
   const router = createConnectRouter(options);
   routes(router);
   const handlers = new Map(router.handlers.map((handler) => [handler.requestPath, handler]));
@@ -47,7 +50,7 @@ export function createRpcHandler({ routes, logger, arrivals, ...options }: RpcHa
     serve: (path, request, response, permit) => {
       const handler = handlers.get(path);
       if (handler === undefined) return;
-      serve(handler, request, response, arrivals, permit).catch((error: unknown) =>
+      serve(handler, request, response, partialRequests, permit).catch((error: unknown) =>
         onFailed(logger, handler, error, response),
       );
     },
@@ -58,16 +61,17 @@ async function serve(
   handler: UniversalHandler,
   request: HttpRequest,
   response: HttpResponse,
-  arrivals: ArrivingRequests,
+  partialRequests: PartialRequests,
   permit: Permit | undefined,
 ): Promise<void> {
-  // HTTP/1.0 need not name a host, and no procedure asks for it.
+  // HTTP/1.0 allows a request without `Host`, but Connect needs one to build a URL. No service uses
+  // it.
   request.headers.host ??= 'localhost';
   const values = permit && createContextValues().set(PERMIT, permit);
   const universal = universalRequestFromNodeRequest(request, response, undefined, values);
-  dropFarDeadline(universal.header);
+  dropOversizedTimeout(universal.header);
   const streams = handler.method.methodKind === 'bidi_streaming' || handler.method.methodKind === 'client_streaming';
-  universal.body = arriving(bodyOf(request), arrivals, streams);
+  universal.body = limitedBody(bodyOf(request), partialRequests, streams);
   const toText = fromGrpcWebText(universal);
   const answer = await withTypedError(await handler(universal));
   if (answer.status === 405) answer.header?.set('allow', handler.allowedMethods.join(', '));
@@ -75,7 +79,7 @@ async function serve(
 }
 
 function onFailed(logger: Logger, handler: UniversalHandler, error: unknown, response: HttpResponse): void {
-  // The caller went away while its answer was written: nothing failed here.
+  // The client disconnected while the response was being written. That is not a server error.
   if (response.destroyed || ConnectError.from(error).code === Code.Aborted) return;
   if (!response.headersSent) {
     response.writeHead(400, { 'content-type': 'application/json' });
@@ -85,6 +89,6 @@ function onFailed(logger: Logger, handler: UniversalHandler, error: unknown, res
   }
   logger.warn(
     { event: 'request_failed', method: handler.method.name, service: handler.service.typeName, error },
-    'a request failed in transport',
+    'a request could not be read, or its response could not be sent',
   );
 }

@@ -1,9 +1,12 @@
 import type { Socket } from 'node:net';
 import type { ClearText } from '../../security/tls/tls-status.js';
 
-const ADDRESSES_TOLD_MAX = 16;
+const ADDRESSES_REPORTED_MAX = 16;
 
-/** Counts who would be shut out if TLS were required. */
+/**
+ * Counts the client connections without TLS, so that an operator can see which clients would be
+ * locked out by requiring it.
+ */
 export class ClearTextClients {
   readonly #byAddress = new Map<string, number>();
   #open = 0;
@@ -19,7 +22,7 @@ export class ClearTextClients {
 
   read(): ClearText {
     const from: string[] = [];
-    for (const address of this.#byAddress.keys()) if (from.push(address) === ADDRESSES_TOLD_MAX) break;
+    for (const address of this.#byAddress.keys()) if (from.push(address) === ADDRESSES_REPORTED_MAX) break;
     return { clients: this.#open, from, total: this.#total };
   }
 

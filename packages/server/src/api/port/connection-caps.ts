@@ -2,8 +2,9 @@ import type { Socket } from 'node:net';
 import type { ResolvedPortLimits } from '../../options/port-limits.js';
 
 /**
- * Counts the connections of a port, in all and by address. What has not yet said what it speaks, and peers, may use the reserved
- * places; clients may not.
+ * Enforces a port's connection limits, in total and per remote address. Some slots above the limits
+ * are reserved for peers, and for connections whose protocol is not known yet, so that clients
+ * cannot lock other servers out.
  */
 export class ConnectionCaps {
   readonly #limits: ResolvedPortLimits;
@@ -14,17 +15,20 @@ export class ConnectionCaps {
     this.#limits = limits;
   }
 
-  /** Connections that are open now. */
+  /** Number of open connections. */
   get size(): number {
     return this.#open.size;
   }
 
-  /** Every open connection, in the order they came. */
+  /** All open connections, oldest first. */
   get sockets(): Iterable<Socket> {
     return this.#open;
   }
 
-  /** Counts the connection until it closes, or says why it cannot stay. */
+  /**
+   * Counts a new connection until it closes. Returns the exceeded limit instead if even the
+   * reserved slots are taken.
+   */
   enter(socket: Socket): 'too-many-connections' | 'too-many-from-address' | undefined {
     const { connectionsMax, connectionsPerAddressMax, connectionsReserved } = this.#limits;
     const address = socket.remoteAddress ?? '';
@@ -37,7 +41,10 @@ export class ConnectionCaps {
     return undefined;
   }
 
-  /** Why a connection that was counted may not stay as a client's. */
+  /**
+   * Returns the limit that an already counted connection exceeds, once it has turned out to be a
+   * client and so may not use a reserved slot.
+   */
   overClientCaps(socket: Socket): 'too-many-connections' | 'too-many-from-address' | undefined {
     if (this.#open.size > this.#limits.connectionsMax) return 'too-many-connections';
     const count = this.#byAddress.get(socket.remoteAddress ?? '') ?? 0;

@@ -2,7 +2,10 @@ import type { ResolvedPortLimits } from '../../options/port-limits.js';
 
 const CONTROL_WINDOW_MS = 10_000;
 
-/** Counts what a connection may send for nothing (pings, settings): so many in ten seconds. */
+/**
+ * Rate limit for a connection's control frames (pings, settings): at most `max` in each ten-second
+ * window.
+ */
 export class ControlWindow {
   readonly #max: number;
   #count = 0;
@@ -12,7 +15,7 @@ export class ControlWindow {
     this.#max = max;
   }
 
-  /** One more has come. False when it is a flood. */
+  /** Counts one frame. Returns false if the limit is exceeded. */
   admit(): boolean {
     const nowMs = performance.now();
     if (nowMs - this.#sinceMs > CONTROL_WINDOW_MS) {
@@ -25,26 +28,30 @@ export class ControlWindow {
 }
 
 /**
- * Counts the PING and SETTINGS frames of one HTTP/2 connection that nothing called for. gRPC's
- * clients measure the bandwidth with a ping for the data that came since the last one, so one such
- * frame is free each time the server has sent something, as with gRPC's own servers.
+ * Rate limit for the PING and SETTINGS frames of one HTTP/2 connection. gRPC clients estimate
+ * bandwidth by sending a ping whenever data has arrived since their last one. So, as in gRPC's own
+ * servers, one frame is exempt from the limit each time the server has sent something.
  */
 export class ControlFrames {
   readonly #window: ControlWindow;
   readonly #bytesWritten: () => number;
   /**
-   * What the server has sent in answer to such frames, or will: that alone earns no further ones.
+   * Bytes of the server's acknowledgements of control frames, sent or pending. They earn no
+   * exemption, or each ping would pay for the next one.
    */
   #ownBytes = 0;
   #sentAtLastFree = 0;
 
-  /** `bytesWritten`: what was sent on the connection so far. */
+  /** @param bytesWritten - Returns the total bytes sent on the connection so far. */
   constructor(max: number, bytesWritten: () => number) {
     this.#window = new ControlWindow(max);
     this.#bytesWritten = bytesWritten;
   }
 
-  /** One more has come, which is answered with so many bytes. False when it is a flood. */
+  /**
+   * Counts one frame, whose acknowledgement takes `answerBytes`. Returns false if the limit is
+   * exceeded.
+   */
   admit(answerBytes: number): boolean {
     const sent = this.#bytesWritten() - this.#ownBytes;
     this.#ownBytes += answerBytes;
@@ -54,7 +61,10 @@ export class ControlFrames {
   }
 }
 
-/** Counts calls that are begun and given up before they are answered (CVE-2023-44487): a token bucket. */
+/**
+ * A token bucket for calls that a client starts and cancels before they are answered, against the
+ * HTTP/2 rapid reset attack (CVE-2023-44487).
+ */
 export class ResetBucket {
   readonly #burst: number;
   readonly #perSecond: number;
@@ -67,7 +77,7 @@ export class ResetBucket {
     this.#tokens = http2ResetBurst;
   }
 
-  /** One more was given up. False when it is a flood. */
+  /** Counts one cancelled call. Returns false if the limit is exceeded. */
   admit(): boolean {
     const nowMs = performance.now();
     const earned = ((nowMs - this.#atMs) / 1_000) * this.#perSecond;

@@ -2,11 +2,11 @@ import { createServer, type Server } from 'node:http';
 import { createServer as createHttp2Server, type Http2Server } from 'node:http2';
 import type { ResolvedPortLimits } from '../../options/port-limits.js';
 
-/** The HTTP/1.1 server of a port, within its limits. */
+/** Creates the HTTP/1.1 server of a port, configured with the port's limits. */
 export function createHttp1(limits: ResolvedPortLimits): Server {
   return createServer({
     maxHeaderSize: limits.headerBytesMax,
-    // node:http insists that the headers' share is no larger than the whole.
+    // node:http throws if `headersTimeout` is greater than `requestTimeout`.
     headersTimeout: Math.min(limits.headersTimeoutMs, limits.requestTimeoutMs || limits.headersTimeoutMs),
     requestTimeout: limits.requestTimeoutMs,
     keepAliveTimeout: limits.keepAliveTimeoutMs,
@@ -15,10 +15,14 @@ export function createHttp1(limits: ResolvedPortLimits): Server {
   });
 }
 
-/** The HTTP/2 server of a port, within its limits. It never listens. */
+/**
+ * Creates the HTTP/2 server of a port, configured with the port's limits. It never listens itself:
+ * the port hands it connections.
+ */
 export function createHttp2(limits: ResolvedPortLimits): Http2Server {
-  // nghttp2 ends a connection for resets too, from 33 a second on, and says less well why: the
-  // guard is to come first. Node.js 20 does not know these.
+  // nghttp2 has its own limit on stream resets (33 a second by default), but closes with a less
+  // helpful error. Set it to twice the limit of `Http2Guard`, so that the guard acts first. Node.js
+  // 20 ignores these two options.
   const later = { streamResetBurst: 2 * limits.http2ResetBurst, streamResetRate: 2 * limits.http2ResetsPerSecond };
   return createHttp2Server({
     ...later,

@@ -2,25 +2,26 @@ import { constants, type Http2Session, type ServerHttp2Session, type ServerHttp2
 import { ControlFrames, ResetBucket } from './flood-limits.js';
 import type { ResolvedPortLimits } from '../../options/port-limits.js';
 
-/** Bytes of the frames that acknowledge a PING and a SETTINGS. */
+/** Sizes of the HTTP/2 frames that acknowledge a PING and a SETTINGS frame. */
 const PING_ACK_BYTES = 17;
 const SETTINGS_ACK_BYTES = 9;
 
-/** What the guard keeps about one HTTP/2 connection. */
+/** The guard's state for one HTTP/2 connection. */
 interface Watched {
   streams: number;
-  /** When the last stream closed, or the connection began. */
+  /** Monotonic time at which the connection was opened or its last open stream closed. */
   idleSinceMs: number;
-  /** PING and SETTINGS frames. */
+  /** Rate limit for PING and SETTINGS frames. */
   readonly control: ControlFrames;
-  /** Early resets. */
+  /** Rate limit for streams that the client resets before they are answered. */
   readonly resets: ResetBucket;
   pinged: boolean;
 }
 
 /**
- * Watches HTTP/2 connections for what node:http2 has no option for: connections that open no streams, floods of pings and settings, streams
- * that are opened and reset at once (CVE-2023-44487), connections that died without saying so. One timer for all of them.
+ * Protects HTTP/2 connections in ways for which node:http2 has no option. It closes connections
+ * that are idle, that flood the server with pings or settings, that open and immediately reset
+ * streams (CVE-2023-44487), or that stop answering pings. All connections share its timers.
  */
 export class Http2Guard {
   readonly #limits: ResolvedPortLimits;
@@ -36,7 +37,7 @@ export class Http2Guard {
     if (http2KeepAliveMs > 0) this.#every(http2KeepAliveMs, () => this.#pingAll());
   }
 
-  /** Called for every new session. */
+  /** Starts guarding a new HTTP/2 session. */
   watch(session: ServerHttp2Session): void {
     const watched: Watched = {
       streams: 0,
@@ -48,7 +49,7 @@ export class Http2Guard {
     this.#sessions.set(session, watched);
     session.setLocalWindowSize(this.#limits.http2ConnectionWindowBytes);
     const handshake = setTimeout(() => {
-      end(session, constants.NGHTTP2_SETTINGS_TIMEOUT, 'no settings came');
+      end(session, constants.NGHTTP2_SETTINGS_TIMEOUT, 'the client sent no SETTINGS frame in time');
     }, this.#limits.http2HandshakeTimeoutMs);
     session.on('remoteSettings', () => {
       clearTimeout(handshake);
@@ -56,7 +57,7 @@ export class Http2Guard {
     });
     session.on('ping', () => this.#onControlFrame(session, watched, PING_ACK_BYTES));
     session.on('stream', (stream: ServerHttp2Stream) => this.#onStream(session, watched, stream));
-    // The connection ended badly: its streams have told their handlers.
+    // Ignore session errors: the session's streams have already reported them to their handlers.
     session.on('error', () => undefined);
     session.on('close', () => {
       clearTimeout(handshake);
@@ -64,7 +65,7 @@ export class Http2Guard {
     });
   }
 
-  /** GOAWAY to every connection: streams that are open may finish, new ones are refused. */
+  /** Sends GOAWAY on every connection: open streams may finish, and new ones are refused. */
   closeAll(): void {
     for (const session of this.#sessions.keys()) session.close();
   }
@@ -80,22 +81,23 @@ export class Http2Guard {
 
   #onStream(session: ServerHttp2Session, watched: Watched, stream: ServerHttp2Stream): void {
     watched.streams += 1;
-    // Not `once`, which costs a wrapper and an event of its own: it comes once anyway.
+    // `close` fires only once anyway. `on` avoids the wrapper and the `removeListener` event of
+    // `once`.
     stream.on('close', () => {
       watched.streams -= 1;
       if (watched.streams === 0) watched.idleSinceMs = performance.now();
-      // `aborted`: the client ended it before it was answered in full.
+      // `aborted` means that the client reset the stream before the response was complete.
       if (stream.aborted) this.#onReset(session, watched);
     });
   }
 
   #onReset(session: ServerHttp2Session, watched: Watched): void {
-    if (!watched.resets.admit()) end(session, constants.NGHTTP2_ENHANCE_YOUR_CALM, 'a flood of resets');
+    if (!watched.resets.admit()) end(session, constants.NGHTTP2_ENHANCE_YOUR_CALM, 'too many stream resets');
   }
 
   #onControlFrame(session: ServerHttp2Session, watched: Watched, answerBytes: number): void {
     if (!watched.control.admit(answerBytes))
-      end(session, constants.NGHTTP2_ENHANCE_YOUR_CALM, 'a flood of control frames');
+      end(session, constants.NGHTTP2_ENHANCE_YOUR_CALM, 'too many PING or SETTINGS frames');
   }
 
   #closeIdle(): void {
@@ -107,13 +109,13 @@ export class Http2Guard {
 
   #pingAll(): void {
     for (const [session, watched] of this.#sessions) {
-      // Its `close` is still to come, and a ping would throw.
+      // A destroyed session stays in the map until its `close` event, and `ping` would throw on it.
       if (session.destroyed) continue;
       if (watched.pinged) {
-        end(session, constants.NGHTTP2_NO_ERROR, 'a ping was not answered');
+        end(session, constants.NGHTTP2_NO_ERROR, 'the client did not answer a keepalive ping');
         continue;
       }
-      // False: it is closing, or too many pings wait already.
+      // `ping` returns false if the session is closing or too many pings are outstanding.
       watched.pinged = session.ping((error) => {
         if (error === null) watched.pinged = false;
       });
@@ -121,16 +123,18 @@ export class Http2Guard {
   }
 }
 
-/** What was sent on a connection; 0 when it is over, and where the socket does not count. */
+/** Returns the bytes sent on a connection, or 0 if it is destroyed or its socket keeps no count. */
 function bytesWritten(session: ServerHttp2Session): number {
   return session.destroyed ? 0 : (session.socket.bytesWritten ?? 0);
 }
 
 /**
- * Ends a connection; the code in its GOAWAY tells a well-meaning client why. Without an error node:http2 would send the code 0.
+ * Destroys a session with a GOAWAY code that tells the client why. The error argument is required:
+ * without one, node:http2 sends code 0.
  *
- * In a turn of its own: what the guard sees it sees in the middle of nghttp2's reading. 1. A client resets a thousand streams in one packet. 2. The
- * guard destroys the session at one of them. 3. nghttp2 goes on with the next, over memory that is gone, and Node aborts the process
+ * This is deferred to a later event loop iteration because the guard's listeners run while nghttp2
+ * is parsing input. If a client resets a thousand streams in one packet and the session is
+ * destroyed at one of them, nghttp2 continues on freed memory and Node.js aborts the process
  * (`CheckAllocatedSize`; nodejs/node 38964).
  */
 function end(session: Http2Session, code: number, reason: string): void {

@@ -12,9 +12,13 @@ type TlsRole = 'allowed' | 'handshake';
 export interface ProtocolHandler {
   /** Takes over a paused socket. `head` holds all bytes read so far, including the signature. */
   accept(socket: Socket, head: Buffer): void;
-  /** Writes the reason for a refusal in the protocol's own format. The port then closes the socket. */
+  /**
+   * Writes the reason for a refusal in the protocol's own format. The port then closes the socket.
+   */
   refuse?(socket: Socket, why: 'TOO_MANY_CONNECTIONS' | Rejection): void;
-  /** Drains all connections: each rejects new calls and closes once its running calls have finished. */
+  /**
+   * Drains all connections: each rejects new calls and closes once its running calls have finished.
+   */
   closeAll?(): void;
   /** Stops the handler's timers. Called when the port has closed or has failed to listen. */
   stop?(): void;
@@ -28,9 +32,14 @@ export interface Protocol {
   readonly signatures: readonly Buffer[];
   /** True if a few CR and LF bytes may precede the signature. */
   readonly skipsLineBreaks?: boolean;
-  /** Selects the TLS settings. Servers may also use the reserved connection slots, and are not drained. */
+  /**
+   * Selects the TLS settings. Servers may also use the reserved connection slots, and are not
+   * drained.
+   */
   readonly spokenBy: Speaker;
-  /** `allowed`: may also be spoken within TLS. `handshake`: the entry is the start of TLS itself. */
+  /**
+   * `allowed`: may also be spoken within TLS. `handshake`: the entry is the start of TLS itself.
+   */
   readonly tls: TlsRole;
   /** Returns why this protocol cannot be served on an established TLS connection, if it cannot. */
   checkTls?(socket: TLSSocket): Rejection | undefined;
@@ -49,8 +58,8 @@ export interface ProtocolHandlers {
 const HTTP_METHODS = ['GET ', 'HEAD ', 'POST ', 'PUT ', 'DELETE ', 'CONNECT ', 'OPTIONS ', 'TRACE ', 'PATCH '];
 
 /**
- * The first bytes of a TLS handshake of any version. After the peer magic they are unambiguous: read
- * as a frame length, they give a length that no cleartext peer hello has.
+ * The first bytes of a TLS handshake of any version. After the peer magic they are unambiguous:
+ * read as a frame length, they give a length that no cleartext peer hello has.
  */
 const TLS_HELLO = Buffer.from([0x16, 0x03]);
 
@@ -80,7 +89,10 @@ function entry(name: string, starts: Bytes[], spokenBy: Speaker, tls: TlsRole, h
   return { name, signatures: starts.map((bytes) => Buffer.from(bytes)), spokenBy, tls, handler };
 }
 
-/** Builds a handler's `refuse`. Without `overloaded`, a connection over the limits is closed silently. */
+/**
+ * Builds a handler's `refuse`. Without `overloaded`, a connection over the limits is closed
+ * silently.
+ */
 function refuseWith(encode: (why: Rejection) => Bytes, overloaded?: Bytes): NonNullable<ProtocolHandler['refuse']> {
   return (socket, why) =>
     typeof why === 'string' ? overloaded && socket.write(overloaded) : socket.write(encode(why));

@@ -2,7 +2,9 @@ import { STATUS_CODES } from 'node:http';
 import { constants } from 'node:http2';
 import { encodeRefusal } from '../../peer/handshake-codec.js';
 
-/** Why the port serves a connection nothing, in a form that every protocol can tell. */
+/**
+ * Why the port rejects a connection, in a form that every protocol can report to the remote side.
+ */
 export interface Rejection {
   readonly code: 'BAD_ARGUMENTS' | 'CREDENTIALS_REFUSED';
   readonly message: string;
@@ -10,31 +12,37 @@ export interface Rejection {
 
 export const TLS_NEEDED: Rejection = {
   code: 'BAD_ARGUMENTS',
-  message: 'This port speaks TLS only: write zkls:// in place of zkl://, or https:// before its address.',
+  message: 'This port requires TLS: use zkls:// instead of zkl://, or https:// instead of http://.',
 };
 
 export const PEER_TLS_NEEDED: Rejection = {
   code: 'BAD_ARGUMENTS',
   message:
-    'the dialled server takes other servers over TLS only: give this one tls.mode and tls.caFile, or set tls.peers to optional there',
+    'the remote server requires TLS for peer connections: set tls.mode and tls.caFile on the connecting server, or set tls.peers to optional on the remote one',
 };
 
-/** Any answer that is no TLS lets a client tell such a port from a server that went away. */
-export const NO_TLS: Rejection = { code: 'BAD_ARGUMENTS', message: 'This port speaks no TLS.' };
+/**
+ * Sent in cleartext in response to a TLS handshake. Any non-TLS response lets the client
+ * distinguish a port without TLS from a server that went down.
+ */
+export const NO_TLS: Rejection = { code: 'BAD_ARGUMENTS', message: 'TLS is not enabled on this port.' };
 
 export const ALPN_NEEDED: Rejection = {
   code: 'BAD_ARGUMENTS',
-  message: 'HTTP/2 over TLS needs ALPN: ask for h2 in the handshake.',
+  message: 'HTTP/2 over TLS needs ALPN: offer h2 in the TLS handshake.',
 };
 
-/** A whole response. */
+/** Encodes a rejection as a complete HTTP/1.1 response. */
 export function inHttp1({ code, message }: Rejection): string {
   const status = code === 'BAD_ARGUMENTS' ? 400 : 403;
   const headers = `connection: close\r\ncontent-type: text/plain\r\ncontent-length: ${Buffer.byteLength(message) + 1}`;
   return `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? ''}\r\n${headers}\r\n\r\n${message}\n`;
 }
 
-/** Encodes a rejection as the peer protocol's refusal frame. Peers are only rejected here over TLS. */
+/**
+ * Encodes a rejection as the peer protocol's refusal frame. The port rejects peers only for TLS
+ * problems, hence the fixed code.
+ */
 export function inPeerFrame({ message }: Rejection): Buffer {
   return encodeRefusal({ code: 'TLS_FAILED', detail: message });
 }
@@ -42,7 +50,10 @@ export function inPeerFrame({ message }: Rejection): Buffer {
 const SETTINGS = 4;
 const GOAWAY = 7;
 
-/** The SETTINGS that must come first, and a GOAWAY that has taken no stream. */
+/**
+ * Encodes a rejection for HTTP/2: the mandatory initial SETTINGS frame, then a GOAWAY with the
+ * message and last stream id 0, which means that no request was processed.
+ */
 export function inHttp2({ message }: Rejection): Buffer {
   const goAway = Buffer.concat([Buffer.alloc(8), Buffer.from(message)]);
   goAway.writeUInt32BE(constants.NGHTTP2_INADEQUATE_SECURITY, 4);

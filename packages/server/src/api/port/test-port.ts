@@ -6,7 +6,7 @@ import type { PortLimits } from '../../options/port-limits.js';
 
 const closers: (() => void | Promise<void>)[] = [];
 
-/** Closes all that was opened, the last first. */
+/** Closes all ports and sockets that these helpers opened, in reverse order. */
 export async function closeAll(): Promise<void> {
   for (const close of closers.splice(0).reverse()) await close();
 }
@@ -35,7 +35,7 @@ export async function open(limits: PortLimits = {}, onHttp?: OnePortOptions['onH
   return { port, peers, refused };
 }
 
-/** A socket, and what becomes of it. */
+/** Connects a raw socket to the port, and records what it receives and whether it has closed. */
 export function dial(port: OnePort): { socket: Socket; received: () => string; closed: () => boolean } {
   const socket = connect({ port: port.address.port, host: '127.0.0.1' });
   let received = '';
@@ -80,7 +80,7 @@ export function get1(port: OnePort, path: string): Promise<{ status: number | un
 export async function until(condition: () => boolean): Promise<void> {
   const endMs = performance.now() + 60_000;
   while (!condition()) {
-    if (performance.now() > endMs) throw new Error(`waited in vain until ${condition.toString()}`);
+    if (performance.now() > endMs) throw new Error(`timed out waiting until ${condition.toString()}`);
     await new Promise((resolve) => setTimeout(resolve, 1));
   }
 }

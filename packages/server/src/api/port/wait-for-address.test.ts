@@ -7,13 +7,13 @@ const failed = (code: string): PortError => portErrorOf(Object.assign(new Error(
 
 it('tries until the address is there, and tells each reason once', async () => {
   const codes = ['EAI_AGAIN', 'EAI_AGAIN', 'ENOTFOUND', 'EADDRNOTAVAIL', 'EADDRNOTAVAIL'];
-  const told: string[] = [];
+  const reported: string[] = [];
   const open = (): Promise<string> => {
     const code = codes.shift();
     return code === undefined ? Promise.resolve('open') : Promise.reject(failed(code));
   };
-  expect(await waitForAddress(open, ({ message }) => told.push(message), 1)).toBe('open');
-  expect(told).toEqual([
+  expect(await waitForAddress(open, ({ message }) => reported.push(message), 1)).toBe('open');
+  expect(reported).toEqual([
     expect.stringContaining('the host name db1 does not resolve (EAI_AGAIN)'),
     expect.stringContaining('the host name db1 does not resolve (ENOTFOUND)'),
     expect.stringContaining('db1:7001 is not an address of this machine'),

@@ -1,30 +1,33 @@
 import { PortError } from '../../base/port-error.js';
 
-/** How the system says that a host is no address of this machine, or none yet. */
-const MAY_COME: ReadonlySet<unknown> = new Set(['EADDRNOTAVAIL', 'ENOTFOUND', 'EAI_AGAIN', 'EAI_FAIL']);
+/**
+ * System error codes for a listen address that this machine does not have, or cannot resolve, yet.
+ */
+const RETRYABLE_CODES: ReadonlySet<unknown> = new Set(['EADDRNOTAVAIL', 'ENOTFOUND', 'EAI_AGAIN', 'EAI_FAIL']);
 
-/** How often it is tried again, in ms. */
+/** Delay between attempts to listen, in milliseconds. */
 const PAUSE_MS = 1000;
 
 /**
- * Calls `open` until the host that it listens on is an address of this machine. A machine may start
- * its programs before its network, or before the name server of its rack: after a power cut that is
- * every server of a cluster, and none may give up. `onMissing` is told of the first failure, and of
- * each whose reason is another one. Any other failure rejects.
+ * Retries `open` until the host to listen on is an address of this machine. At boot, a service may
+ * start before the network or the DNS server is up. After a power failure that happens to every
+ * server of a cluster at once, so none of them may give up. Any other error rejects.
+ *
+ * @param onMissing - Called for the first failure, and again whenever the error message changes.
  */
 export async function waitForAddress<T>(
   open: () => Promise<T>,
   onMissing: (error: PortError) => void,
   pauseMs = PAUSE_MS,
 ): Promise<T> {
-  let told: string | undefined;
+  let reported: string | undefined;
   for (;;) {
     try {
       return await open();
     } catch (error) {
-      if (!(error instanceof PortError) || !MAY_COME.has(systemCodeOf(error))) throw error;
-      if (error.message !== told) onMissing(error);
-      told = error.message;
+      if (!(error instanceof PortError) || !RETRYABLE_CODES.has(systemCodeOf(error))) throw error;
+      if (error.message !== reported) onMissing(error);
+      reported = error.message;
     }
     await new Promise((resolve) => setTimeout(resolve, pauseMs));
   }

@@ -7,16 +7,16 @@ import type { Failure } from '../../base/failure.js';
 import { STREAM_LAYOUT } from '../../coordination/stream/stream-attachment.js';
 import type { StreamStep, WelcomeTimes } from '../../coordination/stream/stream-output.js';
 
-/** What the messages say of the server. */
+/** The server state that the welcome and goodbye messages of a session stream report. */
 export interface OutboxContext {
   readonly header: (zxid: Zxid) => ResponseHeader;
   readonly leaderId: () => number;
-  /** In force, when it is asked for. */
+  /** The cluster's current size limit for a znode's value. */
   readonly valueBytesMax: number;
   readonly writeBytesMax: number;
 }
 
-/** The first message of a stream. */
+/** Builds the first message that the server sends on a session stream. */
 export function welcomeMessage(context: OutboxContext, zxid: Zxid, times: WelcomeTimes): AttachResponse {
   const { header, valueBytesMax, writeBytesMax } = context;
   const bounds = { valueBytesMax, writeBytesMax };
@@ -25,18 +25,21 @@ export function welcomeMessage(context: OutboxContext, zxid: Zxid, times: Welcom
   });
 }
 
-/** Events, replies, a pong and who leads as a message. */
+/**
+ * Builds the message for one output step of a session stream: watch events, replies, a pong and a
+ * leader change.
+ */
 export function stepMessage({ events, replies, pong, leader }: StreamStep): AttachResponse {
   const response = create(AttachResponseSchema, { replies, pong: BigInt(pong), leader });
-  // Their events are shared with other streams, and nobody changes them.
+  // Assigned without a copy: the event messages are shared with other streams and never modified.
   response.events = events.map(({ message }) => message);
   return response;
 }
 
-/** The last message of a stream that the client did not end. */
+/** Builds the last message of a session stream that the server closes, which gives the reason. */
 export function goodbyeMessage(context: OutboxContext, failure: Failure): AttachResponse {
   const goodbye = errorDetail(failure, context.leaderId());
-  // What is special about this case says more than the code's own words.
+  // The specific message is more useful as a hint than the error code's generic one.
   goodbye.hint = failure.message ?? ERROR_CODES[failure.code].hint;
   return create(AttachResponseSchema, { goodbye });
 }

@@ -9,7 +9,7 @@ import {
 } from '@zkl/protocol';
 import type { Permit } from '../../security/auth/permit.js';
 import { rejected, type Failure } from '../../base/failure.js';
-import { tellExchange, tellStream } from '../services/attach-service.js';
+import { feedExchange, feedRequest } from '../services/attach-service.js';
 import { goodbyeMessage, stepMessage, welcomeMessage, type OutboxContext } from './attach-messages.js';
 import { SessionStream, type SessionStreamDependencies } from '../../coordination/stream/session-stream.js';
 import type { StreamPort, StreamStep, WelcomeTimes } from '../../coordination/stream/stream-output.js';
@@ -19,8 +19,8 @@ import { frameOf } from '../grpc/grpc-body.js';
 import type { RpcStream } from './rpc-stream.js';
 
 /**
- * Serves a session stream without Connect: the same SessionStream as over Connect, with less
- * between it and the socket.
+ * Serves `SessionService.Attach` on the gRPC fast path or a direct connection. It drives the same
+ * `SessionStream` as the Connect implementation, with less overhead per message.
  */
 export function serveAttach(
   rpc: RpcStream,
@@ -31,49 +31,55 @@ export function serveAttach(
   const stream = new SessionStream(dependencies, new RpcPort(rpc, context, rpc.detectsClientGone), permit);
   const waiting: AttachRequest[] = [];
   let inputEnded = false;
-  // One chunk of the socket may bring several messages: those that come while the stream takes no more wait here.
-  const goOn = (): void => {
-    while (waiting.length > 0 && (stream.wantsMore || stream.ended)) tellStream(stream, waiting.shift()!);
+  // One socket chunk may hold several messages. Those that arrive while the stream applies
+  // backpressure are queued in `waiting`, and delivered here.
+  const drainWaiting = (): void => {
+    while (waiting.length > 0 && (stream.wantsMore || stream.ended)) feedRequest(stream, waiting.shift()!);
     if (waiting.length === 0) rpc.resume();
     if (waiting.length === 0 && inputEnded) stream.onInputEnd();
   };
-  stream.whenWantsMore(goOn);
+  stream.whenWantsMore(drainWaiting);
   rpc.open({
     onMessage: (bytes) => {
       const operations = waiting.length === 0 && stream.wantsMore ? operationsOf(bytes) : undefined;
       if (operations !== undefined) return stream.onOperations(operations);
       const request = decode(AttachRequestSchema, bytes);
       if (request === undefined) return stream.end(rejected('MARSHALLING_ERROR'));
-      // The first, which is the hello, is what makes the stream want more.
+      // The first message, the hello, must bypass the queue: `wantsMore` is false until it is
+      // processed.
       const isFirst = !stream.greeted;
-      if (isFirst || (waiting.length === 0 && stream.wantsMore)) tellStream(stream, request);
+      if (isFirst || (waiting.length === 0 && stream.wantsMore)) feedRequest(stream, request);
       else waiting.push(request);
       if (waiting.length > 0) rpc.pause();
       return undefined;
     },
     onEnd: () => {
       inputEnded = true;
-      goOn();
+      drainWaiting();
     },
     onWritable: () => stream.onWritable(),
     onClose: (isClientGone) => (isClientGone ? stream.onClientGone() : stream.end()),
   });
 }
 
-/** Serves, in the same way, a client that says all in one request. */
+/**
+ * Serves `SessionService.Exchange` without Connect. It is the form of `Attach` for clients that
+ * cannot stream requests, and so send their hello and all operations in one message.
+ */
 export function serveExchange(
   rpc: RpcStream,
   dependencies: SessionStreamDependencies,
   context: OutboxContext,
   permit: Permit | undefined,
 ): void {
-  // Between two requests there is no stream that could be lost.
+  // The connection closing between two exchanges is normal, so it never signals that the client is
+  // gone.
   const stream = new SessionStream(dependencies, new RpcPort(rpc, context, false), permit);
   rpc.open({
     onMessage: (bytes) => {
       const request = stream.greeted ? undefined : decode(ExchangeRequestSchema, bytes);
       if (request === undefined) stream.end(rejected('MARSHALLING_ERROR'));
-      else tellExchange(stream, request);
+      else feedExchange(stream, request);
     },
     onEnd: () => {
       if (!stream.greeted) stream.end(rejected('MARSHALLING_ERROR'));
@@ -83,7 +89,10 @@ export function serveExchange(
   });
 }
 
-/** Events of this size are sent by themselves, as bytes that all streams share: else each that does not read would hold a copy. */
+/**
+ * Event batches of at least this size are sent as separate frames whose bytes all streams share.
+ * Otherwise every slow reader would hold its own copy.
+ */
 const SHARED_BYTES_MIN = 16 * 1024;
 
 class RpcPort implements StreamPort {
@@ -117,7 +126,9 @@ class RpcPort implements StreamPort {
     } else this.#send(stepMessage(step));
   }
 
-  /** Sends all up to the last of the large events. Answers with the rest. */
+  /**
+   * Sends a step's events up to and including the last large batch. Returns the rest of the step.
+   */
   #sendLarge(step: StreamStep): StreamStep {
     const { events, replies } = step;
     if (events.length === 0 || (events.length === 1 && replies.byteLength === 0)) return step;

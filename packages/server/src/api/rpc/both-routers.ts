@@ -1,7 +1,7 @@
 import type { ConnectRouter } from '@connectrpc/connect';
 import type { PlainGrpc } from '../grpc/plain-grpc.js';
 
-/** A router that puts every service that is added to it without Connect too. */
+/** Returns a router that registers each service both with Connect and with the gRPC fast path. */
 export function addToBoth(router: ConnectRouter, rpc: PlainGrpc): ConnectRouter {
   const both: ConnectRouter = {
     handlers: router.handlers,

@@ -5,7 +5,10 @@ import { ERROR_CODES, type ErrorCode } from '@zkl/state-machine';
 import type { Failure } from '../../base/failure.js';
 import { zxidToBigint } from '../../base/zxid-codec.js';
 
-/** The Connect and gRPC code of each error code. Clients go by the typed detail; this is for tools that know no better. */
+/**
+ * The Connect and gRPC status for each zkl error code. zkl's clients use the typed `ErrorDetail`;
+ * the status is for generic tools.
+ */
 export const CONNECT_CODES: Readonly<Record<ErrorCode, Code>> = {
   NO_NODE: Code.NotFound,
   NODE_EXISTS: Code.AlreadyExists,
@@ -45,7 +48,7 @@ export const CONNECT_CODES: Readonly<Record<ErrorCode, Code>> = {
   MEMORY_FULL: Code.ResourceExhausted,
   THROTTLED: Code.ResourceExhausted,
   MESSAGE_TOO_LARGE: Code.ResourceExhausted,
-  // Not `unavailable`: clients that know only the code would send the write again, and apply it twice.
+  // Not `unavailable`: generic gRPC clients retry on that status, and could apply the write twice.
   OUTCOME_UNKNOWN: Code.Aborted,
   SYSTEM_ERROR: Code.Internal,
   DATA_INCONSISTENCY: Code.DataLoss,
@@ -60,16 +63,20 @@ export const CONNECT_CODES: Readonly<Record<ErrorCode, Code>> = {
   RECONFIG_DISABLED: Code.FailedPrecondition,
 };
 
-/** A failure as Connect, gRPC and gRPC-Web carry it: code, message, and an ErrorDetail. The message holds no path: gRPC percent-encodes it. */
+/**
+ * Converts a failure to the error that Connect, gRPC and gRPC-Web send: status, message and an
+ * `ErrorDetail`. The znode path is only in the detail, because gRPC percent-encodes the message.
+ */
 export function toConnectError(failure: Failure, leaderId: number): ConnectError {
-  const words = failure.message ?? ERROR_CODES[failure.code].hint;
-  const settled = failure.outcome === 'rejected' ? '' : ' The write may have been applied, or may yet be.';
-  return new ConnectError(`${failure.code}: ${words}${settled}`, CONNECT_CODES[failure.code], undefined, [
+  const text = failure.message ?? ERROR_CODES[failure.code].hint;
+  const outcomeNote =
+    failure.outcome === 'rejected' ? '' : ' The write may have been applied, or may still be applied later.';
+  return new ConnectError(`${failure.code}: ${text}${outcomeNote}`, CONNECT_CODES[failure.code], undefined, [
     { desc: ErrorDetailSchema, value: errorDetail(failure, leaderId) },
   ]);
 }
 
-/** The typed detail of a failure. */
+/** Converts a failure to the `ErrorDetail` message from which clients read its code and outcome. */
 export function errorDetail(failure: Failure, leaderId: number): ErrorDetail {
   const entry = ERROR_CODES[failure.code];
   return create(ErrorDetailSchema, {

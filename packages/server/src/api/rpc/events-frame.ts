@@ -4,38 +4,44 @@ import type { EventBatch } from '../../coordination/watch/shared-events.js';
 import { eventsToProto } from '../../coordination/watch/watch-messages.js';
 import { PREFIX_BYTES } from '../grpc/grpc-body.js';
 
-/** `AttachResponse.events` and `WatchBatch.watch_ids`: number and wire type (2, with a length) of the field, in one byte. */
+/**
+ * Protobuf tags (field number and wire type 2, length-delimited) of `AttachResponse.events` and
+ * `WatchBatch.watch_ids`.
+ */
 const EVENTS_TAG = (2 << 3) | 2;
 const IDS_TAG = (1 << 3) | 2;
 
-/** What was made of a batch, for as long as the batch is kept. */
-interface Made {
-  /** All but whom it is for. */
+/** The cached encodings of an event batch, kept for as long as the batch is referenced. */
+interface Encoded {
+  /** The encoded `WatchBatch` without its `watch_ids`. */
   readonly body: Uint8Array;
-  /** The last frame, and whom it was for. */
+  /** The watch ids for which `frame` was last built. */
   ids: readonly number[];
   frame: Buffer | undefined;
 }
 
-const MADE = new WeakMap<EventBatch, Made>();
+const ENCODED = new WeakMap<EventBatch, Encoded>();
 
 /**
- * An AttachResponse that has one batch of events and nothing else, as a gRPC frame: the bytes that the schema makes. A change that many streams are told of is
- * encoded once; and one whose watches have the same ids on one stream as on the one before, as where programs of one kind watch the same, is framed once.
+ * Encodes an `AttachResponse` with exactly one event batch as a gRPC frame, byte for byte as the
+ * generated code would.
  *
- * @param ids - The watches that it is for: at least one.
+ * A change that goes to many streams is encoded only once. The whole frame is reused too if
+ * consecutive streams have the same watch ids, which is typical for instances of one application.
+ *
+ * @param ids - The ids of the stream's watches that match the batch; at least one.
  */
 export function eventsFrame(batch: EventBatch, ids: readonly number[]): Uint8Array {
-  let made = MADE.get(batch);
-  if (made === undefined) {
-    made = { body: toBinary(WatchBatchSchema, eventsToProto(batch, [])), ids: [], frame: undefined };
-    MADE.set(batch, made);
+  let encoded = ENCODED.get(batch);
+  if (encoded === undefined) {
+    encoded = { body: toBinary(WatchBatchSchema, eventsToProto(batch, [])), ids: [], frame: undefined };
+    ENCODED.set(batch, encoded);
   }
-  if (made.frame === undefined || !areSame(made.ids, ids)) {
-    made.ids = ids;
-    made.frame = frameOf(made.body, ids);
+  if (encoded.frame === undefined || !areSame(encoded.ids, ids)) {
+    encoded.ids = ids;
+    encoded.frame = frameOf(encoded.body, ids);
   }
-  return made.frame;
+  return encoded.frame;
 }
 
 function frameOf(body: Uint8Array, ids: readonly number[]): Buffer {
@@ -65,7 +71,7 @@ function varintBytes(value: number): number {
   return bytes;
 }
 
-/** Answers with where it ends. */
+/** Writes a varint at offset `from`, and returns the offset after it. */
 function putVarint(frame: Buffer, from: number, value: number): number {
   let at = from;
   let rest = value >>> 0;

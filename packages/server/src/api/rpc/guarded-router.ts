@@ -5,7 +5,10 @@ import { rejected } from '../../base/failure.js';
 import { permitOf } from './rpc-call.js';
 import { wrapped, type Handler } from './wrapped-router.js';
 
-/** A router that asks the table of needs before each call of whatever is added to it. */
+/**
+ * Returns a router that checks the caller's permission for the method (`METHOD_NEEDS`) before every
+ * call of the services added to it.
+ */
 export function guarded(router: ConnectRouter, { isActive }: { readonly isActive: boolean }): ConnectRouter {
   return isActive ? wrapped(router, guard) : router;
 }
@@ -14,7 +17,7 @@ function guard(method: DescMethod, handler: Handler): Handler {
   const path = `/${method.parent.typeName}/${method.name}`;
   return (request, context) => {
     const permit = permitOf(context);
-    // A way in that brings no permit is closed.
+    // Fail closed if a transport has not attached a permit to the call.
     const failure = permit === undefined ? rejected('NO_AUTH') : permit.checkMethod(path);
     if (failure !== undefined) throw toConnectError(failure, 0);
     return handler(request, context);

@@ -2,36 +2,45 @@ import type { IncomingHttpHeaders } from 'node:http2';
 import { createContextKey, type HandlerContext } from '@connectrpc/connect';
 import type { Permit } from '../../security/auth/permit.js';
 
-/** Where Connect's context holds the permit. */
+/** The key under which Connect's handler context stores the caller's permit. */
 export const PERMIT = createContextKey<Permit | undefined>(undefined);
 
-/** What the caller may do. Undefined on a server that checks and audits nothing. */
+/**
+ * Returns the caller's permit (identity and grants). Undefined if the server has neither access
+ * control nor auditing of writes.
+ */
 export function permitOf(context: HandlerContext): Permit | undefined {
   return context instanceof RpcCall ? context.permit : context.values.get(PERMIT);
 }
 
-/** A header of the request, by its name in lower case; empty when there is none. */
+/** Returns a request header by its lowercase name, or an empty string if it is missing. */
 export function headerOf(context: HandlerContext, name: string): string {
   return String((context instanceof RpcCall ? context.headers?.[name] : context.requestHeader.get(name)) ?? '');
 }
 
-/** What services use of Connect's context, made without an AbortController: that costs more than all the rest of a call. */
+/**
+ * The part of Connect's handler context that the services use. It can be implemented without an
+ * `AbortController`, which would cost more CPU time than the rest of a call.
+ */
 export type RpcContext = Pick<HandlerContext, 'timeoutMs' | 'method'> & {
   readonly signal: Pick<AbortSignal, 'aborted' | 'reason' | 'addEventListener' | 'removeEventListener'>;
 };
 
-/** One call without Connect: its deadline, and who wants to know when the caller goes away. */
+/**
+ * The handler context of a unary call that bypasses Connect: its permit, timeout and cancellation
+ * signal.
+ */
 export class RpcCall implements RpcContext {
   readonly method: HandlerContext['method'];
   readonly signal: Cancellation = new Cancellation();
   readonly permit: Permit | undefined;
-  /** It came on a direct connection, whose calls share one permit. */
+  /** True if the call came over a direct connection, where all calls share one permit. */
   readonly isDirect: boolean;
-  /** Undefined on a direct connection. */
+  /** The HTTP/2 request headers; undefined on a direct connection. */
   readonly headers: IncomingHttpHeaders | undefined;
   readonly #timeoutMs: number | undefined;
 
-  /** `timeoutMs`: what the caller gave, undefined for no limit. */
+  /** @param timeoutMs - The client's timeout, or undefined if it set none. */
   constructor(
     method: HandlerContext['method'],
     timeoutMs: number | undefined,
@@ -45,13 +54,19 @@ export class RpcCall implements RpcContext {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** Read once, in the turn in which the call came. */
+  /**
+   * Returns the client's original timeout, not the remaining time as Connect does. Services read it
+   * once, as the call arrives.
+   */
   timeoutMs(): number | undefined {
     return this.#timeoutMs;
   }
 }
 
-/** The part of an AbortSignal that services use; it aborts once, when the caller goes away. */
+/**
+ * A lightweight `AbortSignal` with only the members that services use. It aborts once, when the
+ * client cancels or disconnects.
+ */
 class Cancellation {
   aborted = false;
   readonly reason = undefined;

@@ -4,28 +4,34 @@ import { ErrorDetailSchema, type ErrorDetail } from '@zkl/protocol';
 import type { Permit } from '../../security/auth/permit.js';
 import type { RpcStream } from './rpc-stream.js';
 
-/** What came of a call. `unimplemented`: there is no such method here. */
+/** The outcome of a unary call. `unimplemented` means that the server has no such method. */
 export type CallAnswer =
   | { readonly kind: 'answer'; readonly message: Uint8Array }
   | {
       readonly kind: 'refused';
-      /** Connect's name of the code: `not_found`, `unavailable`. */
+      /** The status code as Connect spells it, such as `not_found` or `unavailable`. */
       readonly code: string;
       readonly message: string;
       readonly detail: ErrorDetail | undefined;
     }
   | { readonly kind: 'unimplemented' };
 
-/** Where calls come in as whole messages: beneath it is HTTP/2, or whatever else carries messages in order; above it everything else of the server. */
+/**
+ * The boundary between transports and services on the paths that bypass the Connect library.
+ *
+ * The gRPC fast path, direct connections and the simulator all deliver whole messages in order, but
+ * frame them differently. This directory holds what they share, so that each call is implemented
+ * once: the call and stream interfaces, the session and watch streams, and the encoding of errors.
+ */
 export interface RpcCalls {
   /**
    * Serves a unary call.
    *
-   * @param path - `/zkl.v1.ZnodeService/Create`
-   * @param timeoutMs - What the caller gave; undefined for no limit.
-   * @param done - Called once, never from within this call.
-   * @param permit - That of the connection. Without one the caller is `anyone`.
-   * @returns To be called when the caller goes away.
+   * @param path - The method, such as `/zkl.v1.ZnodeService/Create`.
+   * @param timeoutMs - The client's timeout, or undefined if it set none.
+   * @param done - Called once, never synchronously.
+   * @param permit - The connection's permit. Without one the caller is `anyone`.
+   * @returns A function that cancels the call.
    */
   call(
     path: string,
@@ -34,17 +40,17 @@ export interface RpcCalls {
     done: (answer: CallAnswer) => void,
     permit?: Permit,
   ): () => void;
-  /** Serves a stream. False: there is none by this path. */
+  /** Serves a streaming call. Returns false if `path` is no streaming method. */
   stream(path: string, stream: RpcStream, permit?: Permit): boolean;
 }
 
-/** An error as its caller is told it. */
+/** Converts a `ConnectError` to the transport-independent outcome of a failed call. */
 export function refusalOf(error: ConnectError): Extract<CallAnswer, { kind: 'refused' }> {
   const [detail] = error.findDetails(ErrorDetailSchema);
   return { kind: 'refused', code: nameOf(error.code), message: error.rawMessage, detail };
 }
 
-/** `NotFound` is `not_found` on the wire. */
+/** Converts a status code to its name on the wire: `NotFound` becomes `not_found`. */
 function nameOf(code: Code): string {
   return (Code[code] ?? 'Unknown').replaceAll(/(?<=.)[A-Z]/g, '_$&').toLowerCase();
 }

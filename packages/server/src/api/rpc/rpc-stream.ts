@@ -1,36 +1,42 @@
 import type { ConnectError } from '@connectrpc/connect';
 
-/** What a streaming call without Connect is told. None of it after `onClose`. */
+/**
+ * The events that a transport delivers to the handler of a streaming call. None follows `onClose`.
+ */
 export interface RpcStreamEvents {
   onMessage(message: Uint8Array): void;
-  /** The caller says no more. */
+  /** The client has half-closed the call: it sends no more messages. */
   onEnd(): void;
-  /** The stream takes messages again. */
+  /** The send buffer has drained, and `writable` is true again. */
   onWritable(): void;
   /**
-   * It is over, whoever ended it. Called once.
+   * Called once when the call is over, whichever side ended it.
    *
-   * @param isClientGone - The client's side of the connection has ended, with all its streams.
+   * @param isClientGone - True if the client's side has closed the whole connection.
    */
   onClose(isClientGone: boolean): void;
 }
 
 /**
- * A streaming call without Connect: messages in, messages out, no promises, nothing of Connect but
- * its errors.
+ * A streaming call that bypasses Connect, on the gRPC fast path or a direct connection. It
+ * exchanges encoded messages through callbacks instead of promises, and uses only Connect's error
+ * type.
  */
 export interface RpcStream {
-  /** Reads from now on. */
+  /** Starts reading, and delivers the call's events to `events`. */
   open(events: RpcStreamEvents): void;
-  /** Whether the end of the client's side of the connection is known for what it is. */
+  /**
+   * True if the transport can detect that the client itself has closed the connection, which a
+   * proxy would hide.
+   */
   readonly detectsClientGone: boolean;
-  /** False while more waits for the socket than should. */
+  /** False while the send buffer is full. The handler should then wait for `onWritable`. */
   readonly writable: boolean;
-  /** Sends frames that are made already: the same bytes may go to many. */
+  /** Sends already framed messages, so that many streams can share the same bytes. */
   send(frame: Uint8Array): void;
-  /** Stops and goes on with reading; the caller is held back. */
+  /** Stops reading until `resume` is called, which applies backpressure to the client. */
   pause(): void;
   resume(): void;
-  /** Ends the call: well, or with an error. What was sent before arrives. */
+  /** Finishes the call, with an error or successfully. Messages sent before are still delivered. */
   end(error?: ConnectError): void;
 }

@@ -15,15 +15,18 @@ import type { SnapshotPiece, Watcher, WatchSink } from '../../coordination/watch
 import { frameOf } from '../grpc/grpc-body.js';
 import type { RpcStream } from './rpc-stream.js';
 
-/** The bytes of batches that go to more than one watch: made once, kept as long as the batch is. */
+/**
+ * Cache of encoded event batches, so that a batch for many watches is encoded once. An entry lives
+ * as long as its batch.
+ */
 const FRAMES = new WeakMap<EventBatch, Buffer>();
 
-/** How long a call may say nothing before its request. */
+/** How long the server waits for the request message of a new Watch call. */
 const REQUEST_WAIT_MS = 10_000;
 
 /**
- * Serves a watch without Connect: the same hub as over Connect, and the bytes of an event are made
- * once for all its watchers.
+ * Serves `WatchService.Watch` on the gRPC fast path or a direct connection. Unlike the Connect
+ * implementation, it encodes each event once for all watchers.
  */
 export function serveWatch(
   rpc: RpcStream,
@@ -97,11 +100,12 @@ class RpcSink implements WatchSink {
   }
 
   caughtUp(): void {
-    // A stream of its own has no replies that would wait for it.
+    // Nothing to do: unlike a session stream, this stream holds back no replies until the watch
+    // catches up.
   }
 
   fellBehind(): void {
-    // It has this watch alone, and names it each time.
+    // Nothing to record: the stream has only this watch, and resumes it on every `onWritable`.
   }
 
   end(failure: Failure): void {

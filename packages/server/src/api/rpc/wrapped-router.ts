@@ -1,13 +1,13 @@
 import type { DescMethod } from '@bufbuild/protobuf';
 import type { ConnectRouter, HandlerContext } from '@connectrpc/connect';
 
-/** What serves a method. */
+/** The implementation of one RPC method. */
 export type Handler = (request: unknown, context: HandlerContext) => unknown;
 
-/** Makes the handler that takes the place of another one. */
+/** Middleware: returns the handler to register in place of a method's own. */
 export type WrapHandler = (method: DescMethod, handler: Handler) => Handler;
 
-/** A router that wraps the handlers of whatever is added to it. */
+/** Returns a router that applies the middleware `wrap` to every method added to it. */
 export function wrapped(router: ConnectRouter, wrap: WrapHandler | undefined): ConnectRouter {
   if (wrap === undefined) return router;
   const outer: ConnectRouter = {

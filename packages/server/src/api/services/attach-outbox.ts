@@ -4,19 +4,25 @@ import type { Failure } from '../../base/failure.js';
 import { goodbyeMessage, stepMessage, welcomeMessage, type OutboxContext } from '../rpc/attach-messages.js';
 import type { StreamPort, StreamStep, WelcomeTimes } from '../../coordination/stream/stream-output.js';
 
-/** What waits for the transport, at most: beyond it the stream makes no more. */
+/**
+ * Limits on the messages queued for Connect. At either limit the session stream stops producing
+ * output.
+ */
 const MESSAGES_MAX = 64;
 const BYTES_MAX = 1024 * 1024;
-/** What a message weighs that carries no data. */
+/** The size charged to the queue for a welcome or goodbye message. */
 const SMALL_BYTES = 256;
 
-/** A message, and what it weighs, about. */
+/** A queued message and its approximate size. */
 export interface WaitingMessage {
   readonly message: AttachResponse;
   readonly bytes: number;
 }
 
-/** The port of a stream over Connect: messages that wait until the transport takes them. */
+/**
+ * The output queue of a session stream that is served through Connect. The stream pushes messages,
+ * and the handler's async generator pulls them.
+ */
 export class AttachOutbox implements StreamPort {
   readonly detectsClientGone = false;
   readonly #context: OutboxContext;
@@ -34,7 +40,7 @@ export class AttachOutbox implements StreamPort {
     return this.#messages.length < MESSAGES_MAX && this.#bytes < BYTES_MAX;
   }
 
-  /** True when the last message was taken. */
+  /** True once the stream has closed and its last message was taken. */
   get done(): boolean {
     return this.#ended && this.#messages.length === 0;
   }
@@ -45,7 +51,7 @@ export class AttachOutbox implements StreamPort {
 
   step(step: StreamStep): void {
     const bytes = step.events.reduce((sum, each) => sum + each.bytes, step.replies.byteLength);
-    // The replies are a view that holds for this call only, and the message waits.
+    // Copy the replies: they are a view of a buffer that is reused after this call returns.
     this.#push(stepMessage({ ...step, replies: step.replies.slice() }), bytes);
   }
 
@@ -56,7 +62,7 @@ export class AttachOutbox implements StreamPort {
     this.#onEnded();
   }
 
-  /** All that waits. */
+  /** Removes and returns all queued messages. */
   take(): WaitingMessage[] {
     const messages = this.#messages;
     this.#messages = [];
@@ -64,7 +70,7 @@ export class AttachOutbox implements StreamPort {
     return messages;
   }
 
-  /** Resolves when something waits, or the stream has ended. */
+  /** Resolves when a message is queued or the stream has closed. */
   async whenFilled(): Promise<void> {
     if (this.#messages.length > 0 || this.#ended) return;
     await new Promise<void>((resolve) => {
@@ -72,7 +78,7 @@ export class AttachOutbox implements StreamPort {
     });
   }
 
-  /** Resolves when the stream has ended, or after so many milliseconds. */
+  /** Resolves when the stream has closed, or after `withinMs` at the latest. */
   async whenEnded(withinMs: number): Promise<void> {
     if (this.#ended) return;
     await new Promise<void>((resolve) => {

@@ -9,7 +9,7 @@ import {
 } from '@zkl/protocol';
 import { permitOf } from '../rpc/rpc-call.js';
 import { rejected } from '../../base/failure.js';
-import { turnShare } from './turn-share.js';
+import { eventLoopBudget } from './event-loop-budget.js';
 import { AttachOutbox } from './attach-outbox.js';
 import { SessionStream, type SessionStreamDependencies } from '../../coordination/stream/session-stream.js';
 import type { StreamHello } from '../../coordination/stream/stream-attachment.js';
@@ -17,28 +17,28 @@ import type { UnaryRequests } from './unary-requests.js';
 import { zxidFromBigint } from '../../base/zxid-codec.js';
 
 /**
- * How long the answer to an exchange may wait to be whole, in milliseconds. It then goes out at
- * once, which costs a third of what its parts cost.
+ * How long an Exchange response is held back in the hope that it completes, in milliseconds.
+ * Sending it in one piece costs a third of sending its messages separately.
  */
-const WHOLE_WITHIN_MS = 5;
+const COALESCE_MS = 5;
 
 /**
- * The streams of SessionService over Connect: what comes in is told to a SessionStream, and what it
- * makes goes out.
+ * Implements `SessionService.Attach` and `Exchange` for Connect: feeds the requests to a
+ * `SessionStream`, and yields its output as responses.
  */
 export function attachService(
   unary: UnaryRequests,
   dependencies: SessionStreamDependencies,
 ): Pick<ServiceImpl<typeof SessionService>, 'attach' | 'exchange'> {
   return {
-    // A request that breaks off is the client's end of the stream.
+    // If reading the requests fails, the client has aborted the call, so close the stream.
     attach: (requests, context) =>
       serve(unary, dependencies, context, (stream) => readAll(stream, requests).catch(() => stream.end())),
     exchange: (request, context) => {
-      // A proxy that keeps answers back until they are whole would keep back the events of watches.
+      // Ask proxies such as nginx not to buffer the response, which would delay watch events.
       context.responseHeader.set('x-accel-buffering', 'no');
-      const wholeWithinMs = request.stay ? 0 : WHOLE_WITHIN_MS;
-      return serve(unary, dependencies, context, (stream) => tellExchange(stream, request), wholeWithinMs);
+      const coalesceMs = request.stay ? 0 : COALESCE_MS;
+      return serve(unary, dependencies, context, (stream) => feedExchange(stream, request), coalesceMs);
     },
   };
 }
@@ -47,8 +47,8 @@ async function* serve(
   unary: UnaryRequests,
   dependencies: SessionStreamDependencies,
   context: HandlerContext,
-  tell: (stream: SessionStream) => unknown,
-  wholeWithinMs = 0,
+  feed: (stream: SessionStream) => unknown,
+  coalesceMs = 0,
 ): AsyncGenerator<AttachResponse> {
   const outbox = new AttachOutbox({
     header: (zxid) => unary.header(zxid),
@@ -59,12 +59,12 @@ async function* serve(
   const stream = new SessionStream(dependencies, outbox, permitOf(context));
   const onAbort = (): void => stream.end();
   context.signal.addEventListener('abort', onAbort, { once: true });
-  tell(stream);
+  feed(stream);
   try {
-    if (wholeWithinMs > 0) await outbox.whenEnded(wholeWithinMs);
+    if (coalesceMs > 0) await outbox.whenEnded(coalesceMs);
     while (!outbox.done) {
       for (const { message, bytes } of outbox.take()) {
-        await turnShare.take(bytes);
+        await eventLoopBudget.take(bytes);
         yield message;
       }
       stream.onWritable();
@@ -80,7 +80,7 @@ async function readAll(stream: SessionStream, requests: AsyncIterable<AttachRequ
   let wake = (): void => undefined;
   stream.whenWantsMore(() => wake());
   for await (const request of requests) {
-    tellStream(stream, request);
+    feedRequest(stream, request);
     while (!stream.wantsMore && !stream.ended) {
       await new Promise<void>((resolve) => {
         wake = resolve;
@@ -91,8 +91,8 @@ async function readAll(stream: SessionStream, requests: AsyncIterable<AttachRequ
   stream.onInputEnd();
 }
 
-/** Tells a stream what a message says. */
-export function tellStream(stream: SessionStream, { hello, operations, ping }: AttachRequest): void {
+/** Passes the hello, ping and operations of one `AttachRequest` to the session stream. */
+export function feedRequest(stream: SessionStream, { hello, operations, ping }: AttachRequest): void {
   if (hello !== undefined) stream.onHello(helloOf(hello));
   if (ping > 0n) stream.onPing(Number(ping));
   if (operations.byteLength > 0) stream.onOperations(operations);
@@ -100,18 +100,18 @@ export function tellStream(stream: SessionStream, { hello, operations, ping }: A
 }
 
 /**
- * Tells a stream all that a client has to say that makes one request: the operations once the
- * stream takes them.
+ * Passes an `ExchangeRequest` to the session stream: the hello first, and the operations once the
+ * stream is ready for them.
  */
-export function tellExchange(stream: SessionStream, { hello, operations, stay }: ExchangeRequest): void {
-  let isTold = false;
+export function feedExchange(stream: SessionStream, { hello, operations, stay }: ExchangeRequest): void {
+  let isFed = false;
   stream.whenWantsMore(() => {
-    if (isTold || !stream.wantsMore) return;
-    isTold = true;
+    if (isFed || !stream.wantsMore) return;
+    isFed = true;
     if (operations.byteLength > 0) stream.onOperations(operations);
     if (!stay) stream.onInputEnd();
   });
-  tellStream(stream, create(AttachRequestSchema, hello && { hello }));
+  feedRequest(stream, create(AttachRequestSchema, hello && { hello }));
 }
 
 function helloOf({

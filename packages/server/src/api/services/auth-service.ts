@@ -9,10 +9,14 @@ import { toConnectError } from '../rpc/connect-error.js';
 import { rejected } from '../../base/failure.js';
 import { permitOf, RpcCall } from '../rpc/rpc-call.js';
 
-const DIRECT_ONLY = 'Over HTTP each request has its own token, in the header "authorization: Bearer <token>".';
-const NO_POLICY = 'This server has no policy: it looks at no credentials, and everybody may do everything.';
+const DIRECT_ONLY =
+  'Authenticate is only for direct connections. Over HTTP, send the token with each request in the header "authorization: Bearer <token>".';
+const NO_POLICY = 'This server has no policy: it ignores credentials, and every client has full access.';
 
-/** AuthService: takes the token of a direct connection, and tells callers who they are. */
+/**
+ * Implements AuthService: accepts the bearer token of a direct connection, and reports a caller's
+ * identity and grants.
+ */
 export function authService(status: () => PolicyStatus): ServiceImpl<typeof AuthService> {
   return {
     authenticate: async ({ token }, context) => {
@@ -32,14 +36,15 @@ function whoAmI(permit: Permit | undefined, { digest, enforced }: PolicyStatus):
   if (permit === undefined || digest === '') {
     return create(WhoAmIResponseSchema, { caller: ANYONE, by: 'none', note: NO_POLICY });
   }
-  // Wrong credentials are audited here too: else tokens could be tried out unseen.
+  // `check` writes invalid credentials to the audit log. Otherwise WhoAmI could be used to guess
+  // tokens unnoticed.
   const isRefused = permit.check({ method: 'WhoAmI' }) !== undefined;
   const { caller, by, problem } = permit.identity;
   const certificateNames = [...(permit.origin.certificate?.names ?? [])];
   const isUnnamed = by === 'certificate' && caller.name === ANYONE;
   const note =
     problem ??
-    (isUnnamed ? 'No DNS name or URI of the certificate stands in the policy. Its common name does not count.' : '');
+    (isUnnamed ? 'The policy lists none of the certificate SANs (DNS names or URIs). The common name is ignored.' : '');
   const always = { by, certificateNames, note, policyDigest: digest, policyEnforced: enforced };
   if (isRefused) return create(WhoAmIResponseSchema, always);
   return create(WhoAmIResponseSchema, {

@@ -13,23 +13,27 @@ import type { UnaryRequests } from './unary-requests.js';
 import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
 
 const LOG_PAGE_BYTES = 1 << 20;
-/** Calls of ReadLog that hold a page at a time. */
+/** Limit on concurrent ReadLog calls, each of which holds one page of the log in memory. */
 const LOG_READERS_MAX = 4;
 
-/** What BackupService needs of the server. */
+/** Dependencies of BackupService. */
 export interface BackupServiceDependencies extends Pick<BackupOrigin, 'node'> {
   readonly unary: UnaryRequests;
   readonly backups: BackupSender;
 }
 
-/** BackupService. Each page is a call of its own, so a grant that is taken away counts at once. */
+/**
+ * Implements BackupService. Each page is fetched by a separate call, so revoking a grant also stops
+ * a transfer in progress.
+ */
 export function backupService({ unary, backups, node }: BackupServiceDependencies): ServiceImpl<typeof BackupService> {
   const refusal = (failure: Failure): Error => toConnectError(failure, unary.leaderId);
   const admit = (context: HandlerContext, line: Requirement, history: Uint8Array): void => {
     const failure = permitOf(context)?.check(line) ?? unary.closedTo(history);
     if (failure !== undefined) throw refusal(failure);
   };
-  // A linearizable read: a server that is cut off must not pass old data for new.
+  // Do a linearizable read first, so that a partitioned server cannot serve stale data as a current
+  // backup.
   const catchUp = (context: HandlerContext, history: Uint8Array): Promise<unknown> =>
     unary.read(context, create(ReadOptionsSchema, { history }), (header) => header);
   let logReaders = 0;

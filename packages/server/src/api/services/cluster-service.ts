@@ -17,18 +17,21 @@ import type { DigestPoint } from '../../replica/digests/digest-ring.js';
 import { zxidToBigint } from '../../base/zxid-codec.js';
 import type { TlsStatus } from '../../security/tls/tls-status.js';
 
-/** What this server knows of another one. */
+/** This server's view of another member of the cluster. */
 export interface PeerView {
   readonly id: ServerId;
-  /** Messages go both ways at this moment. */
+  /** True if the peer connection currently works in both directions. */
   readonly connected: boolean;
-  /** What follows is known to the leader only: elsewhere false, undefined and 0. */
+  /**
+   * True if the follower has synchronised with the leader. Only the leader knows `synced`,
+   * `durable` and `lagBytes`; other servers report false, undefined and 0.
+   */
   readonly synced: boolean;
   readonly durable: Zxid | undefined;
   readonly lagBytes: number;
 }
 
-/** All that a server tells about itself. */
+/** The status that a server reports about itself. */
 export interface ServerStatus extends Omit<NodeStatus, 'peers'> {
   readonly peers: readonly PeerView[];
   readonly tls: TlsStatus;
@@ -38,36 +41,46 @@ export interface ServerStatus extends Omit<NodeStatus, 'peers'> {
   readonly uptimeMs: number;
   readonly znodes: number;
   /**
-   * Sessions that are open in the cluster, those of them that have a stream to this server, and the
-   * watches on this server.
+   * Number of open sessions in the whole cluster. `sessionsAttached` counts those with a stream to
+   * this server, and `watches` the watches on this server.
    */
   readonly sessions: number;
   readonly sessionsAttached: number;
   readonly watches: number;
   /**
-   * Of the whole state at `applied`: 16 hexadecimal digits, equal on all servers at equal zxids.
+   * Hash of the whole state at the zxid `applied`, as 16 hexadecimal digits. Healthy servers have
+   * equal digests at equal zxids.
    */
   readonly digest: string;
-  /** Recent ones, the newest last. */
+  /** Recent state digests with their zxids, oldest first. */
   readonly digests: readonly DigestPoint[];
-  /** The history that the data are of. */
+  /**
+   * The cluster UUID of this server's data and, after a restore, that of the cluster it was
+   * restored from.
+   */
   readonly history: ClusterUuids;
-  /** Why it serves nobody, as far as it knows, or `''`. */
+  /** Why the server is not serving clients, or `''` if it is serving or knows no reason. */
   readonly notServing: string;
-  /** What a leader made of this server's state when it compared it last. */
+  /**
+   * The result of the leader's latest comparison of this server's state digest with those of the
+   * other servers.
+   */
   readonly stateVerdict: StateVerdict;
   readonly policy: PolicyStatus;
-  /** What has changed on disk and cannot be used, such as `policy`. */
+  /** The configuration files, such as `policy`, that changed on disk but could not be reloaded. */
   readonly reloadsFailed: readonly string[];
 }
 
-/** What ClusterService needs of the server. */
+/** Dependencies of ClusterService. */
 export interface ClusterServiceDependencies {
   readonly status: () => ServerStatus;
   readonly members: () => Members;
 }
 
-/** ClusterService: what the cluster looks like from here. It answers without a quorum. */
+/**
+ * Implements ClusterService's Status and ListMembers. Both report this server's local view, so they
+ * work without a quorum.
+ */
 export function clusterService(
   dependencies: ClusterServiceDependencies,
 ): Pick<ServiceImpl<typeof ClusterService>, 'status' | 'listMembers'> {

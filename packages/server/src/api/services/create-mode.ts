@@ -14,21 +14,22 @@ const MODES: Readonly<Record<ProtoCreateMode, CreateMode>> = {
   [ProtoCreateMode.TTL_SEQUENTIAL]: 'ttlSequential',
 };
 
-/** What a create looks like, on its own and in a transaction. */
+/** The fields that a Create request and a transaction's create operation share. */
 type CreateFields = Pick<CreateOperation, 'path' | 'data' | 'mode' | 'ttlMs' | 'ifAbsent'>;
 
 /**
- * A create as a command, or the first thing that is wrong with it: mode and TTL before path, as in ZooKeeper. That an ephemeral names a session is part of it;
- * that the session lives is the log's to say.
+ * Validates a create and converts it to a command, or returns the first problem. Mode and TTL are
+ * checked before the path, as in ZooKeeper. An ephemeral znode must name a session; whether that
+ * session is still open is decided when the command is applied.
  */
 export function readCreate(
   { path, data, mode: protoMode, ttlMs, ifAbsent }: CreateFields,
   valueBytesMax: number,
   hasSession: boolean,
 ): CreateCommand | Failure {
-  // A number that is no mode reaches this from proto3.
+  // proto3 enums are open, so a client can send a number that is no mode.
   const mode = (MODES as Readonly<Record<number, CreateMode | undefined>>)[protoMode];
-  if (mode === undefined) return rejected('BAD_ARGUMENTS', { message: 'There is no such mode.' });
+  if (mode === undefined) return rejected('BAD_ARGUMENTS', { message: 'mode is not a known create mode.' });
   const failure =
     modeFailure(mode, ttlMs, ifAbsent, hasSession) ??
     pathFailure(path, isSequential(mode)) ??
@@ -42,8 +43,9 @@ function modeFailure(mode: CreateMode, ttlMs: bigint, ifAbsent: boolean, hasSess
   const refuse = (message: string): Failure => rejected('BAD_ARGUMENTS', { message });
   const hasTtl = mode === 'ttl' || mode === 'ttlSequential';
   if (hasTtl && (ttlMs < 1n || ttlMs > BigInt(TTL_MS_MAX))) return refuse('ttl_ms must be in 1 .. 2^40 - 1.');
-  if (!hasTtl && ttlMs !== 0n) return refuse('ttl_ms is for the modes with a TTL.');
-  if (ifAbsent && isSequential(mode)) return refuse('if_absent is not for sequential nodes: each is another.');
+  if (!hasTtl && ttlMs !== 0n) return refuse('ttl_ms is allowed only with the modes TTL and TTL_SEQUENTIAL.');
+  if (ifAbsent && isSequential(mode))
+    return refuse('if_absent cannot be used with a sequential mode, which always creates a new znode.');
   if ((mode === 'ephemeral' || mode === 'ephemeralSequential') && !hasSession)
     return refuse('An ephemeral node needs a session.');
   return undefined;

@@ -7,18 +7,19 @@ type ServingStatus = grpcHealthV1.HealthCheckResponse_ServingStatus;
 type HealthCheckResponse = grpcHealthV1.HealthCheckResponse;
 const ServingStatus = grpcHealthV1.HealthCheckResponse_ServingStatus;
 
-/** Which services answer when. */
+/** Service names, grouped by the condition under which they report SERVING. */
 export interface HealthServices {
-  /** With a quorum only. */
+  /** Services that need a quorum. */
   readonly withQuorum: readonly string[];
-  /** From this server's own data. */
+  /** Services that need only this server's local data. */
   readonly withData: readonly string[];
-  /** Also while the server reads its data. */
+  /** Services that work even while the server is still loading its data. */
   readonly always: readonly string[];
 }
 
 /**
- * grpc.health.v1: SERVING while a request would be answered now. The empty name is the whole server, which answers a linearizable read then.
+ * Implements grpc.health.v1. A service is SERVING while a request to it would be answered. The
+ * empty name stands for the whole server, which is SERVING while it can answer a linearizable read.
  */
 export function healthService(view: ClusterView, services: HealthServices): ServiceImpl<typeof grpcHealthV1.Health> {
   const { withQuorum, withData, always } = services;
@@ -39,15 +40,16 @@ export function healthService(view: ClusterView, services: HealthServices): Serv
     },
     list: () => ({ statuses: Object.fromEntries(known.map((service) => [service, response(statusOf(service))])) }),
     watch: async function* ({ service }, { signal }) {
-      let told: ServingStatus | undefined;
+      let reported: ServingStatus | undefined;
       while (!signal.aborted) {
         const changed = nextChange(view, signal);
         const status = statusOf(service);
-        if (status !== told) yield response(status);
-        told = status;
+        if (status !== reported) yield response(status);
+        reported = status;
         await changed;
       }
-      // The server stops, or the caller went away: an end without an error would say that there is nothing more to watch.
+      // The server is stopping or the client has gone. Throw, because an OK status would tell the
+      // client that the status will never change again.
       throw signal.reason;
     },
   };
@@ -57,19 +59,19 @@ function response(status: ServingStatus): HealthCheckResponse {
   return create(grpcHealthV1.HealthCheckResponseSchema, { status });
 }
 
-/** Resolves at the next change of the view after this call, or when the caller goes away. */
+/** Resolves at the next change of the cluster view, or when the call is aborted. */
 function nextChange(view: ClusterView, signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const onAbort = (): void => {
-      takeBack();
+      unsubscribe();
       resolve();
     };
-    const takeBack = view.onChange(() => {
+    const unsubscribe = view.onChange(() => {
       signal.removeEventListener('abort', onAbort);
       resolve();
     });
     signal.addEventListener('abort', onAbort, { once: true });
-    // It may have gone away before this call, and then says so no more.
+    // A signal that is already aborted fires no further `abort` event.
     if (signal.aborted) onAbort();
   });
 }

@@ -16,18 +16,24 @@ import { statToProto } from '../../coordination/watch/stat-codec.js';
 import type { UnaryRequests } from './unary-requests.js';
 import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
 
-/** Versions a page, at most and by default. */
+/** Maximum and default number of versions in one page of GetHistory. */
 const PAGE_VERSIONS_MAX = 1_000;
 const PAGE_VERSIONS_DEFAULT = 100;
 
-/** What this server remembers: the changes that watches go on from. */
-export interface Memory {
+/**
+ * The current state, and the retained change history from which watches resume and past versions
+ * are read.
+ */
+export interface HistorySource {
   readonly state: ZnodeStateMachine;
   readonly history: ChangeHistory;
 }
 
-/** HistoryService: what nodes held before. */
-export function historyService(unary: UnaryRequests, { state, history }: Memory): ServiceImpl<typeof HistoryService> {
+/** Implements HistoryService, which returns the past versions of a znode. */
+export function historyService(
+  unary: UnaryRequests,
+  { state, history }: HistorySource,
+): ServiceImpl<typeof HistoryService> {
   return {
     getHistory: ({ path, read, untilZxid, pageSize }, context) => {
       const invalid =

@@ -18,21 +18,24 @@ import type { MemberLevel } from '../../replica/levels/next-step.js';
 import { rejected, type Failure } from '../../base/failure.js';
 import type { UnaryRequests } from './unary-requests.js';
 
-/** What these calls need of the server. */
+/** Dependencies of the calls for the feature level and the cluster limits. */
 export interface LevelServiceDependencies {
   readonly unary: UnaryRequests;
   readonly levelMax: number;
-  /** All members, this server among them, in the order of their ids. */
+  /** Returns all members, including this server, sorted by id. */
   readonly members: () => readonly MemberLevel[];
   readonly leaderId: () => ServerId;
   readonly risesInMs: () => number | undefined;
-  /** Why a member has no room for values of this size, if one has none. */
+  /** Returns an error message if some member is not configured to handle values of this size. */
   readonly valueProblem: (valueBytesMax: number) => string | undefined;
 }
 
 type LevelCalls = Pick<ServiceImpl<typeof ClusterService>, 'getLevel' | 'planLevel' | 'getLimits' | 'setLimits'>;
 
-/** The part of ClusterService that is about the level of the cluster and its limits. */
+/**
+ * Implements the methods of ClusterService that read and change the feature level and the
+ * cluster-wide limits.
+ */
 export function levelService(dependencies: LevelServiceDependencies): LevelCalls {
   const { unary } = dependencies;
   const rules = (): ClusterRules => unary.state.rules;
@@ -91,7 +94,7 @@ function planCommand(
   const prepared = members().filter((member) => member.prepared > level);
   if (plan === 'hold' && level < levelMax && prepared.length > 0) {
     const ids = prepared.map(({ id }) => id).join(', ');
-    const message = `It is too late to hold the cluster at level ${level}: of server ${ids} the data folder is prepared for level ${level + 1}.`;
+    const message = `It is too late to hold the cluster at feature level ${level}: server ${ids} has already prepared its data directory for level ${level + 1}.`;
     return rejected('BAD_ARGUMENTS', { message });
   }
   return { kind: 'planLevel', plan };
@@ -112,5 +115,5 @@ function limitsCommand(request: SetLimitsRequest, { valueProblem }: LevelService
 
 function rangeProblem(name: string, value: number | undefined, max: number): string | undefined {
   if (value === undefined || (value >= 1 && value <= max)) return undefined;
-  return `${name} = ${value}: a whole number from 1 to ${max} is allowed.`;
+  return `${name} = ${value}: must be an integer from 1 to ${max}.`;
 }

@@ -7,7 +7,10 @@ import type { UnaryRequests } from './unary-requests.js';
 import { checked, valueFailure } from './request-checks.js';
 import { zxidToBigint } from '../../base/zxid-codec.js';
 
-/** RegisterService: one value that is written, read and guessed. */
+/**
+ * Implements RegisterService: a single replicated value that clients write, read, or compare with a
+ * guess.
+ */
 export function registerService(unary: UnaryRequests): ServiceImpl<typeof RegisterService> {
   return {
     write: ({ value, writeId }, context) =>

@@ -23,8 +23,8 @@ import { failureDetail } from '../../coordination/watch/failure-detail.js';
 import { statToProto } from '../../coordination/watch/stat-codec.js';
 
 /*
- * The replies of the request path as the messages of ZnodeService. Those of a multi-read have no
- * header: it stands once, above all of them.
+ * Converts the results of reads to ZnodeService's response messages. The results within a
+ * multi-read have no header of their own, because the enclosing response carries one for all.
  */
 
 export function getMessage(reply: SingleReply, header?: ResponseHeader): GetResponse | Failure {
@@ -69,7 +69,7 @@ export function quotaMessage(reply: SingleReply, header: ResponseHeader): GetQuo
   return message;
 }
 
-/** One answer of a multi-read. */
+/** Converts the result of one read within a multi-read. */
 export function resultMessage(reply: SingleReply): ReadResult {
   return create(ReadResultSchema, { kind: resultKind(reply) });
 }
@@ -90,7 +90,7 @@ function resultKind(reply: SingleReply): ReadResult['kind'] {
 }
 
 function failureOf(reply: SingleReply): Failure {
-  // No question is answered with the reply to another kind.
+  // A reply of another kind than the query asked for would be a bug in the server.
   if (reply.kind !== 'refused') return rejected('SYSTEM_ERROR');
   return rejected(reply.code, { path: reply.path });
 }

@@ -1,12 +1,15 @@
 import { isValidPath, type Command } from '@zkl/state-machine';
 import { rejected, shownPath, type Failure } from '../../base/failure.js';
 
-/** The command, or the first thing that is wrong with the request. Checked at the edge, so that nothing malformed costs a place in the log. */
+/**
+ * Returns the first of `failures` that is defined, or else the command. Requests are validated here
+ * so that malformed ones never take up space in the log.
+ */
 export function checked(failures: readonly (Failure | undefined)[], command: Command): Command | Failure {
   return failures.find((failure) => failure !== undefined) ?? command;
 }
 
-/** Why a value cannot be stored, if it cannot. */
+/** Returns VALUE_TOO_LARGE if the value exceeds the limit. */
 export function valueFailure(
   value: Uint8Array | undefined,
   valueBytesMax: number,
@@ -19,11 +22,14 @@ export function valueFailure(
   });
 }
 
-/** Why a path is not allowed, if it is not. With `sequential` it is a prefix, and may end with a slash. */
+/**
+ * Returns BAD_ARGUMENTS if the path is invalid. The path of a `sequential` znode is a prefix, and
+ * so may end with a slash.
+ */
 export function pathFailure(path: string, sequential: boolean): Failure | undefined {
   if (isValidPath(path, sequential)) return undefined;
   return rejected('BAD_ARGUMENTS', { path: shownPath(path), message: PATH_RULES });
 }
 
 const PATH_RULES =
-  'The path is not allowed: it starts with a slash and does not end with one, has no empty, . or .. part, no control characters, and at most 4,096 bytes.';
+  'The path is not allowed: a path must start with a slash, must not end with one, must have no empty, . or .. segment and no control characters, and may have at most 4,096 bytes.';

@@ -27,24 +27,33 @@ import { levelService, type LevelServiceDependencies } from './level-service.js'
 import { registerService } from './register-service.js';
 import { sessionService } from './session-service.js';
 import { watchService } from './watch-service.js';
-import { historyService, type Memory } from './history-service.js';
+import { historyService, type HistorySource } from './history-service.js';
 import { znodeService } from './znode-service.js';
 
-/** What the services need. */
+/** Dependencies of all RPC services. */
 export interface RoutesDependencies extends ClusterServiceDependencies, BackupServiceDependencies {
   readonly unary: UnaryRequests;
   readonly coordination: Coordination;
-  readonly memory: Memory;
+  readonly memory: HistorySource;
   readonly sessionTimeouts: SessionTimeouts;
   readonly view: ClusterView;
   readonly options: ServerOptions;
   readonly levels: FeatureLevels;
   readonly reflection: boolean;
-  /** Ends open streams when the server stops. Only for services that stream: each call listens to it. */
+  /**
+   * Aborts open streams when the server stops. Passed only to services with streaming methods,
+   * because Connect adds a listener to it for every call.
+   */
   readonly shutdownSignal: AbortSignal;
 }
 
-/** Every service of a server. */
+/**
+ * Registers all RPC services of the public API.
+ *
+ * The services in this directory translate between protobuf messages and the `coordination` layer,
+ * which knows no transport. They validate a request, turn it into a command or a query, and turn
+ * the result into a response. Every transport calls these same implementations.
+ */
 export function addServices(router: ConnectRouter, dependencies: RoutesDependencies): void {
   const { unary, view, shutdownSignal, coordination, sessionTimeouts } = dependencies;
   const { hub, toucher, streams } = coordination;
@@ -101,7 +110,7 @@ function levelCalls({ unary, view, levels, options }: RoutesDependencies): Level
       const own = valueBytesPossible(options.limits);
       const found = own < valueBytes ? { id: serverId, possible: own } : levels.withoutRoom(valueBytes);
       if (found === undefined) return undefined;
-      return `Server ${found.id} has room for values of ${found.possible} bytes at most: start it with a higher limits.valueBytesMax first (and limits.historyBytesMax of three times as much).`;
+      return `Server ${found.id} supports values of ${found.possible} bytes at most: first restart it with a higher limits.valueBytesMax, and with limits.historyBytesMax at three times that value.`;
     },
   };
 }

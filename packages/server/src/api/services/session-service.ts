@@ -14,14 +14,14 @@ import type { SessionToucher } from '../../coordination/session/session-toucher.
 import type { UnaryRequests } from './unary-requests.js';
 import { zxidToBigint } from '../../base/zxid-codec.js';
 
-/** What SessionService needs, beside the stream's own parts. */
+/** Dependencies of SessionService's unary methods. */
 export interface SessionServiceDependencies {
   readonly unary: UnaryRequests;
   readonly timeouts: SessionTimeouts;
   readonly toucher: SessionToucher;
 }
 
-/** SessionService without its stream: open, keep alive, close. */
+/** Implements SessionService's unary methods: Open, KeepAlive and Close. */
 export function sessionService(
   dependencies: SessionServiceDependencies,
 ): Pick<ServiceImpl<typeof SessionService>, 'open' | 'keepAlive' | 'close'> {
@@ -65,7 +65,9 @@ function openCommand(
   { timeoutMs, secretHash }: OpenRequest,
 ): Command | Failure {
   if (secretHash.byteLength !== SECRET_HASH_BYTES) {
-    return rejected('BAD_ARGUMENTS', { message: `secret_hash must have ${SECRET_HASH_BYTES} bytes: a SHA-256.` });
+    return rejected('BAD_ARGUMENTS', {
+      message: `secret_hash must have ${SECRET_HASH_BYTES} bytes: the SHA-256 hash of the session secret.`,
+    });
   }
   return { kind: 'sessionOpen', timeoutMs: grantedTimeoutMs(timeoutMs, timeouts), secretHash };
 }

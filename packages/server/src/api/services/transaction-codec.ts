@@ -39,7 +39,10 @@ const RELATIONS: Readonly<Record<Relation, CompareOperator>> = {
   [Relation.GREATER]: '>',
 };
 
-/** A transaction as a command, or the first thing that is wrong with it. Nothing malformed costs a place in the log. */
+/**
+ * Validates a transaction and converts it to a command, or returns the first problem, so that a
+ * malformed one never takes up space in the log.
+ */
 export function readTransaction(request: TransactRequest, valueBytesMax: number): TransactionCommand | Failure {
   const hasSession = request.session !== undefined;
   const compares = readAll(request.comparisons, 'comparisons', readComparison);
@@ -72,7 +75,8 @@ function readComparison({ path, relation, operand }: Comparison): Compare | Fail
   const failure = pathFailure(path, false);
   if (failure !== undefined) return failure;
   const operator = (RELATIONS as Readonly<Record<number, CompareOperator | undefined>>)[relation];
-  if (operator === undefined) return rejected('BAD_ARGUMENTS', { message: 'There is no such relation.' });
+  if (operator === undefined)
+    return rejected('BAD_ARGUMENTS', { message: 'relation is not a known comparison operator.' });
   switch (operand.case) {
     case 'version':
     case 'cversion':
@@ -85,7 +89,7 @@ function readComparison({ path, relation, operand }: Comparison): Compare | Fail
     case 'exists':
       return { path, operator, target: 'exists', operand: operand.value };
     case undefined:
-      return rejected('BAD_ARGUMENTS', { message: 'A comparison has an operand.' });
+      return rejected('BAD_ARGUMENTS', { message: 'A comparison must have an operand.' });
   }
 }
 
@@ -94,7 +98,10 @@ function readOperation(
   valueBytesMax: number,
   hasSession: boolean,
 ): TransactionOperation | Failure {
-  if (kind.case === undefined) return rejected('BAD_ARGUMENTS', { message: 'An operation is of some kind.' });
+  if (kind.case === undefined)
+    return rejected('BAD_ARGUMENTS', {
+      message: 'An operation must have its kind set, such as create, set or delete.',
+    });
   if (kind.case === 'create') return readCreate(kind.value, valueBytesMax, hasSession);
   const { path } = kind.value;
   const failure = pathFailure(path, false);
@@ -117,7 +124,7 @@ function readOperation(
   }
 }
 
-/** The result of a transaction as the public API carries it. */
+/** Converts the state machine's result of a transaction to a `TransactResponse`. */
 export function transactionToProto(result: TransactionResult, header: ResponseHeader): TransactResponse {
   return create(TransactResponseSchema, {
     header,

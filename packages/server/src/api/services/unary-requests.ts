@@ -38,7 +38,7 @@ import type { SessionAccess, SessionClaim } from '../../coordination/session/ses
 import { readWriteId } from './write-id.js';
 import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
 
-/** What every service needs of the server. */
+/** The parts of the server that unary calls of all services use. */
 export interface UnaryRequestsDependencies extends WriteRules {
   readonly serverId: ServerId;
   readonly view: ClusterView;
@@ -48,17 +48,26 @@ export interface UnaryRequestsDependencies extends WriteRules {
   readonly readPath: ReadPathDependencies;
   readonly access: SessionAccess;
   readonly requestTimeoutMs: number;
-  /** Told of every request that ends: the method's name, its error code or OK, and how long it took. */
+  /**
+   * Called when a request finishes, for metrics: the method name, the error code or OK, and the
+   * duration.
+   */
   readonly onRequestEnd: (method: string, code: ErrorCode | 'OK', durationMs: number) => void;
 }
 
-/** What a read weighs while it waits. */
+/** Bytes that a pending read counts towards the limit on requests in flight. */
 const READ_BYTES = 1024;
 
-/** What a write weighs on top of its bytes. */
+/**
+ * Bytes that a pending write counts towards the limit on requests in flight, in addition to its own
+ * size.
+ */
 const WRITE_BYTES = 512;
 
-/** The way from a decoded request of any service to the request path and back: no logic of its own. */
+/**
+ * The steps that the unary calls of all services share: admission, deadline, cancellation, the read
+ * or write path, and the conversion of failures to RPC errors.
+ */
 export class UnaryRequests {
   readonly #dependencies: UnaryRequestsDependencies;
 
@@ -70,12 +79,15 @@ export class UnaryRequests {
     return this.#dependencies.state;
   }
 
-  /** The limit in force, which a write may change. */
+  /** The cluster's current size limit for a znode's value. SetLimits can change it at any time. */
   get valueBytesMax(): number {
     return this.state.rules.limits.valueBytesMax;
   }
 
-  /** Why nobody new who knows this history is served; undefined when they are. */
+  /**
+   * Returns the error that a new call gets if the server is not serving, or if the client expects
+   * another cluster UUID (`history`). Returns undefined otherwise.
+   */
   closedTo(history: Uint8Array): Failure | undefined {
     const { view } = this.#dependencies;
     return view.closed ?? view.otherThan(history);
@@ -85,14 +97,18 @@ export class UnaryRequests {
     return this.#dependencies.writeBytesMax;
   }
 
-  /** 0 when none is known. */
+  /** The id of the current leader, or 0 if none is known. */
   get leaderId(): ServerId {
     return this.#dependencies.view.leaderId;
   }
 
   /**
-   * Sends a write through the log. `respond` makes the reply of its result, or answers undefined when that is the result of another kind of write. With
-   * `session` it is in that session's name, once the secret was found right.
+   * Replicates a write, and resolves with its response.
+   *
+   * @param respond - Converts the result to a response. Returns undefined for the result of another
+   *   kind of write, which means that the client has reused a write id.
+   * @param session - If given, the write is made on behalf of this session, after its secret is
+   *   verified.
    */
   write<T>(
     context: HandlerContext,
@@ -128,7 +144,8 @@ export class UnaryRequests {
             : this.#submitFor(claim, request, permit, onReply);
         if (permit === undefined) return giveUp;
         return (why) => {
-          // Else a caller could write unseen, by not waiting for the answer.
+          // Audit a cancelled write too. Otherwise a caller could avoid the audit log by not
+          // waiting for the response.
           if (why === 'cancelled') permit.auditWrite(operation, 'OUTCOME_UNKNOWN');
           giveUp(why);
         };
@@ -136,7 +153,7 @@ export class UnaryRequests {
     });
   }
 
-  /** As submitWrite, after the claim was found right. */
+  /** Verifies the session's secret, then submits the write. */
   #submitFor(
     claim: SessionClaim,
     request: WriteRequest,
@@ -148,7 +165,9 @@ export class UnaryRequests {
     const mayBeRetry = (): boolean => request.hasWriteId && permit?.check(NEEDS.writeOfEndedSession) === undefined;
     const stop = access.check(claim, request.deadlineMs, (verdict) => {
       if (verdict.kind === 'refused') done({ kind: 'failure', failure: verdict.failure });
-      // A retry of what was applied while the session lived is to get the answer of the first time: only the log knows. Nobody can misuse a session that is no more.
+      // Submit a write with a write id even if its session has expired: it may be a retry of one
+      // that was applied earlier, and only the state machine has that result. This is safe without
+      // the secret, because an expired session cannot be used for anything.
       else if (verdict.kind === 'granted' || mayBeRetry()) giveUp = submitWrite(writePath, request, done);
       else done({ kind: 'failure', failure: rejected('SESSION_EXPIRED') });
     });
@@ -156,8 +175,9 @@ export class UnaryRequests {
   }
 
   /**
-   * Does something that needs the proof of a session and no log. `act` is called once the claim was found right, and calls its second argument when it is done;
-   * it answers with what takes it back.
+   * Serves a call that needs a verified session but writes nothing to the log, such as KeepAlive.
+   * `act` is called once the secret is verified. It must call `done` when it has finished, and
+   * returns a function that cancels it.
    */
   withSession<T>(
     context: HandlerContext,
@@ -177,34 +197,34 @@ export class UnaryRequests {
       const deadlineMs = this.#deadline(context);
       return this.#admitted<T>(READ_BYTES, end, (settle) => {
         let timer: NodeJS.Timeout | undefined;
-        let takeBack: (() => void) | undefined;
+        let cancelPending: (() => void) | undefined;
         const late = (): void => {
-          takeBack?.();
+          cancelPending?.();
           settle(this.#noLeader());
         };
         const stop = this.#dependencies.access.check(claim, deadlineMs, (verdict) => {
           if (verdict.kind === 'refused') return settle(verdict.failure);
           if (verdict.kind === 'gone') return settle(rejected('SESSION_EXPIRED'));
           timer = setTimeout(late, Math.max(1, deadlineMs - performance.now()));
-          takeBack = act(claim.session, verdict.timeoutMs, (failure, reply) => {
+          cancelPending = act(claim.session, verdict.timeoutMs, (failure, reply) => {
             clearTimeout(timer);
             settle(failure, reply?.(this.header(this.#dependencies.state.appliedZxid)));
           });
           return undefined;
         });
         return (why) => {
-          if (takeBack === undefined) return stop(why);
+          if (cancelPending === undefined) return stop(why);
           clearTimeout(timer);
           if (why === 'deadline') return late();
-          return takeBack();
+          return cancelPending();
         };
       });
     });
   }
 
   /**
-   * Serves a read once this server may. `respond` asks the permit and reads the state, in the very
-   * turn in which that was established.
+   * Serves a read once the requested consistency is reached. `respond` checks the permit and reads
+   * the state synchronously, so nothing can change in between.
    */
   read<T>(
     context: HandlerContext,
@@ -241,7 +261,7 @@ export class UnaryRequests {
     return rejected(this.#dependencies.writePath.quorumReachable() ? 'NO_LEADER' : 'NO_QUORUM');
   }
 
-  /** The front of a reply that speaks for a zxid. */
+  /** Builds the header of a response that reflects the state at `zxid`. */
   header(zxid: Zxid): ResponseHeader {
     const { view, serverId } = this.#dependencies;
     const { id } = view.history();
@@ -263,15 +283,16 @@ export class UnaryRequests {
     });
     return (why) => {
       cancel(why);
-      // At the deadline it was settled, and has left.
+      // After a deadline, `cancel` has already settled the call, which released its bytes.
       if (why === 'cancelled') admission.leave(bytes);
     };
   }
 
   /**
-   * One call: a promise for Connect around what is callbacks below; given up when the caller goes away.
+   * Runs one call: wraps the callback-based request path in a promise for Connect, and cancels the
+   * request if the client disconnects or its deadline passes.
    *
-   * @param history - The one that the caller knows.
+   * @param history - The cluster UUID that the client expects, if it knows one.
    */
   #call<T>(
     context: HandlerContext,
@@ -306,7 +327,10 @@ export class UnaryRequests {
   }
 }
 
-/** Ends a call: with a failure, or with a reply, which may itself be a failure. Called once. */
+/**
+ * Finishes a call with a failure or with a reply, which may itself be a failure. Must be called
+ * once.
+ */
 type End<T> = (failure: Failure | undefined, reply?: T | Failure) => undefined;
 
 function claimOf({ sessionId, secret }: SessionRef): SessionClaim {
@@ -317,9 +341,14 @@ function isSession({ epoch, counter }: Zxid): boolean {
   return epoch > 0 && counter > 0;
 }
 
-const NO_SESSION: Failure = rejected('BAD_ARGUMENTS', { message: 'session.session_id must be given: it is above 0.' });
+const NO_SESSION: Failure = rejected('BAD_ARGUMENTS', {
+  message: 'session.session_id must be set to the id that Open returned.',
+});
 
-/** Failures are plain data; replies are messages, which carry the name of their type. */
+/**
+ * Distinguishes a `Failure`, which is a plain object, from a protobuf message, which has
+ * `$typeName`.
+ */
 function isFailure(reply: unknown): reply is Failure {
   return typeof reply === 'object' && reply !== null && !('$typeName' in reply) && 'code' in reply;
 }
@@ -330,5 +359,9 @@ function failureOfResult(result: Extract<Result, { kind: 'error' }>): Failure {
 }
 
 function reusedWriteId(zxid: Zxid): Failure {
-  return rejected('BAD_ARGUMENTS', { message: 'This write id was used before, for another kind of write.', zxid });
+  return rejected('BAD_ARGUMENTS', {
+    message:
+      'This write id was used before for another kind of write, so this write was not applied. Use a new request_id.',
+    zxid,
+  });
 }

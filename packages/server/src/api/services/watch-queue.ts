@@ -6,19 +6,25 @@ import type { EventBatch } from '../../coordination/watch/shared-events.js';
 import { eventsToProto, progressToProto, snapshotToProto } from '../../coordination/watch/watch-messages.js';
 import type { SnapshotPiece, Watcher, WatchSink } from '../../coordination/watch/watcher.js';
 
-/** What may wait for one client that does not read: beyond it, its watch only keeps its place in the history. */
+/**
+ * Limits on the events queued for one slow client. At either limit the watch stops queueing, and
+ * later resumes from its position in the change history.
+ */
 const QUEUED_BYTES_MAX = 256 * 1024;
 const QUEUED_MAX = 1_024;
 
 const MARK_BYTES = 32;
 
-/** A batch, and what it weighs, about. */
+/** A queued batch and its approximate size. */
 export interface QueuedBatch {
   readonly batch: WatchBatch;
   readonly bytes: number;
 }
 
-/** The sink of a watch that has a stream of its own: what waits until the stream takes it. */
+/**
+ * The output queue of a `WatchService.Watch` call that is served through Connect. The watch hub
+ * pushes batches, and the handler's async generator pulls them.
+ */
 export class WatchQueue implements WatchSink {
   #batches: QueuedBatch[] = [];
   #head = 0;
@@ -30,12 +36,14 @@ export class WatchQueue implements WatchSink {
     return this.#bytes < QUEUED_BYTES_MAX && this.#batches.length - this.#head < QUEUED_MAX;
   }
 
-  /** Why the watch ended, once all that came before it was taken. */
+  /**
+   * The error that closed the watch. It stays undefined until all earlier batches have been taken.
+   */
   get failure(): ErrorCode | undefined {
     return this.#head === this.#batches.length ? this.#failure : undefined;
   }
 
-  /** The next batch; undefined when none waits. */
+  /** Removes and returns the next batch, or undefined if the queue is empty. */
   take(): QueuedBatch | undefined {
     const next = this.#batches[this.#head];
     if (next === undefined) return undefined;
@@ -48,7 +56,7 @@ export class WatchQueue implements WatchSink {
     return next;
   }
 
-  /** Resolves when something waits, or the watch has failed, or `wake` was called. */
+  /** Resolves when a batch is queued, the watch has failed, or `wake` is called. */
   async whenFilled(): Promise<void> {
     if (this.#head < this.#batches.length || this.#failure !== undefined) return;
     await new Promise<void>((resolve) => {
@@ -79,11 +87,13 @@ export class WatchQueue implements WatchSink {
   }
 
   caughtUp(): void {
-    // A stream of its own has no replies that would wait for it.
+    // Nothing to do: unlike a session stream, this stream holds back no replies until the watch
+    // catches up.
   }
 
   fellBehind(): void {
-    // It has this watch alone, and names it each time.
+    // Nothing to record: the stream has only this watch, and resumes it whenever the queue is
+    // empty.
   }
 
   #push(batch: WatchBatch, bytes: number): void {

@@ -11,7 +11,7 @@ import {
 import { permitOf } from '../rpc/rpc-call.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import { rejected, type Failure } from '../../base/failure.js';
-import { turnShare } from './turn-share.js';
+import { eventLoopBudget } from './event-loop-budget.js';
 import { openWatch } from '../../coordination/watch/open-watch.js';
 import { PROGRESS_INTERVAL_MS } from '../../coordination/watch/progress-interval.js';
 import { WatchQueue } from './watch-queue.js';
@@ -36,7 +36,9 @@ const TYPES: Readonly<Record<ProtoChangeType, ChangeType | undefined>> = {
   [ProtoChangeType.DELETED]: 'deleted',
 };
 
-/** WatchService: one watch on a stream of its own, for whoever has no session stream. */
+/**
+ * Implements WatchService: one watch per streaming call, for clients that have no session stream.
+ */
 export function watchService(unary: UnaryRequests, hub: WatchHub): ServiceImpl<typeof WatchService> {
   return { watch: (request, context) => watch(unary, hub, request, context) };
 }
@@ -59,8 +61,9 @@ async function* watch(
     while (!context.signal.aborted) {
       const next = queue.take();
       if (next !== undefined) {
-        // It is encoded for this watch alone, and hundreds may be told the same at this moment.
-        await turnShare.take(next.bytes);
+        // Connect encodes the batch separately for each watch, and hundreds of watches may get it
+        // at the same moment, so spread that work over event loop iterations.
+        await eventLoopBudget.take(next.bytes);
         yield create(WatchResponseSchema, { batch: next.batch });
       } else if (queue.failure !== undefined) {
         throw toConnectError(rejected(queue.failure), unary.leaderId);
@@ -69,7 +72,7 @@ async function* watch(
         await queue.whenFilled();
       }
     }
-    // The server stops, or the caller went away: then nobody hears it.
+    // Report a server shutdown as an error. If the client has gone instead, the error is discarded.
     context.signal.throwIfAborted();
   } finally {
     context.signal.removeEventListener('abort', onAbort);
@@ -77,14 +80,17 @@ async function* watch(
   }
 }
 
-/** How a request's watch is to begin, or the first thing that is wrong with the request. */
+/**
+ * Validates a `WatchRequest` and converts it to the parameters of a watch, or returns the first
+ * problem.
+ */
 export function watchStartOf(request: WatchRequest): Omit<WatchStart, 'sink'> | Failure {
   const scope = SCOPES[request.scope];
   if (scope === undefined) return rejected('BAD_ARGUMENTS', { message: 'scope must be given.' });
   const failure = pathFailure(request.path, false);
   if (failure !== undefined) return failure;
   const types = typesOf(request.types);
-  if (types === undefined) return rejected('BAD_ARGUMENTS', { message: 'types holds a type that is not known.' });
+  if (types === undefined) return rejected('BAD_ARGUMENTS', { message: 'types contains an unknown change type.' });
   const progressIntervalMs =
     request.progressIntervalMs === 0 ? PROGRESS_INTERVAL_MS.default : request.progressIntervalMs;
   const { min, max } = PROGRESS_INTERVAL_MS;

@@ -34,7 +34,9 @@ import { pathFailure } from './request-checks.js';
 
 type Reads = 'get' | 'exists' | 'listChildren' | 'multiRead' | 'count' | 'getQuota';
 
-/** The reads of ZnodeService: requests become questions, and replies become messages. */
+/**
+ * Implements ZnodeService's reads: converts each request to a query, and its result to a response.
+ */
 export function znodeReads(unary: UnaryRequests): Pick<ServiceImpl<typeof ZnodeService>, Reads> {
   const { state } = unary;
   const answer =
@@ -61,7 +63,7 @@ export function znodeReads(unary: UnaryRequests): Pick<ServiceImpl<typeof ZnodeS
           return create(MultiReadResponseSchema, { header, results: answers.map(resultMessage) });
         },
         reads.length > MULTI_READS_MAX
-          ? rejected('BAD_ARGUMENTS', { message: `A multi-read has at most ${MULTI_READS_MAX} reads.` })
+          ? rejected('BAD_ARGUMENTS', { message: `A multi-read may have at most ${MULTI_READS_MAX} reads.` })
           : undefined,
       ),
   };
@@ -76,7 +78,10 @@ function pageQuery({ path, pageSize, startAfter, withStat, withData }: ListChild
   return { query: QUERY_CHILDREN, path, pageSize, startAfter, flags };
 }
 
-/** Of a multi-read. One of no known kind is answered as a question that is not allowed. */
+/**
+ * Converts one read of a multi-read. A read of unknown kind becomes a get of the empty path, which
+ * fails as an invalid path.
+ */
 function singleQuery({ kind }: ReadOperation): SingleQuery {
   if (kind.case === 'listChildren') return pageQuery(kind.value);
   if (kind.case === 'exists') return queryOf(QUERY_EXISTS, kind.value.path);

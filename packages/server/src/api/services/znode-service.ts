@@ -4,7 +4,7 @@ import type { UnaryRequests } from './unary-requests.js';
 import { znodeReads } from './znode-reads.js';
 import { znodeWrites } from './znode-writes.js';
 
-/** ZnodeService: each method says how a request becomes a command or a read, and a result a reply. */
+/** Implements ZnodeService, the reads and writes of the znode tree. */
 export function znodeService(unary: UnaryRequests): ServiceImpl<typeof ZnodeService> {
   return { ...znodeWrites(unary), ...znodeReads(unary) };
 }

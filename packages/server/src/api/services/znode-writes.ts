@@ -21,7 +21,10 @@ import { readTransaction, transactionToProto } from './transaction-codec.js';
 
 type Writes = 'create' | 'set' | 'delete' | 'deleteRecursive' | 'transact' | 'setQuota';
 
-/** The writes of ZnodeService: how each request becomes a command, and its result a reply. */
+/**
+ * Implements ZnodeService's writes: converts each request to a command, and its result to a
+ * response.
+ */
 export function znodeWrites(unary: UnaryRequests): Pick<ServiceImpl<typeof ZnodeService>, Writes> {
   return { ...nodeWrites(unary), ...treeWrites(unary) };
 }
@@ -102,7 +105,7 @@ function treeWrites(
 function createCommand(request: CreateRequest, valueBytesMax: number): Command | Failure {
   const { sequential, mode, session } = request;
   if (sequential && mode !== CreateMode.UNSPECIFIED) {
-    return rejected('BAD_ARGUMENTS', { message: 'sequential is the older way to ask for a mode: give one of both.' });
+    return rejected('BAD_ARGUMENTS', { message: 'Set either mode or the older field sequential, not both.' });
   }
   const asked = sequential ? CreateMode.PERSISTENT_SEQUENTIAL : mode;
   return readCreate({ ...request, mode: asked }, valueBytesMax, session !== undefined);
@@ -121,7 +124,7 @@ function quotaCommand(path: string, quota: ProtoQuota | undefined): Command | Fa
   if (Object.values(bounds).every((bound) => bound === undefined || Number.isSafeInteger(bound))) {
     return { kind: 'setQuota', path, quota: bounds };
   }
-  return rejected('BAD_ARGUMENTS', { path, message: 'A bound of a quota is below 2^53.' });
+  return rejected('BAD_ARGUMENTS', { path, message: 'Each limit of a quota must be below 2^53.' });
 }
 
 function boundOf(bound: bigint | undefined): number | undefined {

@@ -10,7 +10,10 @@ import type { WrapHandler } from '../rpc/wrapped-router.js';
 import { zxidFromBigint } from '../../base/zxid-codec.js';
 import { parseTraceparent } from './traceparent.js';
 
-/** Codes that say that the server failed. With the others it did its work, and the answer is no. */
+/**
+ * The statuses that mark a span as failed. Any other error, such as a missing znode, is a correct
+ * response of a healthy server.
+ */
 const FAULTS: ReadonlySet<Code> = new Set([
   Code.Unknown,
   Code.DeadlineExceeded,
@@ -20,14 +23,21 @@ const FAULTS: ReadonlySet<Code> = new Set([
   Code.DataLoss,
 ]);
 
-/** What gives each unary call of zkl's own services a span. Undefined without a tracer. */
+/**
+ * Creates the middleware that records an OpenTelemetry span for each unary call of zkl's own
+ * services, or returns undefined without a tracer.
+ *
+ * Clients that use plain gRPC or HTTP have no zkl SDK to trace their calls. A server span, linked
+ * to the caller's `traceparent` header, makes these calls visible in their traces.
+ */
 export async function serverSpans(
   { serverId, clusterId }: ServerOptions,
   { tracer, paths }: Telemetry,
 ): Promise<WrapHandler | undefined> {
   if (tracer === undefined) return undefined;
   const { createTraceState, ROOT_CONTEXT, SpanKind, trace } = await import('@opentelemetry/api');
-  // Never the active context: that is the one in which the server was started.
+  // Never use the active context as the parent: it is the one in which the server was started, not
+  // the request's.
   const parentOf = (context: HandlerContext): unknown => {
     const parent = parseTraceparent(headerOf(context, 'traceparent'));
     if (parent === undefined) return ROOT_CONTEXT;
@@ -52,7 +62,8 @@ export async function serverSpans(
   return (method, handler) => {
     if (method.methodKind !== 'unary' || !method.parent.typeName.startsWith('zkl.')) return handler;
     return (request, context) => {
-      // A direct connection has no headers, and its client makes spans itself.
+      // Direct connections get no server span: they carry no trace headers, and the SDK records its
+      // own spans.
       const isDirect = context instanceof RpcCall && context.isDirect;
       const span = isDirect ? undefined : quietly(() => start(method, request, context));
       return span === undefined ? handler(request, context) : within(span, () => handler(request, context));

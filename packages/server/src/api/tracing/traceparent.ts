@@ -1,4 +1,4 @@
-/** The span of a caller. */
+/** The caller's span, as given in a `traceparent` header. */
 export interface TraceParent {
   readonly traceId: string;
   readonly spanId: string;
@@ -7,10 +7,10 @@ export interface TraceParent {
 
 const TRACEPARENT = /^(?!ff)([\da-f]{2})-(?!0{32})([\da-f]{32})-(?!0{16})([\da-f]{16})-([\da-f]{2})(-|$)/;
 
-/** Reads the header `traceparent` of W3C Trace Context. Undefined when it is malformed. */
+/** Parses the W3C Trace Context header `traceparent`. Returns undefined if it is malformed. */
 export function parseTraceparent(header: string): TraceParent | undefined {
   const [, version, traceId = '', spanId = '', flags = '', more] = TRACEPARENT.exec(header) ?? [];
-  // Only later versions may have more fields.
+  // Version 00 has exactly four fields. Later versions may append more.
   if (version === undefined || (version === '00' && more !== '')) return undefined;
   return { traceId, spanId, traceFlags: Number.parseInt(flags, 16) };
 }

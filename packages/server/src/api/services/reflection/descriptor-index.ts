@@ -2,7 +2,9 @@ import { toBinary, type DescFile, type DescService } from '@bufbuild/protobuf';
 import { nestedTypes } from '@bufbuild/protobuf/reflect';
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
 
-/** Finds the files that describe services, by the names that reflection asks for. */
+/**
+ * An index of protobuf file descriptors by file name, symbol and extension, for gRPC reflection.
+ */
 export class DescriptorIndex {
   readonly #services: readonly DescService[];
   readonly #files = new Map<string, DescFile>();
@@ -14,17 +16,23 @@ export class DescriptorIndex {
     for (const service of services) this.#addFile(service.file);
   }
 
-  /** Full names, sorted. */
+  /** The fully qualified service names, sorted. */
   get serviceNames(): readonly string[] {
     return this.#services.map((service) => service.typeName).sort();
   }
 
-  /** The file and all that it imports, itself first, as serialized FileDescriptorProtos; undefined when there is none. */
+  /**
+   * Returns the file, followed by its transitive imports, as serialized FileDescriptorProtos.
+   * Returns undefined for an unknown file.
+   */
   fileByName(name: string): Uint8Array[] | undefined {
     return withImports(this.#files.get(name));
   }
 
-  /** As `fileByName`, for the file that declares a service, method, message, field, oneof, enum or enum value. */
+  /**
+   * As `fileByName`, for the file that declares a service, method, message, field, oneof, enum or
+   * enum value.
+   */
   fileBySymbol(symbol: string): Uint8Array[] | undefined {
     return withImports(this.#fileOfSymbol.get(symbol));
   }
@@ -34,7 +42,10 @@ export class DescriptorIndex {
     return withImports(this.#extensions.get(typeName)?.get(number));
   }
 
-  /** Undefined when there is no such message. */
+  /**
+   * Returns the sorted field numbers of a message type's extensions, or undefined for an unknown
+   * type.
+   */
   extensionNumbers(typeName: string): readonly number[] | undefined {
     if (!this.#fileOfSymbol.has(typeName)) return undefined;
     return [...(this.#extensions.get(typeName)?.keys() ?? [])].sort((a, b) => a - b);
@@ -68,7 +79,8 @@ function symbolsOf(type: Described): string[] {
     case 'message':
       return [type.typeName, ...inner(type.fields), ...inner(type.oneofs)];
     case 'enum': {
-      // The values of an enum are declared beside it, not in it.
+      // In protobuf, enum values belong to the scope that encloses the enum, not to the enum
+      // itself.
       const scope = type.typeName.slice(0, type.typeName.lastIndexOf('.') + 1);
       return [type.typeName, ...type.values.map((value) => `${scope}${value.name}`)];
     }

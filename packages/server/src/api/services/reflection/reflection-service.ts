@@ -3,15 +3,18 @@ import { Code, type ConnectRouter } from '@connectrpc/connect';
 import { grpcReflectionV1, grpcReflectionV1alpha } from '@zkl/protocol';
 import { DescriptorIndex } from './descriptor-index.js';
 
-/** What is needed of a Connect router. Told here, so that who embeds a server needs no types of Connect, and of the browser that those need. */
+/**
+ * The part of a Connect router that reflection needs. It is declared here so that applications that
+ * embed a server need neither Connect's types nor the DOM types that those depend on.
+ */
 export interface ServiceRouter {
   service(service: DescService, implementation: never, options?: never): unknown;
 }
 
-/** A request as both versions of reflection have it. */
+/** The request of gRPC reflection, which is the same in v1 and v1alpha. */
 type MessageRequest = grpcReflectionV1.ServerReflectionRequest['messageRequest'];
 
-/** A response as both versions of reflection have it. */
+/** The response of gRPC reflection, which is the same in v1 and v1alpha. */
 type MessageResponse =
   | { case: 'fileDescriptorResponse'; value: { fileDescriptorProto: Uint8Array[] } }
   | { case: 'allExtensionNumbersResponse'; value: { baseTypeName: string; extensionNumber: number[] } }
@@ -19,8 +22,12 @@ type MessageResponse =
   | { case: 'errorResponse'; value: { errorCode: number; errorMessage: string } };
 
 /**
- * gRPC server reflection, v1 and v1alpha, over any Connect router. It depends on nothing else of zkl: `services` are the descriptors to tell of; those
- * of reflection itself are added. `options` go to the router, which is a `ConnectRouter`.
+ * Adds gRPC server reflection (v1 and v1alpha) to any Connect router, so that tools such as grpcurl
+ * can call the server without its `.proto` files. It depends on nothing else in zkl.
+ *
+ * @param given - A `ConnectRouter`.
+ * @param services - The services to describe. The reflection services themselves are added.
+ * @param options - Passed to the router.
  */
 export function addReflection(given: ServiceRouter, services: readonly DescService[], options: object = {}): void {
   const router = given as ConnectRouter;
@@ -82,7 +89,7 @@ function answer(index: DescriptorIndex, request: AnyMessageRequest): MessageResp
     case 'listServices':
       return { case: 'listServicesResponse', value: { service: index.serviceNames.map((name) => ({ name })) } };
     case undefined:
-      return failed(Code.InvalidArgument, 'the request asks for nothing');
+      return failed(Code.InvalidArgument, 'the reflection request has no message_request');
   }
 }
 

@@ -1,23 +1,27 @@
 import { toConnectError } from '../rpc/connect-error.js';
 import { rejected } from '../../base/failure.js';
-import type { Arrival, ArrivalRefusal, ArrivingRequests } from './arriving-requests.js';
+import type { PartialRequest, PartialRequestRefusal, PartialRequests } from './partial-requests.js';
 
-/** The prefix of a message in a stream of them: 1 byte of flags, and the length as a big-endian uint32. */
+/**
+ * Size of the prefix of each message in a stream: 1 byte of flags, and the length as a big-endian
+ * uint32.
+ */
 const PREFIX_BYTES = 5;
 
 /**
- * A body that Connect reads, within what the server has room for: what has come of a request, or of
- * a message of a stream, and waits for the rest. Ends with THROTTLED or REQUEST_TIMEOUT.
+ * Wraps a request body for Connect, and charges the incomplete request (or, in a stream, the
+ * incomplete message) to the limits on partial requests. The iterator throws THROTTLED or
+ * REQUEST_TIMEOUT when a limit is exceeded.
  */
-export async function* arriving(
+export async function* limitedBody(
   body: AsyncIterable<Uint8Array>,
-  arrivals: ArrivingRequests,
+  partialRequests: PartialRequests,
   isStream: boolean,
 ): AsyncGenerator<Uint8Array, void> {
   const iterator = body[Symbol.asyncIterator]();
   let refusal: Error | undefined;
   let reject: (error: Error) => void = () => undefined;
-  const onRefused = (why: ArrivalRefusal): void => {
+  const onRefused = (why: PartialRequestRefusal): void => {
     refusal = toConnectError(rejected(why), 0);
     reject(refusal);
   };
@@ -28,8 +32,8 @@ export async function* arriving(
       else fail(refusal);
     });
   const partial = new PartialMessage();
-  // A stream may be silent between two messages, for ever.
-  let arrival: Arrival | undefined = isStream ? undefined : arrivals.begin(onRefused);
+  // A stream may be idle between messages indefinitely, so it is tracked only within a message.
+  let partialRequest: PartialRequest | undefined = isStream ? undefined : partialRequests.begin(onRefused);
   let bytes = 0;
   try {
     for (;;) {
@@ -37,26 +41,31 @@ export async function* arriving(
       if (step.done === true) return;
       const { value } = step;
       bytes = isStream ? partial.after(value) : bytes + value.byteLength;
-      if (bytes > 0) (arrival ??= arrivals.begin(onRefused)).hold(bytes);
+      if (bytes > 0) (partialRequest ??= partialRequests.begin(onRefused)).hold(bytes);
       else {
-        arrival?.end();
-        arrival = undefined;
+        partialRequest?.end();
+        partialRequest = undefined;
       }
       yield value;
     }
   } finally {
-    arrival?.end();
+    partialRequest?.end();
     iterator.return?.().catch(() => undefined);
   }
 }
 
-/** How much is there of the last message of a stream that is not whole. */
+/**
+ * Follows the length prefixes of a stream to find how much of an incomplete message has arrived.
+ */
 class PartialMessage {
   readonly #prefix = Buffer.alloc(PREFIX_BYTES);
   #held = 0;
   #left = 0;
 
-  /** Bytes of it, after these have come. */
+  /**
+   * Consumes a chunk. Returns the bytes received of the incomplete message, or 0 at a message
+   * boundary.
+   */
   after(chunk: Uint8Array): number {
     for (let at = 0; at < chunk.byteLength;) {
       if (this.#held < PREFIX_BYTES) {

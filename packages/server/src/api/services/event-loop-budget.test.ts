@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { TurnShare } from './turn-share.js';
+import { EventLoopBudget } from './event-loop-budget.js';
 
 describe('the share of a turn', () => {
   it('is taken at once while there is some, and then by one after the other, in order', async () => {
-    const share = new TurnShare(100);
+    const share = new EventLoopBudget(100);
     const done: string[] = [];
     const work = async (name: string, bytes: number): Promise<void> => {
       await share.take(bytes);
@@ -21,7 +21,7 @@ describe('the share of a turn', () => {
   });
 
   it('is enough for one piece that is larger than all of it', async () => {
-    const share = new TurnShare(10);
+    const share = new EventLoopBudget(10);
     let done = 0;
     for (let i = 0; i < 3; i += 1) void Promise.resolve(share.take(1_000)).then(() => (done += 1));
     const seen: number[] = [];

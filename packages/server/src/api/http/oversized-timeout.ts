@@ -3,11 +3,11 @@ import { parseTimeout as parseGrpcTimeout } from '@connectrpc/connect/protocol-g
 import { TIMER_MS_MAX } from '@zkl/wire';
 
 /**
- * Takes a deadline out of a request that is further away than a timer reaches: Connect's library
- * would set one, which ends the call at once. The server's own bound on requests is far nearer, and
- * a stream that is to live for weeks ends when its client says so.
+ * Removes a timeout header whose value exceeds the range of `setTimeout`. Connect would set a timer
+ * that overflows and cancels the call immediately. No deadline is needed then: the server's own
+ * request timeout is much shorter, and a long-lived stream runs until its client closes it.
  */
-export function dropFarDeadline(header: Headers): void {
+export function dropOversizedTimeout(header: Headers): void {
   const connect = parseConnectTimeout(header.get('connect-timeout-ms'), Number.MAX_VALUE);
   if ((connect.timeoutMs ?? 0) > TIMER_MS_MAX) header.delete('connect-timeout-ms');
   const grpc = parseGrpcTimeout(header.get('grpc-timeout'), Number.MAX_VALUE);
