@@ -4,29 +4,28 @@ import { decodeCommand } from '@zkl/wire';
 import type { Logger } from '../../base/logger.js';
 import { growthOf, type GrowthState } from './write-growth.js';
 
-/** What the bound needs of the rest of the server. */
+/** The server state that `DataLimit` reads to decide whether a write fits in memory. */
 export interface DataBoundDependencies {
   readonly state: GrowthState & Pick<ZnodeStateMachine, 'dataBytes' | 'isAnswered'>;
-  /** Bytes of writes that were proposed and are not applied. */
+  /** Total size of the writes that have been proposed but not yet applied. */
   readonly pendingBytes: () => number;
-  /** What this server has room for. */
+  /** This server's own limit on the data size, in bytes. */
   readonly ownMax: () => number;
   readonly logger: Logger;
 }
 
-/** What a write that is neither decoded nor measured may grow by, beside its bytes. */
+/** Safety margin. A write that leaves this much free space is accepted without being decoded. */
 const SLACK_BYTES = 1 << 20;
 /**
- * Once writes were refused, they are taken again when there is this share of room: said once, not
- * at each write.
+ * The end of a `memory_full` condition is logged only when this fraction of the limit is free
+ * again, so that the log does not flap with every write.
  */
 const ROOM_SHARE = 0.02;
 
 /**
- * The total of the data is bounded, since every server holds all of it in memory. The leader
- * refuses what passes the bound before it proposes it: what is in the log every server must apply.
- * It keeps to the least of the bounds that it knows, its own and those of the servers it is
- * connected with.
+ * Limits the total size of the data, because every server holds all of it in memory. The leader
+ * must reject an oversized write before proposing it, since every server has to apply whatever is
+ * in the log. It enforces the smallest of its own limit and those that its peers have reported.
  */
 export class DataBound {
   readonly #dependencies: DataBoundDependencies;
@@ -39,18 +38,22 @@ export class DataBound {
     this.#dependencies = dependencies;
   }
 
-  /** Bytes of data that this server lets the cluster hold while it leads. */
+  /** The limit on the data size, in bytes, that this server enforces while it is the leader. */
   get max(): number {
     return Math.min(this.#dependencies.ownMax(), this.#leastOfOthers);
   }
 
-  /** Another server tells its bound. It is kept when that server is lost: it will come back. */
+  /**
+   * Records a peer's limit. It still applies after the peer disconnects, as the peer will return.
+   */
   onPeerBound(peer: ServerId, bytes: number): void {
     this.#others.set(peer, bytes);
     this.#leastOfOthers = Math.min(...this.#others.values());
   }
 
-  /** Whether this write is refused: it would make the data grow beyond the bound. */
+  /**
+   * Returns true if this write must be rejected because it would grow the data beyond the limit.
+   */
   refuses(operation: Uint8Array): boolean {
     const { state, pendingBytes } = this.#dependencies;
     const { max } = this;
@@ -61,15 +64,15 @@ export class DataBound {
     const { command, writeId } = decoded;
     const growth = growthOf(command, state);
     if (growth <= 0 || heldBytes + growth <= max) return false;
-    // It was applied before: it gets its first answer.
+    // A retry of a write that was already applied adds no data, and must get its original result.
     if (writeId !== undefined && state.isAnswered(writeId)) return false;
     this.#tell(true, heldBytes, max);
     return true;
   }
 
   /**
-   * Writes were applied. A follower cannot refuse them; it says when it has less room than its
-   * leader.
+   * Called after writes are applied. Logs when space is available again, and warns when the data
+   * exceeds this server's own limit: a follower cannot reject writes that its leader accepted.
    */
   onApplied(): void {
     const { state, ownMax, logger } = this.#dependencies;
@@ -81,7 +84,7 @@ export class DataBound {
     if (!this.#isAboveOwn) return;
     logger.warn(
       { event: 'data_above_bound', dataBytes, dataBytesMax: max },
-      'the data are larger than this server has room for: give it more memory, or delete something',
+      "the data exceeds this server's size limit (limits.dataBytesMax): give the server more memory, or delete znodes",
     );
   }
 
@@ -94,8 +97,12 @@ export class DataBound {
       const who = smallest === undefined ? 'this server' : `server ${smallest}`;
       logger.error(
         { event: 'memory_full', dataBytes, dataBytesMax, ...(smallest !== undefined && { smallest }) },
-        `writes that need more memory are refused, since ${who} has no room for more; delete something, or give it more`,
+        `rejecting writes that add data, because ${who} has reached its data size limit: delete znodes, or give that server more memory`,
       );
-    } else logger.info({ event: 'memory_free', dataBytes, dataBytesMax }, 'there is room for writes again');
+    } else
+      logger.info(
+        { event: 'memory_free', dataBytes, dataBytesMax },
+        'the data is below the size limit again, so writes that add data are accepted',
+      );
   }
 }

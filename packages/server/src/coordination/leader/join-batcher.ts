@@ -3,26 +3,38 @@ import type { ZnodeStateMachine } from '@zkl/state-machine';
 import { CommandReader, KIND_EXISTS, KIND_MASK, KIND_TRANSACTION, readUtf8, tagOf } from '@zkl/wire';
 import type { Propose } from '../session/session-endings.js';
 
-/** How long a join waits for another write, and how many wait together. */
+/**
+ * How long a write that joins a lock's queue is delayed, waiting for another write to batch with.
+ */
 export const JOIN_WAIT_MS = 5;
+/** Maximum number of lock queue joins that are delayed at the same time. */
 export const JOINS_MAX = 8;
-/** How often it waits that long, while a round is under way. */
+/**
+ * Maximum number of `JOIN_WAIT_MS` periods that a join waits while a replication round is running.
+ */
 export const JOIN_WAITS_MAX = 10;
-/** What waits here is not counted among the pending bytes, so it must be small. */
+/** Only small writes are delayed, because delayed writes are not counted in the pending bytes. */
 const JOIN_BYTES_MAX = 4_096;
-/** A holder and a waiter: the next release does not make the newcomer the holder. */
+/**
+ * A join is delayed only if the lock has a holder and a waiter. The next release then cannot give
+ * the lock to the joining client, so the delay costs that client nothing.
+ */
 const PLACES_BEFORE_MIN = 2;
-/** How the places of a lock begin. Those of readers do not, and may have nobody to wait for. */
+/**
+ * Name prefix of an exclusive lock's queue entries. Readers use another prefix and are never
+ * delayed, because they may get the lock immediately.
+ */
 const PLACE = '/lock-';
 
-/** What the leader's log is busy with. */
+/** Exposes whether the leader has a replication round scheduled or in progress. */
 export type Rounds = Pick<ConsensusNode<unknown>, 'round'>;
 
 /**
- * Lets a write that joins the queue of a busy lock share the round of the next write.
+ * Speeds up contended locks. A write that joins the queue of a busy lock is delayed briefly, so
+ * that it is replicated in the same round as the next write.
  *
- * A round of its own would hold up the release that comes just after it, and all wait for that. The
- * newcomer has to wait anyway. Writes keep their order.
+ * In a round of its own, the join would delay the release that typically follows it, and with it
+ * every waiter. The joining client has to wait for the lock anyway. Writes keep their order.
  */
 export class JoinBatcher {
   readonly #state: Pick<ZnodeStateMachine, 'exists'>;
@@ -50,7 +62,7 @@ export class JoinBatcher {
     this.#propose(operation, done);
   };
 
-  /** Proposes what waits. */
+  /** Proposes all delayed joins immediately. */
   flush(): void {
     if (this.#timer === undefined) return;
     clearTimeout(this.#timer);
@@ -58,13 +70,19 @@ export class JoinBatcher {
     for (const [operation, done] of this.#joins.splice(0)) this.#propose(operation, done);
   }
 
-  /** The next release comes after the round under way, which a slow disk makes long. */
+  /**
+   * Keeps waiting while a replication round is in progress, because the next release arrives only
+   * after that round, which can take long on a slow disk.
+   */
   #wait(count: number): void {
     const isEarly = this.#rounds.round === 'underWay' && count < JOIN_WAITS_MAX;
     this.#timer = setTimeout(() => (isEarly ? this.#wait(count + 1) : this.flush()), this.#waitMs);
   }
 
-  /** The SDK joins a queue that exists by a transaction's last branch: `exists`, then `create`. */
+  /**
+   * Whether the write joins the queue of a contended lock. Recognizes the SDK's pattern: a
+   * transaction whose last branch is an `exists` followed by a sequential `create`.
+   */
   #joinsBusyLock(bytes: Uint8Array): boolean {
     const { length } = bytes;
     if ((tagOf(bytes) & KIND_MASK) !== KIND_TRANSACTION || length > JOIN_BYTES_MAX) return false;

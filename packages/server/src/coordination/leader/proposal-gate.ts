@@ -3,24 +3,27 @@ import type { LevelGate } from '../../replica/levels/level-gate.js';
 import type { DataBound } from './data-bound.js';
 import type { Propose, SessionEndings } from '../session/session-endings.js';
 
-/** What the gate needs of the rest of the server. */
+/** The components that `ProposalGate` consults before it proposes a write. */
 export interface ProposalGateDependencies {
-  /** Proposes a write, if this server leads. */
+  /** Proposes a write to the log. The proposal is rejected unless this server is the leader. */
   readonly propose: Propose;
   readonly endings: Pick<SessionEndings, 'size' | 'hold' | 'take'>;
   readonly bound: Pick<DataBound, 'refuses'>;
   readonly isLeading: () => boolean;
   readonly levelGate: Pick<LevelGate, 'refusal'>;
-  /** Whether it leads, and has applied all that was committed before. */
+  /** Whether this server is the leader and has applied everything committed by earlier leaders. */
   readonly isCaughtUp: () => boolean;
 }
 
 const NOTHING = encodeCommand({ kind: 'reap', nodes: [] });
 
 /**
- * The way of every write of a client into the log, whichever server it came to. What the leader
- * decides about a write is decided here, before it is proposed: the state machines of all releases
- * must make the same of what is in the log.
+ * This directory holds the decisions that only the leader makes about client writes. Servers of
+ * different releases and memory sizes must apply the log identically, so a check that depends on
+ * either cannot run in the state machine. It has to run before the write is proposed.
+ *
+ * Every client write passes through this gate, whichever server received it. The gate checks the
+ * feature level, holds back writes of sessions that are ending, and enforces the data size limit.
  */
 export class ProposalGate {
   readonly #dependencies: ProposalGateDependencies;
@@ -34,7 +37,7 @@ export class ProposalGate {
   readonly propose: Propose = (operation, done) => {
     const { propose, bound, isLeading, levelGate, isCaughtUp } = this.#dependencies;
     if (levelGate.refusal(operation[0]) !== undefined) {
-      // Who has not applied all yet may know a lower level than the cluster has.
+      // A server that has not caught up may see an outdated feature level, so let the write retry.
       const reason = isCaughtUp() ? 'levelTooLow' : 'notLeader';
       queueMicrotask(() => done({ kind: 'refused', reason }));
       return;
@@ -45,8 +48,9 @@ export class ProposalGate {
   };
 
   /**
-   * An earlier try of the same write may be under way. So it is refused behind a write that does
-   * nothing: what was proposed before that is applied then, and known by its write id.
+   * Defers the rejection of a write that exceeds the data size limit. It may be the retry of an
+   * attempt that is still in flight, and must then get that attempt's result. So the gate commits a
+   * no-op first and checks again: by then any earlier attempt is applied and known by its write id.
    */
   #refuseLater(operation: Uint8Array, done: Parameters<Propose>[1]): void {
     if (this.#refused.push({ operation, done }) === 1) setImmediate(() => this.#refuseAll());
@@ -65,7 +69,10 @@ export class ProposalGate {
     });
   }
 
-  /** Whether it waits for the end of its session, or is that end and takes longer. */
+  /**
+   * Returns true if `SessionEndings` takes over the write: either its session is ending, or it
+   * closes a session with so many ephemeral znodes that they must be deleted in steps.
+   */
   #isHeld(operation: Uint8Array, done: Parameters<Propose>[1]): boolean {
     const { endings } = this.#dependencies;
     const tag = tagOf(operation);

@@ -1,15 +1,13 @@
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import type { Command, TransactionOperation } from '@zkl/wire';
 
-/** What the growth of a write is measured against. */
+/** The state machine reads needed to estimate how much data a write adds. */
 export type GrowthState = Pick<ZnodeStateMachine, 'exists' | 'register'>;
 
-/** What a znode takes beside its name and value. */
+/** Approximate memory overhead of a znode, excluding its name and data. */
 const ZNODE_BYTES = 150;
 
-/**
- * By how many bytes a write would make the data grow, about; less than 0 when they would shrink.
- */
+/** Estimates how many bytes a write would add to the data. Negative if it would free memory. */
 export function growthOf(command: Command, state: GrowthState): number {
   if (command.kind === 'registerWrite') return command.value.length - (state.register().value?.length ?? 0);
   if (command.kind !== 'transaction') return growthOfStep(command, state);
@@ -34,7 +32,7 @@ function growthOfStep(
   return step.kind === 'delete' ? -(lengthAt(step.path, state) ?? 0) : 0;
 }
 
-/** The length of a znode's value; undefined when there is none. */
+/** Returns the length of the znode's data, or undefined if the znode does not exist. */
 function lengthAt(path: string, state: GrowthState): number | undefined {
   const answer = state.exists(path);
   return answer.kind === 'exists' ? answer.stat?.dataLength : undefined;

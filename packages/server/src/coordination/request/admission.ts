@@ -1,13 +1,16 @@
-/** How often it is looked whether all requests are over. */
+/** How often `whenEmpty` checks whether all requests have completed. */
 const POLL_MS = 2;
 
-/** Bounds on what is under way on one server. */
+/** Limits on the client requests that one server has in flight. */
 export interface AdmissionLimits {
   readonly requestsInFlightMax: number;
   readonly requestBytesInFlightMax: number;
 }
 
-/** Counts the requests under way and their bytes, and lets no more in than the limits allow: whoever is refused hears THROTTLED. */
+/**
+ * Protects the server from overload by limiting the number and total size of requests in flight. A
+ * unary request over the limit fails with THROTTLED, and a stream waits until there is space.
+ */
 export class Admission {
   readonly #limits: AdmissionLimits;
   #requests = 0;
@@ -25,13 +28,16 @@ export class Admission {
     return this.#bytes;
   }
 
-  /** Resolves when nothing is under way, or after so long. */
+  /** Resolves when no request is in flight, or after `timeoutMs` at the latest. */
   async whenEmpty(timeoutMs: number): Promise<void> {
     const untilMs = performance.now() + timeoutMs;
     while (this.#requests > 0 && performance.now() < untilMs) await pause();
   }
 
-  /** True when the request may go on: `leave` must be called with the same number of bytes, once, when it is over. */
+  /**
+   * Admits a request if it fits the limits. After true, the caller must call `leave` exactly once,
+   * with the same size, when the request completes.
+   */
   tryEnter(bytes: number): boolean {
     if (this.#requests >= this.#limits.requestsInFlightMax) return false;
     if (this.#bytes + bytes > this.#limits.requestBytesInFlightMax) return false;
@@ -46,7 +52,9 @@ export class Admission {
   }
 }
 
-/** By the timer of the process, which simulations replace; that of node:timers/promises they do not. */
+/**
+ * Sleeps with the global `setTimeout`, which simulations replace, unlike `node:timers/promises`.
+ */
 function pause(): Promise<void> {
   return new Promise((resolve) => {
     setTimeout(resolve, POLL_MS);

@@ -14,7 +14,7 @@ export interface WriteRules {
 }
 
 /**
- * A front end's own check of a well-formed command, which `reader` has just parsed. Returns the
+ * A protocol-specific check of a well-formed command, which `reader` has just parsed. Returns the
  * command, possibly rewritten, or the failure that rejects it.
  */
 export type PrepareWrite = (reader: CommandReader, command: Uint8Array) => Uint8Array | Failure;

@@ -20,36 +20,38 @@ import { QUERY_NEEDS } from '../../security/auth/needs.js';
 import type { Permit } from '../../security/auth/permit.js';
 import { shownPath } from '../../base/failure.js';
 
-/** Reads in one multi-read, at most. */
+/** Maximum number of reads in one multi-read request. */
 export const MULTI_READS_MAX = 1_024;
-/** What a multi-read gives in all, about: the rest of its reads is refused (MESSAGE_TOO_LARGE). */
+/** Approximate size limit of a multi-read response. Reads beyond it fail with MESSAGE_TOO_LARGE. */
 const MULTI_READ_BYTES_MAX = 4 * PAGE_BYTES_DEFAULT;
 /**
- * A node that was gone over to count it keeps others waiting for as long as so many bytes of an
- * answer.
+ * Each znode that a `count` query visits is charged as this many response bytes. The size limit of
+ * a multi-read then also limits how long it blocks the event loop.
  */
 const WALKED_NODE_BYTES = 4;
 
-/** One question about the tree, in the numbers of the wire: QUERY_GET and the like. */
+/** One read of the znode tree. `query` is a wire constant such as `QUERY_GET`. */
 export interface SingleQuery {
   readonly query: number;
   readonly path: string;
-  /** Of children, as all below. 0: as many as usual. */
+  /** Maximum number of children to list, or 0 for the default. Used only by `QUERY_CHILDREN`. */
   readonly pageSize: number;
   readonly startAfter: string;
-  /** WITH_STAT and WITH_DATA. */
+  /** The bits `WITH_STAT` and `WITH_DATA`, which select the fields returned for each child. */
   readonly flags: number;
 }
 
-/** A question, or with QUERY_MULTI several: `nextQuery` goes to each of them. */
+/**
+ * A single read or, with `QUERY_MULTI`, a cursor over several: `nextQuery` moves to the next one.
+ */
 export interface Queries extends SingleQuery {
   readonly queriesLeft: number;
   nextQuery(): boolean;
 }
 
 /**
- * Answers a read from the state as it is now. Every protocol asks here, and translates the reply
- * into its own words.
+ * Executes a read against this server's current state. Every client protocol calls this, and
+ * converts the reply to its own format.
  */
 export function answerQuery(
   state: ZnodeStateMachine,
@@ -68,7 +70,8 @@ export function answerQuery(
 }
 
 /**
- * Answers the questions of a multi-read, all of one state, until they are too much for one message.
+ * Executes the reads of a multi-read, all at the same zxid. Once the response has reached its size
+ * limit, the remaining reads fail with MESSAGE_TOO_LARGE.
  */
 export function answerEach(
   state: ZnodeStateMachine,
@@ -95,7 +98,7 @@ function* eachOf(reader: Queries): Generator<SingleQuery, void, undefined> {
   while (reader.nextQuery()) yield reader;
 }
 
-/** Answers one question, which is no multi-read. */
+/** Checks the client's grant for a single read, and executes the read. */
 export function answerOne(
   state: ZnodeStateMachine,
   reader: SingleQuery,
@@ -142,7 +145,10 @@ export function answerOne(
   }
 }
 
-/** Why an operation has no answer. `mayBeApplied`: of a write, that it may have been applied all the same. */
+/**
+ * Builds the error reply for an operation. If `write.mayBeApplied` is set, the outcome is reported
+ * as unknown, and a retry is safe only if the write has a write id.
+ */
 export function refusedReply(
   code: ErrorCode,
   zxid: Zxid,

@@ -1,11 +1,14 @@
-/** Of the client's time, what is kept for the way back: at least, at most, and the share between. */
+/** Time reserved for the response to reach the client: 20% of its timeout, within these limits. */
 const MARGIN_MIN_MS = 10;
 const MARGIN_MAX_MS = 200;
 const MARGIN_SHARE = 0.2;
 
 /**
- * When a request must have been answered, on the clock of `performance.now()`: before the client's own deadline, so that it hears what is wrong and
- * does not have to guess. `clientMs` is what the client has left, undefined when it stated no deadline.
+ * Returns the time, on the `performance.now()` clock, by which the server must respond. It is
+ * slightly before the client's own deadline, so that the client gets a specific error instead of a
+ * plain timeout.
+ *
+ * @param clientMs - The client's remaining timeout. Undefined if the request has no deadline.
  */
 export function deadlineOf(clientMs: number | undefined, requestTimeoutMs: number): number {
   const givenMs = Math.min(clientMs ?? requestTimeoutMs, requestTimeoutMs);
@@ -13,5 +16,8 @@ export function deadlineOf(clientMs: number | undefined, requestTimeoutMs: numbe
   return performance.now() + Math.max(1, givenMs - marginMs);
 }
 
-/** Ends the work on a request early. At the deadline it is settled with what is known of it; cancelled, nobody is told. */
+/**
+ * Stops work on a request early. With `deadline`, the request completes with whatever is known
+ * about its outcome. With `cancelled`, its callback is never called.
+ */
 export type GiveUp = (why: 'deadline' | 'cancelled') => void;

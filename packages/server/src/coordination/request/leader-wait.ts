@@ -1,12 +1,15 @@
 import type { ClusterView } from '../../replica/cluster-view.js';
 import { rejected, type Failure } from '../../base/failure.js';
 
-/** How soon a refused request is tried again when nothing that this server knows of has changed: the others may know more. */
+/**
+ * Retry interval while this server sees no leader change. Other servers may already have a leader.
+ */
 const RETRY_MS = 20;
 
 /**
- * The patience of one request with a cluster that has no leader. It ends after the grace, counted from when this server lost its
- * quorum or, while it has one, from when the request first found no leader, so that a request without a quorum fails with a clear error long before the client gives up on it.
+ * Lets one request wait for a leader during a grace period. The period starts when this server lost
+ * its quorum or, if it has a quorum, when the request first found no leader. Without a quorum, a
+ * request therefore fails with a clear error long before the client times out.
  */
 export class LeaderWait {
   readonly #view: ClusterView;
@@ -19,7 +22,10 @@ export class LeaderWait {
     this.#graceMs = graceMs;
   }
 
-  /** Calls `retry` when it may be worth trying again, or `giveUp` when the grace is over. One wait at a time. */
+  /**
+   * Calls `retry` after a change of the cluster view or a short delay, or `giveUp` if the grace
+   * period is over. Only one wait may be active at a time.
+   */
   begin(retry: () => void, giveUp: () => void): void {
     const nowMs = performance.now();
     this.#waitsUntilMs ??= nowMs + this.#view.graceLeftMs(this.#graceMs);
@@ -51,10 +57,14 @@ export class LeaderWait {
   }
 }
 
-/** True when a majority can be reached, so that what is missing is only a leader. */
+/**
+ * Returns true if this server can reach a majority of the members, so that an election can succeed.
+ */
 export type QuorumCheck = () => boolean;
 
-/** What a request ends with that found no leader: with the reason, when this server knows one. */
+/**
+ * The failure for a request that found no leader. It includes the cause if this server knows it.
+ */
 export function noLeader(parts: { readonly view: ClusterView; readonly quorumReachable: QuorumCheck }): Failure {
   const message = parts.view.obstacle;
   return rejected(parts.quorumReachable() ? 'NO_LEADER' : 'NO_QUORUM', message === undefined ? {} : { message });

@@ -4,7 +4,7 @@ import type { GiveUp } from './deadline.js';
 import { readTimedOut, rejected, type Failure } from '../../base/failure.js';
 import { LeaderWait, noLeader, type QuorumCheck } from './leader-wait.js';
 
-/** What the read path needs of the rest of the server. */
+/** The server components that a read needs in order to wait for sufficiently recent state. */
 export interface ReadPathDependencies {
   readonly view: ClusterView;
   readonly readBarrier: (done: (refusal: RefusalReason | undefined) => void) => void;
@@ -13,19 +13,24 @@ export interface ReadPathDependencies {
   readonly leaderGraceMs: number;
 }
 
-/** What a read must see before it is served. */
+/** The consistency requirements of a read. */
 export interface ReadRequest {
-  /** Every write acknowledged before this call: checked with a quorum. Otherwise what this server has applied. */
+  /**
+   * If true, the read sees every write acknowledged before it started, which takes a quorum check.
+   * If false, it sees whatever this server has applied.
+   */
   readonly linearizable: boolean;
-  /** And this write, whatever else. */
+  /** The read waits until this server has applied this zxid, whether or not it is linearizable. */
   readonly atLeast: Zxid | undefined;
-  /** When it must have been answered, on the clock of `performance.now()`. */
+  /** The time by which the server must respond, on the `performance.now()` clock. */
   readonly deadlineMs: number;
 }
 
 /**
- * Waits until this server may serve the read: then `done(undefined)` is called, once, and the state is to be read in that very call. Or
- * `done(failure)`, before the deadline. The returned function gives up the wait: cancelled, `done` is not called any more.
+ * Waits until this server's state is recent enough for the read, then calls `done(undefined)`. The
+ * caller must read the state synchronously in that callback. If the state is not ready by the
+ * deadline, `done` gets a failure. It is called once, unless the returned function cancels the
+ * wait.
  */
 export function awaitRead(
   dependencies: ReadPathDependencies,
@@ -100,13 +105,19 @@ class PendingRead {
     if (this.#phase === 'apply') {
       return this.#settle(
         rejected('NOT_SYNCED', {
-          message: 'This server has not applied the zxid that the read must see: try another one.',
+          message: 'This server has not yet applied the minimum zxid that the read requires. Retry on another server.',
         }),
       );
     }
-    // While there is no leader the barrier is asked again and again: that it is under way just now tells nothing.
+    // Without a leader the read barrier is retried constantly, so a barrier in flight at the
+    // deadline does not mean that there is a leader. Check the cluster view too.
     if (this.#phase === 'leader' || !this.#dependencies.view.serving) return this.#settle(this.#noLeader());
-    return this.#settle(readTimedOut('REQUEST_TIMEOUT', 'No quorum confirmed in time that this server is up to date.'));
+    return this.#settle(
+      readTimedOut(
+        'REQUEST_TIMEOUT',
+        'The linearizable read timed out before a quorum confirmed that this server is up to date. It is safe to retry.',
+      ),
+    );
   }
 
   #noLeader(): Failure {

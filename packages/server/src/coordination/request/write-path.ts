@@ -8,7 +8,7 @@ import { LeaderWait, noLeader, type QuorumCheck } from './leader-wait.js';
 import type { ProposalRefusal, ProposalReply } from '../../base/proposal.js';
 import { afterRefusal, leaderForWrites, Pauses } from './write-rule.js';
 
-/** What the write path needs of the rest of the server. */
+/** The server components that carry a unary write to the leader. */
 export interface WritePathDependencies {
   readonly view: ClusterView;
   readonly propose: (operation: Uint8Array, done: (reply: ProposalReply) => void) => void;
@@ -18,12 +18,12 @@ export interface WritePathDependencies {
   readonly leaderGraceMs: number;
 }
 
-/** A write, encoded once by the caller. */
+/** A client write. It is encoded once, and every retry sends the same bytes. */
 export interface WriteRequest {
   readonly operation: Uint8Array;
-  /** It carries a write id: sending it again can do no harm. */
+  /** True if the write carries a write id, which lets the cluster deduplicate retries. */
   readonly hasWriteId: boolean;
-  /** When it must have been answered, on the clock of `performance.now()`. */
+  /** The time by which the server must respond, on the `performance.now()` clock. */
   readonly deadlineMs: number;
 }
 
@@ -31,12 +31,17 @@ export type WriteReply =
   { readonly kind: 'result'; readonly result: Result } | { readonly kind: 'failure'; readonly failure: Failure };
 
 /**
- * Carries a write to the leader, wherever that is, and its result back. `done` is called once, before the deadline; the returned
- * function gives up the wait: cancelled, `done` is not called any more, and the write may be applied all the same.
+ * A client may send a request to any server, but only the leader can order writes, and the leader
+ * can change at any moment. This directory admits client requests, retries them across elections
+ * until their deadline, and reports whether a failed write may have taken effect.
  *
- * The result comes when the write is durable on a quorum and applied on the leader **and on this server**, so that whoever reads here after
- * it sees it. (When this server cannot catch up before the deadline the result is given without that: it is certain, and the client
- * that needs it asks for `at_least_zxid`.)
+ * This function sends one write to the leader and calls `done` once, by the deadline. If the
+ * returned function cancels the wait, `done` is not called, but the write may still be applied.
+ *
+ * The result is reported when the write is durable on a quorum and applied both on the leader and
+ * on this server, so that a later read on this server sees it. If this server cannot catch up by
+ * the deadline, the result is reported anyway, since it is final. A client that must read its write
+ * then passes `at_least_zxid`.
  */
 export function submitWrite(
   dependencies: WritePathDependencies,
@@ -58,11 +63,14 @@ class PendingWrite {
   #settled = false;
   readonly #pauses = new Pauses();
   #pause: NodeJS.Timeout | undefined;
-  /** The leader had no room at the last attempt. */
+  /** True while backing off because the leader was overloaded, or out of disk space or memory. */
   #isFull = false;
-  /** An attempt is with a leader, and its answer has not come. */
+  /** True while an attempt has been sent to the leader and its response has not arrived. */
   #underWay = false;
-  /** An attempt ended without an answer: from here on the write may have been applied, whatever later attempts say. */
+  /**
+   * Set when an attempt ends without a response. The write may then have been applied, even if
+   * later attempts are rejected.
+   */
   #mayBeApplied = false;
   #result: Result | undefined;
 
@@ -118,7 +126,7 @@ class PendingWrite {
       this.#mayBeApplied = true;
       return this.#fail(
         'SYSTEM_ERROR',
-        'The leader sent an answer that this server cannot read: their versions differ.',
+        "This server cannot decode the leader's response, probably because they run different releases. The write may have been applied.",
       );
     }
     this.#result = result;
@@ -131,9 +139,13 @@ class PendingWrite {
     if (this.#settled) return;
     if (reply.kind === 'unknown') {
       this.#mayBeApplied = true;
-      // The exactly-once table makes a second attempt safe, and only that.
+      // A retry is safe only with a write id, by which the exactly-once table detects a duplicate.
       if (this.#request.hasWriteId) this.#awaitLeader();
-      else this.#fail('OUTCOME_UNKNOWN', 'The leader was lost before the answer, and the write had no write id.');
+      else
+        this.#fail(
+          'OUTCOME_UNKNOWN',
+          'The leader was lost before it responded, so the write may have been applied. It has no write id, so check whether it took effect before retrying.',
+        );
       return;
     }
     const next = afterRefusal(reply.reason, this.#mayBeApplied);
@@ -161,7 +173,10 @@ class PendingWrite {
     if (this.#result !== undefined) return this.#settle({ kind: 'result', result: this.#result });
     if (this.#underWay) {
       this.#mayBeApplied = true;
-      return this.#fail('REQUEST_TIMEOUT', 'The write was proposed, and no quorum confirmed it in time.');
+      return this.#fail(
+        'REQUEST_TIMEOUT',
+        'The write timed out before a quorum acknowledged it. It may still be applied.',
+      );
     }
     if (this.#isFull) return this.#fail('THROTTLED');
     return this.#failWithoutLeader();
@@ -177,7 +192,9 @@ class PendingWrite {
     if (!this.#mayBeApplied)
       return this.#settle({ kind: 'failure', failure: rejected(code, message === undefined ? {} : { message }) });
     const known = code === 'REQUEST_TIMEOUT' || code === 'SYSTEM_ERROR';
-    const words = message ?? 'The leader was lost before the answer, and no other could be asked in time.';
+    const words =
+      message ??
+      'The leader was lost before it responded, and no new leader was reached in time. The write may have been applied.';
     this.#settle({ kind: 'failure', failure: outcomeUnknown(known ? code : 'OUTCOME_UNKNOWN', hasWriteId, words) });
   }
 

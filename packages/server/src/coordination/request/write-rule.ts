@@ -3,7 +3,9 @@ import type { ErrorCode } from '@zkl/wire';
 import type { ClusterView } from '../../replica/cluster-view.js';
 import type { ProposalRefusal } from '../../base/proposal.js';
 
-/** Where a write goes now: 0 for this server itself, else the leader. Undefined: there is none. */
+/**
+ * Returns where to send a write: the leader's id, 0 if this server leads, or undefined for nowhere.
+ */
 export function leaderForWrites(view: ClusterView): ServerId | undefined {
   if (view.stopping) return undefined;
   if (view.role === 'leading') return 0;
@@ -11,39 +13,39 @@ export function leaderForWrites(view: ClusterView): ServerId | undefined {
 }
 
 /**
- * How soon a write that was refused for want of room is tried again: it goes over the network to
- * the leader again.
+ * Initial backoff after the leader rejects a write for lack of capacity. It doubles up to the
+ * maximum below, because each retry may send the whole write over the network again.
  */
 const FULL_RETRY_MS = 10;
 const FULL_RETRY_MS_MAX = 320;
 
 /**
- * What a refusal means for a write, whichever way it came: it ends with a code, or it is tried
- * again, when there is a leader (`findLeader`) or after a pause (`pause`).
+ * What to do with a write that the leader rejected: retry once there is a leader (`findLeader`),
+ * retry after a backoff (`pause`), or fail. Streams and unary calls share this rule.
  */
 export type AfterRefusal = 'findLeader' | 'pause' | WriteEnd;
 
-/** The write ends with this code. */
+/** The decision to stop retrying a write and fail it with `code`. */
 export interface WriteEnd {
   readonly code: ErrorCode;
-  /** No earlier attempt has changed anything either. */
+  /** True if the rejection proves that no earlier attempt of the write was applied either. */
   readonly isCertain: boolean;
 }
 
 /**
- * The rule for a proposal that was not taken. It changed nothing; an earlier attempt of the same
- * write may have (`mayBeApplied`), and only another one can tell.
+ * Decides how to continue after a rejected proposal. The rejected attempt changed nothing. But if
+ * an earlier attempt may have been applied (`mayBeApplied`), only a retry can reveal its result.
  */
 export function afterRefusal(reason: ProposalRefusal, mayBeApplied: boolean): AfterRefusal {
   if (reason === 'overloaded') return 'pause';
-  // Levels never fall, so no leader before has taken it.
+  // The feature level never decreases, so no earlier leader can have accepted this write either.
   if (reason === 'levelTooLow') return { code: 'UNIMPLEMENTED', isCertain: true };
   if (reason !== 'diskFull' && reason !== 'memoryFull') return 'findLeader';
   if (mayBeApplied) return 'pause';
   return { code: reason === 'diskFull' ? 'DISK_FULL' : 'MEMORY_FULL', isCertain: false };
 }
 
-/** The pauses after refusals in a row: each twice as long as the one before. */
+/** Exponential backoff for a write that the leader rejects repeatedly: each delay doubles. */
 export class Pauses {
   #nextMs = FULL_RETRY_MS;
 

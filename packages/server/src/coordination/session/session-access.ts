@@ -4,27 +4,31 @@ import type { ZnodeStateMachine } from '@zkl/state-machine';
 import type { GiveUp } from '../request/deadline.js';
 import { rejected, type Failure } from '../../base/failure.js';
 
-/** A session as a caller names it, with the secret that proves that it may. */
+/** A session id, and the secret that proves the client's right to use the session. */
 export interface SessionClaim {
   readonly session: Zxid;
   readonly secret: Uint8Array;
 }
 
-/** What checking a claim needs of the rest of the server. */
+/** The server components needed to verify a session's secret. */
 export interface SessionAccessDependencies {
   readonly table: Pick<ZnodeStateMachine, 'session'>;
   readonly whenApplied: (zxid: Zxid, done: () => void) => () => void;
 }
 
-/** What a claim came to. `gone`: the session has ended; nobody can act for it, and nobody's secret was looked at. */
+/**
+ * The result of verifying a session's secret. `gone` means that the session has expired or was
+ * closed, in which case the secret is not checked.
+ */
 export type AccessVerdict =
   | { readonly kind: 'granted'; readonly timeoutMs: number }
   | { readonly kind: 'gone' }
   | { readonly kind: 'refused'; readonly failure: Failure };
 
 /**
- * Checks claims against the table of sessions as this server has applied it. A session that it has not heard of yet is waited for: a client may open a
- * session on one server and name it to another that lags.
+ * Verifies session credentials against this server's session table. It first waits until this
+ * server has applied the write that opened the session, because a client may open a session on one
+ * server and then use it on another that lags behind.
  */
 export class SessionAccess {
   readonly #dependencies: SessionAccessDependencies;
@@ -33,7 +37,10 @@ export class SessionAccess {
     this.#dependencies = dependencies;
   }
 
-  /** Calls `done` once, before the deadline (on the clock of `performance.now()`), or at once. The returned function gives up the wait. */
+  /**
+   * Calls `done` once, possibly synchronously, and at the latest at `deadlineMs` on the
+   * `performance.now()` clock. The returned function stops the wait.
+   */
   check(claim: SessionClaim, deadlineMs: number, done: (verdict: AccessVerdict) => void): GiveUp {
     let settled = false;
     const settle = (verdict: AccessVerdict): void => {
@@ -58,11 +65,13 @@ export class SessionAccess {
     const entry = this.#dependencies.table.session(session);
     if (entry === undefined) return { kind: 'gone' };
     const hash = createHash('sha256').update(secret).digest();
-    // What the caller does not know must not be found out by how long it takes to refuse it.
+    // Compare in constant time, so that the response time reveals nothing about the secret.
     if (timingSafeEqual(hash, entry.secretHash)) return { kind: 'granted', timeoutMs: entry.timeoutMs };
     return {
       kind: 'refused',
-      failure: rejected('AUTH_FAILED', { message: "The secret is not this session's." }),
+      failure: rejected('AUTH_FAILED', {
+        message: 'The session secret is wrong. Use the secret with which the session was opened.',
+      }),
     };
   }
 }

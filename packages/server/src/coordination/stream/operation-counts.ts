@@ -1,7 +1,9 @@
 import * as w from '@zkl/wire';
 import { Durations } from '../../base/durations.js';
 
-/** Kinds are numbered in one row: commands, then queries, then the other classes of operations. */
+/**
+ * All operation kinds share one index range: write commands, then queries, then other operations.
+ */
 const QUERIES = w.KIND_MASK + 1;
 const CLASSES = QUERIES + 16;
 const OTHER = 0;
@@ -32,7 +34,9 @@ const NAMES: Readonly<Record<number, string>> = {
 };
 const KINDS = CLASSES + 16;
 
-/** The number under which the operation is counted that the reader has come to. */
+/**
+ * Returns the metrics index (a key of `NAMES`) of the operation at the reader's current position.
+ */
 export function countedKind({ operationClass, query, bytes, bodyStart, bodyEnd }: w.OperationReader): number {
   if (operationClass === w.CLASS_WRITE) return bodyStart < bodyEnd ? bytes[bodyStart]! & w.KIND_MASK : OTHER;
   const kind = operationClass === w.CLASS_READ ? QUERIES + query : CLASSES + operationClass;
@@ -40,24 +44,25 @@ export function countedKind({ operationClass, query, bytes, bodyStart, bodyEnd }
 }
 
 /**
- * One operation in 16 is timed: whenever a phase, which goes round in steps of the golden ratio,
- * is in its first sixteenth. Every 16th would always be the same place in a client's batch.
+ * Latency is sampled for one operation in 16. A 16-bit phase advances by the golden ratio for each
+ * operation, which is timed if the phase is in the first sixteenth of its range. Timing exactly
+ * every 16th operation would be biased towards fixed positions in a client's batches.
  */
 const PHASE_STEP = 40_503;
 const PHASE_TIMED = 65_536 / 16;
 
-/** The operations of all session streams, by kind and code. Counting allocates nothing. */
+/** Metrics for the operations of all client streams, by kind and result code. Allocation-free. */
 export class OperationCounts {
   readonly durations = new Durations(
     'zkl_operation_duration_seconds',
-    'From the arrival of an operation on a session stream to its end, by kind. One in 16 is timed.',
+    'Latency of operations on client streams, from arrival to completion, by kind. One in 16 is sampled.',
     'kind',
   );
   readonly #succeeded = new Float64Array(KINDS);
   readonly #failed = new Map<w.ErrorCode, Float64Array>();
   readonly #phases = new Uint16Array(KINDS);
 
-  /** @param code - Undefined when it succeeded. */
+  /** Records a completed operation. `code` is its error code, or undefined if it succeeded. */
   onEnd(kind: number, code: w.ErrorCode | undefined, arrivedAtMs: number): void {
     (code === undefined ? this.#succeeded : this.#failedWith(code))[kind]! += 1;
     const phase = this.#phases[kind]!;
@@ -65,7 +70,10 @@ export class OperationCounts {
     if (phase < PHASE_TIMED) this.durations.observe(performance.now() - arrivedAtMs, nameOf(kind));
   }
 
-  /** Successes are there from 0 on, so that a rate sees the first ones. */
+  /**
+   * Yields the counters. Success counters are exported even at 0, so that Prometheus' `rate()` sees
+   * their first increase.
+   */
   *read(): Generator<{ kind: string; code: string; count: number }> {
     for (const [code, counts] of [['OK', this.#succeeded] as const, ...this.#failed]) {
       for (const [kind, count] of counts.entries()) {

@@ -2,19 +2,24 @@ import type { WatchBatch } from '@zkl/protocol';
 import type { EventBatch } from '../watch/shared-events.js';
 import { eventsToProto } from '../watch/watch-messages.js';
 
-/** What one or more watches of a stream are told in one step. */
+/**
+ * One watch message (events, progress, snapshot part or error) for one or more watches of a stream.
+ */
 export interface StepEvents {
-  /** The changes, when it tells of changes: the same object for all streams that are told of them. */
+  /** The events, shared by all streams that receive them. Undefined for other kinds of message. */
   readonly batch: EventBatch | undefined;
-  /** The watches that it is for. */
+  /** The ids of the watches that receive this message. */
   readonly ids: number[];
-  /** About, as it is sent. */
+  /** Approximate encoded size of the message. */
   readonly bytes: number;
-  /** As it is sent. */
+  /** The protobuf message to send to the client. */
   readonly message: WatchBatch;
 }
 
-/** Changes on their way to watches of a stream. Where the transport has bytes of its own for them, no message is made. */
+/**
+ * A batch of events queued for watches of one stream. The protobuf message is built on demand,
+ * because some transports send a cached encoding of the batch instead.
+ */
 export class StepChanges implements StepEvents {
   readonly batch: EventBatch;
   readonly ids: number[];

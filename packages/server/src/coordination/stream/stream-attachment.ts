@@ -3,44 +3,50 @@ import { rejected, type Failure } from '../../base/failure.js';
 import type { AccessVerdict, SessionAccess, SessionClaim } from '../session/session-access.js';
 import { touchPatienceMs, type SessionToucher, type TouchOutcome } from '../session/session-toucher.js';
 
-/** The layout of operations and replies that this server speaks. */
+/**
+ * The version of the binary encoding of stream operations and replies that this server supports.
+ */
 export const STREAM_LAYOUT = 1;
 
-/** How long a new stream waits until this server has applied what its client has seen, and until the leader has counted its session. */
+/** How long a new stream waits for this server to apply the last zxid that the client has seen. */
 const APPLY_WAIT_MS = 1_000;
+/** How long a new stream waits for the leader to confirm the first heartbeat of its session. */
 const TOUCH_WAIT_MS = 5_000;
 
-/** What a client says first. */
+/** The first message that a client sends on a stream. */
 export interface StreamHello {
-  /** Undefined: a stream without a session. */
+  /** The session id and secret. Undefined for a stream without a session. */
   readonly claim: SessionClaim | undefined;
+  /** The client increments this number each time it attaches the session to a server. */
   readonly attachment: number;
   readonly lastSeen: Zxid;
   readonly layout: number;
-  /** The edition of error codes that it knows. */
+  /** The version of the error code list that the client understands. */
   readonly codes: number;
-  /** The history that it knows; empty for none. */
+  /** The cluster UUID that the client expects. Empty if it does not know one yet. */
   readonly history: Uint8Array;
-  /** Its session ends when the client's side of the connection does. */
+  /** True if the session should expire as soon as the client's side of the connection closes. */
   readonly endsWithConnection: boolean;
 }
 
-/** What attaching needs of the rest of the server. */
+/** The server components needed to attach a session to a stream. */
 export interface AttachmentDependencies {
   readonly access: SessionAccess;
   readonly toucher: SessionToucher;
   readonly whenApplied: (zxid: Zxid, done: () => void) => () => void;
-  /** Whether so many servers can be reached that there could be a leader. */
+  /** Whether this server can reach enough members to form a quorum. */
   readonly quorumReachable: () => boolean;
 }
 
-/** What an attachment tells its stream. */
+/** Callbacks from a `StreamAttachment` to the stream that owns it. */
 export interface AttachmentEvents {
-  /** The stream may begin: its session was proved, and the leader has counted it as alive. */
+  /**
+   * The stream may open: its session, if any, has the right secret and was confirmed by the leader.
+   */
   onAttached(timeoutMs: number): void;
-  /** The leader has counted everything up to this ping. */
+  /** All pings up to this number are confirmed, so the stream may send the pong to the client. */
   onPong(number: number): void;
-  /** The stream ends. */
+  /** Attaching or a later heartbeat failed, so the stream must close with this failure. */
   onFailed(failure: Failure): void;
 }
 
@@ -51,8 +57,9 @@ const TOUCH_FAILURES: Readonly<Record<Exclude<TouchOutcome, 'alive'>, Failure>> 
 };
 
 /**
- * The session of a stream: proved when it begins, kept alive by its pings. A ping is answered only when the leader has counted it: that is what the client's own
- * clock builds on.
+ * Binds a session to a stream: verifies the session's secret when the stream opens, then forwards
+ * the client's pings to the leader as heartbeats. A ping gets its pong only after the leader has
+ * confirmed the heartbeat, because the client uses pongs to calculate how long its session is safe.
  */
 export class StreamAttachment {
   readonly #dependencies: AttachmentDependencies;
@@ -62,8 +69,9 @@ export class StreamAttachment {
   #cancel: () => void = () => undefined;
   #timer: NodeJS.Timeout | undefined;
   #state: 'new' | 'attaching' | 'attached' | 'ended' = 'new';
-  /** The newest ping; and whether a touch is under way that covers an older one. */
+  /** The number of the newest ping received from the client. */
   #ping = 0;
+  /** True while a heartbeat awaits the leader's confirmation. Newer pings wait until it has it. */
   #touching = false;
 
   constructor(dependencies: AttachmentDependencies, events: AttachmentEvents) {
@@ -71,7 +79,7 @@ export class StreamAttachment {
     this.#events = events;
   }
 
-  /** Undefined for a stream without one. */
+  /** The id of the stream's session. Undefined for a stream without a session. */
   get session(): Zxid | undefined {
     return this.#hello?.claim?.session;
   }
@@ -80,7 +88,10 @@ export class StreamAttachment {
     return this.#hello?.attachment ?? 0;
   }
 
-  /** Never before the secret was proved: an id is no secret. */
+  /**
+   * Whether closing the connection expires the session. False until the secret is verified: session
+   * ids are public, so anyone could otherwise expire another client's session.
+   */
   get endsWithConnection(): boolean {
     return this.#timeoutMs > 0 && this.#hello?.endsWithConnection === true;
   }
@@ -94,8 +105,9 @@ export class StreamAttachment {
     if (failure !== undefined) return this.#fail(failure);
     this.#hello = hello;
     this.#state = 'attaching';
-    // Nobody goes back in time: what this client saw elsewhere it finds here too.
-    // A server without a quorum is told of no commit, also of what its disk holds: then that is what is wrong.
+    // Wait until this server has applied the last zxid that the client saw, so that the client
+    // never reads older state than before. A server without a quorum learns of no commits, even for
+    // entries on its own disk, so a timeout is reported as NO_QUORUM in that case.
     const { quorumReachable, whenApplied } = this.#dependencies;
     this.#within(APPLY_WAIT_MS, () => rejected(quorumReachable() ? 'NOT_SYNCED' : 'NO_QUORUM'));
     this.#cancel = whenApplied(hello.lastSeen, () => this.#onSynced());
@@ -120,7 +132,7 @@ export class StreamAttachment {
     const giveUp = this.#dependencies.access.check(claim, performance.now() + APPLY_WAIT_MS, (verdict) =>
       this.#onVerdict(claim, verdict),
     );
-    // It may have been answered within the call.
+    // `check` may have called back synchronously. Then `#cancel` already belongs to the heartbeat.
     if (this.#timeoutMs === 0) this.#cancel = () => giveUp('cancelled');
     return undefined;
   }
@@ -177,10 +189,14 @@ export class StreamAttachment {
 
 function helloFailure({ claim, attachment, layout }: StreamHello): Failure | undefined {
   if (layout !== STREAM_LAYOUT) {
-    return rejected('UNIMPLEMENTED', { message: `This server speaks layout ${STREAM_LAYOUT} of the stream.` });
+    return rejected('UNIMPLEMENTED', {
+      message: `The client's stream encoding is not supported: this server supports only layout version ${STREAM_LAYOUT}. Use a client of a compatible release.`,
+    });
   }
   if (claim === undefined) return undefined;
   const isSession = compareZxid(claim.session, ZXID_ZERO) > 0 && claim.session.counter > 0;
   if (isSession && Number.isSafeInteger(attachment) && attachment >= 1) return undefined;
-  return rejected('BAD_ARGUMENTS', { message: 'A session has an id above 0, and an attachment is 1, 2, 3, ...' });
+  return rejected('BAD_ARGUMENTS', {
+    message: 'Invalid hello message: the session id and the attachment number must be positive integers.',
+  });
 }

@@ -1,15 +1,18 @@
-/** What may wait in one session stream, at most. Of each kind one message, reply or batch always has room. */
+/**
+ * Buffer limits of one client stream. A single message, reply or event batch is always accepted,
+ * even if it exceeds the limit on its own.
+ */
 export interface StreamBounds {
-  /** Operations that are under way, and their bytes: beyond it the stream is not read. */
+  /** The server stops reading the stream when this many operations, or bytes, are in progress. */
   readonly operationsMax: number;
   readonly operationBytesMax: number;
-  /** Bytes of replies that wait for the next step: beyond it none is made. */
+  /** The stream stops producing replies while more than this many bytes of them are unsent. */
   readonly replyBytesMax: number;
-  /** Bytes of events that wait for the next step: what is more keeps its place in the history. */
+  /** Limit on unsent watch events. Beyond it, watches catch up later from the change history. */
   readonly eventBytesMax: number;
 }
 
-/** Those of a server. Simulations draw others, so that little data meets them. */
+/** The production limits. Simulations use smaller ones, so that little data reaches them. */
 export const STREAM_BOUNDS: StreamBounds = {
   operationsMax: 8_192,
   operationBytesMax: 4 * 1024 * 1024,

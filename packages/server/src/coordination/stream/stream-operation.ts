@@ -1,20 +1,25 @@
 import type { ErrorCode } from '@zkl/wire';
 import type { OperationsTicket, StreamWrite } from './stream-write.js';
 
-/** An operation of a stream that was not answered yet. For `counted` see `countedKind`. */
+/** An operation that waits for its reply in a stream's queue. `counted` is its metrics index. */
 export type StreamOperation =
   | StreamWrite
   | {
-      /** Read, watch, cancel, progress, sync: done when all before it are. `bytes` hold it with its length. */
+      /**
+       * A read, watch, cancel, progress or sync request. It runs when all earlier operations have
+       * completed. `bytes` holds its encoding, including the length prefix.
+       */
       readonly kind: 'other';
       readonly operationClass: number;
       readonly bytes: Uint8Array;
-      /** The number of the barrier that must be passed first; 0 for none. */
+      /**
+       * The number of the read barrier that must pass before this operation runs, or 0 for none.
+       */
       readonly barrier: number;
       readonly counted: number;
       readonly ticket: OperationsTicket;
     }
-  /** It was refused as it came. */
+  /** An operation that was rejected on arrival. It is queued so that its error is sent in order. */
   | {
       readonly kind: 'refused';
       readonly code: ErrorCode;

@@ -10,55 +10,65 @@ import type { SnapshotPiece, Watcher, WatchSink } from '../watch/watcher.js';
 import { StepChanges, type StepEvents } from './step-events.js';
 import type { StreamBounds } from './stream-bounds.js';
 
-/** One step of a stream towards its client: see AttachResponse. Either this, or a welcome, or a goodbye. */
+/** One message to the client between the welcome and the goodbye: `AttachResponse` in the proto. */
 export interface StreamStep {
   readonly events: readonly StepEvents[];
-  /** A view that holds for as long as the port is told of the step. */
+  /** The encoded replies. The buffer is reused, so it is valid only during `StreamPort.step`. */
   readonly replies: Uint8Array;
-  /** 0 for none. */
+  /** The number of the newest confirmed ping, or 0 if this message carries no pong. */
   readonly pong: number;
-  /** Who leads, when the client was told otherwise. */
+  /** The current leader. Set only if this differs from what the client was last sent. */
   readonly leader: StepLeader | undefined;
 }
 
-/** See AttachLeader. */
+/** Notifies the client of the current leader: `AttachLeader` in the proto. */
 export interface StepLeader {
-  /** 0 when none is known. */
+  /** The leader's server id, or 0 if this server knows no leader. */
   readonly leaderId: number;
   readonly epoch: number;
-  /** When it has become known since the client was told. */
+  /** The cluster UUID. Set only if it has become known since the welcome message. */
   readonly history?: Uint8Array;
 }
 
-/** See AttachWelcome. */
+/** The timeouts that the server sends in its welcome message: `AttachWelcome` in the proto. */
 export interface WelcomeTimes {
   readonly timeoutMs: number;
   readonly endsWithConnectionMs: number;
   readonly tokenHoldsMs: number;
 }
 
-/** Where the steps of a stream go: the adapter of a transport. Its methods only take in, and call nothing of the stream from within. */
+/**
+ * The transport's side of a client stream, which sends the stream's messages to the client. Its
+ * methods must not call back into the stream synchronously.
+ */
 export interface StreamPort {
-  /** While false the stream makes no more: `SessionStream.onWritable` goes on. */
+  /** Backpressure: while false, the stream produces no output until `SessionStream.onWritable`. */
   readonly writable: boolean;
-  /** Whether the end of the client's side of the connection is known for what it is. */
+  /** Whether the transport can reliably detect that the client has closed the connection. */
   readonly detectsClientGone: boolean;
   welcome(zxid: Zxid, times: WelcomeTimes): void;
   step(step: StreamStep): void;
-  /** The last: why the stream ends; undefined when the client ended it. */
+  /**
+   * Sends the last message, with the reason for closing. Undefined if the client closed the stream.
+   */
   goodbye(failure: Failure | undefined): void;
 }
 
 const MARK_BYTES = 32;
-/** How many batches back one is looked for that tells other watches of this stream the same. */
+/**
+ * How many queued messages are searched for the same event batch, to send it once for all watches.
+ */
 const SHARED_BACK = 8;
 
 const NO_BYTES = new Uint8Array(0);
 
-/** Writers that no stream uses: replies are made and sent within a run of callbacks, so that thousands of streams need a few of them. */
+/**
+ * A pool of reply buffers. A stream fills and sends its buffer within one event loop iteration, so
+ * a few buffers are enough for thousands of streams.
+ */
 const writers: ByteWriter[] = [];
 const SPARE_WRITERS_MAX = 16;
-/** One that has grown beyond this is let go. */
+/** A reply buffer that has grown beyond this size is not returned to the pool. */
 const SPARE_BYTES_MAX = 256 * 1024;
 
 function giveBack(writer: ByteWriter): void {
@@ -66,22 +76,30 @@ function giveBack(writer: ByteWriter): void {
   if (writers.length < SPARE_WRITERS_MAX && writer.bytes.length <= SPARE_BYTES_MAX) writers.push(writer);
 }
 
-/** Whom the output of a stream tells how it fares. */
+/** Callbacks from a `StreamOutput` to the stream that owns it. */
 export interface StreamOutputEvents {
-  /** Of a watch something was told that replies may have waited for. */
+  /**
+   * A watch caught up, failed or received a snapshot part, so replies that it held back may be
+   * sent.
+   */
   onTold(watcher: Watcher): void;
-  /** A watch is to be named to the hub when there is room. */
+  /** A watch is blocked by backpressure. Call `WatchHub.onWritable` for it when there is space. */
   onFellBehind(watcher: Watcher): void;
-  /** There is room again, after somebody found that there was none. */
+  /** The output buffer was full and has been flushed, so blocked watches and replies may resume. */
   onRoom(): void;
 }
 
-/** What one turn has for the client of a stream: events first, and then the replies, so that nobody sees new data before the event that tells of it. */
+/**
+ * Buffers a stream's output and sends it to the client as one message. Watch events come before the
+ * replies, so that a client never reads new data before the event that announces the change.
+ */
 export class StreamOutput implements WatchSink {
   readonly #port: StreamPort;
   readonly #bounds: StreamBounds;
   readonly #callbacks: StreamOutputEvents;
-  /** Undefined while there are none: a stream that is idle holds none. */
+  /**
+   * The buffer of unsent replies. Undefined when there are none, so idle streams hold no buffer.
+   */
   #replies: ByteWriter | undefined;
   #events: StepEvents[] = [];
   #eventBytes = 0;
@@ -89,7 +107,10 @@ export class StreamOutput implements WatchSink {
   #pong = 0;
   #leader: StepLeader | undefined;
   #flushDue = false;
-  /** Somebody was told that there is no room here: the port knows nothing of that, and would wake nobody. */
+  /**
+   * True if a producer found this buffer full. The transport does not know about that and will not
+   * resume the producer, so the next flush must.
+   */
   #wasFull = false;
   #ended = false;
 
@@ -99,26 +120,29 @@ export class StreamOutput implements WatchSink {
     this.#callbacks = callbacks;
   }
 
-  /** Whether events are taken. Who finds that they are not hears of it by `onRoom`, or by the port. */
+  /**
+   * Whether more watch events may be queued. After false, the stream is resumed by `onDrained` if
+   * this buffer was full, or by the transport if the connection was.
+   */
   get writable(): boolean {
     if (this.#eventBytes < this.#bounds.eventBytesMax) return this.#port.writable;
     this.#wasFull = true;
     return false;
   }
 
-  /** The same of replies. */
+  /** Whether more replies may be queued. After false, the stream is resumed when there is space. */
   get takesReplies(): boolean {
     if (this.#replyBytes <= this.#bounds.replyBytesMax) return this.writable;
     this.#wasFull = true;
     return false;
   }
 
-  /** Replies are to be appended to it, each whole, and then `flushSoon`. */
+  /** The buffer for encoded replies. Append only complete replies, then call `flushSoon`. */
   get replies(): ByteWriter {
     return (this.#replies ??= writers.pop() ?? new ByteWriter(1_024));
   }
 
-  /** How much of them waits. */
+  /** Size of the unsent replies. */
   get #replyBytes(): number {
     return this.#replies?.length ?? 0;
   }
@@ -128,7 +152,10 @@ export class StreamOutput implements WatchSink {
     this.flushSoon();
   }
 
-  /** Told with the next step, which has something else to tell: thousands of idle streams are not woken by an election. */
+  /**
+   * Queues a leader update without flushing, so that an election does not wake thousands of idle
+   * clients. The update is sent with the next message.
+   */
   leader(leader: StepLeader): void {
     this.#leader = leader;
   }
@@ -146,7 +173,7 @@ export class StreamOutput implements WatchSink {
   progress(watcher: Watcher, zxid: Zxid): void {
     const mark = progressToProto(zxid, [watcher.id]);
     const last = this.#events.at(-1);
-    // One for all that are told the same: thousands of watches that began together are marked together.
+    // Merge notifications for the same zxid: watches opened together are all due at the same time.
     if (last === this.#lastMark && last?.message.zxid === mark.zxid) last.ids.push(watcher.id);
     else this.#lastMark = this.#pushMessage(mark, MARK_BYTES);
   }
@@ -170,7 +197,9 @@ export class StreamOutput implements WatchSink {
     this.#callbacks.onFellBehind(watcher);
   }
 
-  /** At the end of the present run of callbacks: all that one applied batch answers leaves together. */
+  /**
+   * Flushes in a microtask, so that all replies for one applied batch leave in a single message.
+   */
   flushSoon(): void {
     if (this.#flushDue) return;
     this.#flushDue = true;
@@ -198,7 +227,7 @@ export class StreamOutput implements WatchSink {
     this.#callbacks.onRoom();
   }
 
-  /** What is made already leaves; nothing is made any more. */
+  /** Sends the output that is already queued. Nothing is sent after that. */
   end(): void {
     this.flush();
     this.#ended = true;

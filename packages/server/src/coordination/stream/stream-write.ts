@@ -2,33 +2,41 @@ import type { Zxid } from '@zkl/consensus';
 import { decodeResult, KIND_AS, type ErrorCode, type Result } from '@zkl/wire';
 import type { Permit } from '../../security/auth/permit.js';
 
-/** What is under way of one message of operations, for the bounds. */
+/**
+ * Tracks one client message for flow control. Its `bytes` count against the limits until `left`,
+ * the number of its operations without a reply, reaches 0.
+ */
 export interface OperationsTicket {
   readonly bytes: number;
   readonly arrivedAtMs: number;
   left: number;
 }
 
-/** One write of a stream, on its way: one of its operations. */
+/** The state of one write on a client stream, from its arrival until its reply. */
 export class StreamWrite {
   readonly kind = 'write';
-  /** As it goes to the log. */
+  /** The encoded command, exactly as it will be appended to the log. */
   readonly operation: Uint8Array;
   readonly hasWriteId: boolean;
   readonly ordered: boolean;
   readonly ticket: OperationsTicket;
-  /** See `countedKind`. */
+  /** The index under which the operation metrics count this write. */
   counted = 0;
   state: 'waiting' | 'underWay' | 'done' = 'waiting';
-  /** Once done: its result, as bytes when it came from another server, and where it was ordered; or why there is none. */
+  /**
+   * The state machine's result, still encoded if the write was forwarded to the leader. A completed
+   * write has either `result` and `zxid`, or a `failure`.
+   */
   result: Result | Uint8Array | undefined;
   zxid: Zxid | undefined;
   failure: ErrorCode | undefined;
-  /** The code of a result that is an error. */
+  /** The error code in `result`, if the state machine rejected the write. */
   resultCode: ErrorCode | undefined;
-  /** It may have been applied, though there is no result. */
+  /** True if an attempt ended without a result, so that the write may have been applied. */
   mayBeApplied = false;
-  /** Whose write it is, while its line in the audit log is due. */
+  /**
+   * The permit of the client that sent the write. Set only until the audit log entry is written.
+   */
   auditedFor: Permit | undefined;
 
   constructor(operation: Uint8Array, hasWriteId: boolean, ordered: boolean, ticket: OperationsTicket) {
@@ -38,7 +46,10 @@ export class StreamWrite {
     this.ticket = ticket;
   }
 
-  /** An attempt may have been applied, and the next one found the id with another caller. */
+  /**
+   * True if an earlier attempt may have been applied, but the retry was rejected because its write
+   * id belongs to a different caller name. The write's outcome is then unknown.
+   */
   get hasLostItsId(): boolean {
     const result = this.mayBeApplied && this.operation[0] === KIND_AS ? this.#decoded() : undefined;
     return result?.kind === 'error' && result.code === 'CLIENT_FORGOTTEN';
@@ -48,7 +59,10 @@ export class StreamWrite {
     return this.result instanceof Uint8Array ? decodeResult(this.result) : this.result;
   }
 
-  /** Audits it once: when it is done, read by its client or not, or when its stream ends before. */
+  /**
+   * Writes the audit log entry, at most once. Called when the write completes, whether or not the
+   * client reads the reply, or when the stream closes first.
+   */
   audit(): void {
     if (this.auditedFor === undefined) return;
     this.auditedFor.auditWrite(this.operation, this.#decoded() ?? this.failure ?? 'OUTCOME_UNKNOWN');

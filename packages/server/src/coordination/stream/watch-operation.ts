@@ -12,7 +12,10 @@ import {
 import { PROGRESS_INTERVAL_MS } from '../watch/progress-interval.js';
 import type { WatchStart } from '../watch/watch-hub.js';
 
-/** The watch that the reader has come to; undefined when its path or its interval is not allowed. */
+/**
+ * Decodes the watch request at the reader's current position. Returns undefined if its path or its
+ * progress interval is invalid.
+ */
 export function watchStartOf(reader: OperationReader): Omit<WatchStart, 'sink'> | undefined {
   const { path, scope, types, flags, watchId, progressIntervalMs: asked } = reader;
   const progressIntervalMs = asked === 0 ? PROGRESS_INTERVAL_MS.default : asked;

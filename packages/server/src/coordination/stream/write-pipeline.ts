@@ -6,31 +6,35 @@ import type { ProposalRefusal, ProposalReply } from '../../base/proposal.js';
 import { afterRefusal, leaderForWrites, Pauses, type AfterRefusal } from '../request/write-rule.js';
 import type { StreamWrite } from './stream-write.js';
 
-/** What the writes of a stream need of the rest of the server. */
+/** The server components that carry a stream's writes to the leader. */
 export interface WritePipelineDependencies {
   readonly view: ClusterView;
   readonly propose: (operation: Uint8Array, done: (reply: ProposalReply) => void) => void;
   readonly forward: (to: ServerId, operation: Uint8Array, done: (reply: ForwardReply) => void) => void;
 }
 
-/** How soon writes that no leader took are sent again, in milliseconds. */
+/** Delay before writes are resent that a server rejected because it is not the leader. */
 const RETRY_MS = 10;
 
 /**
- * The writes of one stream on their way to the leader: sent at once, in order, and in order again when the leader was lost. 1. Writes 1, 2 and 3 are
- * on their way. 2. The leader is lost: 1 may be applied, 2 was never sent, 3 reached the next leader before 2. 3. The exactly-once table refuses 3
- * (OUT_OF_ORDER), since 2 comes before it. 4. When all attempts have ended, those without an answer are sent again, from the first on: 1 gets its first
- * answer, 2 and 3 are applied after it. While that is so, nothing new is sent ahead of them.
+ * Sends one stream's writes to the leader without waiting for earlier results, and preserves their
+ * order across a leader change. For example:
+ *
+ * 1. Writes A, B and C are in flight when the leader fails.
+ * 2. A may have been applied, B was lost, and C reaches the new leader.
+ * 3. The exactly-once table rejects C with OUT_OF_ORDER, because B has not been applied.
+ * 4. Once no attempt is in flight, all writes without a result are resent in order. A gets its
+ *    original result, then B and C are applied. New writes queue behind them in the meantime.
  */
 export class WritePipeline {
   readonly #dependencies: WritePipelineDependencies;
   readonly #onDone: () => void;
-  /** In order. The first of them is not done. */
+  /** The writes in request order, starting with the oldest one that has not completed. */
   #writes: StreamWrite[] = [];
   #underWay = 0;
-  /** Some wait: what comes now waits behind them. */
+  /** True while some writes wait to be sent or resent. New writes must queue behind them. */
   #holding = false;
-  /** Attempts of before a change of leader are not heard any more. */
+  /** Incremented on a leader change, so that late responses to earlier attempts are ignored. */
   #round = 0;
   #leader = 0;
   #epoch = 0;
@@ -43,7 +47,7 @@ export class WritePipeline {
     this.#onDone = onDone;
   }
 
-  /** True while writes wait for a leader. */
+  /** True while writes are waiting because this server knows no leader. */
   get stalled(): boolean {
     return this.#holding && leaderForWrites(this.#dependencies.view) === undefined;
   }
@@ -55,7 +59,10 @@ export class WritePipeline {
     this.#send(write);
   }
 
-  /** The view of the cluster has changed: attempts with a leader that leads no more have ended, whatever becomes of them. */
+  /**
+   * Handles a change of the cluster view. If the leader or the epoch changed, the attempts in
+   * flight are abandoned with an unknown outcome. Those with a write id are then retried.
+   */
   onView(): void {
     const { leaderId, epoch } = this.#dependencies.view;
     if (this.#underWay > 0 && (leaderId !== this.#leader || epoch !== this.#epoch)) {
@@ -68,7 +75,7 @@ export class WritePipeline {
     this.#resend();
   }
 
-  /** Nothing more is sent, and nobody is told. */
+  /** Stops the pipeline: no more writes are sent, and responses still in flight are ignored. */
   end(): void {
     this.#ended = true;
     this.#round += 1;
@@ -105,7 +112,10 @@ export class WritePipeline {
     }
   }
 
-  /** The usual one is passed on as it is; the client reads the rest of it. */
+  /**
+   * Handles the leader's encoded result. The most common one, a successful `set`, is passed on to
+   * the client without decoding more than its zxid.
+   */
   #onForwarded(write: StreamWrite, answer: Uint8Array): void {
     const zxid = zxidOfSetResult(answer);
     if (zxid !== undefined) {
@@ -121,7 +131,8 @@ export class WritePipeline {
 
   #onResult(write: StreamWrite, result: Result, answer: Result | Uint8Array): void {
     this.#underWay -= 1;
-    // What comes before it has no answer yet: it is sent again after that. Else the client has left something out, and is to hear of it.
+    // OUT_OF_ORDER is expected if an earlier write is still pending: resend this one after it.
+    // Otherwise the client itself skipped a write, and must receive the error.
     const tooEarly = write.ordered && result.kind === 'error' && result.code === 'OUT_OF_ORDER';
     if (tooEarly && this.#followsUnanswered(write)) {
       write.state = 'waiting';
@@ -197,12 +208,12 @@ export class WritePipeline {
     this.#resend();
   }
 
-  /** One by one, as they are done: what is held here longer than it is needed outlives its youth, and costs a collection of the old. */
+  /** Drops finished writes early, so that V8 does not promote them to the old generation. */
   #dropDone(): void {
     while (this.#writes[0]?.state === 'done') this.#writes.shift()?.audit();
   }
 
-  /** Once all attempts have ended: those without an answer, in order. */
+  /** Resends the waiting writes in order, once there is a leader and no attempt is in flight. */
   #resend(): void {
     if (!this.#holding || this.#underWay > 0 || this.#timer !== undefined || this.#ended) return;
     if (leaderForWrites(this.#dependencies.view) === undefined) return;
