@@ -1,22 +1,26 @@
-/** What stands in a wheel: it is due at this tick, which may be moved on at any time without telling the wheel. */
+/** An item in a `DeadlineWheel`. Its owner may postpone `dueTick` without notifying the wheel. */
 export interface Due {
   dueTick: number;
 }
 
 /**
- * Deadlines that are mostly moved before they come: moving one costs a number written. Each item lies in the bucket of the tick at which it was
- * due when it was put there; when that tick comes, what was moved meanwhile is put into a later bucket. No timer, no heap, no order within a tick.
+ * A timing wheel for deadlines that are usually postponed before they are reached, such as session
+ * timeouts. Postponing only assigns a number. An item stays in the bucket of its original deadline,
+ * and is moved to a later bucket when that tick arrives. Items within one tick are unordered.
  */
 export class DeadlineWheel<T extends Due> {
   readonly #buckets = new Map<number, T[]>();
   #tick = 0;
 
-  /** The last tick that was passed to `advance`. */
+  /** The current tick: the highest value passed to `advance` so far. */
   get tick(): number {
     return this.#tick;
   }
 
-  /** Puts an item in. It must be due after the present tick, and not be in the wheel. */
+  /**
+   * Adds an item, which must not be in the wheel already. It is due at the next tick at the
+   * earliest.
+   */
   add(item: T): void {
     const tick = Math.max(item.dueTick, this.#tick + 1);
     const bucket = this.#buckets.get(tick);
@@ -24,7 +28,10 @@ export class DeadlineWheel<T extends Due> {
     else bucket.push(item);
   }
 
-  /** Goes on to `tick` and takes out what is due by then. `dead` items are dropped wherever they are met. */
+  /**
+   * Advances to `tick`, and removes and returns the items that are due by then. Items for which
+   * `dead` returns true are discarded when their bucket is reached.
+   */
   advance(tick: number, dead: (item: T) => boolean): T[] {
     const due: T[] = [];
     while (this.#tick < tick) {

@@ -1,13 +1,13 @@
-/** Bounds of the timeouts that are granted. */
+/** The range of session timeouts that this server grants. */
 export interface SessionTimeouts {
   readonly minSessionTimeoutMs: number;
   readonly maxSessionTimeoutMs: number;
 }
 
-/** The timeout of a session that asks for none, in milliseconds, before the server's bounds. */
+/** The session timeout for a client that requests none. The server's limits still apply to it. */
 const TIMEOUT_DEFAULT_MS = 10_000;
 
-/** The timeout that a session gets: the nearest to what it asks for. */
+/** Clamps the requested session timeout to the server's limits. 0 requests the default. */
 export function grantedTimeoutMs(
   askedMs: number,
   { minSessionTimeoutMs, maxSessionTimeoutMs }: SessionTimeouts,

@@ -3,13 +3,16 @@ import { encodeCommand, type NodeRef, type TransactionCommand } from '@zkl/wire'
 import { MARK_PERIOD_MS, TimeMarks } from './time-marks.js';
 import { Timeline } from './timeline.js';
 
-/** What the ages need of the rest of the server. */
+/** The server components needed to track the ages of znodes. */
 export interface NodeAgesDependencies {
   readonly state: Pick<ZnodeStateMachine, 'appliedZxid' | 'emptyContainers' | 'expiredTtl' | 'namedReaps' | 'ttlCount'>;
   readonly propose: (operation: Uint8Array) => void;
 }
 
-/** How old nodes are, by the time that passed. Every server keeps it, for it may lead next. */
+/**
+ * Tracks the ages of znodes in elapsed time, to find expired TTL znodes and empty containers. Every
+ * server does this, because any of them may become the leader.
+ */
 export class NodeAges {
   readonly #state: NodeAgesDependencies['state'];
   readonly #timeline = new Timeline();
@@ -25,15 +28,17 @@ export class NodeAges {
     });
   }
 
-  /** A block was applied. */
+  /** Records the current time for the block of writes that was just applied. */
   onApplied(): void {
     this.#timeline.note(this.#state.appliedZxid, performance.now());
   }
 
-  /** This server leads. */
+  /**
+   * Called when this server becomes the leader. Loads the log's time marks and starts writing them.
+   */
   begin(): void {
     if (this.#timer !== undefined) return;
-    // What a snapshot brought was applied by now.
+    // State restored from a snapshot has no timeline entry yet, so record it as applied by now.
     this.onApplied();
     this.#marks.read(performance.now());
     this.#timer = setInterval(() => {
@@ -41,13 +46,13 @@ export class NodeAges {
     }, MARK_PERIOD_MS);
   }
 
-  /** It leads no more. */
+  /** Called when this server loses leadership. Stops writing time marks. */
   end(): void {
     clearInterval(this.#timer);
     this.#timer = undefined;
   }
 
-  /** Up to `limit` containers that lost their last child this long ago, or before. */
+  /** Returns up to `limit` containers whose last child was deleted at least `emptyMs` ago. */
   emptyContainers(limit: number, emptyMs: number): readonly NodeRef[] {
     const nowMs = performance.now();
     return this.#state.emptyContainers(limit, (pzxid) => this.#timeline.ageMs(pzxid, nowMs) >= emptyMs);
@@ -60,8 +65,9 @@ export class NodeAges {
 }
 
 /**
- * Removes a node unless it is another by now. Not a reap: that goes by the time of the log, and so
- * refuses to remove anything while the clocks are behind the log.
+ * Builds a transaction that deletes an expired TTL znode unless it was modified or recreated since.
+ * The `reap` command is unsuitable: it checks the TTL against the log's wall-clock timestamps, and
+ * so deletes nothing while the servers' clocks are behind the log.
  */
 export function deleteUnchanged({ path, czxid, mzxid }: ExpiredNodeAnswer): TransactionCommand {
   return {

@@ -1,58 +1,58 @@
 /**
- * Removes what nobody needs any more, while this server leads: containers some time after their
- * last child went, TTL nodes within about a second of their time.
+ * While this server is the leader, the reaper deletes containers some time after their last child
+ * was deleted, and TTL znodes within about a second of their expiry.
  *
- * It only proposes. Whether a node may go is decided again when the proposal is applied, by every
- * server alike. So this is what may come between, and why it does no harm:
+ * It only proposes deletions. Every server checks the conditions again when it applies one, which
+ * makes these cases safe:
  *
- * - A child comes, in the write before the reap: the container is not empty, and stays.
- * - A child comes in the write after it: there is no parent, and the client hears `NO_NODE`. The
- *   recipes make the folder again, and those of release 0.1 do so, too.
- * - A child comes and goes: the container is empty for a moment only, and is removed all the same.
- *   That is as before there was a time to wait.
- * - The leader changes: every server keeps the ages of writes, so the next one goes on where this
- *   one was. After a restart it knows none, and waits for the full time once more.
- * - A leader of release 0.1 removes containers at once. The time saves writes, and is no promise:
- *   nothing may depend on an empty container being there.
- * - A container that is used again and again is never removed, so the numbers of its sequential
- *   children would run out at last, and a queue would lose its order. One that has used half of
- *   them goes as soon as it is empty.
+ * - A child is created just before the deletion: the container is not empty, and is kept.
+ * - A child is created just after it: the client gets `NO_NODE`. The SDK's recipes, including those
+ *   of release 0.1, then recreate the parent znode.
+ * - A child is created and deleted in between: the container is deleted although it was empty only
+ *   briefly. That is allowed, because the delay is only an optimization.
+ * - The leader changes: every server tracks the ages of writes, so the new leader continues the
+ *   countdown. A restarted server knows no ages, and waits for the full delay again.
+ * - A leader of release 0.1 deletes empty containers immediately. The delay saves writes but is not
+ *   guaranteed, so nothing may depend on an empty container still existing.
+ *
+ * A container in constant use would never be deleted, so its sequence numbers would eventually run
+ * out and break a queue's order. Once it has used half of them, it is deleted as soon as it is
+ * empty.
  */
 import type { ExpiredNodeAnswer } from '@zkl/state-machine';
 import type { NodeRef } from '@zkl/wire';
 
-/** What the reaper needs of the rest of the server. */
+/** The functions with which the reaper finds znodes to delete and proposes their deletion. */
 export interface ReaperDependencies {
-  /** Containers that had children, and have none for long enough. */
+  /** Returns containers that once had children and have been empty for the configured delay. */
   readonly emptyContainers: (limit: number) => readonly NodeRef[];
-  /** Containers need not be empty for any time. So each write may bring some. */
+  /** True if the delay for empty containers is 0, so the reaper must check after every write. */
   readonly reapsAtOnce: boolean;
-  /** TTL nodes without children that were not modified for their time. */
+  /** Returns childless TTL znodes that have not been modified for their TTL. */
   readonly expiredTtl: (limit: number) => readonly ExpiredNodeAnswer[];
   /**
-   * Proposes that containers are removed, if they are still empty when it is applied. `done` is
-   * called once, when it was applied or will not be.
+   * Proposes deleting these containers, provided that they are still empty when the proposal is
+   * applied. `done` is called once, when the proposal has been applied or has failed.
    */
   readonly reap: (nodes: readonly NodeRef[], done: (isApplied: boolean) => void) => void;
   /**
-   * Proposes that a TTL node is removed, if it is still as it was found when that is applied.
-   * `done` is
-   * called once, too.
+   * Proposes deleting a TTL znode, provided that it is unchanged when the proposal is applied.
+   * `done` is called once, when the proposal has been applied or has failed.
    */
   readonly expire: (node: ExpiredNodeAnswer, done: () => void) => void;
 }
 
-/** Nodes in one proposal, or in proposals under way at a time. */
+/** Maximum number of containers in one proposal, and of TTL znode deletions in flight. */
 const REAP_MAX = 1_000;
 const PERIOD_MS = 1_000;
 
-/** See the header of this file. */
+/** Periodically proposes the deletion of empty containers and expired TTL znodes, on the leader. */
 export class Reaper {
   readonly #dependencies: ReaperDependencies;
   #timer: NodeJS.Timeout | undefined;
   #lookDue = false;
   #reaping = false;
-  /** TTL nodes that are proposed to be removed. */
+  /** The number of TTL znodes whose deletion has been proposed and has not completed. */
   #expiring = 0;
   #term = 0;
 
@@ -77,7 +77,10 @@ export class Reaper {
     this.#term += 1;
   }
 
-  /** Writes were applied: a container may have become empty. Looked for once a turn. */
+  /**
+   * Called after writes are applied. If empty containers are deleted without delay, this schedules
+   * a check for them, at most once per event loop iteration.
+   */
   onApplied(): void {
     if (this.#timer === undefined || this.#lookDue || !this.#dependencies.reapsAtOnce) return;
     this.#lookDue = true;
@@ -98,7 +101,7 @@ export class Reaper {
     reap(nodes, (isApplied) => {
       if (term !== this.#term) return;
       this.#reaping = false;
-      // What was refused is found again by the timer.
+      // If the proposal failed, the periodic check finds the same containers again.
       if (mayBeMore && isApplied) setImmediate(() => this.#lookForContainers());
     });
   }

@@ -6,15 +6,17 @@ import { SessionMap } from './session-map.js';
 
 export type Propose = (operation: Uint8Array, done: (reply: ProposalReply) => void) => void;
 
-/** What the endings need of the rest of the server. */
+/** The server components and settings needed to end a session in several steps. */
 export interface SessionEndingsDependencies {
   readonly state: Pick<ZnodeStateMachine, 'session' | 'sessions' | 'newestEphemerals' | 'namedReaps'>;
   readonly propose: Propose;
-  /** From now on nobody may be told that this session is alive. */
+  /** Called when a session starts to end. Its heartbeats must be rejected from then on. */
   readonly onEnding: (session: Zxid) => void;
-  /** Ephemerals that go together with their session, in its zxid, at most. */
+  /**
+   * Maximum number of ephemeral znodes that are deleted together with their session, in one zxid.
+   */
   readonly togetherMax: number;
-  /** Whether every server that may lead next would go on with an ending that was begun. */
+  /** Whether every possible next leader runs a release that can resume a stepwise session end. */
   readonly mayStep: () => boolean;
 }
 
@@ -25,38 +27,40 @@ interface Write {
 
 interface Ending {
   readonly session: Zxid;
-  /** Those that name the session, in the order in which they came: the one that ends it first. */
+  /** The write that ends the session, followed by the session's held writes in arrival order. */
   readonly writes: Write[];
+  /** True once the log has the marker that lets a new leader resume ending this session. */
   isNoted: boolean;
 }
 
-/** Ephemerals that are removed in one step, and how soon a step is tried again that was refused. */
+/** Maximum number of ephemeral znodes deleted in one step. */
 const STEP_MAX = 500;
+/** Delay before a proposal is retried that was rejected because of overload or a full disk. */
 const RETRY_MS = 20;
 /**
- * Writes that wait for the ends of their sessions, at most, and how late those above it are
- * answered.
+ * Limits on the writes held back for sessions that are ending. A write beyond them is reported as
+ * having an unknown outcome after `OVERFLOW_MS`, which paces its retries.
  */
 const HELD_BYTES_MAX = 16 * 1024 * 1024;
 const HELD_WRITES_MAX = 10_000;
 const OVERFLOW_MS = 100;
 
 /**
- * Ends sessions that own very many ephemerals, in steps between which others are served. This is
- * the leader's, with commands that every release knows:
+ * Ends sessions that own very many ephemeral znodes in several steps, so that the deletion does not
+ * block other clients. It runs on the leader, and uses only commands that every release knows:
  *
- * 1. Writes in the name of the session wait from now on, and its touches are refused. No write is
- *    refused here: it may be the retry of one that was applied.
- * 2. It is noted in the log that the session ends. Should this leader be lost, the next one goes
- * on.
- * 3. The ephemerals go, the last made first: what somebody made under a lock goes before the lock.
- * 4. The last of them go with the session, in one zxid, by the write that was to end it. Then the
- *    writes that waited are proposed, and the state machine answers them.
+ * 1. The session's heartbeats are rejected and its writes are held back. The writes are not
+ *    rejected, because any of them may be the retry of a write that was applied.
+ * 2. A marker in the log records that the session is ending, so that a new leader can resume.
+ * 3. The ephemeral znodes are deleted newest first, so that znodes created under a lock are deleted
+ *    before the lock is released.
+ * 4. The original close or expire command deletes the rest together with the session, in one zxid.
+ *    The held writes are then proposed, and get their results from the state machine.
  */
 export class SessionEndings {
   readonly #dependencies: SessionEndingsDependencies;
   readonly #endings = new SessionMap<Ending>();
-  /** Counts the times of leading. */
+  /** Incremented when this server loses leadership, so that callbacks from before are ignored. */
   #term = 0;
   #leading = false;
   #heldBytes = 0;
@@ -66,20 +70,20 @@ export class SessionEndings {
     this.#dependencies = dependencies;
   }
 
-  /** Sessions that are being ended. */
+  /** The number of sessions that are currently being ended in steps. */
   get size(): number {
     return this.#endings.size;
   }
 
   /**
-   * Leading begins: what an earlier leader began to end is ended. All that it has noted is applied
-   * here.
+   * Called when this server becomes the leader. Resumes ending the sessions that an earlier leader
+   * marked as ending. All of that leader's markers have been applied by this time.
    */
   begin(): void {
     if (this.#leading) return;
     this.#leading = true;
     const { state } = this.#dependencies;
-    // One that was begun has many left; of a hundred thousand sessions hardly any has.
+    // Check `ephemerals` first to skip most marker lookups: a half-ended session still owns some.
     const begun = [...state.sessions()].filter(
       ({ id, ephemerals }) => ephemerals > 0 && state.namedReaps(noteIdOf(id)).length > 0,
     );
@@ -89,7 +93,10 @@ export class SessionEndings {
     }
   }
 
-  /** Leading ends: nothing of what waits was proposed. */
+  /**
+   * Called when this server loses leadership. Held writes were never proposed, so they are
+   * rejected.
+   */
   end(): void {
     this.#leading = false;
     this.#term += 1;
@@ -101,7 +108,7 @@ export class SessionEndings {
     }
   }
 
-  /** Takes a write that names a session which is being ended. False for all others. */
+  /** Holds back a write if its session is ending. Returns false if the caller should propose it. */
   hold(session: Zxid, operation: Uint8Array, done: Write['done']): boolean {
     const ending = this.#endings.get(session);
     if (ending === undefined) return false;
@@ -115,7 +122,10 @@ export class SessionEndings {
     return true;
   }
 
-  /** Takes a write that ends a session, if the session owns too much to go at once. */
+  /**
+   * Takes over a write that closes or expires a session, if the session is already ending or owns
+   * too many ephemeral znodes for one zxid. Returns false if the caller should propose the write.
+   */
   take(session: Zxid, operation: Uint8Array, done: Write['done']): boolean {
     if (!this.#leading) return false;
     if (this.hold(session, operation, done)) return true;
@@ -131,14 +141,14 @@ export class SessionEndings {
     this.#dependencies.onEnding(session);
     const writeId = { clientId: noteIdOf(session), requestId: 1, answeredThrough: 0 };
     this.#persist(encodeCommand({ kind: 'reap', nodes: [] }, { writeId }), ({ kind }) => {
-      // It is refused when too many clients are remembered. What nobody else would go on with goes
-      // at once.
+      // The marker is rejected if the exactly-once table is full. A new leader could not resume
+      // without it, so the session and all its znodes are then deleted in one zxid.
       ending.isNoted = kind === 'reaped';
       this.#goOn(ending);
     });
   }
 
-  /** Proposes it until it is in the log, or this server leads no more. */
+  /** Proposes `operation`, and retries until it is applied or this server loses leadership. */
   #persist(operation: Uint8Array, done: (result: Result) => void): void {
     const term = this.#term;
     this.#dependencies.propose(operation, (reply) => {
@@ -149,7 +159,7 @@ export class SessionEndings {
           if (term === this.#term) this.#persist(operation, done);
         }, RETRY_MS);
       }
-      // Else the lead is lost, and `end` is about to be called.
+      // Any other reply means that leadership was lost, and `end` is about to be called.
     });
   }
 
@@ -164,24 +174,26 @@ export class SessionEndings {
   #step(ending: Ending, newest: Iterator<NodeRef>, count: number): void {
     const nodes = takeFrom(newest, count);
     let left = nodes.length;
-    // What was made since the list was begun: a list of now has it.
+    // The iterator is exhausted, but misses znodes created since it started. Start a new one.
     if (left === 0) setImmediate(() => this.#goOn(ending));
     for (const node of nodes) {
       this.#persist(deleteIfSame(node), () => {
         left -= 1;
-        // Others have their turn first.
+        // Yield to the event loop before the next step, so that other clients are served.
         if (left === 0) setImmediate(() => this.#goOn(ending, newest));
       });
     }
   }
 
   /**
-   * The session goes with what is left of it; then whoever waited has an answer. If the write is
-   * not taken (OUT_OF_ORDER, say), its client sends it again, or the session's timeout ends it.
+   * Proposes the write that deletes the session and its remaining znodes, then the held writes. If
+   * the state machine rejects that write (for example with OUT_OF_ORDER), either the client resends
+   * it or the session times out.
    */
   #finish(ending: Ending): void {
     const { propose } = this.#dependencies;
-    // From here on `end` knows nothing of it: it may be applied.
+    // Remove the write from the list, so that `end` cannot report it as rejected once it is
+    // proposed.
     const last = ending.writes.shift()!;
     const term = this.#term;
     propose(last.operation, (reply) => {
@@ -206,7 +218,9 @@ export class SessionEndings {
   }
 }
 
-/** Refusals of a leader that goes on leading. */
+/**
+ * Whether the rejection is temporary and this server is still the leader, so a retry may succeed.
+ */
 function isPassing(reason: ProposalRefusal): boolean {
   return reason === 'overloaded' || reason === 'diskFull';
 }
@@ -221,7 +235,7 @@ function takeFrom(nodes: Iterator<NodeRef>, limit: number): NodeRef[] {
   return taken;
 }
 
-/** Another node may have taken the path meanwhile. */
+/** Encodes a delete that checks the czxid, because the znode may have been recreated in between. */
 function deleteIfSame({ path, czxid }: NodeRef): Uint8Array {
   return encodeCommand({
     kind: 'transaction',
@@ -232,8 +246,8 @@ function deleteIfSame({ path, czxid }: NodeRef): Uint8Array {
 }
 
 /**
- * In whose name it is noted that a session ends: each is a client of its own, and is forgotten
- * after ten minutes. See TimeMarks.
+ * The reserved client id under which the marker for an ending session is written. The marker is a
+ * no-op whose result the exactly-once table keeps. The table drops an idle id after ten minutes.
  */
 function noteIdOf({ epoch, counter }: Zxid): string {
   return `\u0001ending-${epoch}-${counter}`;

@@ -1,6 +1,9 @@
 import type { Zxid } from '@zkl/consensus';
 
-/** A map by session id, which is a zxid: two numbers, so that no key has to be made for a look-up. */
+/**
+ * A map keyed by session id, which is a zxid. It nests maps by epoch and counter, so that a lookup
+ * does not allocate a key.
+ */
 export class SessionMap<V> {
   readonly #epochs = new Map<number, Map<number, V>>();
   #size = 0;

@@ -3,11 +3,11 @@ import type { NamedReap } from '@zkl/state-machine';
 import type { WriteId } from '@zkl/wire';
 import type { Timeline } from './timeline.js';
 
-/** Marks at one distance: coarser ones reach further back. */
+/** A series of time marks at a fixed interval. Series with longer intervals reach further back. */
 interface Series {
   readonly clientId: string;
   readonly everyMs: number;
-  /** Marks that are kept. */
+  /** How many of the series' most recent marks are retained. */
   readonly kept: number;
 }
 
@@ -15,39 +15,48 @@ const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 
 /**
- * A mark is older than its place in the log by the time that its commit took: at most this, and
- * ages are taken for as much less.
+ * The assumed maximum time between creating a time mark and committing it. Ages derived from marks
+ * are reduced by this much, so that a TTL znode never expires early.
  */
 const COMMIT_MS_MAX = 10_000;
 
-/** How often `write` is to be called. A series that is silent for 10 minutes is forgotten. */
+/**
+ * How often to call `TimeMarks.write`. The exactly-once table drops a series idle for 10 minutes.
+ */
 export const MARK_PERIOD_MS = 4 * MINUTE_MS;
 
-/** Two days, two months, four years. No client's own id begins with a control character. */
+/**
+ * The three series cover two days, two months and four years. Their ids start with a control
+ * character, which is not allowed in the ids of real clients.
+ */
 const SERIES: readonly Series[] = [
   { clientId: '\u0001time-4m', everyMs: MARK_PERIOD_MS, kept: 720 },
   { clientId: '\u0001time-2h', everyMs: 2 * HOUR_MS, kept: 720 },
   { clientId: '\u0001time-2d', everyMs: 48 * HOUR_MS, kept: 730 },
 ];
 
-/** What the marks need of the rest of the server. */
+/** The server components needed to read and write time marks. */
 export interface TimeMarksDependencies {
   readonly timeline: Timeline;
-  /** The reaps that are known of a client: see ZnodeStateMachine. */
+  /**
+   * Returns the request id and zxid of each `reap` that the exactly-once table holds for this id.
+   */
   readonly namedReaps: (clientId: string) => readonly NamedReap[];
-  /** Proposes a reap of nothing under this name. */
+  /** Proposes a time mark: a `reap` command with no znodes, under this write id. */
   readonly propose: (writeId: WriteId) => void;
 }
 
 /**
- * The time that has passed, as the log knows it. A server that starts has no steady clock of the
- * time before, and the stamps of the log are a wall clock's. So the leader says now and then how
- * much time has passed: a reap of nothing whose request id is that time, in milliseconds. It
- * changes nothing, but its answer, with the zxid, is kept by the exactly-once table, and so stands
- * in every snapshot, also of servers that know nothing of marks. No client can make one: only
- * leaders propose reaps.
+ * Records elapsed time in the log, so that the ages of TTL znodes survive restarts. A restarted
+ * server has no monotonic clock readings from before, and the log's timestamps come from wall
+ * clocks, which can jump.
  *
- * Time in which no server led is not counted: nobody has measured it.
+ * The leader therefore periodically writes a *time mark*: an empty `reap` command whose request id
+ * is the total elapsed time in milliseconds. It changes no znode, but the exactly-once table keeps
+ * its result and zxid. Marks are thus part of every snapshot, even on releases that do not know
+ * about them. Clients cannot forge marks, because only leaders may propose `reap`.
+ *
+ * Time without a leader is not counted, because no server measured it.
  */
 export class TimeMarks {
   readonly #dependencies: TimeMarksDependencies;
@@ -56,21 +65,23 @@ export class TimeMarks {
     this.#dependencies = dependencies;
   }
 
-  /** Leading begins: what earlier leaders have measured is learned. */
+  /**
+   * Called when this server becomes the leader. Adds earlier leaders' time marks to the timeline.
+   */
   read(nowMs: number): void {
     const { timeline, namedReaps } = this.#dependencies;
     const marks = SERIES.flatMap(({ clientId }) => namedReaps(clientId));
     const passedMs = this.#passedMs(marks, nowMs);
     marks.sort((a, b) => compareZxid(a.zxid, b.zxid));
     const atMs = (requestId: number): number => Math.min(nowMs, nowMs - (passedMs - requestId) + COMMIT_MS_MAX);
-    // Time does not go back, whatever a leader has said that did not know the last mark.
+    // Keep the times monotonic, even if a leader wrote a mark without knowing the previous one.
     let latest = 0;
     timeline.learn(marks.map(({ requestId, zxid }) => ({ zxid, atMs: atMs((latest = Math.max(latest, requestId))) })));
   }
 
   /**
-   * Says how much time has passed. A series whose next mark is not due says its last one again, and
-   * so is not forgotten.
+   * Proposes a mark for each series. A series whose next mark is not yet due repeats its last one,
+   * so that the exactly-once table does not drop the series as idle.
    */
   write(nowMs: number): void {
     const { namedReaps, propose } = this.#dependencies;
@@ -87,7 +98,9 @@ export class TimeMarks {
     }
   }
 
-  /** The time that had passed at the newest mark, and what has passed since it was applied here. */
+  /**
+   * Total elapsed time: the value of the newest mark, plus the time since this server applied it.
+   */
   #passedMs(marks: readonly { readonly requestId: number; readonly zxid: Zxid }[], nowMs: number): number {
     const last = marks.reduce<NamedReap | undefined>(
       (newest, mark) => (newest === undefined || mark.requestId > newest.requestId ? mark : newest),

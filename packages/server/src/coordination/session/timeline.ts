@@ -1,27 +1,27 @@
 import { compareZxid, type Zxid } from '@zkl/consensus';
 
-/** A server had applied everything up to `zxid` at this time of its steady clock, or before it. */
+/** Records that all writes up to `zxid` had been applied by `atMs`, on the monotonic clock. */
 export interface TimelinePoint {
   readonly zxid: Zxid;
   readonly atMs: number;
 }
 
-/** Writes that were applied within this time count as applied together. */
+/** The timeline's resolution: writes applied within this interval share one point. */
 const STEP_MS = 1_000;
-/** What lies back is known to this share of its age. */
+/** Old points are thinned out until the age of a write is known only to this fraction of it. */
 const PRECISION = 1 / 1_000;
-/** Points from which on the old ones are thinned. */
+/** Old points are not thinned out until the timeline has at least this many. */
 const POINTS_MIN = 4_096;
 
 /**
- * When writes were applied here, by the steady clock of this process: what tells how old a node is,
- * whatever the servers' wall clocks say and whoever set them. An age is never more than the truth:
- * a write is taken for as young as the next one that is known.
+ * Records when this server applied each zxid, on its monotonic clock, so that the age of a znode
+ * does not depend on wall clocks. Ages are never overestimated: a write between two recorded points
+ * gets the time of the later point.
  */
 export class Timeline {
   /**
-   * In the order of zxids and of times. The last one moves on until it is a step after the one
-   * before.
+   * Sorted by zxid and time. The last point is replaced until it is `STEP_MS` after the previous
+   * one.
    */
   #points: TimelinePoint[] = [];
   #thinAt = POINTS_MIN;
@@ -30,7 +30,7 @@ export class Timeline {
     return this.#points.length;
   }
 
-  /** Everything up to `zxid` has just been applied. */
+  /** Records that all writes up to `zxid` have just been applied. */
   note(zxid: Zxid, nowMs: number): void {
     const points = this.#points;
     const before = points.at(-2);
@@ -39,7 +39,7 @@ export class Timeline {
     if (points.length >= this.#thinAt) this.#thin(nowMs);
   }
 
-  /** How long ago, at least, this write was applied. */
+  /** Returns a lower bound on the time since the write with this zxid was applied. */
   ageMs(zxid: Zxid, nowMs: number): number {
     const points = this.#points;
     let low = 0;
@@ -52,7 +52,10 @@ export class Timeline {
     return low === points.length ? 0 : Math.max(0, nowMs - points[low]!.atMs);
   }
 
-  /** Somebody else knows of earlier times: both are true, and the earlier one of them says more. */
+  /**
+   * Merges points from another source, such as the log's time marks. Every point is an upper bound
+   * on when a write was applied, so the earlier time is kept where they overlap.
+   */
   learn(others: readonly TimelinePoint[]): void {
     const all = [...this.#points, ...others].sort((a, b) => compareZxid(a.zxid, b.zxid) || b.atMs - a.atMs);
     const points: TimelinePoint[] = [];
@@ -70,7 +73,7 @@ export class Timeline {
     this.#points.forEach((point, i) => {
       const next = this.#points[i + 1];
       const last = kept.at(-1);
-      // Without this one, what follows the last one kept is as young as the next.
+      // Without this point, its writes get the next point's time. Keep it if that is too imprecise.
       const isNeeded = next === undefined || last === undefined || next.atMs - last.atMs > stepMs(nowMs - next.atMs);
       if (isNeeded) kept.push(point);
     });

@@ -2,28 +2,30 @@ import type { ChangeSource } from './change-source.js';
 import { ChangeDispatcher, type ChangeDispatcherEvents } from './change-dispatcher.js';
 import type { Watcher } from './watcher.js';
 
-/** Watches that go over to the present before the clock is looked at. */
+/** How many watches are returned to live delivery between checks of the time budget. */
 const STEP = 64;
 
-/** Whom a catch-up tells of its watches. */
+/** Callbacks from a `CatchUp` to the watch hub. */
 export interface CatchUpEvents extends Pick<ChangeDispatcherEvents, 'onTold'> {
-  /** A watch was told everything up to the end of the history, and is the events's from now on. */
+  /** The watch has reached the end of the change history, and the hub takes it over again. */
   onCaughtUp(watcher: Watcher): void;
-  /** What a watch should be told next is not kept any more. */
+  /** The next change that the watch needs has been evicted from the change history. */
   onGone(watcher: Watcher): void;
 }
 
 /**
- * Brings watches that are behind to the end of the history, all in one round: it begins where the first of them is, and the others join when it has come to where they are. So a round reads
- * each change once, whether one watch is behind or a hundred thousand. Who comes while a round is under way waits for the next one; whose client does not read leaves it.
+ * Replays the change history to lagging watches, in rounds. A round starts at the position of the
+ * watch that is furthest behind, and the others join as it reaches their positions. Each change is
+ * thus read once per round, however many watches lag. A watch added during a round waits for the
+ * next one, and a watch whose client stops reading leaves the round.
  */
 export class CatchUp {
   readonly #source: ChangeSource;
   readonly #events: CatchUpEvents;
   readonly #teller: ChangeDispatcher;
-  /** Those that are told. */
+  /** The watches that have joined the current round and are receiving its changes. */
   readonly #joined = new Set<Watcher>();
-  /** Those of this round that it has not come to, the next one last. */
+  /** Watches whose position the current round has not reached yet. The next one to join is last. */
   #ahead: Watcher[] = [];
   #nextRound: Watcher[] = [];
 
@@ -43,19 +45,26 @@ export class CatchUp {
     return this.#joined.size === 0 && this.#ahead.length === 0 && this.#nextRound.length === 0;
   }
 
-  /** Takes a watch that is behind, if it has not got it. */
+  /** Schedules a lagging watch for the next round, unless it is already catching up. */
   add(watcher: Watcher): void {
     if (watcher.isCatchingUp) return;
     watcher.isCatchingUp = true;
     this.#nextRound.push(watcher);
   }
 
-  /** The watch has ended. Those that have not joined are left out when their turn comes. */
+  /**
+   * Removes a closed watch. If it has not joined a round yet, it is skipped when its position is
+   * reached.
+   */
   remove(watcher: Watcher): void {
     if (this.#joined.has(watcher)) this.#leave(watcher);
   }
 
-  /** Goes on until all are through, or about until `untilMs` on the clock of `performance.now()`. Not before all that was applied was told to those who are up to date. */
+  /**
+   * Replays changes until all watches have caught up, or until about `untilMs` on the
+   * `performance.now()` clock. Call `WatchHub.pump` first, so that a watch that returns to live
+   * delivery does not receive a change twice.
+   */
   work(untilMs: number): void {
     const teller = this.#teller;
     do {
@@ -69,7 +78,10 @@ export class CatchUp {
     } while (performance.now() <= untilMs);
   }
 
-  /** Nobody is on the way: goes to where the next one is. False when there is none. */
+  /**
+   * Moves to the next waiting watch's position, starting a new round if needed. False if none
+   * waits.
+   */
   #begin(): boolean {
     if (this.#ahead.length === 0) {
       this.#ahead = this.#nextRound.sort((a, b) => b.cursor - a.cursor);
@@ -80,7 +92,7 @@ export class CatchUp {
     return next !== undefined;
   }
 
-  /** Those join that are where the round is. */
+  /** Adds the waiting watches whose position the round has reached. */
   #join(): void {
     const { position } = this.#teller;
     for (let next = this.#ahead.at(-1); next !== undefined && next.cursor <= position; next = this.#ahead.at(-1)) {

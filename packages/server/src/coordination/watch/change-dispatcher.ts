@@ -5,24 +5,31 @@ import { PathIndex } from './path-index.js';
 import { SharedEvents } from './shared-events.js';
 import type { Watcher } from './watcher.js';
 
-/** Changes that are looked at before the clock is. */
+/** How many changes are dispatched between checks of the time budget. */
 const STEP = 256;
 
-/** Whom a teller tells how its watches fare. */
+/** Callbacks from a `ChangeDispatcher` to its owner. */
 export interface ChangeDispatcherEvents {
-  /** A watch was told of so many changes. */
+  /** Called for each batch of events sent to a watch, with the number of changes in it. */
   onTold(watcher: Watcher, changes: number): void;
-  /** The client of a watch does not read: it is told no more, and was told everything before this position. */
+  /**
+   * The watch was removed from the index because its client is not reading. It has received all
+   * changes before `position`.
+   */
   onFull(watcher: Watcher, position: number): void;
 }
 
 /**
- * Tells the watches of an index what was changed, in order, from a position in the history on. Each change is read once, however many watches there are, and those
- * that it concerns are found by its path: the cost is that of the changes, and of the events.
+ * Reads the change history in order and delivers each change to the matching watches in `index`.
+ * Each change is read once and matched by path, so the cost depends on the number of changes and
+ * events, not on the number of watches.
  */
 export class ChangeDispatcher {
   readonly index = new PathIndex<Watcher>();
-  /** Everything before it was told to those in the index. Always between two zxids. */
+  /**
+   * All changes before this position have been delivered. It never points into the middle of a
+   * zxid.
+   */
   position: number;
   readonly #source: ChangeSource;
   readonly #events: ChangeDispatcherEvents;
@@ -38,7 +45,10 @@ export class ChangeDispatcher {
     this.position = source.end;
   }
 
-  /** Goes on to `end`, which lies between two zxids; ends early when nobody is left, or after `untilMs` on the clock of `performance.now()`. */
+  /**
+   * Delivers the changes up to position `end`, which must be a boundary between zxids. Stops early
+   * if no watch is left, or after `untilMs` on the `performance.now()` clock.
+   */
   tellTo(end: number, untilMs = Infinity): void {
     const view = this.#view;
     let [epoch, counter] = [0, 0];
@@ -68,7 +78,7 @@ export class ChangeDispatcher {
     } else (watcher.moreHits ??= []).push(this.#at);
   };
 
-  /** All that the zxid at `position` changed, to all whom it concerns. */
+  /** Sends each matched watch its events for the zxid that starts at `position`, as one batch. */
   #tell(epoch: number, counter: number): void {
     if (this.#hit.length === 0) return;
     const zxid = { epoch, counter };

@@ -1,4 +1,7 @@
 import type { ChangeHistory } from '@zkl/state-machine';
 
-/** The part of the retained history that watches are told from. */
+/**
+ * The read-only view of the change history, the buffer of recent changes that watches are served
+ * from.
+ */
 export type ChangeSource = Pick<ChangeHistory, 'floor' | 'first' | 'end' | 'positionAfter' | 'read'>;

@@ -1,11 +1,14 @@
 import { parentOf, TYPE_BITS, type ChangeType, type WatchSpec } from './watch-spec.js';
 
-/** What stands in the index. */
+/** A watch, as far as `PathIndex` needs to know it. */
 export interface Indexed {
   readonly spec: WatchSpec;
 }
 
-/** Finds the watches that a change concerns, without looking at those it does not: by the path itself, its parent, and its ancestors. */
+/**
+ * Indexes watches by scope and path. Matching a change looks up only its path, its parent and its
+ * ancestors, so watches on unrelated paths cost nothing.
+ */
 export class PathIndex<W extends Indexed> {
   readonly #scopes = {
     node: new Map<string, Set<W>>(),
@@ -40,7 +43,7 @@ export class PathIndex<W extends Indexed> {
     for (const paths of Object.values(this.#scopes)) for (const watchers of paths.values()) yield* watchers;
   }
 
-  /** Calls `found` once for each watch that is to be told of this change. */
+  /** Calls `found` once for each watch that matches this change. */
   match(type: ChangeType, path: string, found: (watcher: W) => void): void {
     const { node, children, subtree } = this.#scopes;
     if (node.size > 0) tell(node.get(path), type, found);

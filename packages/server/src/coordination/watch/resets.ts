@@ -1,30 +1,36 @@
 import { snapshotKeyOf, type SharedSnapshots } from './shared-snapshots.js';
 import type { Watcher } from './watcher.js';
 
-/** While fewer are served, others come to their turn beside them: one that looks at a great deal does not keep them waiting. */
+/**
+ * More watches are admitted while fewer than this many are being reset, so that one watch on a
+ * large subtree does not block the others.
+ */
 const SERVED_MIN = 64;
 
-/** Whom the resets tell of their watches. */
+/** Callbacks from `Resets` to the watch hub. */
 export interface ResetsEvents {
-  /** A watch is being given a snapshot. */
+  /** A snapshot has been assigned to the watch. */
   onBegun(watcher: Watcher): void;
-  /** It was given a piece. */
+  /** A part of its snapshot is being sent to the watch. */
   onGiven(watcher: Watcher): void;
-  /** It was given all of it: what follows begins at this position. */
+  /** The whole snapshot has been sent. The watch continues at `position` in the change history. */
   onDone(watcher: Watcher, position: number): void;
-  /** There will be none. */
+  /** The snapshot could not be built: it is too large, or the znodes change too quickly. */
   onFailed(watcher: Watcher, code: 'MESSAGE_TOO_LARGE' | 'THROTTLED'): void;
 }
 
-/** Gives the state as it is to watches whose next change is not kept any more, or that asked for it. Those that look at the same are served together. */
+/**
+ * Sends a snapshot of the watched znodes to watches that requested one, or whose next change was
+ * evicted from the change history. Watches on the same znodes are served together.
+ */
 export class Resets {
   readonly #snapshots: SharedSnapshots;
   readonly #events: ResetsEvents;
-  /** Those without a snapshot, by what it would show. */
+  /** Watches that wait for a snapshot, grouped by the key of the snapshot that they need. */
   readonly #lost = new Map<string, Set<Watcher>>();
-  /** Those that have one, and whose clients read. */
+  /** Watches that have a snapshot assigned and whose clients are reading, in round-robin order. */
   readonly #served = new Set<Watcher>();
-  /** There was no room for another snapshot: `retry` looks again. */
+  /** True if the memory limit prevented another snapshot. Cleared by `retry`. */
   #isFull = false;
 
   constructor(snapshots: SharedSnapshots, events: ResetsEvents) {
@@ -36,7 +42,7 @@ export class Resets {
     return this.#served.size === 0 && (this.#isFull || this.#lost.size === 0);
   }
 
-  /** Takes a watch that is lost, or was being given a snapshot, and whose client reads. */
+  /** Schedules a watch that needs a snapshot, or resumes one whose client is reading again. */
   add(watcher: Watcher): void {
     if (watcher.state === 'resetting') {
       this.#served.add(watcher);
@@ -48,36 +54,39 @@ export class Resets {
     else same.add(watcher);
   }
 
-  /** The watch has ended, or its snapshot is of no use any more. */
+  /** Stops serving a watch and releases its snapshot, for example because the watch was closed. */
   remove(watcher: Watcher): void {
     this.#served.delete(watcher);
     this.#snapshots.release(watcher);
   }
 
-  /** There may be room again. */
+  /** Lets `work` try again to create snapshots, since memory may have been freed. */
   retry(): void {
     this.#isFull = false;
   }
 
-  /** Goes on until nobody is left who can be served, or about until `untilMs` on the clock of `performance.now()`. */
+  /**
+   * Builds and sends snapshots until no watch can make progress, or until about `untilMs` on the
+   * `performance.now()` clock.
+   */
   work(untilMs: number): void {
     do {
       if (this.#served.size < SERVED_MIN && !this.#isFull) this.#assignNext();
       const [watcher] = this.#served;
       if (watcher === undefined) return;
-      // To the end of the line.
+      // Round robin: move the watch to the end of the set if it has more to do.
       this.#served.delete(watcher);
       if (this.#serve(watcher, untilMs)) this.#served.add(watcher);
     } while (performance.now() <= untilMs);
   }
 
-  /** Gives all of the next ones who want the same the same snapshot. */
+  /** Assigns one shared snapshot to the next group of waiting watches. */
   #assignNext(): void {
     const [next] = this.#lost;
     if (next === undefined) return;
     const [key, watchers] = next;
     for (const watcher of watchers) {
-      // Whose client does not read at present comes again when it does.
+      // A watch whose client is not reading is skipped. It is added again when the client reads.
       if (watcher.state !== 'lost' || !watcher.sink.writable) continue;
       if (!this.#snapshots.assign(watcher)) {
         this.#isFull = true;
@@ -90,9 +99,9 @@ export class Resets {
     this.#lost.delete(key);
   }
 
-  /** True when it wants another turn. */
+  /** Builds or sends part of the watch's snapshot. Returns true if it should be scheduled again. */
   #serve(watcher: Watcher, untilMs: number): boolean {
-    // Its snapshot was dropped meanwhile.
+    // The watch's snapshot was dropped to free memory, so the watch must wait for a new one.
     if (watcher.state === 'lost') this.add(watcher);
     if (watcher.state !== 'resetting') return false;
     const shared = watcher.snapshot!;

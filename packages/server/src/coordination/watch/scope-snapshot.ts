@@ -3,44 +3,52 @@ import { ChangeView, type Stat, type ZnodeStateMachine } from '@zkl/state-machin
 import type { ChangeSource } from './change-source.js';
 import { inScope, parentOf, type WatchSpec } from './watch-spec.js';
 
-/** One node of a snapshot. */
+/** One znode in a watch's snapshot. */
 export interface SnapshotEntry {
   readonly path: string;
   readonly stat: Stat;
   readonly data: Uint8Array | null;
 }
 
-/** What an entry takes in memory beyond path and data, about; and a snapshot beside its entries. */
+/** Approximate memory overhead of a snapshot entry, excluding its path and data. */
 const ENTRY_BYTES = 400;
+/** Approximate memory overhead of a snapshot, excluding its entries. */
 const SNAPSHOT_BYTES = 1_000;
-/** Nodes or changes that are looked at before the clock is. */
+/** How many changes are processed between checks of the time budget. */
 const STEP = 64;
 const PAGE_CHILDREN = 256;
-/** A gathering whose beginning falls out of the history so often is given up: more changes than can be kept up with. */
+/** A snapshot restarts if changes that it needs are evicted. It fails after this many restarts. */
 const RESTARTS_MAX = 5;
 
-/** The part of the state that snapshots are made of. */
+/** The state machine reads needed to build a watch's snapshot. */
 export type SnapshotState = Pick<ZnodeStateMachine, 'get' | 'exists' | 'children' | 'appliedZxid'>;
 
 /**
- * - `gathering`: go on.
+ * The build state of a watch's snapshot:
+ *
+ * - `gathering`: incomplete, so call `gather` again.
  * - `ready`: `zxid`, `position` and `entries` are set.
- * - `tooLarge`: it has more bytes than are allowed.
- * - `tooBusy`: the history is too short for the changes that come meanwhile.
+ * - `tooLarge`: failed, because it exceeds the size limit.
+ * - `tooBusy`: failed, because changes were evicted from the change history faster than it read
+ *   them.
  */
 export type GatheringState = 'gathering' | 'ready' | 'tooLarge' | 'tooBusy';
 
 /**
- * A picture of what a watch looks at, of one zxid, made in slices while writes go on. 1. It walks the tree, a little at a time, and notes what it finds. 2. What
- * was changed meanwhile stands in the history: those nodes are read again. 3. When it has come to the end of the history, all of it is as it is now: that is the
- * zxid of the picture. So nothing stands still for it, and it is no mixture.
+ * A consistent snapshot of the znodes that a watch covers, built incrementally so that it does not
+ * block writes:
+ *
+ * 1. Walk the tree, one page of children at a time, and record each znode.
+ * 2. Reread the znodes that have changed in the meantime, according to the change history.
+ * 3. At the end of the change history all entries are current, so the snapshot shows exactly the
+ *    state at the last applied zxid.
  */
 export class ScopeSnapshot {
   state: GatheringState = 'gathering';
   zxid: Zxid = { epoch: 0, counter: 0 };
-  /** Of the first change that the picture does not show. */
+  /** The change history position of the first change that the snapshot does not include. */
   position = 0;
-  /** Parents before their children. */
+  /** The znodes of the finished snapshot. A parent always comes before its children. */
   entries: SnapshotEntry[] = [];
   bytes = 0;
   readonly spec: WatchSpec;
@@ -60,7 +68,7 @@ export class ScopeSnapshot {
     this.#begin();
   }
 
-  /** Works until about `untilMs` on the clock of `performance.now()`. */
+  /** Continues building the snapshot until about `untilMs` on the `performance.now()` clock. */
   gather(untilMs: number): void {
     while (this.state === 'gathering') {
       if (this.position < this.#source.first) this.#restart();
@@ -92,7 +100,8 @@ export class ScopeSnapshot {
     const at = this.#walk[this.#walk.length - 1]!;
     const { withData, scope } = this.spec;
     const page = this.#tree.children(at.path, { startAfter: at.after, limit: PAGE_CHILDREN, withStat: true, withData });
-    // Gone meanwhile: the history knows of it.
+    // An error means that the znode was deleted during the walk. Replaying the changes handles
+    // that.
     if (page.kind === 'error' || !page.more) this.#walk.pop();
     if (page.kind === 'error') return;
     for (const { name, stat, data } of page.children) {
@@ -108,14 +117,17 @@ export class ScopeSnapshot {
     for (; this.position < end; this.position += 1) {
       this.#source.read(this.position, this.#view);
       const { path, type } = this.#view;
-      // The parent's stat tells of its children.
+      // Creating or deleting a child also changes the parent's stat, so reread the parent too.
       const parent = type === 'set' ? undefined : parentOf(path);
       if (parent !== undefined && inScope(this.spec, parent)) this.#note(parent);
       if (inScope(this.spec, path)) this.#note(path);
     }
   }
 
-  /** The node as it is now. One that was made anew goes to the end: so its parent, made anew before it, stands before it. */
+  /**
+   * Updates the entry for `path` from the current state. A recreated znode moves to the end of the
+   * map, so that it still comes after its parent if that was recreated too.
+   */
   #note(path: string): void {
     const before = this.#found.get(path);
     const now = this.#read(path);
@@ -157,7 +169,7 @@ export class ScopeSnapshot {
   }
 }
 
-/** What an entry weighs in memory, about. */
+/** Estimates the memory that a snapshot entry uses, in bytes. */
 export function weigh({ path, data }: SnapshotEntry): number {
   return ENTRY_BYTES + path.length + (data?.byteLength ?? 0);
 }

@@ -6,11 +6,13 @@ import { ChangeView } from '@zkl/state-machine';
 import type { ChangeSource } from './change-source.js';
 import type { ChangeType } from './watch-spec.js';
 
-/** The events of one zxid, as one or more watches are told of them. The same object for all that are told the same. */
+/**
+ * The events of one zxid for a watch. All watches that get identical events share one batch object.
+ */
 export interface EventBatch {
   readonly zxid: Zxid;
   readonly events: readonly WatchEvent[];
-  /** About, as it is sent. */
+  /** Approximate encoded size of the events. */
   readonly bytes: number;
 }
 
@@ -20,18 +22,21 @@ const TYPES: Readonly<Record<ChangeType, ProtoChangeType>> = {
   deleted: ProtoChangeType.DELETED,
 };
 
-/** What an event weighs beyond path and data; and with its stat. */
+/** Approximate encoded overhead of an event beyond its path and data, and the size of its stat. */
 const EVENT_BYTES = 16;
 const STAT_BYTES = 80;
 
-/** The changes of one zxid on their way to the watches: each is made into an event once for each set of flags, however many watches are told of it. */
+/**
+ * Caches the events of the zxid being dispatched. Each change is converted to an event once per
+ * combination of requested fields, however many watches receive it.
+ */
 export class SharedEvents {
   readonly #source: ChangeSource;
   readonly #view = new ChangeView();
-  /** By place within the zxid, and by flags. */
+  /** Cached events, indexed by the change's offset within the zxid and then by the field flags. */
   #events: (WatchEvent | undefined)[][] = [];
   #batches = new Map<string | number, EventBatch>();
-  /** The last batch of a single change. */
+  /** The most recently returned single-event batch, cached to skip the map lookup. */
   #last: EventBatch | undefined;
   #lastFirst = 0;
   #lastFlags = 0;
@@ -42,7 +47,7 @@ export class SharedEvents {
     this.#source = source;
   }
 
-  /** Begins with the zxid whose first change stands at `position`. */
+  /** Clears the cache for a new zxid, whose first change is at `position` in the change history. */
   begin(position: number, zxid: Zxid): void {
     this.#start = position;
     this.#zxid = zxid;
@@ -51,9 +56,12 @@ export class SharedEvents {
     this.#last = undefined;
   }
 
-  /** The batch of the changes at these positions, which are of the zxid that was begun with, in order. */
+  /**
+   * Returns the batch for the changes at these positions, which are ascending and in the current
+   * zxid.
+   */
   batch(first: number, more: readonly number[], flags: number): EventBatch {
-    // Mostly one watch after another is told the same.
+    // Fast path: consecutive watches usually receive the same single event.
     if (more.length === 0 && this.#last !== undefined && this.#lastFirst === first && this.#lastFlags === flags) {
       return this.#last;
     }
@@ -82,7 +90,10 @@ export class SharedEvents {
   }
 }
 
-/** Data are copied: the view holds only until the next write is applied, and the event waits for its clients. */
+/**
+ * Builds an event. The data is copied, because `change` is valid only until the next write is
+ * applied, while the event may wait longer for slow clients.
+ */
 function eventOf(change: ChangeView, flags: number): WatchEvent {
   const { type } = change;
   const event = create(WatchEventSchema, { type: TYPES[type], path: change.path });

@@ -2,28 +2,30 @@ import type { ChangeSource } from './change-source.js';
 import { ScopeSnapshot, weigh, type GatheringState, type SnapshotState } from './scope-snapshot.js';
 import type { SharedSnapshot, SnapshotPiece, Watcher } from './watcher.js';
 
-/** Bounds of snapshots for watchers, in bytes of memory. */
+/** Memory limits for the snapshots sent to watches, in bytes. */
 export interface SnapshotLimits {
-  /** One snapshot. A watch whose scope is larger fails. */
+  /** Size limit of one snapshot. A watch that needs a larger snapshot fails. */
   readonly snapshotBytesMax: number;
-  /** All that are made or given at the same time. */
+  /** Limit on the total size of all snapshots that are being built or sent. */
   readonly snapshotsBytesMax: number;
-  /** A piece of one, about. Default: 256 KiB. */
+  /** Approximate size of the parts in which a snapshot is sent. Default: 256 KiB. */
   readonly pieceBytes?: number | undefined;
 }
 
 const PIECE_BYTES = 256 * 1024;
 
 /**
- * Makes snapshots for watchers and gives them out in pieces. Watchers of the same scope share one: a thousand that are reset together cost one walk. Those
- * who do not read are not held against the others: when room is wanted, their snapshot is dropped, and they get a new one from the beginning once they read.
+ * Builds snapshots for watches and splits them into parts. Watches on the same znodes share a
+ * snapshot, so resetting a thousand of them walks the tree once. Slow clients cannot block others:
+ * when memory is needed, snapshots that no client is reading are dropped, and their watches start
+ * over with a new one later.
  */
 export class SharedSnapshots {
   readonly #source: ChangeSource;
   readonly #tree: SnapshotState;
   readonly #limits: SnapshotLimits;
   readonly #all = new Set<SharedSnapshot>();
-  /** Those that one more may be given, by what they show. */
+  /** The newest snapshot for each snapshot key, which further watches may be able to share. */
   readonly #open = new Map<string, SharedSnapshot>();
   #bytes = 0;
 
@@ -33,16 +35,16 @@ export class SharedSnapshots {
     this.#limits = limits;
   }
 
-  /** Bytes of the snapshots that are made or given. */
+  /** Memory used by the snapshots that are being built or sent, in bytes. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** Gives a watcher its snapshot, a new one or one that others are being given. False while there is no room. */
+  /** Assigns a new or shared snapshot to the watch. Returns false if there is no memory for one. */
   assign(watcher: Watcher): boolean {
     const key = snapshotKeyOf(watcher);
     let shared = this.#open.get(key);
-    // One that is ready and not new any more is for nobody else: nobody is to be shown what is older than what it has seen.
+    // Do not share a finished snapshot that is outdated: this client may have seen newer state.
     if (shared?.snapshot.state === 'ready' && shared.snapshot.position < this.#source.end) shared = undefined;
     if (shared === undefined) {
       if (this.#bytes >= this.#limits.snapshotsBytesMax && !this.#makeRoom()) return false;
@@ -58,7 +60,7 @@ export class SharedSnapshots {
     return true;
   }
 
-  /** The watcher needs its snapshot no more. */
+  /** Detaches the watch from its snapshot, and frees the snapshot if no other watch uses it. */
   release(watcher: Watcher): void {
     const shared = watcher.snapshot;
     watcher.snapshot = undefined;
@@ -67,7 +69,7 @@ export class SharedSnapshots {
     if (shared.watchers.size === 0) this.#drop(shared);
   }
 
-  /** Works on a snapshot until about `untilMs` on the clock of `performance.now()`. */
+  /** Continues building a snapshot until about `untilMs` on the `performance.now()` clock. */
   gather({ snapshot }: SharedSnapshot, untilMs: number): GatheringState {
     const before = snapshot.bytes;
     snapshot.gather(untilMs);
@@ -75,7 +77,7 @@ export class SharedSnapshots {
     return snapshot.state;
   }
 
-  /** The next piece for a watcher whose snapshot is ready. */
+  /** Returns the next part to send to a watch whose snapshot is ready. */
   nextPiece(watcher: Watcher): SnapshotPiece {
     const { snapshot } = watcher.snapshot!;
     const { pieceBytes = PIECE_BYTES } = this.#limits;
@@ -94,7 +96,10 @@ export class SharedSnapshots {
     };
   }
 
-  /** Drops the snapshots that nobody reads. Their watchers are `lost` again. */
+  /**
+   * Frees the snapshots that no client is reading, and returns their watches to the `lost` state.
+   * Returns true if there is then memory for another snapshot.
+   */
   #makeRoom(): boolean {
     for (const shared of this.#all) {
       if ([...shared.watchers].some(({ sink }) => sink.writable)) continue;
@@ -115,7 +120,7 @@ export class SharedSnapshots {
   }
 }
 
-/** Watchers of which this is the same may share a snapshot. */
+/** Returns a key that is equal for watches that can share a snapshot. */
 export function snapshotKeyOf({ spec }: Watcher): string {
   return `${spec.scope} ${spec.withData ? 1 : 0} ${spec.path}`;
 }

@@ -3,7 +3,7 @@ import { StatSchema, type Stat as ProtoStat } from '@zkl/protocol';
 import type { Stat } from '@zkl/state-machine';
 import { zxidToBigint } from '../../base/zxid-codec.js';
 
-/** A stat as the public API carries it. */
+/** Converts a znode's stat to its protobuf message. */
 export function statToProto(stat: Stat): ProtoStat {
   return create(StatSchema, {
     czxid: zxidToBigint(stat.czxid),

@@ -7,7 +7,7 @@ import type { SnapshotPiece, Watcher, WatchSink } from './watcher.js';
 import { WatchHub, type WatchStart } from './watch-hub.js';
 import { ALL_TYPES, type WatchScope } from './watch-spec.js';
 
-/** Parts for this package's own tests: a state machine with its history and a hub, driven by hand. Not part of the package. */
+/** A test fixture: a state machine, its change history and a watch hub, driven manually. */
 export class TestTree {
   readonly history: ChangeHistory;
   readonly state: ZnodeStateMachine;
@@ -29,12 +29,12 @@ export class TestTree {
     return this.state.appliedZxid;
   }
 
-  /** Applies commands as one block, each with a zxid of its own. The hub is not told. */
+  /** Applies the commands as one block, each with its own zxid. Does not notify the hub. */
   apply(...commands: Command[]): readonly Result[] {
     return this.applyBytes(1_000, ...commands.map((command) => encodeCommand(command)));
   }
 
-  /** The same with writes as the log has them, at a time of the log. */
+  /** Applies encoded commands as one block with the log timestamp `timeMs`. */
   applyBytes(timeMs: number, ...operations: Uint8Array[]): readonly Result[] {
     const bytes = operations.reduce((sum, { byteLength }) => sum + byteLength, 0);
     const firstCounter = this.#counter + 1;
@@ -64,7 +64,7 @@ export class TestTree {
     this.apply({ kind: 'delete', path, expectedVersion: -1 });
   }
 
-  /** Replaces the state by its own snapshot, as a server that was too far behind does. */
+  /** Restores the state from its own snapshot, like a follower that has fallen too far behind. */
   async restore(): Promise<void> {
     const chunks = Array.from(this.state.snapshot(), (chunk) => chunk.slice());
 
@@ -96,13 +96,15 @@ export class TestTree {
   }
 }
 
-/** Keeps what it is given, as text: `5 created /a`, `mark 7`, `reset tooSlow 9: /a /b`, `failed CODE`. */
+/**
+ * Records a watch's output as text, such as `5 created /a`, `mark 7` or `reset tooSlow 9: /a /b`.
+ */
 export class RecordingSink implements WatchSink {
   readonly log: string[] = [];
   readonly batches: EventBatch[] = [];
   readonly pieces: SnapshotPiece[] = [];
   writable = true;
-  /** Takes so many batches, and then is not writable any more. */
+  /** How many more batches or snapshot parts the sink accepts before it stops being writable. */
   room = Infinity;
 
   events(_watcher: Watcher, batch: EventBatch): void {
@@ -128,11 +130,11 @@ export class RecordingSink implements WatchSink {
   }
 
   caughtUp(): void {
-    // Nothing waits for it.
+    // This sink holds back no replies, so there is nothing to resume.
   }
 
   fellBehind(): void {
-    // The test says when it reads again.
+    // Tests call `hub.onWritable` themselves to resume the watch.
   }
 
   #take(): void {
@@ -141,7 +143,7 @@ export class RecordingSink implements WatchSink {
   }
 }
 
-/** Until the hub has done what it does in later turns. */
+/** Waits for `count` event loop iterations, so that the hub can finish its background work. */
 export async function turns(count = 20): Promise<void> {
   for (let i = 0; i < count; i += 1) await new Promise((resolve) => setImmediate(resolve));
 }

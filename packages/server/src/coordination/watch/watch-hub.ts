@@ -11,46 +11,57 @@ import { SharedSnapshots, type SnapshotLimits } from './shared-snapshots.js';
 import type { WatchSpec } from './watch-spec.js';
 import { Watcher, type ResetReason, type WatchSink } from './watcher.js';
 
-/** What the hub needs of the rest of the server. */
+/** The change history, the znode tree and the limits that the watch hub works with. */
 export interface WatchHubDependencies {
   readonly source: ChangeSource;
   readonly tree: SnapshotState;
   readonly limits: SnapshotLimits & { readonly watchesMax: number };
 }
 
-/** How a watch is to begin. */
+/** The parameters for opening a watch. */
 export interface WatchStart {
   readonly spec: WatchSpec;
   readonly sink: WatchSink;
-  /** The client's name of it. */
+  /** The watch id, chosen by the client. */
   readonly id: number;
-  /** Changes after this zxid; undefined: from now on. */
+  /** The watch reports changes after this zxid. If undefined, it starts at the current state. */
   readonly from: Zxid | undefined;
   readonly withSnapshot: boolean;
   readonly progressIntervalMs: number;
 }
 
-/** The grain of progress marks. */
+/** The resolution of the timer for progress notifications. */
 const PROGRESS_TICK_MS = 50;
-/** What the hub does at a time for those who are behind: for each kind of them so long before the event loop gets its turn. */
+/**
+ * Time budget per event loop iteration for each background task: near and far catch-up, and resets.
+ */
 const SLICE_MS = 1;
-/** Who is behind by no more changes than this is brought on apart from the others, and so does not wait for those who have much to read. */
+/**
+ * Watches that lag by at most this many changes catch up in a separate group, so that they do not
+ * wait for watches with a long backlog.
+ */
 const NEAR_CHANGES = 1_024;
-/** So many changes are looked at when a watch begins. */
+/** A new watch at most this many changes behind skips catch-up if none of them affects its path. */
 const GLANCE_CHANGES = 16;
 
-/** Counts since the server started. */
+/** Watch statistics since the server started. */
 export interface WatchCounts {
   events: number;
   resets: number;
-  /** Times that a watcher fell behind because its client did not read. */
+  /** How often a watch fell behind because its client was not reading. */
   fellBehind: number;
 }
 
 /**
- * Tells watchers what was changed, each change once and in order, out of the retained history. Those who are up to date are found by the path of the change; who
- * is not (it has just begun, or its client did not read) keeps nothing but its place in the history, and is brought on from there, with all others, when its client
- * reads. So a watcher costs the same whether it is slow or not, nobody waits for anybody, and each change is read once for all.
+ * Every watch must receive each matching change exactly once and in order, but a slow client must
+ * neither delay others nor make the server buffer events without limit. This directory solves that
+ * by serving all watches from one shared ring buffer of recent changes, the change history.
+ *
+ * The hub indexes up-to-date watches by path and sends them each change as it is applied. A lagging
+ * watch, which started from an older zxid or has a slow client, stores only its position in the
+ * change history. When its client reads again, it catches up together with the other lagging
+ * watches, so each change is read once for all of them. If the changes that it needs have been
+ * evicted, the watch is *reset*: it receives a snapshot of the watched znodes instead.
  */
 export class WatchHub {
   readonly counts: WatchCounts = { events: 0, resets: 0, fellBehind: 0 };
@@ -58,7 +69,7 @@ export class WatchHub {
   readonly #tree: SnapshotState;
   readonly #watchesMax: number;
   readonly #snapshots: SharedSnapshots;
-  /** Tells those that are synced. */
+  /** Delivers new changes to the watches that are up to date. */
   readonly #present: ChangeDispatcher;
   readonly #near: CatchUp;
   readonly #far: CatchUp;
@@ -104,22 +115,26 @@ export class WatchHub {
     });
   }
 
-  /** Watches that stand. */
+  /** The number of open watches. */
   get size(): number {
     return this.#all.size;
   }
 
-  /** Those of them that are not told of changes as they come. */
+  /** The number of watches that are catching up or being reset, and so receive no live events. */
   get behind(): number {
     return this.#all.size - this.#present.index.size;
   }
 
-  /** Bytes of snapshots that are made or given. */
+  /** Memory used by the watch snapshots that are being built or sent, in bytes. */
   get snapshotBytes(): number {
     return this.#snapshots.bytes;
   }
 
-  /** Begins a watch; undefined when there are too many. Nothing is given to the sink from within this call: it fell behind from the first if its state says so. */
+  /**
+   * Opens a watch, or returns undefined if the server's limit on watches is reached. The new
+   * watch's sink is not called synchronously, so check `state` to see whether the watch starts out
+   * lagging.
+   */
   add(start: WatchStart, onRemoved?: () => void): Watcher | undefined {
     if (this.#all.size >= this.#watchesMax) return undefined;
     this.pump();
@@ -146,7 +161,7 @@ export class WatchHub {
     return watcher;
   }
 
-  /** Ends a watch: nothing more is given to its sink. */
+  /** Closes a watch. Its sink receives nothing more. */
   remove(watcher: Watcher): void {
     if (!this.#all.delete(watcher)) return;
     watcher.state = 'ended';
@@ -161,20 +176,25 @@ export class WatchHub {
     this.#progress.clear();
   }
 
-  /** The watcher's client reads again. */
+  /** Resumes a watch after backpressure, when its client is reading again. */
   onWritable(watcher: Watcher): void {
     if (watcher.state === 'ended') return;
     if (watcher.state !== 'synced') this.#bringOn(watcher);
     else if (watcher.markWanted) this.markProgress(watcher);
   }
 
-  /** Gives a mark of progress now, if the watcher is up to date: else one follows when it is. */
+  /**
+   * Sends a progress notification: immediately if the watch is up to date, otherwise once it is.
+   */
   markProgress(watcher: Watcher): void {
     this.pump();
     watcher.markWanted = !this.#mark(watcher);
   }
 
-  /** Tells those who are synced of all that was applied. To be called after writes were applied, before anybody is answered. */
+  /**
+   * Delivers all newly applied changes to the up-to-date watches. Call it after applying writes and
+   * before sending any reply, so that events precede the replies that reflect them.
+   */
   pump(): void {
     const present = this.#present;
     const { end, first } = this.#source;
@@ -182,14 +202,15 @@ export class WatchHub {
     this.#pumping = true;
     if (present.index.size > 0 && present.position < first) this.#loseAll();
     if (present.index.size > 0) present.tellTo(end);
-    // Nobody may be left in the midst.
+    // The dispatcher stops early, or is skipped, when it has no watches. Move it to the end anyway.
     present.position = end;
     this.#pumping = false;
   }
 
   /**
-   * False when no change from `cursor` on concerns the watch. A watch from the zxid of a reply is
-   * mostly a few changes behind. To bring it on would hold the next replies back for a turn.
+   * Returns false if no change from `cursor` onwards can affect the watch. A watch that starts at
+   * the zxid of a recent reply is usually a few changes behind, and a regular catch-up would hold
+   * back the stream's replies for one event loop iteration.
    */
   #mayHaveMissed({ path }: WatchSpec, cursor: number): boolean {
     const { end } = this.#source;
@@ -208,7 +229,10 @@ export class WatchHub {
     watcher.sink.fellBehind(watcher);
   }
 
-  /** What is next for those who were synced is gone: the state was replaced by that of a snapshot. */
+  /**
+   * Handles the loss of changes that the up-to-date watches have not received yet, which happens
+   * when this server replaces its state with a snapshot from the leader.
+   */
   #loseAll(): void {
     const { index } = this.#present;
     for (const watcher of [...index.values()]) {
@@ -218,9 +242,9 @@ export class WatchHub {
     }
   }
 
-  /** What a watcher should be told next is not kept any more. */
+  /** Resets a watch whose next change has been evicted from the change history. */
   #onGone(watcher: Watcher, reason: ResetReason): void {
-    // One that waits for what lies ahead has lost nothing.
+    // A watch whose start zxid is not older than the retained changes has missed nothing.
     if (compareZxid(watcher.after, this.#source.floor) >= 0) this.#goOnFrom(watcher, this.#source.first);
     else this.#lose(watcher, reason);
   }
@@ -239,7 +263,7 @@ export class WatchHub {
     this.#bringOn(watcher);
   }
 
-  /** Soon, not now. */
+  /** Schedules a lagging watch for catch-up or reset in a later event loop iteration. */
   #bringOn(watcher: Watcher): void {
     if (watcher.state !== 'behind') this.#resets.add(watcher);
     else if (this.#source.end - watcher.cursor <= NEAR_CHANGES) this.#near.add(watcher);
@@ -281,7 +305,10 @@ export class WatchHub {
     }
   }
 
-  /** A mark goes the way of the events, and only to who has been told all of them: it is never ahead of one, and never goes back. */
+  /**
+   * Sends a progress notification, or returns false if the watch is lagging or its client is not
+   * reading. Notifications share the queue of events, so they never overtake one or go backwards.
+   */
   #mark(watcher: Watcher): boolean {
     if (watcher.state !== 'synced') return false;
     if (!watcher.sink.writable) {

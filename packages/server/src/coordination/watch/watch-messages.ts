@@ -21,18 +21,20 @@ const REASONS: Readonly<Record<ResetReason, ProtoResetReason>> = {
   tooSlow: ProtoResetReason.TOO_SLOW,
 };
 
-/** The events of one zxid as a message, for these watches of a stream (none on a stream of its own). */
+/** Builds the message for the events of one zxid. `watchIds` is empty for a single-watch RPC. */
 export function eventsToProto({ zxid, events }: EventBatch, watchIds: number[]): WatchBatch {
-  // Events are shared by all messages that tell of them, and nobody changes them.
+  // The cast avoids a copy. It is safe because the shared events are never modified.
   return create(WatchBatchSchema, { watchIds, zxid: zxidToBigint(zxid), events: events as WatchBatch['events'] });
 }
 
-/** A mark of progress as a message. */
+/**
+ * Builds a progress notification, which states that all changes up to `zxid` have been delivered.
+ */
 export function progressToProto(zxid: Zxid, watchIds: number[]): WatchBatch {
   return create(WatchBatchSchema, { watchIds, zxid: zxidToBigint(zxid) });
 }
 
-/** A piece of a snapshot as a message. */
+/** Builds the message for one part of a watch's snapshot. */
 export function snapshotToProto(piece: SnapshotPiece, withData: boolean, watchIds: number[]): WatchBatch {
   const { first, last, entries, zxid, reason } = piece;
   return create(WatchBatchSchema, {
@@ -48,7 +50,7 @@ function nodeOf({ path, stat, data }: SnapshotEntry, withData: boolean): Snapsho
   return node;
 }
 
-/** The end of a watch as a message. */
+/** Builds the message that closes these watches with an error. */
 export function failureToProto(code: ErrorCode, watchIds: number[]): WatchBatch {
   return create(WatchBatchSchema, { watchIds, failure: failureDetail(code, undefined) });
 }

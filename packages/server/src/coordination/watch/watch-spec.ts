@@ -1,39 +1,41 @@
-/** What a watch looks at: see WatchScope in zkl/v1/watch.proto. */
+/**
+ * Which znodes a watch covers: the znode at its path, that znode's children, or its whole subtree.
+ */
 export type WatchScope = 'node' | 'children' | 'subtree';
 
-/** What happened to a node. */
+/** The kind of change to a znode. */
 export type ChangeType = 'created' | 'set' | 'deleted';
 
-/** The bits of a mask of types. */
+/** The bit for each change type in a watch's `types` filter. */
 export const TYPE_BITS: Readonly<Record<ChangeType, number>> = { created: 1, set: 2, deleted: 4 };
 
 export const ALL_TYPES = 7;
 
-/** What one watch is to be told. */
+/** Defines which changes a watch reports, and which fields its events carry. */
 export interface WatchSpec {
   readonly scope: WatchScope;
-  /** A path that is allowed; the node need not exist. */
+  /** The watched path. It must be valid, but the znode need not exist. */
   readonly path: string;
-  /** The bits of `TYPE_BITS` that it is told of. */
+  /** The change types to report, as a mask of `TYPE_BITS`. */
   readonly types: number;
   readonly withData: boolean;
   readonly withStat: boolean;
   readonly withPrevious: boolean;
 }
 
-/** One of eight: what the events of a watch carry. Watches that agree in it share their events. */
+/** Encodes a watch's optional event fields as three bits. Watches with equal bits share events. */
 export function flagsOf({ withData, withStat, withPrevious }: WatchSpec): number {
   return (withData ? 1 : 0) | (withStat ? 2 : 0) | (withPrevious ? 4 : 0);
 }
 
-/** The path of a node's parent; undefined for the root. */
+/** Returns the path of a znode's parent, or undefined for the root. */
 export function parentOf(path: string): string | undefined {
   if (path === '/') return undefined;
   const slash = path.lastIndexOf('/');
   return slash === 0 ? '/' : path.slice(0, slash);
 }
 
-/** Whether a watch is to be told of this change. */
+/** Whether a change of this type at this path must be reported to the watch. */
 export function matches(spec: WatchSpec, type: ChangeType, path: string): boolean {
   if ((spec.types & TYPE_BITS[type]) === 0) return false;
   switch (spec.scope) {
@@ -46,7 +48,7 @@ export function matches(spec: WatchSpec, type: ChangeType, path: string): boolea
   }
 }
 
-/** Whether a node belongs to what a watch looks at, its own top included. */
+/** Whether the znode at `path` is covered by the watch. The watched path itself always is. */
 export function inScope(spec: WatchSpec, path: string): boolean {
   if (path === spec.path) return true;
   if (spec.scope === 'children') return parentOf(path) === spec.path;

@@ -5,10 +5,12 @@ import type { EventBatch } from './shared-events.js';
 import type { ScopeSnapshot, SnapshotEntry } from './scope-snapshot.js';
 import { flagsOf, type WatchSpec } from './watch-spec.js';
 
-/** Why a watcher gets a snapshot. */
+/**
+ * Why a watch receives a snapshot: the client asked for one, or changes that it needs were evicted.
+ */
 export type ResetReason = 'requested' | 'historyGone' | 'tooSlow';
 
-/** A piece of a snapshot on its way to a watcher. */
+/** One part of a snapshot of the watched znodes. Large snapshots are sent in several parts. */
 export interface SnapshotPiece {
   readonly reason: ResetReason;
   readonly zxid: Zxid;
@@ -17,66 +19,85 @@ export interface SnapshotPiece {
   readonly last: boolean;
 }
 
-/** A snapshot, and those who are given it. */
+/** A snapshot, and the watches that are receiving it. */
 export interface SharedSnapshot {
   readonly key: string;
   readonly snapshot: ScopeSnapshot;
   readonly watchers: Set<Watcher>;
 }
 
-/** Where a watcher's events go. Its methods only take in: they call nothing of the hub from within. */
+/** Receives a watch's output for its client. The methods must not call the hub synchronously. */
 export interface WatchSink {
-  /** While false nothing more is given: the watcher keeps its place in the history, and no events. `WatchHub.onWritable` goes on. */
+  /**
+   * Backpressure: while false, the watch buffers no events and only keeps its position in the
+   * change history. `WatchHub.onWritable` resumes it.
+   */
   readonly writable: boolean;
-  /** All that one zxid changed for this watcher. */
+  /** Delivers all the watch's events for one zxid. */
   events(watcher: Watcher, batch: EventBatch): void;
-  /** Everything up to this zxid was told. */
+  /** Reports that all changes up to this zxid have been delivered. */
   progress(watcher: Watcher, zxid: Zxid): void;
   snapshot(watcher: Watcher, piece: SnapshotPiece): void;
-  /** The watch ends. */
+  /** Reports that the watch was closed with an error. */
   fail(watcher: Watcher, code: ErrorCode): void;
-  /** The watcher is told of changes as they come, from now on. */
+  /** Reports that the watch has caught up, and receives changes as they are applied. */
   caughtUp(watcher: Watcher): void;
-  /** There was something that it could not be told: it is to be named to the hub when `writable` is true again. */
+  /**
+   * Reports that the watch has undelivered output. The sink's owner must call `WatchHub.onWritable`
+   * once `writable` is true.
+   */
   fellBehind(watcher: Watcher): void;
 }
 
 /**
- * - `synced`: it is told of changes as they come.
- * - `behind`: it has a place in the history, and reads on from there.
- * - `lost`: what it should be told next is gone: it waits for a snapshot.
- * - `resetting`: it is being given a snapshot.
- * - `ended`: nothing more comes.
+ * The delivery state of a watch:
+ *
+ * - `synced`: up to date, and receives changes as they are applied.
+ * - `behind`: must catch up from its position in the change history.
+ * - `lost`: waits for a snapshot, because it requested one or its next change was evicted.
+ * - `resetting`: its snapshot is being built or sent.
+ * - `ended`: closed.
  */
 export type WatcherState = 'synced' | 'behind' | 'lost' | 'resetting' | 'ended';
 
-/** One watch of one client: what it looks at, and how far it has been told. No events wait in it. */
+/**
+ * The server's state of one watch: what it covers, and how far delivery has got. It buffers no
+ * events.
+ */
 export class Watcher implements Due {
   readonly spec: WatchSpec;
   readonly flags: number;
   readonly sink: WatchSink;
-  /** Of the client's choice: 0 on a stream of its own. */
+  /** The watch id that the client chose, or 0 for a single-watch RPC. */
   readonly id: number;
-  /** Between marks of progress while nothing happens. */
+  /** The interval between progress notifications of an idle watch, in ticks of the hub's timer. */
   readonly progressTicks: number;
   /** Called once, when the hub removes this watch for any reason. */
   readonly onRemoved: (() => void) | undefined;
   state: WatcherState = 'behind';
-  /** While behind: the position of the next change to look at. */
+  /** In state `behind`: the position of the next change to read from the change history. */
   cursor = 0;
-  /** While behind: somebody brings it on. Else its client does not read, and it waits for that. */
+  /**
+   * In state `behind`: true if a catch-up is scheduled or running, false if the client is not
+   * reading.
+   */
   isCatchingUp = false;
-  /** Nothing at or before this is told: of a watch from a zxid that lies ahead. */
+  /**
+   * Changes up to this zxid are not reported. This matters if the watch starts at a future zxid.
+   */
   after: Zxid;
   dueTick = 0;
-  /** A mark of progress is due, and could not be given yet. */
+  /** True if a progress notification is due but could not be sent yet. */
   markWanted = false;
-  /** Positions within the zxid that is being told: the first, or -1 while there is none; and those after it, which are few or none. */
+  /**
+   * The change history position of the first matching change in the zxid being dispatched, or -1.
+   * Further matches are rare and go into `moreHits`, so that the usual case needs no array.
+   */
   hit = -1;
   moreHits: number[] | undefined;
   reason: ResetReason = 'requested';
   snapshot: SharedSnapshot | undefined;
-  /** How many entries of the snapshot were given. */
+  /** The number of snapshot entries already sent to the client. */
   given = 0;
 
   constructor(options: {
@@ -96,10 +117,14 @@ export class Watcher implements Due {
     this.onRemoved = options.onRemoved;
   }
 
-  /** False while the client may see something by a read of which its watch has not told it. */
+  /**
+   * False while a read could show the client a change that this watch has not reported yet. The
+   * client's stream holds back replies in that case.
+   */
   get upToDate(): boolean {
     if (this.state === 'synced' || this.state === 'ended') return true;
-    // Who was told nothing yet cannot be surprised. Who was is told all of its reset first: the parts of it mean nothing to a client before the last one.
+    // A watch that awaits its initial snapshot has reported nothing that a read could contradict.
+    // Any other reset must be sent in full first, because the client can use only a complete one.
     return this.reason === 'requested' && this.state !== 'behind';
   }
 }
