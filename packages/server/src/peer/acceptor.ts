@@ -6,11 +6,18 @@ import { acceptHandshake, afterMagic, type LocalIdentity, type Newcomer } from '
 import { isMisconfiguration, PeerError, peerErrorOf } from './peer-error.js';
 import type { ResolvedPeerLimits } from './peer-limits.js';
 
-/** Refusals from one address and for one reason are logged once in this time. */
+/**
+ * Repeated refusals with the same remote host and error code are logged once per interval, and at
+ * debug level otherwise.
+ */
 const LOG_INTERVAL_MS = 10_000;
+/** How many (host, error code) pairs the log throttle remembers before it is reset. */
 const LOG_MEMORY_MAX = 1_024;
 
-/** Takes incoming connections through their handshake, so many at a time and within a time limit. */
+/**
+ * Runs the handshake on incoming peer connections, with a timeout and a limit on concurrent
+ * handshakes.
+ */
 export class Acceptor {
   readonly #local: LocalIdentity;
   readonly #limits: ResolvedPeerLimits;
@@ -20,7 +27,10 @@ export class Acceptor {
   readonly #logged = new Map<string, number>();
   #stopped = false;
 
-  /** `admit`: lets a newcomer in, or says why not. It is called with reading held. */
+  /**
+   * @param options - `admit` is called for each authenticated peer, while reading from its socket
+   *   is paused. It accepts the connection, or resolves with the reason to refuse it.
+   */
   constructor(options: {
     readonly local: LocalIdentity;
     readonly limits: ResolvedPeerLimits;
@@ -33,7 +43,10 @@ export class Acceptor {
     this.#admit = options.admit;
   }
 
-  /** Takes over a connection; `head` is what was read of it, the magic included. */
+  /**
+   * Takes over an incoming connection. `head` holds the bytes already read from the socket,
+   * starting with the peer protocol's magic bytes.
+   */
   accept(socket: Socket, head: Buffer): void {
     let first: Buffer;
     try {
@@ -54,14 +67,17 @@ export class Acceptor {
     void this.#handshake(frames);
   }
 
-  /** Ends the handshakes under way and takes no more. */
+  /** Aborts the handshakes in progress and refuses all further connections. */
   stop(): void {
     this.#stopped = true;
     for (const frames of this.#pending)
       frames.close(new PeerError('STOPPING', 'the server is shutting down and accepts no peer connections'));
   }
 
-  /** The oldest gives way: honest ones take milliseconds. */
+  /**
+   * Drops the oldest pending handshake if the limit is reached. A real peer finishes in
+   * milliseconds, so the oldest is the most likely to be stuck or hostile.
+   */
   #makeRoom(): void {
     if (this.#pending.size < this.#limits.handshakesMax) return;
     for (const oldest of this.#pending) {
@@ -98,7 +114,7 @@ export class Acceptor {
       frames.end(new PeerError('LINK_CLOSED', 'the peer only queried the handshake info, so the connection is closed'));
       return;
     }
-    // Not in the try: what the owner throws is no fault of the newcomer.
+    // Outside the `try`, so that a bug in `admit` is not reported as a protocol error by the peer.
     const refusal = await this.#admit(frames, newcomer);
     if (refusal !== undefined) this.#refuse(frames, refusal);
   }
@@ -116,7 +132,7 @@ export class Acceptor {
     if (this.#logged.size >= LOG_MEMORY_MAX) this.#logged.clear();
     this.#logged.set(key, nowMs);
     if (isMisconfiguration(error.code)) this.#logger.error(fields, error.message);
-    // A server that starts or stops is no trouble.
+    // A refusal during startup or shutdown is expected, so it is not a warning.
     else if (error.code === 'STOPPING') this.#logger.info(fields, error.message);
     else this.#logger.warn(fields, error.message);
   }

@@ -1,21 +1,25 @@
-/** The longest that anything waits for company, in milliseconds. */
+/** The longest time that a non-urgent frame is held back for batching, in milliseconds. */
 const WAIT_MS_MAX = 10;
 
 /**
- * How long what is in no hurry waits for something that leaves anyhow: twice the time that lately lay between one departure and the next, if that is not much. When little leaves, nothing waits:
- * company would come late, and the other side sleeps anyway. Each departure wakes the other side, and on a machine with few processors takes one away from whoever is waited for.
+ * Decides how long a non-urgent frame may wait to share a socket write with the next urgent one.
+ * Batching matters because every write wakes the peer's process, which takes CPU time from other
+ * work on a machine with few cores.
+ *
+ * The delay is twice the gap between the last two urgent writes. If that exceeds `WAIT_MS_MAX`,
+ * there is no delay: the next write would come too late, and the peer is idle anyway.
  */
 export class BatchingDelay {
   #leftAtMs = -Infinity;
   #betweenMs = Infinity;
 
-  /** Something left that waited for nobody. */
+  /** Records the time of an urgent socket write, one that was not delayed for batching. */
   onLeft(nowMs: number): void {
     this.#betweenMs = nowMs - this.#leftAtMs;
     this.#leftAtMs = nowMs;
   }
 
-  /** 0: not at all. */
+  /** How long to hold back a non-urgent frame. 0 means that it should be sent immediately. */
   get waitMs(): number {
     const waitMs = 2 * this.#betweenMs;
     return waitMs <= WAIT_MS_MAX ? waitMs : 0;

@@ -5,7 +5,10 @@ import type { FrameCursor } from './frame-cursor.js';
 import type { FrameWriter } from './frame-writer.js';
 import type { SessionTouch } from './touch-codec.js';
 
-/** What servers say to each other beside the traffic of writes; undefined for what this release does not know. */
+/**
+ * An infrequent message between servers that is not on the write path. It is encoded as protobuf,
+ * so later releases can add cases.
+ */
 export type ControlMessage = Exclude<peerV1.Word['what'], { case: undefined }>;
 
 export function encodeControlMessage(writer: FrameWriter, word: ControlMessage): void {
@@ -15,6 +18,7 @@ export function encodeControlMessage(writer: FrameWriter, word: ControlMessage):
   writer.seal(0);
 }
 
+/** Decodes a control message. Returns undefined for a case that this release does not know. */
 export function decodeControlMessage(cursor: FrameCursor): ControlMessage | undefined {
   const body = cursor.bytes(cursor.remaining);
   try {
@@ -25,13 +29,16 @@ export function decodeControlMessage(cursor: FrameCursor): ControlMessage | unde
   }
 }
 
-/** Reports to the leader that a session which ends with its connection has lost this stream. */
+/**
+ * Builds the message that notifies the leader that a client's stream has closed, for a session that
+ * expires as soon as its connection is lost.
+ */
 export function connectionEndedMessage({ session, attachment }: SessionTouch): ControlMessage {
   const fields = { sessionEpoch: session.epoch, sessionCounter: session.counter, attachment: BigInt(attachment) };
   return { case: 'connectionEnded', value: create(peerV1.ConnectionEndedSchema, fields) };
 }
 
-/** The session and the stream that a `connectionEnded` message is about. */
+/** Extracts the session id and the number of the closed stream from a `connectionEnded` message. */
 export function lostStreamOf(ended: peerV1.ConnectionEnded): SessionTouch {
   const { sessionEpoch: epoch, sessionCounter: counter, attachment } = ended;
   return { session: { epoch, counter }, attachment: Number(attachment) };

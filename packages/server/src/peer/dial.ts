@@ -9,17 +9,23 @@ import { dialHandshake, type LocalIdentity, type RemoteIdentity } from './handsh
 import { PeerError, peerErrorOf, type PeerErrorCode } from './peer-error.js';
 import type { ResolvedPeerLimits } from './peer-limits.js';
 
-/** Where a server is reached. The name is resolved anew at each connect: identity is the id, never the address. */
+/**
+ * The network address of a peer. A host name is resolved again for every connection, because a
+ * server is identified by its id and its IP address may change.
+ */
 export interface PeerAddress {
   readonly host: string;
   readonly port: number;
-  /** Set where the host is a name. Default: that of node:net. */
+  /** The DNS lookup to use if `host` is a name. Default: the lookup of `node:net`. */
   readonly lookup?: LookupFunction | undefined;
-  /** Makes a connection to it that is not by TCP: in tests that need no ports. It emits `connect` or `error`, as a socket of node:net does. */
+  /**
+   * Replaces the TCP connect, for tests that use an in-memory network. The returned socket must
+   * emit `connect` or `error`, like a `node:net` socket.
+   */
   readonly connect?: (() => Socket) | undefined;
 }
 
-/** A connection whose handshake is done. It is not being read yet. */
+/** An outgoing peer connection that has completed the handshake. Reading from it is paused. */
 export interface Dialled {
   readonly frames: FrameSocket;
   readonly remote: RemoteIdentity;
@@ -35,7 +41,13 @@ interface Dial {
   readonly asks: boolean;
 }
 
-/** Connects to a peer and shakes hands. Rejects with a `PeerError`; an abort of `signal` ends it at once, and nothing stays open. `asks`: only for what the peer says of itself. */
+/**
+ * Connects to a peer and performs the handshake. Rejects with a `PeerError`. Aborting `signal`
+ * cancels the attempt immediately and closes the socket.
+ *
+ * @param isQuery - If true, only exchange handshake info, without establishing a lasting
+ *   connection.
+ */
 export async function dialPeer(
   peer: ServerId,
   address: PeerAddress,
@@ -52,7 +64,8 @@ export async function dialPeer(
     return await shakeHands(await connectWithTls(dial, tls.context()), dial);
   } catch (error) {
     if (tls.isRequired || !isTlsFailure(error)) throw error;
-    // At once, and not at the next dial: a question or a snapshot has only this one.
+    // Fall back to clear text within this call, because queries and snapshot transfers dial only
+    // once.
     const dialled = await shakeHands(await connectTo(dial), dial).catch((inClearText: unknown) => {
       throw isTlsFailure(inClearText) ? error : inClearText;
     });

@@ -5,17 +5,23 @@ import type { LocalIdentity } from './handshake.js';
 import { isMisconfiguration, peerErrorOf, type PeerError } from './peer-error.js';
 import type { ResolvedPeerLimits } from './peer-limits.js';
 
-/** The first dial after a loss comes almost at once: a process that restarts closes and opens its port in one breath. */
+/**
+ * The delay before the first reconnect attempt. It is short because a restarting peer often reopens
+ * its port almost immediately.
+ */
 const FIRST_REDIAL_MS = 5;
-/** A link must have lasted this long for the next loss to be a first one again. */
+/** The reconnect backoff is reset only after a connection has lasted this long. */
 const STABLE_MS = 1_000;
 
 /**
- * Keeps one outgoing link to a peer: dials, and dials again after a loss, waiting a little longer each time. One dial at a time, none while a link
- * stands.
+ * Maintains the outgoing connection to one peer, and reconnects with exponential backoff and jitter
+ * when it is lost. At most one attempt is in progress at a time, and none while connected.
  */
 export class Dialer {
-  /** Why there is no link now; undefined while there is one, or none was tried. */
+  /**
+   * The error of the last failed attempt or lost connection. Undefined while connected, and before
+   * the first failure.
+   */
   lastError: PeerError | undefined;
   readonly #peer: ServerId;
   readonly #address: PeerAddress;
@@ -38,7 +44,10 @@ export class Dialer {
     readonly local: LocalIdentity;
     readonly limits: ResolvedPeerLimits;
     readonly logger: Logger;
-    /** A link stands; it is the caller's from here on. It calls `lost` when it ends. */
+    /**
+     * Receives each established connection. The receiver owns it, and must call `lost` when it
+     * closes.
+     */
     readonly onLink: (link: Dialled) => void;
   }) {
     this.#peer = options.peer;
@@ -53,14 +62,17 @@ export class Dialer {
     if (this.#state === 'idle') this.#dialNow();
   }
 
-  /** The peer was heard of: a dial that waits for its time is made now. */
+  /**
+   * Skips the remaining backoff and dials now. Called when the peer is known to be running, because
+   * it has connected to this server.
+   */
   hint(): void {
     if (this.#state !== 'waiting') return;
     clearTimeout(this.#timer);
     this.#dialNow();
   }
 
-  /** The link that `onLink` handed out has ended. */
+  /** Reports that the connection passed to `onLink` has closed, and schedules a reconnect. */
   lost(error: PeerError): void {
     if (this.#state !== 'linked') return;
     this.lastError = error;
@@ -68,7 +80,7 @@ export class Dialer {
     this.#dialLater();
   }
 
-  /** Dials no more; resolves when a dial under way has ended. */
+  /** Stops reconnecting. Resolves once any attempt in progress has been cancelled. */
   async stop(): Promise<void> {
     this.#state = 'stopped';
     clearTimeout(this.#timer);
@@ -106,7 +118,7 @@ export class Dialer {
       this.#onFailed(peerErrorOf(error, 'CONNECT_FAILED'));
       return;
     }
-    // Not in the try: what the owner of the link throws is no failure to dial.
+    // Outside the `try`, so that an exception in `onLink` is not mistaken for a failed dial.
     this.#onDialled(link);
   }
 
@@ -128,11 +140,12 @@ export class Dialer {
     if (this.#state === 'stopped') return;
     this.lastError = error;
     this.#log(error);
-    // A name may lead elsewhere by now, so the wait for its old address counts as the pause.
+    // If the peer has a DNS name, the time spent on the failed attempt counts towards the backoff,
+    // because the name may already resolve to a new address.
     this.#dialLater(this.#address.lookup === undefined ? 0 : performance.now() - this.#dialledAtMs);
   }
 
-  /** The same failure again is not news. */
+  /** Logs a failed dial. A repeat of the previous error code is logged at debug level only. */
   #log(error: PeerError): void {
     const fields = {
       event: 'peer_dial_failed',
@@ -142,7 +155,7 @@ export class Dialer {
     };
     if (this.#logged === error.code) this.#logger.debug(fields, error.message);
     else if (isMisconfiguration(error.code)) this.#logger.error(fields, error.message);
-    // A server that starts or stops is no trouble.
+    // A refusal by a peer that is starting or shutting down is expected, so it is not a warning.
     else if (error.code === 'STOPPING') this.#logger.info(fields, error.message);
     else this.#logger.warn(fields, error.message);
     this.#logged = error.code;

@@ -9,20 +9,30 @@ const MEMBERS_MAX = 1_024;
 const VERDICTS = ['unknown', 'agrees', 'differs', 'undecided'] as const;
 
 /**
- * What a leader makes of a server's state. `agrees`: more than half of the members have the same.
- * `differs`: these have another one. `undecided`: states differ, and none has so many.
+ * The result of the leader's comparison of one server's state digest with those of all members.
+ *
+ * - `unknown`: there is no result for this server.
+ * - `agrees`: a majority of the members have the same digest as this server.
+ * - `differs`: a majority of the members share a digest that is different from this server's.
+ * - `undecided`: the digests differ, and none of them has a majority.
  */
 export type StateVerdict = (typeof VERDICTS)[number];
 
-/** The state of a server right after a block, as 16 hexadecimal digits. */
+/**
+ * The digest of a server's state, as 16 hex digits, right after applying the log block that ends at
+ * `zxid`.
+ */
 export interface StatePoint {
   readonly zxid: Zxid;
   readonly digest: string;
 }
 
-/** What servers say to each other so that states that parted are found. */
+/** The messages with which servers compare state digests to detect diverged replicas. */
 export type DigestMessage =
-  /** The leader's: its state at one place, how far its own log is durable, and what it makes of the receiver's state. */
+  /**
+   * From the leader: its digest at one zxid, the zxid up to which its log is durable, and its
+   * verdict on the receiver's state.
+   */
   | {
       readonly kind: 'mark';
       readonly epoch: number;
@@ -30,9 +40,15 @@ export type DigestMessage =
       readonly durable: Zxid;
       readonly verdict: StateVerdict;
     }
-  /** A follower's state at that place; undefined when it does not know it. */
+  /**
+   * From a follower: its own digest at the zxid of the leader's mark, or undefined if it has none
+   * for that zxid.
+   */
   | { readonly kind: 'answer'; readonly zxid: Zxid; readonly digest: string | undefined }
-  /** The leader's: the receiver is to begin anew, since all these have another state at that place. */
+  /**
+   * From the leader: the receiver must resync, because the servers in `agreeing` share a digest at
+   * `point` that differs from the receiver's.
+   */
   | {
       readonly kind: 'resync';
       readonly epoch: number;

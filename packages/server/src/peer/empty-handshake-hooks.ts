@@ -1,7 +1,10 @@
 import { ZXID_ZERO } from '@zkl/consensus';
 import type { HandshakeHooks } from './handshake.js';
 
-/** For links without a server behind them: nothing is told, and nothing compared. */
+/**
+ * Handshake hooks for a transport without a replica, as in tools and tests. They send empty
+ * handshake info and accept every peer.
+ */
 export const EMPTY_HANDSHAKE_HOOKS: HandshakeHooks = {
   localInfo: (_to, asks) => ({
     release: '',

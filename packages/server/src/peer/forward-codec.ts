@@ -4,37 +4,42 @@ import { FRAME } from './frame.js';
 import type { FrameCursor } from './frame-cursor.js';
 import type { FrameWriter } from './frame-writer.js';
 
-/** A frame takes no more operations or replies once it holds this much. */
+/** Once a frame reaches this size, further forwarded writes or replies go into a new frame. */
 const BATCH_BYTES = 1024 * 1024;
 const COUNT_BYTES = 4;
 
-/** One forwarded write. `request` is unique on its link. */
+/**
+ * A client's write that a follower forwards to the leader. `request` is an id that is unique per
+ * peer connection.
+ */
 export interface ForwardRequest {
   readonly request: number;
   readonly operation: Uint8Array;
 }
 
-/** The answer to one. */
+/** The leader's reply to the forwarded write with the id `request`. */
 export interface ForwardAnswer {
   readonly request: number;
   readonly reply: ForwardReply;
 }
 
-/** The numbers on the wire: a new reason gets a new one. */
+/**
+ * The wire encoding of the reasons for refusing a forwarded write. Never reuse or change a number.
+ */
 const REASON_NUMBERS: Readonly<Record<ProposalRefusal, number>> = {
   notLeader: 0,
   noQuorum: 1,
   leaving: 2,
   overloaded: 3,
   diskFull: 4,
-  // Version 2.
+  // The following reasons were added in peer protocol version 2.
   memoryFull: 5,
   levelTooLow: 6,
 };
 const REASONS = Object.keys(REASON_NUMBERS) as ProposalRefusal[];
 const REPLIES = ['result', 'refused', 'unknown'] as const;
 
-/** Writes all requests, in as few frames as their size allows. */
+/** Encodes forwarded writes into as few frames as the batch size limit allows. */
 export function encodeForwards(writer: FrameWriter, requests: readonly ForwardRequest[]): void {
   writeBatches(writer, FRAME.forward, requests, requestBytes, (request) => {
     writer.u32(request.request);
@@ -48,7 +53,8 @@ export function decodeForwards(cursor: FrameCursor): readonly ForwardRequest[] {
 }
 
 /**
- * Writes all answers, in as few frames as their size allows, for a peer that speaks this version.
+ * Encodes the replies to forwarded writes into as few frames as the batch size limit allows.
+ * `version` is the peer protocol version of the receiver.
  */
 export function encodeForwardReplies(writer: FrameWriter, answers: readonly ForwardAnswer[], version: number): void {
   writeBatches(writer, FRAME.forwardReply, answers, answerBytes, ({ request, reply }) => {
@@ -61,7 +67,10 @@ export function encodeForwardReplies(writer: FrameWriter, answers: readonly Forw
   });
 }
 
-/** Version 1 knows one reason after which a write is not tried again. */
+/**
+ * Maps refusal reasons that protocol version 1 lacks to `diskFull`, the only reason for which a
+ * version 1 peer does not retry the write.
+ */
 function reasonIn(version: number, reason: ProposalRefusal): ProposalRefusal {
   return version < 2 && (reason === 'memoryFull' || reason === 'levelTooLow') ? 'diskFull' : reason;
 }

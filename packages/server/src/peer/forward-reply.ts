@@ -1,10 +1,12 @@
 import type { ProposalRefusal } from '../base/proposal.js';
 
-/** What became of a write that was forwarded to the leader. */
+/** The outcome of a write that a follower forwarded to the leader. */
 export type ForwardReply =
-  /** Committed and applied; `result` is encoded by the state machine's result codec. */
+  /**
+   * The write was committed and applied. `result` is encoded by the state machine's result codec.
+   */
   | { readonly kind: 'result'; readonly result: Uint8Array }
-  /** Certainly not applied. */
+  /** The write was rejected and has definitely not been applied. */
   | { readonly kind: 'refused'; readonly reason: ProposalRefusal }
-  /** Sent, but the answer was lost: it may have been applied, or may yet be. */
+  /** The write was sent, but no reply arrived. It may have been applied, or may still be. */
   | { readonly kind: 'unknown' };

@@ -9,25 +9,29 @@ interface Waiting {
   readonly sinceMs: number;
 }
 
-/** The writes forwarded to one peer while a pair of links lasts, and those that the peer forwarded to here. */
+/**
+ * Tracks the client writes that are forwarded between this server and one peer, in both directions.
+ * An instance lasts until the peer disconnects.
+ */
 export class Forwarding {
   readonly #frames: FrameSocket;
   readonly #limits: ResolvedPeerLimits;
   readonly #version: number;
-  /** Sent, in the order they were. */
+  /** Writes that were sent and await a reply, by request id, oldest first. */
   readonly #waiting = new Map<number, Waiting>();
   #queued: (ForwardRequest & Waiting)[] = [];
   #bytes = 0;
   #nextRequest = 1;
   #flushQueued = false;
   #ended = false;
-  /** Writes of the peer that are under way here. */
+  /** The number of writes that the peer forwarded to this server and that have no reply yet. */
   #serving = 0;
   #servingBytes = 0;
   #answers: ForwardAnswer[] = [];
 
   /**
-   * `frames`: the outgoing link, for requests and answers alike. `version`: what the peer speaks.
+   * @param frames - The outgoing connection, which carries both requests and replies.
+   * @param version - The peer protocol version negotiated with the peer.
    */
   constructor(frames: FrameSocket, limits: ResolvedPeerLimits, version: number) {
     this.#frames = frames;
@@ -35,7 +39,10 @@ export class Forwarding {
     this.#limits = limits;
   }
 
-  /** Queues a write; all that are queued in one turn of the event loop leave together. */
+  /**
+   * Queues a write for forwarding. Writes queued in the same event loop iteration are sent
+   * together.
+   */
   forward(operation: Uint8Array, done: (reply: ForwardReply) => void): void {
     const bytes = operation.byteLength;
     const under = this.#waiting.size + this.#queued.length;
@@ -48,11 +55,15 @@ export class Forwarding {
     this.#nextRequest = this.#nextRequest === 0xffff_ffff ? 1 : this.#nextRequest + 1;
     if (this.#flushQueued) return;
     this.#flushQueued = true;
-    // Not a microtask: requests of many clients come in callbacks of their own, and are to share a frame.
+    // A microtask would flush too early: each client's request arrives in a separate I/O callback,
+    // and they should all share one frame.
     setImmediate(() => this.#flush());
   }
 
-  /** The peer's answers. One to a request that is not known (any more) is ignored. */
+  /**
+   * Completes forwarded writes with the peer's replies. Replies to unknown or timed-out requests
+   * are ignored.
+   */
   onAnswers(answers: readonly ForwardAnswer[]): void {
     for (const { request, reply } of answers) {
       const waiting = this.#waiting.get(request);
@@ -63,7 +74,10 @@ export class Forwarding {
     }
   }
 
-  /** The peer's requests. Each is answered once, while the links last. */
+  /**
+   * Passes the writes that the peer forwarded to `serve`, or refuses them if too many are in
+   * flight. Each gets exactly one reply, unless the peer disconnects first.
+   */
   onRequests(
     requests: readonly ForwardRequest[],
     serve: (operation: Uint8Array, reply: (reply: ForwardReply) => void) => void,
@@ -87,7 +101,9 @@ export class Forwarding {
     }
   }
 
-  /** Gives up what has waited too long. */
+  /**
+   * Completes forwarded writes that have exceeded `forwardTimeoutMs` with the outcome `unknown`.
+   */
   expire(): void {
     const deadlineMs = performance.now() - this.#limits.forwardTimeoutMs;
     for (const [request, waiting] of this.#waiting) {
@@ -98,14 +114,17 @@ export class Forwarding {
     }
   }
 
-  /** A link was lost. */
+  /** Called when the peer disconnects. Fails all pending writes and discards unsent replies. */
   end(): void {
     this.#ended = true;
     this.#answers = [];
     this.abandon();
   }
 
-  /** The peer's answers are not waited for any more: what was handed to the socket may have arrived, what was not has certainly not. */
+  /**
+   * Stops waiting for the peer's replies. Writes that were already sent may have arrived, so their
+   * outcome is `unknown`. Writes that were only queued are refused, and are safe to retry.
+   */
   abandon(): void {
     const sent = [...this.#waiting.values()];
     const queued = this.#queued;
@@ -116,7 +135,10 @@ export class Forwarding {
     for (const { done } of queued) done({ kind: 'refused', reason: 'noQuorum' });
   }
 
-  /** One alone always has: whoever is refused tries it again, and would do so for ever. */
+  /**
+   * Whether one more forwarded write fits within the in-flight limits. A write always fits if no
+   * others are in flight; otherwise an oversized one would be refused and retried forever.
+   */
   #hasRoom(others: number, bytes: number): boolean {
     if (others === 0) return true;
     return others < this.#limits.forwardsMax && bytes <= this.#limits.forwardBytesMax;
@@ -136,7 +158,8 @@ export class Forwarding {
     if (this.#ended) return;
     this.#answers.push(answer);
     if (this.#answers.length > 1) return;
-    // All answers of one applied batch are given in one go: a microtask is enough to gather them.
+    // The replies for one applied batch are produced synchronously, so a microtask is enough to
+    // collect them into one frame.
     queueMicrotask(() => {
       const answers = this.#answers;
       this.#answers = [];
@@ -147,7 +170,10 @@ export class Forwarding {
   }
 }
 
-/** Answers after the caller's present code has run: `done` is never called from within the call that it was given to. */
+/**
+ * Calls `done` in a microtask, so that a caller of `forward` never gets its callback before the
+ * call has returned.
+ */
 export function answerSoon(done: (reply: ForwardReply) => void, reply: ForwardReply): void {
   queueMicrotask(() => done(reply));
 }

@@ -5,13 +5,19 @@ import { PeerError } from './peer-error.js';
 const TWO_TO_32 = 0x1_0000_0000;
 const U53_HIGH_MAX = 0x1f_ffff;
 
-/** Reads the fields of one frame, in order. Everything that is not as it should be throws a `PeerError` MALFORMED_FRAME. */
+/**
+ * Reads the fields of one frame in order. A missing or invalid field throws a `PeerError` with the
+ * code `MALFORMED_FRAME`.
+ */
 export class FrameCursor {
   readonly kind: number;
   readonly #frame: Buffer;
   #at = FRAME_FIXED_BYTES;
 
-  /** Checks the checksum: throws a `PeerError` CORRUPT_FRAME. `frame` begins with its crc, as FrameReader gives it. */
+  /**
+   * Verifies the frame's checksum, and throws a `PeerError` with the code `CORRUPT_FRAME` if it is
+   * wrong. `frame` starts at the checksum, without the length prefix.
+   */
   constructor(frame: Buffer) {
     this.kind = frame.readUInt8(4);
     const checked = frame.subarray(4, checkedBytes(this.kind, frame.byteLength));
@@ -21,7 +27,7 @@ export class FrameCursor {
     this.#frame = frame;
   }
 
-  /** The frame's bytes, and where the next field begins. */
+  /** The bytes of the whole frame, starting at its checksum. */
   get frame(): Buffer {
     return this.#frame;
   }
@@ -53,13 +59,13 @@ export class FrameCursor {
     return high * TWO_TO_32 + low;
   }
 
-  /** So many bytes; a view of the frame, not a copy. */
+  /** Reads `length` bytes. The result shares memory with the frame. */
   bytes(length: number): Buffer {
     const at = this.#advance(length);
     return this.#frame.subarray(at, at + length);
   }
 
-  /** One of `values`, by its place. */
+  /** Reads a one-byte index and returns that element of `values`. */
   choice<T>(values: readonly T[]): T {
     const index = this.u8();
     const value = values[index];
@@ -71,12 +77,12 @@ export class FrameCursor {
     return this.choice(BOOLS);
   }
 
-  /** Moves to an offset that another decoder came to. */
+  /** Advances to `offset`, to skip bytes that another decoder has read directly from `frame`. */
   moveTo(offset: number): void {
     this.#advance(offset - this.#at);
   }
 
-  /** Throws unless every byte was read. */
+  /** Throws if the frame has unread bytes left. */
   end(): void {
     if (this.remaining !== 0) throw this.fault(`${this.remaining} extra bytes follow the last field`);
   }

@@ -1,36 +1,48 @@
 import { FRAME_FIXED_BYTES, FRAME_LENGTH_BYTES } from './frame.js';
 import { PeerError } from './peer-error.js';
 
-/** What is taken for a frame before its bytes have come; more only as they come. */
+/**
+ * The most memory allocated up front for an incomplete frame. The buffer grows only as the frame's
+ * bytes arrive.
+ */
 const FIRST_BYTES_MAX = 256 * 1024;
-/** How many times the bytes that have come may be taken for those that are to come. */
+/** The factor by which the buffer of an incomplete frame grows when it is full. */
 const GROWTH = 8;
 
 /**
- * Cuts what a socket delivers into frames. A frame that lies in one piece is not copied; one that comes in several is put together in a buffer that
- * grows with what has come, up to the frame's size: a length alone takes no memory. `next` is to be called until it has no more, before the next `push`.
+ * Splits a socket's byte stream into frames. After each `push`, call `next` until it returns
+ * undefined.
+ *
+ * A frame that arrives in one chunk is not copied. A frame that spans chunks is assembled in a
+ * buffer that grows as data arrives, so a peer cannot exhaust memory just by announcing a large
+ * length.
  */
 export class FrameReader {
-  /** The largest length accepted; may be raised once the other side has proved who it is. */
+  /** The largest accepted frame length. It is raised once the peer has authenticated. */
   bytesMax: number;
   #piece: Buffer = EMPTY;
   #at = 0;
   #partial: Buffer | undefined;
   #filled = 0;
-  /** Of the frame that is being put together. */
+  /** The total length of the incomplete frame in `#partial`. */
   #length = 0;
 
   constructor(bytesMax: number) {
     this.bytesMax = bytesMax;
   }
 
-  /** Takes over a piece: it must not be written to any more. */
+  /**
+   * Adds a chunk from the socket. It is not copied, so the caller must not modify it afterwards.
+   */
   push(piece: Buffer): void {
     this.#piece = this.#at === this.#piece.byteLength ? piece : Buffer.concat([this.#piece.subarray(this.#at), piece]);
     this.#at = 0;
   }
 
-  /** The next frame from its crc on, or undefined until more comes. Throws a `PeerError` for a length that cannot be. */
+  /**
+   * Returns the next frame without its length prefix, or undefined if more data is needed. Throws a
+   * `PeerError` if the length is too large or too small.
+   */
   next(): Buffer | undefined {
     if (this.#partial !== undefined) return this.#fill(this.#partial);
     const available = this.#piece.byteLength - this.#at;
@@ -66,7 +78,10 @@ export class FrameReader {
     return target;
   }
 
-  /** To many times its size: nearly all frames have their place then, and few bytes are copied once more. */
+  /**
+   * Enlarges the buffer of an incomplete frame. The growth factor is large so that most frames need
+   * at most one reallocation, and few bytes are copied twice.
+   */
   #grow(partial: Buffer, wanted: number): Buffer {
     const larger = Buffer.allocUnsafeSlow(Math.min(this.#length, Math.max(wanted, partial.byteLength * GROWTH)));
     partial.copy(larger, 0, 0, this.#filled);

@@ -6,23 +6,28 @@ import { encodeRefusal } from './handshake-codec.js';
 import { PeerError, peerErrorOf, REFUSAL_CODES, type RefusalCode } from './peer-error.js';
 import { BatchingDelay } from './batching-delay.js';
 
-/** How long a refused connection stays open, so that the other side can read why. */
+/**
+ * How long a closing connection stays open, so that the peer can read the last frames, such as the
+ * reason for a refusal.
+ */
 const LINGER_MS = 1_000;
 
 /**
- * A socket that carries frames. Frames written in one turn leave in one write, in a microtask after the code that wrote them; nothing waits for a
- * timer but what its writer said is in no hurry. Reading goes on only while someone reads.
+ * Sends and receives frames on a socket. Frames that are written synchronously are batched into one
+ * socket write, in a microtask; only `flushWithNext` waits for a timer. The socket is paused
+ * whenever no frame handler is set, which applies backpressure to the peer.
  */
 export class FrameSocket {
   readonly writer = new FrameWriter();
-  /** Where the other side is, for logs. */
+  /** The peer's IP address and port, for log messages. */
   readonly remote: string;
   /**
-   * Bytes that only the two ends of this TLS connection know; none in clear text. A proof that
-   * covers them is of no use to a man in the middle, whatever certificate he has.
+   * The TLS channel binding: bytes known only to the two ends of this TLS connection. Empty without
+   * TLS. The handshake's HMACs cover it, so a man in the middle cannot relay them, even with a
+   * trusted certificate.
    */
   readonly binding: Buffer;
-  /** Bytes came in since this was last set to false. */
+  /** Set whenever data arrives. The liveness check resets it once per ping interval. */
   heard = false;
   readonly #socket: Socket;
   readonly #reader: FrameReader;
@@ -35,10 +40,10 @@ export class FrameSocket {
   #flushQueued = false;
   readonly #delay = new BatchingDelay();
   #rideTimer: NodeJS.Timeout | undefined;
-  /** When what rides leaves by itself. */
+  /** The time at which frames held back by `flushWithNext` are sent even if nothing else is. */
   #rideEndMs = 0;
 
-  /** `head`: bytes of the first frames that were read already. */
+  /** @param head - Bytes of the first frames that were already read from the socket. */
   constructor(
     socket: Socket,
     limits: { readonly frameBytesMax: number; readonly bufferedBytesMax: number },
@@ -57,18 +62,19 @@ export class FrameSocket {
     socket.on('error', (error) =>
       this.#closed(new PeerError('LINK_CLOSED', `the peer connection failed: ${error.message}`, { cause: error })),
     );
-    // Half a connection is of no use, whatever the socket was made to allow.
+    // A half-closed peer connection is useless, so close it fully even if the socket allows
+    // half-open connections.
     socket.on('end', () => this.close(new PeerError('LINK_CLOSED', 'the peer closed the connection')));
     socket.on('close', () => this.#closed(new PeerError('LINK_CLOSED', 'the peer connection was closed')));
     if (socket.destroyed) this.#closed(new PeerError('LINK_CLOSED', 'the peer connection was closed'));
   }
 
-  /** Why it ended; undefined while it has not. */
+  /** The reason why the connection closed, or undefined while it is open. */
   get error(): PeerError | undefined {
     return this.#error;
   }
 
-  /** Bytes written that the system has not taken yet. */
+  /** The number of outgoing bytes that have not been passed to the kernel yet. */
   get bufferedBytes(): number {
     return this.writer.queuedBytes + this.#socket.writableLength;
   }
@@ -77,20 +83,29 @@ export class FrameSocket {
     this.#reader.bytesMax = bytes;
   }
 
-  /** Hands every frame to `onFrame` from now on, those that wait first. */
+  /**
+   * Starts or resumes reading. Calls `onFrame` for every frame, beginning with those already
+   * buffered.
+   */
   read(onFrame: (frame: Buffer) => void): void {
     this.#onFrame = onFrame;
     this.#drain();
     if (this.#onFrame !== undefined && this.#error === undefined) this.#socket.resume();
   }
 
-  /** Stops reading: what comes waits, at last in the sender. The end of the connection is not noticed meanwhile. */
+  /**
+   * Pauses reading, so that TCP flow control eventually blocks the sender. While paused, a close by
+   * the peer goes unnoticed.
+   */
   hold(): void {
     this.#onFrame = undefined;
     this.#socket.pause();
   }
 
-  /** The next frame, and no more. Rejects with the `PeerError` that ended the connection. */
+  /**
+   * Reads exactly one frame and pauses again. If the connection closes first, rejects with the
+   * reason.
+   */
   nextFrame(): Promise<Buffer> {
     return new Promise((resolve, reject) => {
       const forget = this.onClosed(reject);
@@ -103,7 +118,10 @@ export class FrameSocket {
     });
   }
 
-  /** Calls back once when the connection has ended, also when it already has. Returns what takes the wish back. */
+  /**
+   * Calls `callback` once when the connection closes, or in a microtask if it is already closed.
+   * Returns a function that removes the callback.
+   */
   onClosed(callback: (error: PeerError) => void): () => void {
     const error = this.#error;
     if (error === undefined) this.#onClosed.add(callback);
@@ -111,17 +129,21 @@ export class FrameSocket {
     return () => void this.#onClosed.delete(callback);
   }
 
-  /** Calls back once, at the next bytes that come in. */
+  /** Sets a one-shot callback for the next time data arrives. Undefined removes it. */
   onHeard(callback: (() => void) | undefined): void {
     this.#onHeard = callback;
   }
 
-  /** Sees to it that what was written leaves after the present code has run. The connection ends, with SLOW_PEER, when too much waits. */
+  /**
+   * Schedules a microtask that sends the written frames. If more than `bufferedBytesMax` bytes are
+   * waiting by then, the connection is closed with `SLOW_PEER` instead.
+   */
   flushSoon(): void {
     if (this.#flushQueued) return;
     this.#flushQueued = true;
     queueMicrotask(() => {
-      // Here and not where it was written: whoever sends is not to be told of the loss in the middle of it.
+      // The limit is checked in the microtask, so that a caller is never notified of a disconnect
+      // while it is still in the middle of sending.
       if (this.bufferedBytes > this.#bufferedBytesMax) this.close(this.#tooSlow());
       else {
         this.#delay.onLeft(performance.now());
@@ -131,8 +153,8 @@ export class FrameSocket {
   }
 
   /**
-   * As `flushSoon`, but what was written may wait a little (see `BatchingDelay`), so that it leaves
-   * with what comes next: in the same order, in one write.
+   * Like `flushSoon`, but for non-urgent frames: they may wait a few milliseconds to share a socket
+   * write with later frames. The order of frames is preserved.
    */
   flushWithNext(): void {
     if (this.#flushQueued) return;
@@ -146,7 +168,8 @@ export class FrameSocket {
     this.#rideTimer = undefined;
     if (this.writer.queuedBytes === 0 || this.#flushQueued) return;
     const leftMs = this.#rideEndMs - performance.now();
-    // What the timer was set for has left meanwhile, and something else rides.
+    // If time remains, the frames that started this timer were already sent, and newer delayed
+    // frames have a later deadline.
     if (leftMs >= 1) this.#rideTimer = setTimeout(() => this.#endRide(), leftMs);
     else this.flush();
   }
@@ -156,7 +179,10 @@ export class FrameSocket {
     return new PeerError('SLOW_PEER', `disconnecting from a peer that reads too slowly: ${detail}`);
   }
 
-  /** Hands what was written to the socket, in one write. True when the socket wants more at once. */
+  /**
+   * Sends all written frames in one socket write. Returns false if the socket's buffer is full or
+   * the connection is closed.
+   */
   flush(): boolean {
     this.#flushQueued = false;
     const chunks = this.writer.take();
@@ -164,7 +190,9 @@ export class FrameSocket {
     return this.write(chunks);
   }
 
-  /** Writes frames that are bytes already, in one write. */
+  /**
+   * Sends already encoded frames in one socket write. Returns false if the socket's buffer is full.
+   */
   write(chunks: readonly Uint8Array[]): boolean {
     const socket = this.#socket;
     if (chunks.length === 1 && chunks[0] !== undefined) return socket.write(chunks[0]);
@@ -174,7 +202,7 @@ export class FrameSocket {
     return !socket.writableNeedDrain;
   }
 
-  /** Resolves when the socket wants more, or has ended. */
+  /** Resolves when the socket's write buffer has drained or the connection has closed. */
   drained(): Promise<void> {
     const socket = this.#socket;
     if (this.#error !== undefined || !socket.writableNeedDrain) return Promise.resolve();
@@ -189,13 +217,16 @@ export class FrameSocket {
     });
   }
 
-  /** Ends the connection now. */
+  /** Closes the connection immediately, discarding unsent frames. */
   close(error: PeerError): void {
     this.#closed(error);
     this.#socket.destroy();
   }
 
-  /** Tells the other side why, if that is a thing to tell, and ends the connection. */
+  /**
+   * Closes the connection. If the error's code is part of the wire protocol, first sends it to the
+   * peer in a refusal frame.
+   */
   refuse(error: PeerError): void {
     if (this.#error !== undefined) return;
     if (!isRefusalCode(error.code)) {
@@ -207,7 +238,10 @@ export class FrameSocket {
     this.#end(error);
   }
 
-  /** Sends what was written, then ends the connection; at last it is cut. */
+  /**
+   * Closes the connection gracefully: sends the written frames, then destroys the socket if it is
+   * still open after `LINGER_MS`.
+   */
   end(error: PeerError): void {
     if (this.#error !== undefined) return;
     this.flush();
@@ -218,7 +252,8 @@ export class FrameSocket {
     const socket = this.#socket;
     this.#closed(error);
     socket.end();
-    // What still comes is thrown away: closing over unread bytes would reset the connection, and the other side would never read why.
+    // Keep reading and discard the data. Closing a socket with unread data sends a TCP reset, and
+    // the peer would lose our last frames.
     socket.resume();
     const timer = setTimeout(() => socket.destroy(), LINGER_MS);
     socket.once('close', () => clearTimeout(timer));
@@ -243,7 +278,7 @@ export class FrameSocket {
   }
 
   #drain(): void {
-    // A handler that asks to read on is served by the loop that called it.
+    // If a frame handler calls `read`, do not recurse: the loop below is already running.
     if (this.#draining) return;
     this.#draining = true;
     try {
@@ -278,7 +313,10 @@ export class FrameSocket {
   }
 }
 
-/** The channel binding of RFC 9266. Nothing is proved on a connection that has ended. */
+/**
+ * Returns the TLS channel binding of RFC 9266. It is empty for a clear-text socket, and for a
+ * closed one, whose handshake fails anyway.
+ */
 function bindingOf(socket: Socket): Buffer {
   const none = Buffer.alloc(0);
   return socket instanceof TLSSocket && !socket.destroyed

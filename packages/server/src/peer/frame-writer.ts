@@ -2,30 +2,37 @@ import { crc32 } from 'node:zlib';
 import { FRAME_FIXED_BYTES, FRAME_LENGTH_BYTES } from './frame.js';
 
 const SLAB_BYTES = 64 * 1024;
-/** Smaller byte runs are copied into the slab, larger ones are passed on as they are. */
+/**
+ * `tail` copies buffers up to this size into the slab, and passes larger ones to the socket without
+ * copying.
+ */
 const COPY_BYTES_MAX = 4_096;
 const HEAD_BYTES = FRAME_LENGTH_BYTES + FRAME_FIXED_BYTES;
 const TWO_TO_32 = 0x1_0000_0000;
 
 /**
- * Builds frames one after another in slabs of memory, so that all frames of a turn are few, large writes. Use: `open`, the fields, `seal`, then any
- * `tail`. Numbers out of the range of their field throw a RangeError, after which `abandon` drops the frame begun.
+ * Encodes consecutive frames into large shared buffers (slabs), so that many frames need few socket
+ * writes.
+ *
+ * For each frame, call `open`, write the fields, call `seal`, and optionally append bytes with
+ * `tail`. A number that does not fit its field throws a `RangeError`; call `abandon` to drop the
+ * partial frame.
  */
 export class FrameWriter {
   #slab: Buffer = EMPTY;
-  /** What lies between `#from` and `#at` in the slab waits to be taken. */
+  /** The slab's bytes from `#from` to `#at` are encoded but not yet moved to `#chunks`. */
   #from = 0;
   #at = 0;
   #start = 0;
   #chunks: Uint8Array[] = [];
   #chunkBytes = 0;
 
-  /** Bytes that wait to be taken. */
+  /** The number of encoded bytes that the next `take` will return. */
   get queuedBytes(): number {
     return this.#chunkBytes + this.#at - this.#from;
   }
 
-  /** Begins a frame with room for `fieldBytes` bytes of fields. */
+  /** Starts a frame and reserves `fieldBytes` bytes for its fields. */
   open(kind: number, fieldBytes: number): void {
     this.#reserve(HEAD_BYTES + fieldBytes);
     this.#start = this.#at;
@@ -45,20 +52,23 @@ export class FrameWriter {
     this.#at = this.#slab.writeUInt32LE(value, this.#at);
   }
 
-  /** A whole number up to 2^53 - 1, as 64 bits. */
+  /** Writes an unsigned integer of at most 2^53 - 1 as a 64-bit field. */
   u53(value: number): void {
     if (!Number.isSafeInteger(value) || value < 0) throw new RangeError(`${value} is not an unsigned 53-bit integer`);
     this.#at = this.#slab.writeUInt32LE(value % TWO_TO_32, this.#at);
     this.#at = this.#slab.writeUInt32LE(Math.floor(value / TWO_TO_32), this.#at);
   }
 
-  /** Bytes as they are, without their length. */
+  /** Writes raw bytes, without a length prefix. */
   bytes(value: Uint8Array): void {
     this.#slab.set(value, this.#at);
     this.#at += value.byteLength;
   }
 
-  /** Ends the fields; `tailBytes` more bytes, outside the checksum, follow through `tail`. */
+  /**
+   * Completes the frame by filling in its length and checksum. The caller must then append
+   * `tailBytes` more bytes with `tail`; the checksum does not cover those.
+   */
   seal(tailBytes: number): void {
     const start = this.#start;
     const crcAt = start + FRAME_LENGTH_BYTES;
@@ -67,7 +77,10 @@ export class FrameWriter {
     this.#slab.writeUInt32LE(crc32(this.#slab.subarray(crcAt + 4, this.#at), length), crcAt);
   }
 
-  /** More bytes of the sealed frame. Large ones are not copied: they must not change until they are sent. */
+  /**
+   * Appends bytes to the frame that was just sealed. Large buffers are not copied, so they must not
+   * be modified until they are sent.
+   */
   tail(value: Uint8Array): void {
     if (value.byteLength <= COPY_BYTES_MAX) {
       this.#reserve(value.byteLength);
@@ -79,12 +92,12 @@ export class FrameWriter {
     this.#chunkBytes += value.byteLength;
   }
 
-  /** Drops the frame that was opened and not sealed. */
+  /** Discards a frame that was opened but not sealed. */
   abandon(): void {
     this.#at = this.#start;
   }
 
-  /** All that waits, in order, and forgets it. */
+  /** Removes and returns all encoded bytes, in order. */
   take(): readonly Uint8Array[] {
     this.#cut();
     const chunks = this.#chunks;
@@ -100,7 +113,10 @@ export class FrameWriter {
     this.#from = this.#at;
   }
 
-  /** Room in one piece. A slab that was taken is never written again: it may still wait in the socket. */
+  /**
+   * Ensures that `bytes` contiguous bytes are free, allocating a new slab if needed. A full slab is
+   * never reused, because the socket may not have sent it yet.
+   */
   #reserve(bytes: number): void {
     if (this.#slab.byteLength - this.#at >= bytes) return;
     this.#cut();

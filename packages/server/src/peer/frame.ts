@@ -1,22 +1,30 @@
 /**
- * Every frame between servers, handshake included:
+ * The size of a frame's length prefix. All frames between servers, including those of the
+ * handshake, have this layout:
  *
- *     uint32  length   of what follows
+ *     uint32  length   number of bytes that follow
  *     uint32  crc      CRC-32 of kind and fields, seeded with `length`
  *     uint8   kind
  *     ...     fields   little-endian
  *
- * In an append the checksum ends where the blocks' records begin: each of them has its own.
+ * In an `append` frame the checksum does not cover the log records, because each record has its
+ * own.
  */
 export const FRAME_LENGTH_BYTES = 4;
-/** crc and kind: the least `length` there can be. */
+/** The size of a frame's checksum and kind, which is also the smallest valid frame length. */
 export const FRAME_FIXED_BYTES = 5;
-/** The fields of an append before its records: attempt, committed, count. */
+/**
+ * The size of the fields that precede the log records in an `append` frame: attempt, committed zxid
+ * and block count.
+ */
 export const APPEND_HEAD_BYTES = 20;
-/** A larger frame than this in a handshake is refused: whoever sends it has not proved anything yet. */
+/**
+ * The frame size limit during the handshake. It is small because the peer has not authenticated
+ * yet.
+ */
 export const HANDSHAKE_FRAME_BYTES_MAX = 2_048;
 
-/** The kinds, by number. Numbers are never used again for something else. */
+/** The wire numbers of the frame kinds. A number is never reused for a different kind. */
 export const FRAME = {
   hello: 1,
   challenge: 2,
@@ -59,7 +67,10 @@ export const FRAME = {
   snapshotInstalled: 83,
 } as const;
 
-/** How many bytes of a frame (from its crc on, that included) the checksum and its own four bytes take. */
+/**
+ * The offset at which the checksummed part of a frame ends, counted from the start of the checksum
+ * field.
+ */
 export function checkedBytes(kind: number, length: number): number {
   return kind === FRAME.append ? FRAME_FIXED_BYTES + APPEND_HEAD_BYTES : length;
 }

@@ -10,12 +10,13 @@ import { FrameWriter } from './frame-writer.js';
 import { PeerError } from './peer-error.js';
 
 /**
- * The frame `about`: a proof of 32 bytes, then an `About` of Protocol Buffers. The proof is over the
- * conversation and over what is said, so that nobody can put other words into it.
+ * The size of the HMAC at the start of a handshake info frame; the protobuf message `About` follows
+ * it. The HMAC covers both that message and the handshake transcript, so the info cannot be
+ * modified or replayed.
  */
 const PROOF_BYTES = 32;
 
-/** What the proof of an info is made with. */
+/** The inputs, apart from the message itself, of the HMAC that authenticates handshake info. */
 export interface AboutKey {
   readonly secret: string;
   readonly role: 'dialler' | 'acceptor';
@@ -26,7 +27,7 @@ export function encodeAbout(info: HandshakeInfo, key: AboutKey): Buffer {
   return frameAbout(toBinary(peerV1.AboutSchema, toMessage(info)), key);
 }
 
-/** The frame of an `About` that is encoded already. */
+/** Wraps already encoded handshake info in a frame, together with its HMAC. */
 export function frameAbout(body: Uint8Array, key: AboutKey): Buffer {
   const writer = new FrameWriter();
   writer.open(FRAME.about, PROOF_BYTES + body.byteLength);

@@ -1,43 +1,64 @@
 import type { EpochMark, Remembered, ServerId, Zxid } from '@zkl/consensus';
 import type { LevelPlan } from '@zkl/wire';
 
-/** Limits that decide what becomes of a write. */
+/** Limits that determine whether a write succeeds, and must therefore be equal on all servers. */
 export interface SharedLimits {
   readonly valueBytesMax: number;
   readonly sessionsMax: number;
 }
 
-/** What a server tells another one of itself before there is a link between the two. Ids are in hex. */
+/**
+ * What a server reports about itself in the peer handshake, so that both sides can check that they
+ * belong to the same cluster. UUIDs and incarnations are hex strings.
+ */
 export interface HandshakeInfo {
   readonly release: string;
-  /** The level in force, the highest that this release knows, and the highest that its folder is prepared for. */
+  /** The current feature level of the sender's state. */
   readonly level: number;
+  /** The highest feature level that the sender's release supports. */
   readonly levelMax: number;
+  /** The highest feature level that the sender's data directory is prepared for. */
   readonly levelPrepared: number;
   readonly levelPlan: LevelPlan;
-  /** The largest value that its options have room for. */
+  /** The largest znode value, in bytes, that the sender's configured limits can accommodate. */
   readonly valueBytesPossible: number;
-  /** In order. */
+  /** The server ids in the sender's member list, in ascending order. */
   readonly members: readonly ServerId[];
   readonly address: string;
-  /** It only asks: no link follows. */
+  /**
+   * True if the sender only wants the receiver's handshake info, and will then close the
+   * connection.
+   */
   readonly asks: boolean;
-  /** False while it has not read its log: what follows is not known then. */
+  /**
+   * False until the sender has recovered its log at startup. The fields that describe its data are
+   * not valid before then.
+   */
   readonly logRecovered: boolean;
   readonly serving: boolean;
-  /** True when its log is empty. */
+  /** True if the sender's log is empty. */
   readonly empty: boolean;
-  /** The epoch whose history it has adopted, and up to where it knows its log to be committed. */
+  /** The epoch of the last leader that the sender synchronized with (ZAB's `currentEpoch`). */
   readonly currentEpoch: number;
+  /** The zxid up to which the sender knows its log to be committed. */
   readonly committed: Zxid;
-  /** Only one that is committed. */
+  /** The cluster UUID of the sender's data. Undefined until the UUID is committed. */
   readonly history: string | undefined;
+  /** The UUID of the cluster from which the sender's cluster was restored, if any. */
   readonly parent: string | undefined;
+  /** A cluster UUID that a leader has proposed, but that is not known to be committed. */
   readonly candidate: string | undefined;
   readonly epochs: readonly EpochMark[];
   readonly dataIncarnation: string;
-  /** What it knows of the promises of the one that it talks to, and of which life of that one's folder. */
+  /**
+   * The epoch and zxid that the sender knows the receiver to have stored, and the incarnation of
+   * the receiver's data directory at that time. The receiver uses this to detect that it has lost
+   * data.
+   */
   readonly remembered: (Remembered & { readonly dataIncarnation: string }) | undefined;
-  /** What its log is read with up to where it rises to level 1. */
+  /**
+   * The limits with which the sender applies its log until the cluster reaches feature level 1.
+   * From that level on, limits are part of the replicated state.
+   */
   readonly limits: SharedLimits;
 }

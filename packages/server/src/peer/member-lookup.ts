@@ -1,17 +1,22 @@
 import dns, { type LookupAddress, type LookupOptions } from 'node:dns';
 import type { LookupFunction } from 'node:net';
 
-/** Leaves half of the time of a connect for the address that is known. */
+/**
+ * How long to wait for DNS before using the cached addresses. This leaves half of the default
+ * connect timeout for the connection itself.
+ */
 const PATIENCE_MS = 1_000;
 
 type Answer = NodeJS.ErrnoException | LookupAddress[];
 
 /**
- * Looks up the name of one member for each connection, also through an outage of DNS.
+ * Creates the DNS lookup function for one member. It resolves the name for every connection, and
+ * tolerates a DNS outage:
  *
- * - A lookup cannot be cancelled, and libuv runs two at a time. So a dial joins the one under way:
- *   else a queue would grow for as long as DNS is silent, before every other name of the process.
- * - While DNS is silent or fails, the last addresses count. The handshake shows who is there.
+ * - Concurrent dials share one lookup. A lookup cannot be cancelled and libuv runs only two at a
+ *   time, so during an outage they would pile up and delay all other lookups in the process.
+ * - If DNS is slow or fails, the last known addresses are used, unless the name does not exist. A
+ *   stale address is safe, because the handshake verifies the peer's identity.
  */
 export function memberLookup(): LookupFunction {
   let known: LookupAddress[] | undefined;

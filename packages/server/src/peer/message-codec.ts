@@ -12,8 +12,9 @@ const ZXID_BYTES = 8;
 const ATTEMPT_BYTES = 8;
 
 /**
- * Writes one message as one frame. The records of an append are made on first use and are sent as they are, without a copy when large. A field out of
- * its range throws a RangeError, and nothing is written.
+ * Encodes a consensus message as one frame. The log records of an `append` are encoded on first
+ * use, and large ones are sent without copying. If a field is out of range, throws a `RangeError`
+ * and writes nothing.
  */
 export function encodeMessage(writer: FrameWriter, message: Message): void {
   if (message.kind === 'append') {
@@ -109,7 +110,7 @@ function encodeFields(writer: FrameWriter, message: Exclude<Message, { kind: 'ap
   }
 }
 
-/** Room for the fields of each kind. */
+/** The total size in bytes of the fields of each kind of message. */
 const FIELD_BYTES = {
   followerInfo: ATTEMPT_BYTES + 4 + 1,
   leaderInfo: ATTEMPT_BYTES + 4,
@@ -134,8 +135,11 @@ function zxid(writer: FrameWriter, { epoch, counter }: Zxid): void {
 }
 
 /**
- * Reads the message of a frame whose kind is one of a message's; undefined for every other kind. Throws a `PeerError`: MALFORMED_FRAME, or
- * CORRUPT_FRAME for a block whose record's checksum is wrong. Blocks are views of the frame.
+ * Decodes a consensus message, or returns undefined if the frame is of another kind. Decoded log
+ * blocks share memory with the frame.
+ *
+ * Throws a `PeerError`: `CORRUPT_FRAME` if a log record has a wrong checksum, and otherwise
+ * `MALFORMED_FRAME`.
  */
 export function decodeMessage(cursor: FrameCursor): Message | undefined {
   const message = decodeFields(cursor);

@@ -1,24 +1,34 @@
 /**
- * What can go wrong between servers. The first group is also told to the other side, as a reason for its log.
+ * The reasons why a peer connection fails. These codes are also sent to the peer, so that both
+ * servers log them:
  *
- * - `CLUSTER_MISMATCH`: the two belong to different clusters.
- * - `UNKNOWN_SERVER`: the id that was claimed is no member here, or is this server's own.
- * - `WRONG_SERVER`: the server dialled is another one than the member list says.
- * - `DUPLICATE_SERVER`: another live process has that id.
- * - `VERSION_MISMATCH`: no version of the peer protocol is spoken by both.
- * - `BAD_PROOF`: the secrets differ.
- * - `MALFORMED_FRAME`, `CORRUPT_FRAME`, `FRAME_TOO_LARGE`: bytes that are no frame, whose checksum is wrong, or that are more than allowed.
- * - `SNAPSHOT_REFUSED`: the receiver did not take the snapshot.
- * - `STOPPING`: the server shuts down.
- * - `OVERLOADED`: too many handshakes at once.
- * - `OTHER_HISTORY`, `TWO_HISTORIES`, `MEMBERS_DIFFER`, `LIMITS_DIFFER`, `LEVEL_UNKNOWN`: the two
- *   do not belong together (see `judge`).
- * - `NOT_PREPARED`: the data folder of one is prepared for a level, and the other's is about to be.
- * - `WAITS_FOR_DATA`: neither has all data, and one has seen some that must not be left behind.
- * - `TLS_FAILED`: a certificate is not trusted, or only one of the two speaks TLS.
+ * - `CLUSTER_MISMATCH`: the servers have different cluster ids.
+ * - `UNKNOWN_SERVER`: the dialling server's id is not in the member list, or is the receiver's own.
+ * - `WRONG_SERVER`: a member's address leads to a server with a different id.
+ * - `DUPLICATE_SERVER`: another running process has the same server id.
+ * - `VERSION_MISMATCH`: the servers have no peer protocol version in common.
+ * - `BAD_PROOF`: the peer secrets differ.
+ * - `MALFORMED_FRAME`, `CORRUPT_FRAME`, `FRAME_TOO_LARGE`: a frame cannot be parsed, has a wrong
+ *   checksum, or exceeds the size limit.
+ * - `SNAPSHOT_REFUSED`: the receiver did not install the snapshot.
+ * - `STOPPING`: the server is shutting down, or has not started yet.
+ * - `OVERLOADED`: too many handshakes are in progress.
+ * - `OTHER_HISTORY`, `TWO_HISTORIES`, `MEMBERS_DIFFER`, `LIMITS_DIFFER`, `LEVEL_UNKNOWN`: the
+ *   servers have incompatible cluster UUIDs, logs, member lists, limits or feature levels (see
+ *   `findMismatch`).
+ * - `NOT_PREPARED`: one server is still preparing its data directory for the other's feature level.
+ * - `WAITS_FOR_DATA`: neither server has the cluster's complete data, and together they could form
+ *   a quorum that loses it.
+ * - `TLS_FAILED`: a certificate is not trusted, or only one of the servers uses TLS.
  *
- * Seen by one side only: `CONNECT_FAILED`, `HANDSHAKE_TIMEOUT`, `LINK_CLOSED`, `LINK_SILENT` (nothing was heard for too long),
- * `SLOW_PEER` (more bytes wait for it than may be buffered), `NOT_CONNECTED`, `SNAPSHOT_ABORTED` (by its signal), `SNAPSHOT_STALLED` (no progress), `SNAPSHOT_BROKEN` (it did not arrive whole).
+ * These codes are only reported locally:
+ *
+ * - `CONNECT_FAILED`, `HANDSHAKE_TIMEOUT`, `LINK_CLOSED`, `NOT_CONNECTED`: the connection could not
+ *   be established, or is closed.
+ * - `LINK_SILENT`: nothing was received from the peer for too long.
+ * - `SLOW_PEER`: the send buffer for the peer exceeded its limit.
+ * - `SNAPSHOT_ABORTED`, `SNAPSHOT_STALLED`, `SNAPSHOT_BROKEN`: a snapshot transfer was cancelled,
+ *   made no progress, or did not arrive intact.
  */
 export type PeerErrorCode =
   | RefusalCode
@@ -32,7 +42,10 @@ export type PeerErrorCode =
   | 'SNAPSHOT_STALLED'
   | 'SNAPSHOT_BROKEN';
 
-/** The codes that travel, in the order of their numbers on the wire (the first is 1). Append only. */
+/**
+ * The error codes that can be sent to a peer. A code's wire number is its index plus 1, so add new
+ * codes only at the end.
+ */
 export const REFUSAL_CODES = [
   'CLUSTER_MISMATCH',
   'UNKNOWN_SERVER',
@@ -56,10 +69,13 @@ export const REFUSAL_CODES = [
   'TLS_FAILED',
 ] as const;
 
-/** A code that is told to the other side. */
+/** An error code that can be sent to the peer in a refusal frame. */
 export type RefusalCode = (typeof REFUSAL_CODES)[number];
 
-/** A connection between servers failed, or was refused. The message says what is wrong and, where someone can do something, what. */
+/**
+ * A connection between servers failed or was refused. The message describes the problem and, if an
+ * operator can fix it, how.
+ */
 export class PeerError extends Error {
   override readonly name = 'PeerError';
   readonly code: PeerErrorCode;
@@ -70,7 +86,10 @@ export class PeerError extends Error {
   }
 }
 
-/** True for the codes that stay until someone changes a configuration: logged as errors. */
+/**
+ * Whether a failure will persist until an operator changes the configuration. Such failures are
+ * logged as errors instead of warnings.
+ */
 export function isMisconfiguration(code: PeerErrorCode): boolean {
   return MISCONFIGURATIONS.has(code);
 }
@@ -90,7 +109,10 @@ const MISCONFIGURATIONS: ReadonlySet<PeerErrorCode> = new Set<PeerErrorCode>([
   'TLS_FAILED',
 ]);
 
-/** The error as a `PeerError`: what is none yet becomes the cause of one with this code. */
+/**
+ * Returns `error` unchanged if it is a `PeerError`, and otherwise wraps it in one with the given
+ * code.
+ */
 export function peerErrorOf(error: unknown, code: PeerErrorCode): PeerError {
   if (error instanceof PeerError) return error;
   return new PeerError(code, error instanceof Error ? error.message : String(error), { cause: error });

@@ -7,11 +7,15 @@ import type { SessionTouch, TouchAnswer } from './touch-codec.js';
 type ControlArguments = { [M in ControlMessage as M['case']]: [from: ServerId, value: M['value']] };
 
 /**
- * The arguments of the handler for each kind of event, apart from consensus messages, which go
- * straight to the node. A new case of the control message in `proto/zkl/peer` becomes a kind here.
+ * The handler arguments for each kind of peer event. Consensus messages are not listed, because
+ * they go directly to the consensus node. Every case of the control message in `proto/zkl/peer` is
+ * automatically a kind.
  */
 export interface PeerHandlerArguments extends ControlArguments {
-  /** A follower forwards a client's write. Call `reply` once. `operation` is never overwritten. */
+  /**
+   * A follower forwards a client's write. Call `reply` once. The bytes of `operation` stay valid
+   * after the handler returns.
+   */
   forward: [from: ServerId, operation: Uint8Array, reply: (reply: ForwardReply) => void];
   /** A follower reports session heartbeats. Call `reply` once, or never if leadership is lost. */
   touch: [from: ServerId, touches: readonly SessionTouch[], reply: (answer: TouchAnswer) => void];
@@ -27,13 +31,19 @@ export interface PeerHandlerArguments extends ControlArguments {
 export type PeerHandlerKind = keyof PeerHandlerArguments;
 export type PeerHandler<K extends PeerHandlerKind> = (...args: PeerHandlerArguments[K]) => void;
 
-/** Without a handler these two are rejected, because the peer waits for a response. */
+/**
+ * Default handlers for the requests to which a peer awaits a response. They respond that this
+ * server is not the leader.
+ */
 const FALLBACKS: { readonly [K in PeerHandlerKind]?: PeerHandler<K> } = {
   forward: (_from, _operation, reply) => reply({ kind: 'refused', reason: 'notLeader' }),
   touch: (_from, _touches, reply) => reply({ kind: 'notLeader' }),
 };
 
-/** Dispatches by kind. Each kind has one handler, so the order of registration does not matter. */
+/**
+ * Dispatches peer events to handlers by kind. Each kind has one handler, so the order of
+ * registration does not matter.
+ */
 export class PeerHandlers {
   readonly #handlers: { [K in PeerHandlerKind]?: PeerHandler<K> } = {};
 
@@ -42,7 +52,7 @@ export class PeerHandlers {
     (this.#handlers as Record<K, PeerHandler<K>>)[kind] = handler;
   }
 
-  /** The handler of a kind; undefined if events of that kind are dropped. */
+  /** Returns the handler for a kind of event, or undefined if such events are dropped. */
   get<K extends PeerHandlerKind>(kind: K): PeerHandler<K> | undefined {
     return this.#handlers[kind] ?? FALLBACKS[kind];
   }

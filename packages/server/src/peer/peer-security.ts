@@ -7,18 +7,32 @@ import type { PeerTls } from './dial-tls.js';
 const SECRETS_MAX = 8;
 const SECRET_LENGTH = { min: 16, max: 1_024 };
 
-/** A server proves the first when it dials, and accepts all. */
+/**
+ * The valid peer secrets. A server uses the first when it dials and accepts any of them, which
+ * allows rotation without downtime.
+ */
 export type PeerSecrets = readonly [string, ...string[]];
 
-/** What guards the links between servers. Both parts follow their files. */
+/**
+ * Authentication and encryption of peer connections. Secrets and certificates are reloaded when
+ * their files change.
+ */
 export interface PeerSecurity {
-  /** Those of `peerSecretFile`. They take the place of the one secret. */
+  /**
+   * Returns the current secrets from `peerSecretFile`. If set, they replace the single configured
+   * peer secret.
+   */
   readonly secrets?: (() => PeerSecrets) | undefined;
-  /** Default: servers are dialled in clear text. */
+  /** The TLS settings for dialling other servers. Default: connect in clear text. */
   readonly tls?: PeerTls | undefined;
 }
 
-/** @throws {@link ServerError} `CONFIGURATION` when `peerSecretFile` cannot be used. */
+/**
+ * Derives the security settings of peer connections from the server's options, and logs a warning
+ * if traffic between servers may be unencrypted.
+ *
+ * @throws {@link ServerError} `CONFIGURATION` if `peerSecretFile` is unreadable or invalid.
+ */
 export function peerSecurityOf(
   options: ServerOptions,
   logger: Logger,
@@ -52,7 +66,9 @@ export function peerSecurityOf(
   return { secrets, tls: { isRequired: peers === 'required', context: () => tls.material.context, onClearText } };
 }
 
-/** Reads `peerSecretFile`, now and whenever it changes. */
+/**
+ * Loads `peerSecretFile` and reloads it on every change. Returns a getter for the current secrets.
+ */
 export function watchSecrets(file: string, files: WatchedFiles): () => PeerSecrets {
   const watched = files.watch({
     what: 'peerSecret',
@@ -62,7 +78,10 @@ export function watchSecrets(file: string, files: WatchedFiles): () => PeerSecre
   return () => watched.value;
 }
 
-/** One a line. A comment would be a secret that others can guess, so it is refused. */
+/**
+ * Parses a file with one secret per line. Lines that look like comments or PEM headers are
+ * rejected, because they would become guessable secrets.
+ */
 function secretsIn(text: string, file: string): PeerSecrets {
   const { min, max } = SECRET_LENGTH;
   const [first, ...others] = text.split('\n').filter((line, at) => {

@@ -2,20 +2,23 @@ import { FRAME } from './frame.js';
 import type { FrameCursor } from './frame-cursor.js';
 import type { FrameWriter } from './frame-writer.js';
 
-/** The end of a snapshot, from the sender: how much there was, and one CRC-32 over all of it. */
+/**
+ * The sender's last frame of a snapshot transfer: the total size and a CRC-32 of the whole
+ * snapshot.
+ */
 export interface SnapshotEnd {
   readonly sizeBytes: number;
   readonly crc: number;
 }
 
-/** Part of a snapshot. Copied: the bytes may change afterwards. */
+/** Encodes one chunk of a snapshot. The bytes are copied, so the caller may reuse the buffer. */
 export function encodeSnapshotChunk(writer: FrameWriter, bytes: Uint8Array): void {
   writer.open(FRAME.snapshotChunk, bytes.byteLength);
   writer.bytes(bytes);
   writer.seal(0);
 }
 
-/** The rest of the frame; a view. */
+/** Returns the snapshot bytes in a chunk frame. The result shares memory with the frame. */
 export function decodeSnapshotChunk(cursor: FrameCursor): Buffer {
   return cursor.bytes(cursor.remaining);
 }
@@ -33,7 +36,9 @@ export function decodeSnapshotEnd(cursor: FrameCursor): SnapshotEnd {
   return end;
 }
 
-/** From the receiver: so many bytes are consumed; sent now and then. */
+/**
+ * Encodes the receiver's periodic progress report: how many bytes of the snapshot it has consumed.
+ */
 export function encodeSnapshotAlive(writer: FrameWriter, consumedBytes: number): void {
   writer.open(FRAME.snapshotAlive, 8);
   writer.u53(consumedBytes);
@@ -46,7 +51,7 @@ export function decodeSnapshotAlive(cursor: FrameCursor): number {
   return consumedBytes;
 }
 
-/** From the receiver: it is installed. */
+/** Encodes the receiver's confirmation that it has installed the snapshot. */
 export function encodeSnapshotInstalled(writer: FrameWriter): void {
   writer.open(FRAME.snapshotInstalled, 0);
   writer.seal(0);

@@ -11,12 +11,14 @@ import {
   encodeSnapshotInstalled,
 } from './snapshot-codec.js';
 
-/** The sender hears this often that the receiver lives. */
+/** The interval at which the receiver of a snapshot reports its progress to the sender. */
 const ALIVE_INTERVAL_MS = 500;
 
 /**
- * Takes a snapshot from a connection whose handshake is done and hands it to `install`, which reads it at its own pace. When `install` resolves
- * the sender is told so; when it rejects, why. Never rejects: what went wrong is what it resolves with, after the connection is closed.
+ * Receives a snapshot on an established connection and streams it to `install`, with backpressure.
+ * The sender is notified whether `install` succeeded, and the connection is closed.
+ *
+ * Never rejects: resolves with the error if the transfer failed, and with undefined otherwise.
  */
 export async function receiveSnapshot(
   frames: FrameSocket,
@@ -51,9 +53,12 @@ export async function receiveSnapshot(
   }
 }
 
-/** The chunks as they come, with a bound on what is read ahead. */
+/**
+ * Exposes the incoming snapshot frames as an async iterable, and pauses the socket when
+ * `snapshotReadAheadBytes` are buffered.
+ */
 class SnapshotStream {
-  /** The end marker came, and size and checksum were right. */
+  /** True once the end frame has arrived and the snapshot's size and checksum are verified. */
   whole = false;
   consumedBytes = 0;
   readonly #frames: FrameSocket;
@@ -67,7 +72,7 @@ class SnapshotStream {
   #held = false;
   #wake: (() => void) | undefined;
 
-  /** `onConsumed`: called when all of it has been read. */
+  /** @param onConsumed - Called when the consumer has read the last chunk of the snapshot. */
   constructor(frames: FrameSocket, sizeBytes: number, limits: ResolvedPeerLimits, onConsumed: () => void) {
     this.#frames = frames;
     this.#sizeBytes = sizeBytes;
@@ -133,7 +138,10 @@ class SnapshotStream {
     this.#frames.hold();
   }
 
-  /** Resolves when there is something new; rejects when that takes too long. */
+  /**
+   * Waits for the next frame or for the connection to close. Rejects with `SNAPSHOT_STALLED` after
+   * `snapshotStallMs`.
+   */
   async #more(): Promise<void> {
     let timer: NodeJS.Timeout | undefined;
     await new Promise<void>((resolve, reject) => {
@@ -142,7 +150,8 @@ class SnapshotStream {
         'SNAPSHOT_STALLED',
         `the snapshot transfer stalled: no data was received for ${snapshotStallMs} ms`,
       );
-      // What came during a pause of this process is handled first.
+      // If this process was paused, data may be waiting in the socket. `setImmediate` lets it be
+      // read before the transfer counts as stalled.
       timer = setTimeout(() => setImmediate(reject, stalled), snapshotStallMs);
       this.#wake = resolve;
       if (this.#held) this.#read();

@@ -10,8 +10,9 @@ import { decodeSnapshotAlive, encodeSnapshotChunk, encodeSnapshotEnd } from './s
 import { StallTimer } from './stall-timer.js';
 
 /**
- * Streams a snapshot over a connection whose handshake is done, at the pace of the slower of reader and network, and resolves when the receiver
- * has installed it. Rejects with a `PeerError`; the connection is closed either way. Does not close the snapshot: who opened it does.
+ * Streams a snapshot over an established connection, with backpressure. Resolves when the receiver
+ * has installed it, or rejects with a `PeerError`. The connection is closed in both cases, but the
+ * caller must close `snapshot`.
  */
 export async function streamSnapshot(
   frames: FrameSocket,
@@ -41,12 +42,18 @@ export async function streamSnapshot(
   }
 }
 
-/** What the receiver says: it is alive, it refuses, it has installed. */
+/**
+ * Tracks the responses of a snapshot's receiver: progress reports, then a confirmation or a
+ * refusal.
+ */
 interface ReceiverWatch {
-  /** Resolves when the snapshot is installed; rejects when it will not be. */
+  /**
+   * Resolves when the receiver has installed the snapshot. Rejects if it refuses or the connection
+   * closes.
+   */
   readonly done: Promise<void>;
   onProgress: () => void;
-  /** Calls back once when the receiver has taken in so many bytes. */
+  /** Calls `callback` once, when the receiver reports that it has consumed `bytes` bytes. */
   onConsumed(bytes: number, callback: () => void): void;
 }
 
@@ -80,7 +87,7 @@ function watchReceiver(frames: FrameSocket): ReceiverWatch {
       }
     });
   });
-  // It may fail while nobody waits for it yet.
+  // Prevent an unhandled rejection if the transfer fails before `done` is awaited.
   done.catch(() => undefined);
   const watch: ReceiverWatch = {
     done,
@@ -93,7 +100,7 @@ function watchReceiver(frames: FrameSocket): ReceiverWatch {
   return watch;
 }
 
-/** Rejects when the connection ends first. */
+/** Sends all chunks of the snapshot and the end frame. Rejects if the connection closes first. */
 async function sendChunks(
   frames: FrameSocket,
   snapshot: SnapshotReader,
@@ -106,7 +113,7 @@ async function sendChunks(
   let crc = 0;
   try {
     for (;;) {
-      // A reader that hangs must not keep a transfer that was aborted.
+      // Race against `ended`, so that a hanging disk read cannot block an aborted transfer.
       const next = await Promise.race([iterator.next(), ended]);
       if (next === undefined || next.done === true) break;
       onProgress();
@@ -122,7 +129,8 @@ async function sendChunks(
       }
     }
   } catch (error) {
-    // Not awaited: it would wait for the reader's step under way.
+    // Close the iterator without awaiting it, because `return` waits for a pending read, which may
+    // hang.
     void Promise.resolve(iterator.return?.()).catch(() => undefined);
     throw peerErrorOf(error, 'SNAPSHOT_BROKEN');
   }

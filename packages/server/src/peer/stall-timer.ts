@@ -1,6 +1,7 @@
 /**
- * Calls back when `progress` was not called for so long. One timer, however often there is progress. After a pause of this process what waits in the
- * sockets is handled first: it may be progress.
+ * A watchdog that calls `onStalled` if `progress` is not called for `stallMs`. Reporting progress
+ * only stores a timestamp, so it is cheap. Pending socket I/O is handled before the deadline is
+ * checked, so that a pause of this process is not mistaken for a stall.
  */
 export class StallTimer {
   readonly #onStalled: () => void;
@@ -18,7 +19,7 @@ export class StallTimer {
     this.#lastMs = performance.now();
   }
 
-  /** Another patience from now on. */
+  /** Restarts the timer with a different timeout. */
   restart(stallMs: number): void {
     this.#stallMs = stallMs;
     this.progress();

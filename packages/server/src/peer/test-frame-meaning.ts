@@ -5,7 +5,10 @@ import { decodeMessage } from './message-codec.js';
 import { decodeSnapshotAlive, decodeSnapshotChunk, decodeSnapshotEnd } from './snapshot-codec.js';
 import { decodeMoved, decodeTouch, decodeTouchAck } from './touch-codec.js';
 
-/** What a frame says that came after the handshake. `frame` begins with its checksum, as FrameReader gives it. */
+/**
+ * Decodes a post-handshake frame into a plain value that tests compare with recorded fixtures.
+ * `frame` starts at its checksum, without the length prefix.
+ */
 export function meaningOf(frame: Buffer): unknown {
   const cursor = new FrameCursor(frame);
   switch (cursor.kind) {

@@ -1,10 +1,10 @@
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 
-/** A wire that tests can spoil: passes connections on to a port. Not part of the package. */
+/** A TCP proxy with which tests corrupt, freeze or cut connections. It is not published. */
 export class TestProxy {
-  /** New connections lead here. */
+  /** The local port to which new connections are forwarded. */
   target: number;
-  /** May change or drop the bytes on their way to the target. */
+  /** Transforms the bytes sent to the target, so that a test can corrupt or drop them. */
   onBytes: (bytes: Buffer) => Buffer = (bytes) => bytes;
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
@@ -24,7 +24,10 @@ export class TestProxy {
     return (this.#server.address() as AddressInfo).port;
   }
 
-  /** The connections that there are pass nothing on any more, and do not end: as when the other host has lost its power. */
+  /**
+   * Stops forwarding on all current connections without closing them, as if the remote host had
+   * lost power.
+   */
   freeze(): void {
     for (const socket of this.#sockets) {
       socket.removeAllListeners('data');
@@ -33,7 +36,7 @@ export class TestProxy {
     }
   }
 
-  /** Cuts the connections that there are. */
+  /** Destroys all current connections. New ones are still accepted. */
   cut(): void {
     for (const socket of this.#sockets) socket.destroy();
   }

@@ -4,8 +4,10 @@ import type { Block, Message } from '@zkl/consensus';
 import { TestCluster, until } from './peer-cluster.js';
 
 /**
- * How fast appends of 100 writes of 300 bytes go from one process to another and are acknowledged, at most 256 under way at a time.
- * `node --import tsx -C @zkl/source packages/server/src/testing/peer-append.bench.ts [seconds]`
+ * Benchmarks the throughput of acknowledged `append` messages between two processes. Each holds 100
+ * writes of 300 bytes, and at most 256 are in flight. Run it with:
+ *
+ *     node --import tsx -C @zkl/source packages/server/src/testing/peer-append.bench.ts [seconds]
  */
 const WINDOW = 256;
 const PAYLOAD_BYTES = 100 * 304;
@@ -30,7 +32,10 @@ function blockAt(index: number): Block {
 
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 
-/** Acknowledges every append; answers a read with its CPU time so far, in microseconds. */
+/**
+ * Runs the receiving process. It acknowledges every append, and responds to a read request with its
+ * total CPU time in microseconds.
+ */
 async function receive(ownPort: number, peerPort: number): Promise<void> {
   const cluster = new TestCluster();
   const { transport } = await cluster.add(2, { port: ownPort });
@@ -79,7 +84,7 @@ async function send(seconds: number): Promise<void> {
     onSnapshot: () => Promise.resolve(),
   });
   await until(() => transport.isConnected(2));
-  // As the leader's turns do: whatever the window allows, then give way to the sockets.
+  // Imitate a leader: send as many appends as the window allows, then yield to the event loop.
   const run = async (runSeconds: number): Promise<number> => {
     const before = acknowledged;
     let sent = acknowledged;

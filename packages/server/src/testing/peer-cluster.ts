@@ -9,17 +9,20 @@ import { decodeHello, decodeHelloVersions } from '../peer/handshake-codec.js';
 import type { PeerLimits } from '../peer/peer-limits.js';
 import { TcpPeerTransport, type TcpPeerTransportOptions } from '../peer/tcp-peer-transport.js';
 
-/** Parts for this package's own tests: servers that are nothing but a port and a peer transport. Not part of the package. */
+/**
+ * A minimal server for the transport's tests: only a listening port and a peer transport. It is not
+ * published.
+ */
 export interface TestPeer {
   readonly id: ServerId;
   readonly port: OnePort;
   readonly transport: TcpPeerTransport;
   readonly logger: RecordingLogger;
-  /** The sockets that peers opened to here, while they are open, and which server each says it is from. */
+  /** The open incoming peer connections, each with the server id from its hello frame. */
   readonly sockets: ReadonlyMap<Socket, ServerId>;
 }
 
-/** Keeps the lines that were logged. */
+/** A logger that stores its lines for assertions. */
 class RecordingLogger implements Logger {
   readonly lines: { level: string; fields: LogFields; message: string | undefined }[] = [];
 
@@ -30,13 +33,13 @@ class RecordingLogger implements Logger {
   fatal = (fields: LogFields, message?: string): void => void this.lines.push({ level: 'fatal', fields, message });
   child = (): Logger => silentLogger;
 
-  /** The lines of one event, newest last. */
+  /** Returns the logged lines with this `event` field, oldest first. */
   of(event: string): readonly { level: string; fields: LogFields; message: string | undefined }[] {
     return this.lines.filter((line) => line.fields.event === event);
   }
 }
 
-/** What a server was told by its transport. */
+/** Records the events that a transport emits, for assertions. */
 export class RecordedEvents implements PeerEvents {
   readonly log: string[] = [];
   readonly up = new Set<ServerId>();
@@ -62,7 +65,7 @@ export class RecordedEvents implements PeerEvents {
   }
 }
 
-/** Opens a port of its own for each server; `override` may give some of them other options. */
+/** A group of peer transports for tests, each listening on its own loopback port. */
 export class TestCluster {
   readonly peers = new Map<ServerId, TestPeer>();
   readonly members = new Map<ServerId, { host: string; port: number }>();
@@ -86,7 +89,10 @@ export class TestCluster {
     return peer;
   }
 
-  /** A server more: listening, not started. `join: false` keeps its address out of the member list. */
+  /**
+   * Adds a server that listens on a port, but whose transport is not started yet. With `join:
+   * false`, its address is left out of the member list.
+   */
   async add(
     id: ServerId,
     options: Partial<TcpPeerTransportOptions> & { join?: boolean; port?: number } = {},
@@ -122,7 +128,7 @@ export class TestCluster {
     return peer;
   }
 
-  /** Starts them all and waits until each is up for each. */
+  /** Starts all transports and waits until every pair of servers is connected. */
   async start(): Promise<Map<ServerId, RecordedEvents>> {
     const all = new Map<ServerId, RecordedEvents>();
     for (const [id, { transport }] of this.peers) {
@@ -134,7 +140,9 @@ export class TestCluster {
     return all;
   }
 
-  /** Cuts the connections between two servers, as a network would: the sockets that lead from one to the other. */
+  /**
+   * Simulates a network failure by destroying the sockets between two servers, in both directions.
+   */
   disconnect(a: ServerId, b: ServerId): void {
     for (const [to, from] of [
       [a, b],
@@ -145,7 +153,7 @@ export class TestCluster {
     }
   }
 
-  /** Cuts every connection that peers opened to this server. */
+  /** Destroys all incoming peer connections of server `to`. */
   cut(to: ServerId): void {
     for (const socket of this.get(to).sockets.keys()) socket.destroy();
   }
@@ -156,7 +164,10 @@ export class TestCluster {
   }
 }
 
-/** Who dialled, by its hello: here the hello comes in one piece with the magic. 0 for what is no hello. */
+/**
+ * Returns the id of the dialling server from its hello frame, or 0 if there is no valid hello.
+ * Assumes that the hello arrives in the same chunk as the magic bytes, as it does on loopback.
+ */
 function senderOf(head: Buffer): ServerId {
   try {
     const cursor = new FrameCursor(head.subarray(PEER_MAGIC.byteLength + FRAME_LENGTH_BYTES));
@@ -166,7 +177,7 @@ function senderOf(head: Buffer): ServerId {
   }
 }
 
-/** Waits for a condition, with a deadline. */
+/** Polls until `condition` is true. Throws after `deadlineMs`. */
 export async function until(condition: () => boolean, deadlineMs = 10_000): Promise<void> {
   const endMs = performance.now() + deadlineMs;
   while (!condition()) {

@@ -1,8 +1,9 @@
 import { TestCluster } from './peer-cluster.js';
 
 /**
- * A server that is a process of its own, for tests that kill one: the arguments are its id, its port (0 for any), and the other members as `id:port`. It
- * prints its port when it listens.
+ * Runs a peer transport in a separate process, for tests that kill a peer. The arguments are its
+ * server id, its port (0 for any free port), and the other members as `id:port`. It prints its port
+ * once it is listening.
  */
 const [id, port, ...others] = process.argv.slice(2);
 const cluster = new TestCluster();
