@@ -4,7 +4,8 @@ import { ChangeHistory, ZnodeStateMachine, type Result } from '@zkl/state-machin
 import { LEVEL_MAX } from '@zkl/wire';
 import { dataBytesByMemory } from './options/memory.js';
 import type { ServerOptions } from './options/resolve-options.js';
-import { TcpPeerTransport, type TcpPeerTransportOptions } from './peer/tcp-peer-transport.js';
+import { TcpPeerTransport } from './peer/tcp-peer-transport.js';
+import type { TcpPeerTransportOptions } from './peer/transport-options.js';
 import { ClusterView } from './replica/cluster-view.js';
 import { composeDigests } from './replica/digests/compose-digests.js';
 import { DigestedState } from './replica/digests/digested-state.js';

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import {
-  decodeAbout,
-  frameAbout,
-  encodeAbout,
-  type AboutKey,
+  decodeHandshakeInfo,
+  frameHandshakeInfo,
+  encodeHandshakeInfo,
+  type HandshakeInfoKey,
 } from '../../../packages/server/src/peer/handshake-info-codec.js';
 import { FrameCursor } from '../../../packages/server/src/peer/frame-cursor.js';
 import { FrameWriter } from '../../../packages/server/src/peer/frame-writer.js';
@@ -20,7 +20,7 @@ import { u32, zxid } from '../../../packages/wire/src/testing/arbitraries.js';
 import { codeOf, must, type FuzzTarget } from '../engine/target.js';
 import { sealFrames } from './peer.js';
 
-const KEY: AboutKey = { secret: 'known to both', role: 'dialler', transcript: [Buffer.from('hello')] };
+const KEY: HandshakeInfoKey = { secret: 'known to both', role: 'dialler', transcript: [Buffer.from('hello')] };
 /** Length, checksum and kind, then the proof. */
 const FRAME_BYTES_MIN = 9;
 const HEAD_BYTES = FRAME_BYTES_MIN + 32;
@@ -38,12 +38,12 @@ const about: FuzzTarget = {
   covers: [codec('handshake-info-codec')],
   valid: fc
     .record({ history: hex, candidate: hex, committed: zxid, currentEpoch: u32, release: fc.string({ maxLength: 9 }) })
-    .map((told) => encodeAbout({ ...EMPTY_HANDSHAKE_HOOKS.localInfo(1, false), ...told }, KEY))
+    .map((told) => encodeHandshakeInfo({ ...EMPTY_HANDSHAKE_HOOKS.localInfo(1, false), ...told }, KEY))
     .map((frame) => new Uint8Array(frame.subarray(HEAD_BYTES))),
   run: (input) => {
     try {
-      const told = decodeAbout(new FrameCursor(frameAbout(input, KEY).subarray(4)), KEY);
-      const again = decodeAbout(new FrameCursor(encodeAbout(told, KEY).subarray(4)), KEY);
+      const told = decodeHandshakeInfo(new FrameCursor(frameHandshakeInfo(input, KEY).subarray(4)), KEY);
+      const again = decodeHandshakeInfo(new FrameCursor(encodeHandshakeInfo(told, KEY).subarray(4)), KEY);
       must(isDeepStrictEqual(again, told), 'an info that means something else when it is said again');
       return told.history === undefined ? 'nameless' : 'named';
     } catch (error) {

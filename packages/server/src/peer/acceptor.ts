@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import type { Logger } from '../base/logger.js';
 import { HANDSHAKE_FRAME_BYTES_MAX } from './frame.js';
 import { FrameSocket } from './frame-socket.js';
-import { acceptHandshake, afterMagic, type LocalIdentity, type Newcomer } from './handshake.js';
+import { acceptHandshake, afterMagic, type LocalIdentity, type IncomingPeer } from './handshake.js';
 import { isMisconfiguration, PeerError, peerErrorOf } from './peer-error.js';
 import type { ResolvedPeerLimits } from './peer-limits.js';
 
@@ -22,7 +22,7 @@ export class Acceptor {
   readonly #local: LocalIdentity;
   readonly #limits: ResolvedPeerLimits;
   readonly #logger: Logger;
-  readonly #admit: (frames: FrameSocket, newcomer: Newcomer) => Promise<PeerError | undefined>;
+  readonly #admit: (frames: FrameSocket, incoming: IncomingPeer) => Promise<PeerError | undefined>;
   readonly #pending = new Set<FrameSocket>();
   readonly #logged = new Map<string, number>();
   #stopped = false;
@@ -35,7 +35,7 @@ export class Acceptor {
     readonly local: LocalIdentity;
     readonly limits: ResolvedPeerLimits;
     readonly logger: Logger;
-    readonly admit: (frames: FrameSocket, newcomer: Newcomer) => Promise<PeerError | undefined>;
+    readonly admit: (frames: FrameSocket, incoming: IncomingPeer) => Promise<PeerError | undefined>;
   }) {
     this.#local = options.local;
     this.#limits = options.limits;
@@ -62,7 +62,7 @@ export class Acceptor {
       frames.refuse(new PeerError('STOPPING', 'the server is shutting down and accepts no peer connections'));
       return;
     }
-    this.#makeRoom();
+    this.#dropOldestIfFull();
     this.#pending.add(frames);
     void this.#handshake(frames);
   }
@@ -78,7 +78,7 @@ export class Acceptor {
    * Drops the oldest pending handshake if the limit is reached. A real peer finishes in
    * milliseconds, so the oldest is the most likely to be stuck or hostile.
    */
-  #makeRoom(): void {
+  #dropOldestIfFull(): void {
     if (this.#pending.size < this.#limits.handshakesMax) return;
     for (const oldest of this.#pending) {
       oldest.refuse(
@@ -99,9 +99,9 @@ export class Acceptor {
         ),
       );
     }, handshakeTimeoutMs);
-    let newcomer: Newcomer | undefined;
+    let incoming: IncomingPeer | undefined;
     try {
-      newcomer = await acceptHandshake(frames, this.#local);
+      incoming = await acceptHandshake(frames, this.#local);
       frames.frameBytesMax = this.#limits.frameBytesMax;
     } catch (error) {
       this.#refuse(frames, peerErrorOf(error, 'MALFORMED_FRAME'));
@@ -110,12 +110,12 @@ export class Acceptor {
       this.#pending.delete(frames);
       clearTimeout(timer);
     }
-    if (newcomer === undefined) {
+    if (incoming === undefined) {
       frames.end(new PeerError('LINK_CLOSED', 'the peer only queried the handshake info, so the connection is closed'));
       return;
     }
     // Outside the `try`, so that a bug in `admit` is not reported as a protocol error by the peer.
-    const refusal = await this.#admit(frames, newcomer);
+    const refusal = await this.#admit(frames, incoming);
     if (refusal !== undefined) this.#refuse(frames, refusal);
   }
 

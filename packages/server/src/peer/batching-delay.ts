@@ -10,18 +10,18 @@ const WAIT_MS_MAX = 10;
  * there is no delay: the next write would come too late, and the peer is idle anyway.
  */
 export class BatchingDelay {
-  #leftAtMs = -Infinity;
-  #betweenMs = Infinity;
+  #lastWriteMs = -Infinity;
+  #gapMs = Infinity;
 
   /** Records the time of an urgent socket write, one that was not delayed for batching. */
-  onLeft(nowMs: number): void {
-    this.#betweenMs = nowMs - this.#leftAtMs;
-    this.#leftAtMs = nowMs;
+  onUrgentWrite(nowMs: number): void {
+    this.#gapMs = nowMs - this.#lastWriteMs;
+    this.#lastWriteMs = nowMs;
   }
 
   /** How long to hold back a non-urgent frame. 0 means that it should be sent immediately. */
   get waitMs(): number {
-    const waitMs = 2 * this.#betweenMs;
+    const waitMs = 2 * this.#gapMs;
     return waitMs <= WAIT_MS_MAX ? waitMs : 0;
   }
 }

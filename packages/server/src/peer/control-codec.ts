@@ -11,9 +11,9 @@ import type { SessionTouch } from './touch-codec.js';
  */
 export type ControlMessage = Exclude<peerV1.Word['what'], { case: undefined }>;
 
-export function encodeControlMessage(writer: FrameWriter, word: ControlMessage): void {
-  const body = toBinary(peerV1.WordSchema, create(peerV1.WordSchema, { what: word }));
-  writer.open(FRAME.word, body.byteLength);
+export function encodeControlMessage(writer: FrameWriter, message: ControlMessage): void {
+  const body = toBinary(peerV1.WordSchema, create(peerV1.WordSchema, { what: message }));
+  writer.open(FRAME.control, body.byteLength);
   writer.bytes(body);
   writer.seal(0);
 }

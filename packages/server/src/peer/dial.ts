@@ -38,7 +38,7 @@ interface Dial {
   readonly local: LocalIdentity;
   readonly limits: ResolvedPeerLimits;
   readonly signal: AbortSignal;
-  readonly asks: boolean;
+  readonly isQuery: boolean;
 }
 
 /**
@@ -55,18 +55,18 @@ export async function dialPeer(
   local: LocalIdentity,
   limits: ResolvedPeerLimits,
   signal: AbortSignal,
-  asks = false,
+  isQuery = false,
 ): Promise<Dialled> {
-  const dial: Dial = { peer, address, purpose, local, limits, signal, asks };
+  const dial: Dial = { peer, address, purpose, local, limits, signal, isQuery };
   const { tls } = local;
-  if (tls === undefined) return shakeHands(await connectTo(dial), dial);
+  if (tls === undefined) return performHandshake(await connectTo(dial), dial);
   try {
-    return await shakeHands(await connectWithTls(dial, tls.context()), dial);
+    return await performHandshake(await connectWithTls(dial, tls.context()), dial);
   } catch (error) {
     if (tls.isRequired || !isTlsFailure(error)) throw error;
     // Fall back to clear text within this call, because queries and snapshot transfers dial only
     // once.
-    const dialled = await shakeHands(await connectTo(dial), dial).catch((inClearText: unknown) => {
+    const dialled = await performHandshake(await connectTo(dial), dial).catch((inClearText: unknown) => {
       throw isTlsFailure(inClearText) ? error : inClearText;
     });
     tls.onClearText(peer, error);
@@ -78,7 +78,10 @@ function isTlsFailure(error: unknown): error is PeerError {
   return error instanceof PeerError && error.code === 'TLS_FAILED';
 }
 
-async function shakeHands(socket: Socket, { peer, purpose, local, limits, signal, asks }: Dial): Promise<Dialled> {
+async function performHandshake(
+  socket: Socket,
+  { peer, purpose, local, limits, signal, isQuery }: Dial,
+): Promise<Dialled> {
   const frames = new FrameSocket(socket, {
     frameBytesMax: HANDSHAKE_FRAME_BYTES_MAX,
     bufferedBytesMax: limits.bufferedBytesMax,
@@ -94,7 +97,7 @@ async function shakeHands(socket: Socket, { peer, purpose, local, limits, signal
     );
   }, limits.handshakeTimeoutMs);
   try {
-    const remote = await dialHandshake(frames, local, peer, purpose, asks);
+    const remote = await dialHandshake(frames, local, peer, purpose, isQuery);
     frames.frameBytesMax = limits.frameBytesMax;
     return { frames, remote };
   } catch (error) {

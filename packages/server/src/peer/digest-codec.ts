@@ -56,35 +56,35 @@ export type DigestMessage =
       readonly agreeing: readonly ServerId[];
     };
 
-export function encodeDigestMessage(writer: FrameWriter, word: DigestMessage): void {
-  switch (word.kind) {
+export function encodeDigestMessage(writer: FrameWriter, message: DigestMessage): void {
+  switch (message.kind) {
     case 'mark':
       writer.open(FRAME.stateMark, 5 + 2 * ZXID_BYTES + DIGEST_BYTES);
-      writer.u32(word.epoch);
-      writePoint(writer, word.point);
-      writeZxid(writer, word.durable);
-      writer.u8(VERDICTS.indexOf(word.verdict));
+      writer.u32(message.epoch);
+      writePoint(writer, message.point);
+      writeZxid(writer, message.durable);
+      writer.u8(VERDICTS.indexOf(message.verdict));
       break;
     case 'answer':
       writer.open(FRAME.stateMarkAnswer, 1 + ZXID_BYTES + DIGEST_BYTES);
-      writer.u8(Number(word.digest !== undefined));
-      writePoint(writer, { zxid: word.zxid, digest: word.digest ?? '0'.repeat(2 * DIGEST_BYTES) });
+      writer.u8(Number(message.digest !== undefined));
+      writePoint(writer, { zxid: message.zxid, digest: message.digest ?? '0'.repeat(2 * DIGEST_BYTES) });
       break;
     case 'resync':
-      writer.open(FRAME.resync, 8 + ZXID_BYTES + DIGEST_BYTES + 4 * word.agreeing.length);
-      writer.u32(word.epoch);
-      writePoint(writer, word.point);
-      writer.u32(word.agreeing.length);
-      for (const id of word.agreeing) writer.u32(id);
+      writer.open(FRAME.resync, 8 + ZXID_BYTES + DIGEST_BYTES + 4 * message.agreeing.length);
+      writer.u32(message.epoch);
+      writePoint(writer, message.point);
+      writer.u32(message.agreeing.length);
+      for (const id of message.agreeing) writer.u32(id);
       break;
   }
   writer.seal(0);
 }
 
 export function decodeDigestMessage(cursor: FrameCursor): DigestMessage {
-  const word = decode(cursor);
+  const message = decode(cursor);
   cursor.end();
-  return word;
+  return message;
 }
 
 function decode(cursor: FrameCursor): DigestMessage {

@@ -6,7 +6,7 @@ import type { HandshakeHooks } from './handshake.js';
  * handshake info and accept every peer.
  */
 export const EMPTY_HANDSHAKE_HOOKS: HandshakeHooks = {
-  localInfo: (_to, asks) => ({
+  localInfo: (_to, isQuery) => ({
     release: '',
     level: 0,
     levelMax: 0,
@@ -15,7 +15,7 @@ export const EMPTY_HANDSHAKE_HOOKS: HandshakeHooks = {
     valueBytesPossible: 0,
     members: [],
     address: '',
-    asks,
+    isQuery,
     logRecovered: false,
     serving: false,
     empty: true,

@@ -45,9 +45,9 @@ export class Forwarding {
    */
   forward(operation: Uint8Array, done: (reply: ForwardReply) => void): void {
     const bytes = operation.byteLength;
-    const under = this.#waiting.size + this.#queued.length;
-    if (!this.#hasRoom(under, this.#bytes + bytes)) {
-      answerSoon(done, { kind: 'refused', reason: 'overloaded' });
+    const inFlight = this.#waiting.size + this.#queued.length;
+    if (!this.#fits(inFlight, this.#bytes + bytes)) {
+      replySoon(done, { kind: 'refused', reason: 'overloaded' });
       return;
     }
     this.#bytes += bytes;
@@ -84,7 +84,7 @@ export class Forwarding {
   ): void {
     for (const { request, operation } of requests) {
       const bytes = operation.byteLength;
-      if (!this.#hasRoom(this.#serving, this.#servingBytes + bytes)) {
+      if (!this.#fits(this.#serving, this.#servingBytes + bytes)) {
         this.#answer({ request, reply: { kind: 'refused', reason: 'overloaded' } });
         continue;
       }
@@ -139,7 +139,7 @@ export class Forwarding {
    * Whether one more forwarded write fits within the in-flight limits. A write always fits if no
    * others are in flight; otherwise an oversized one would be refused and retried forever.
    */
-  #hasRoom(others: number, bytes: number): boolean {
+  #fits(others: number, bytes: number): boolean {
     if (others === 0) return true;
     return others < this.#limits.forwardsMax && bytes <= this.#limits.forwardBytesMax;
   }
@@ -174,6 +174,6 @@ export class Forwarding {
  * Calls `done` in a microtask, so that a caller of `forward` never gets its callback before the
  * call has returned.
  */
-export function answerSoon(done: (reply: ForwardReply) => void, reply: ForwardReply): void {
+export function replySoon(done: (reply: ForwardReply) => void, reply: ForwardReply): void {
   queueMicrotask(() => done(reply));
 }

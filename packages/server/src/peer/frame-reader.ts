@@ -20,7 +20,7 @@ const GROWTH = 8;
 export class FrameReader {
   /** The largest accepted frame length. It is raised once the peer has authenticated. */
   bytesMax: number;
-  #piece: Buffer = EMPTY;
+  #chunk: Buffer = EMPTY;
   #at = 0;
   #partial: Buffer | undefined;
   #filled = 0;
@@ -34,8 +34,8 @@ export class FrameReader {
   /**
    * Adds a chunk from the socket. It is not copied, so the caller must not modify it afterwards.
    */
-  push(piece: Buffer): void {
-    this.#piece = this.#at === this.#piece.byteLength ? piece : Buffer.concat([this.#piece.subarray(this.#at), piece]);
+  push(chunk: Buffer): void {
+    this.#chunk = this.#at === this.#chunk.byteLength ? chunk : Buffer.concat([this.#chunk.subarray(this.#at), chunk]);
     this.#at = 0;
   }
 
@@ -45,9 +45,9 @@ export class FrameReader {
    */
   next(): Buffer | undefined {
     if (this.#partial !== undefined) return this.#fill(this.#partial);
-    const available = this.#piece.byteLength - this.#at;
+    const available = this.#chunk.byteLength - this.#at;
     if (available < FRAME_LENGTH_BYTES) return undefined;
-    const length = this.#piece.readUInt32LE(this.#at);
+    const length = this.#chunk.readUInt32LE(this.#at);
     if (length > this.bytesMax) {
       throw new PeerError(
         'FRAME_TOO_LARGE',
@@ -59,7 +59,7 @@ export class FrameReader {
     this.#at += FRAME_LENGTH_BYTES;
     if (available - FRAME_LENGTH_BYTES >= length) {
       this.#at += length;
-      return this.#piece.subarray(this.#at - length, this.#at);
+      return this.#chunk.subarray(this.#at - length, this.#at);
     }
     this.#partial = Buffer.allocUnsafeSlow(Math.min(length, FIRST_BYTES_MAX));
     this.#filled = 0;
@@ -68,9 +68,9 @@ export class FrameReader {
   }
 
   #fill(partial: Buffer): Buffer | undefined {
-    const wanted = Math.min(this.#length, this.#filled + this.#piece.byteLength - this.#at);
+    const wanted = Math.min(this.#length, this.#filled + this.#chunk.byteLength - this.#at);
     const target = wanted > partial.byteLength ? this.#grow(partial, wanted) : partial;
-    const copied = this.#piece.copy(target, this.#filled, this.#at, this.#at + wanted - this.#filled);
+    const copied = this.#chunk.copy(target, this.#filled, this.#at, this.#at + wanted - this.#filled);
     this.#filled += copied;
     this.#at += copied;
     if (this.#filled < this.#length) return undefined;

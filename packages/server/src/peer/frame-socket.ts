@@ -28,20 +28,20 @@ export class FrameSocket {
    */
   readonly binding: Buffer;
   /** Set whenever data arrives. The liveness check resets it once per ping interval. */
-  heard = false;
+  hasReceived = false;
   readonly #socket: Socket;
   readonly #reader: FrameReader;
   readonly #bufferedBytesMax: number;
   #onFrame: ((frame: Buffer) => void) | undefined;
   #onClosed = new Set<(error: PeerError) => void>();
-  #onHeard: (() => void) | undefined;
+  #onNextData: (() => void) | undefined;
   #error: PeerError | undefined;
   #draining = false;
   #flushQueued = false;
   readonly #delay = new BatchingDelay();
-  #rideTimer: NodeJS.Timeout | undefined;
+  #delayTimer: NodeJS.Timeout | undefined;
   /** The time at which frames held back by `flushWithNext` are sent even if nothing else is. */
-  #rideEndMs = 0;
+  #delayEndMs = 0;
 
   /** @param head - Bytes of the first frames that were already read from the socket. */
   constructor(
@@ -58,7 +58,7 @@ export class FrameSocket {
     socket.setNoDelay(true);
     socket.setKeepAlive(true, 10_000);
     socket.pause();
-    socket.on('data', (piece: Buffer) => this.#onData(piece));
+    socket.on('data', (chunk: Buffer) => this.#onData(chunk));
     socket.on('error', (error) =>
       this.#closed(new PeerError('LINK_CLOSED', `the peer connection failed: ${error.message}`, { cause: error })),
     );
@@ -108,11 +108,11 @@ export class FrameSocket {
    */
   nextFrame(): Promise<Buffer> {
     return new Promise((resolve, reject) => {
-      const forget = this.onClosed(reject);
+      const unsubscribe = this.onClosed(reject);
       if (this.#error !== undefined) return;
       this.read((frame) => {
         this.hold();
-        forget();
+        unsubscribe();
         resolve(frame);
       });
     });
@@ -130,8 +130,8 @@ export class FrameSocket {
   }
 
   /** Sets a one-shot callback for the next time data arrives. Undefined removes it. */
-  onHeard(callback: (() => void) | undefined): void {
-    this.#onHeard = callback;
+  onNextData(callback: (() => void) | undefined): void {
+    this.#onNextData = callback;
   }
 
   /**
@@ -146,7 +146,7 @@ export class FrameSocket {
       // while it is still in the middle of sending.
       if (this.bufferedBytes > this.#bufferedBytesMax) this.close(this.#tooSlow());
       else {
-        this.#delay.onLeft(performance.now());
+        this.#delay.onUrgentWrite(performance.now());
         this.flush();
       }
     });
@@ -160,17 +160,17 @@ export class FrameSocket {
     if (this.#flushQueued) return;
     const { waitMs } = this.#delay;
     if (waitMs === 0) return this.flushSoon();
-    this.#rideEndMs = performance.now() + waitMs;
-    this.#rideTimer ??= setTimeout(() => this.#endRide(), waitMs);
+    this.#delayEndMs = performance.now() + waitMs;
+    this.#delayTimer ??= setTimeout(() => this.#flushDelayed(), waitMs);
   }
 
-  #endRide(): void {
-    this.#rideTimer = undefined;
+  #flushDelayed(): void {
+    this.#delayTimer = undefined;
     if (this.writer.queuedBytes === 0 || this.#flushQueued) return;
-    const leftMs = this.#rideEndMs - performance.now();
+    const leftMs = this.#delayEndMs - performance.now();
     // If time remains, the frames that started this timer were already sent, and newer delayed
     // frames have a later deadline.
-    if (leftMs >= 1) this.#rideTimer = setTimeout(() => this.#endRide(), leftMs);
+    if (leftMs >= 1) this.#delayTimer = setTimeout(() => this.#flushDelayed(), leftMs);
     else this.flush();
   }
 
@@ -265,15 +265,15 @@ export class FrameSocket {
     return new Promise((resolve) => this.#socket.once('close', () => resolve()));
   }
 
-  #onData(piece: Buffer): void {
-    this.heard = true;
-    if (this.#onHeard !== undefined) {
-      const heard = this.#onHeard;
-      this.#onHeard = undefined;
-      heard();
+  #onData(chunk: Buffer): void {
+    this.hasReceived = true;
+    if (this.#onNextData !== undefined) {
+      const callback = this.#onNextData;
+      this.#onNextData = undefined;
+      callback();
     }
     if (this.#error !== undefined) return;
-    this.#reader.push(piece);
+    this.#reader.push(chunk);
     this.#drain();
   }
 
@@ -305,7 +305,7 @@ export class FrameSocket {
     if (this.#error !== undefined) return;
     this.#error = error;
     this.#onFrame = undefined;
-    clearTimeout(this.#rideTimer);
+    clearTimeout(this.#delayTimer);
     this.writer.take();
     const callbacks = this.#onClosed;
     this.#onClosed = new Set();

@@ -17,27 +17,27 @@ import { PeerError } from './peer-error.js';
 const PROOF_BYTES = 32;
 
 /** The inputs, apart from the message itself, of the HMAC that authenticates handshake info. */
-export interface AboutKey {
+export interface HandshakeInfoKey {
   readonly secret: string;
   readonly role: 'dialler' | 'acceptor';
   readonly transcript: readonly Buffer[];
 }
 
-export function encodeAbout(info: HandshakeInfo, key: AboutKey): Buffer {
-  return frameAbout(toBinary(peerV1.AboutSchema, toMessage(info)), key);
+export function encodeHandshakeInfo(info: HandshakeInfo, key: HandshakeInfoKey): Buffer {
+  return frameHandshakeInfo(toBinary(peerV1.AboutSchema, toMessage(info)), key);
 }
 
 /** Wraps already encoded handshake info in a frame, together with its HMAC. */
-export function frameAbout(body: Uint8Array, key: AboutKey): Buffer {
+export function frameHandshakeInfo(body: Uint8Array, key: HandshakeInfoKey): Buffer {
   const writer = new FrameWriter();
-  writer.open(FRAME.about, PROOF_BYTES + body.byteLength);
+  writer.open(FRAME.handshakeInfo, PROOF_BYTES + body.byteLength);
   writer.bytes(proofOf(key, body));
   writer.bytes(body);
   writer.seal(0);
   return Buffer.concat(writer.take());
 }
 
-export function decodeAbout(cursor: FrameCursor, key: AboutKey): HandshakeInfo {
+export function decodeHandshakeInfo(cursor: FrameCursor, key: HandshakeInfoKey): HandshakeInfo {
   const proof = cursor.bytes(PROOF_BYTES);
   const body = cursor.bytes(cursor.remaining);
   if (!timingSafeEqual(proof, proofOf(key, body))) {
@@ -50,7 +50,7 @@ export function decodeAbout(cursor: FrameCursor, key: AboutKey): HandshakeInfo {
   }
 }
 
-function proofOf({ secret, role, transcript }: AboutKey, body: Uint8Array): Buffer {
+function proofOf({ secret, role, transcript }: HandshakeInfoKey, body: Uint8Array): Buffer {
   const hmac = createHmac('sha256', secret).update(`zkl peer about ${role}\0`);
   for (const part of transcript) hmac.update(part);
   return hmac.update(body).digest();
@@ -67,7 +67,7 @@ function toMessage(own: HandshakeInfo): peerV1.About {
     valueBytesPossible: BigInt(own.valueBytesPossible),
     members: [...own.members],
     address: own.address,
-    asks: own.asks,
+    asks: own.isQuery,
     knowsItself: own.logRecovered,
     serving: own.serving,
     empty: own.empty,
@@ -102,7 +102,7 @@ function fromMessage(about: peerV1.About): HandshakeInfo {
     valueBytesPossible: numberOf(about.valueBytesPossible),
     members: [...about.members].sort((a, b) => a - b),
     address: about.address,
-    asks: about.asks,
+    isQuery: about.asks,
     logRecovered: about.knowsItself,
     serving: about.serving,
     empty: about.empty,

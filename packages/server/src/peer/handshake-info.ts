@@ -29,7 +29,7 @@ export interface HandshakeInfo {
    * True if the sender only wants the receiver's handshake info, and will then close the
    * connection.
    */
-  readonly asks: boolean;
+  readonly isQuery: boolean;
   /**
    * False until the sender has recovered its log at startup. The fields that describe its data are
    * not valid before then.

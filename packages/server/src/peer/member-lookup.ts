@@ -5,9 +5,9 @@ import type { LookupFunction } from 'node:net';
  * How long to wait for DNS before using the cached addresses. This leaves half of the default
  * connect timeout for the connection itself.
  */
-const PATIENCE_MS = 1_000;
+const DNS_WAIT_MS = 1_000;
 
-type Answer = NodeJS.ErrnoException | LookupAddress[];
+type LookupResult = NodeJS.ErrnoException | LookupAddress[];
 
 /**
  * Creates the DNS lookup function for one member. It resolves the name for every connection, and
@@ -19,27 +19,27 @@ type Answer = NodeJS.ErrnoException | LookupAddress[];
  *   stale address is safe, because the handshake verifies the peer's identity.
  */
 export function memberLookup(): LookupFunction {
-  let known: LookupAddress[] | undefined;
-  let underWay: Promise<Answer> | undefined;
-  const ask = async (host: string, options: LookupOptions): Promise<Answer> => {
-    const answer = await new Promise<Answer>((resolve) => {
+  let cached: LookupAddress[] | undefined;
+  let pending: Promise<LookupResult> | undefined;
+  const lookUp = async (host: string, options: LookupOptions): Promise<LookupResult> => {
+    const result = await new Promise<LookupResult>((resolve) => {
       dns.lookup(host, { ...options, all: true }, (error, addresses) => resolve(error ?? addresses));
     });
-    underWay = undefined;
-    if (Array.isArray(answer)) known = answer;
-    else if (answer.code === 'ENOTFOUND') known = undefined;
-    return known ?? answer;
+    pending = undefined;
+    if (Array.isArray(result)) cached = result;
+    else if (result.code === 'ENOTFOUND') cached = undefined;
+    return cached ?? result;
   };
   return (host, options, done) => {
     let timer: NodeJS.Timeout | undefined;
-    const fallback = new Promise<Answer>((resolve) => {
-      timer = setTimeout(() => known && resolve(known), PATIENCE_MS).unref();
+    const fallback = new Promise<LookupResult>((resolve) => {
+      timer = setTimeout(() => cached && resolve(cached), DNS_WAIT_MS).unref();
     });
-    void Promise.race([(underWay ??= ask(host, options)), fallback]).then((answer) => {
+    void Promise.race([(pending ??= lookUp(host, options)), fallback]).then((result) => {
       clearTimeout(timer);
-      if (!Array.isArray(answer)) done(answer, []);
-      else if (options.all === true || answer[0] === undefined) done(null, answer);
-      else done(null, answer[0].address, answer[0].family);
+      if (!Array.isArray(result)) done(result, []);
+      else if (options.all === true || result[0] === undefined) done(null, result);
+      else done(null, result[0].address, result[0].family);
     });
   };
 }

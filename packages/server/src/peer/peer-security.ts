@@ -54,10 +54,10 @@ export function peerSecurityOf(
       'TLS is required for clients, but peer connections may fall back to clear text: set tls.peers to required';
     logger.warn({ event: 'peer_tls_optional' }, message);
   }
-  const told = new Map<number, string>();
+  const lastWarning = new Map<number, string>();
   const onClearText: PeerTls['onClearText'] = (peer, { message }) => {
-    if (told.get(peer) === message) return;
-    told.set(peer, message);
+    if (lastWarning.get(peer) === message) return;
+    lastWarning.set(peer, message);
     logger.warn(
       { event: 'peers_in_clear_text', peer },
       `${message}. Connected in clear text instead, because tls.peers is optional`,

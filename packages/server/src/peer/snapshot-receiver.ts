@@ -34,7 +34,7 @@ export async function receiveSnapshot(
   const alive = setInterval(sendAlive, ALIVE_INTERVAL_MS);
   try {
     await install(stream.chunks());
-    if (!stream.whole)
+    if (!stream.isComplete)
       throw new PeerError('SNAPSHOT_REFUSED', 'the receiver stopped reading before the end of the snapshot');
     if (frames.error !== undefined) return frames.error;
     encodeSnapshotInstalled(frames.writer);
@@ -59,7 +59,7 @@ export async function receiveSnapshot(
  */
 class SnapshotStream {
   /** True once the end frame has arrived and the snapshot's size and checksum are verified. */
-  whole = false;
+  isComplete = false;
   consumedBytes = 0;
   readonly #frames: FrameSocket;
   readonly #sizeBytes: number;
@@ -91,7 +91,7 @@ class SnapshotStream {
         this.consumedBytes += chunk.byteLength;
         continue;
       }
-      if (this.whole) {
+      if (this.isComplete) {
         this.#onConsumed();
         return;
       }
@@ -113,16 +113,17 @@ class SnapshotStream {
   }
 
   #onFrame(cursor: FrameCursor): void {
-    if (this.whole) throw cursor.fault('it arrived after the end of the snapshot');
+    if (this.isComplete) throw cursor.fault('it arrived after the end of the snapshot');
     if (cursor.kind === FRAME.snapshotEnd) {
       const end = decodeSnapshotEnd(cursor);
-      const right = end.sizeBytes === this.#sizeBytes && end.sizeBytes === this.#receivedBytes && end.crc === this.#crc;
-      if (!right)
+      const isIntact =
+        end.sizeBytes === this.#sizeBytes && end.sizeBytes === this.#receivedBytes && end.crc === this.#crc;
+      if (!isIntact)
         throw new PeerError(
           'SNAPSHOT_BROKEN',
           'the size or checksum of the received snapshot differs from what its sender announced',
         );
-      this.whole = true;
+      this.isComplete = true;
       return;
     }
     if (cursor.kind !== FRAME.snapshotChunk) throw cursor.fault('this kind is not valid in a snapshot transfer');

@@ -7,7 +7,8 @@ import { FRAME_LENGTH_BYTES } from '../peer/frame.js';
 import { FrameCursor } from '../peer/frame-cursor.js';
 import { decodeHello, decodeHelloVersions } from '../peer/handshake-codec.js';
 import type { PeerLimits } from '../peer/peer-limits.js';
-import { TcpPeerTransport, type TcpPeerTransportOptions } from '../peer/tcp-peer-transport.js';
+import { TcpPeerTransport } from '../peer/tcp-peer-transport.js';
+import type { TcpPeerTransportOptions } from '../peer/transport-options.js';
 
 /**
  * A minimal server for the transport's tests: only a listening port and a peer transport. It is not

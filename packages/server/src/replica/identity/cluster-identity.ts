@@ -168,7 +168,7 @@ export class ClusterIdentity implements HandshakeHooks {
     return describeEmptyDirectories([...all].map(([id, told]) => ({ ...told, id })));
   }
 
-  localInfo(to: ServerId, asks: boolean): HandshakeInfo {
+  localInfo(to: ServerId, isQuery: boolean): HandshakeInfo {
     const { options, membership, state, logStore, remembered } = this.#options;
     const { status } = this;
     const { rules } = state;
@@ -185,7 +185,7 @@ export class ClusterIdentity implements HandshakeHooks {
       valueBytesPossible: valueBytesPossible(options.limits),
       members: membership.ids,
       address: own === undefined ? '' : formatAddress(own),
-      asks,
+      isQuery,
       logRecovered: found !== undefined,
       serving: status?.serving === true && this.#conflictReason === undefined,
       empty: !hasLogged(status, found),

@@ -12,7 +12,7 @@ import {
   TOUCHES_MAX,
   type TouchAnswer,
 } from './touch-codec.js';
-import type { TouchReply } from './touching.js';
+import type { TouchReply } from './touch-exchange.js';
 
 const clusters: TestCluster[] = [];
 

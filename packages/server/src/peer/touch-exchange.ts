@@ -19,7 +19,7 @@ export type TouchReply = TouchAnswer | { readonly kind: 'lost' };
  * Exchanges batches of session heartbeats (touches) with one peer, and matches responses to
  * requests. An instance lasts until the peer disconnects.
  */
-export class Touching {
+export class TouchExchange {
   readonly #frames: FrameSocket;
   readonly #waiting = new Map<number, (reply: TouchReply) => void>();
   #nextBatch = 1;

@@ -1,0 +1,33 @@
+import type { ServerId } from '@zkl/consensus';
+import type { Logger } from '../base/logger.js';
+import type { PeerAddress } from './dial.js';
+import type { VersionRange } from './handshake-codec.js';
+import type { HandshakeHooks } from './handshake.js';
+import type { PeerLimits } from './peer-limits.js';
+import type { PeerSecurity } from './peer-security.js';
+
+/** Options of a `TcpPeerTransport`. */
+export interface TcpPeerTransportOptions {
+  readonly id: ServerId;
+  /**
+   * The cluster's configured name, at most 255 bytes of UTF-8. Peers with another name are refused.
+   */
+  readonly clusterId: string;
+  /** The addresses of all servers of the cluster, including this one. */
+  readonly members: ReadonlyMap<ServerId, PeerAddress>;
+  /**
+   * The secret shared by all servers. Without it, anyone who can reach the port can pose as a
+   * member.
+   */
+  readonly secret: string | undefined;
+  readonly security?: PeerSecurity | undefined;
+  readonly logger: Logger;
+  /** Overrides for timeouts and size limits. `PEER_LIMITS` has the defaults and valid ranges. */
+  readonly limits?: PeerLimits | undefined;
+  /** The peer protocol versions to support. Default: `PEER_PROTOCOL_VERSIONS`. */
+  readonly versions?: VersionRange | undefined;
+  /** Supplies and checks the handshake info. Default: every authenticated member is accepted. */
+  readonly hooks?: HandshakeHooks | undefined;
+  /** The bytes of znode data that this server can hold, sent to each peer. Default: unlimited. */
+  readonly dataBytesMax?: (() => number) | undefined;
+}
