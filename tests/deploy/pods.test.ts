@@ -82,7 +82,7 @@ describe.skipIf(!succeeds('command -v kubectl') || !canRunPods())('pods (need ku
       cwd: folder,
     });
     cpSync(join(ROOT, 'deploy/kubernetes'), copyOf('.'), { recursive: true });
-    await run(['bash', '-c', blocksOf('deploy', 'Take another name')[0]!], { cwd: folder });
+    await run(['bash', '-c', blocksOf('deploy', 'Use another name')[0]!], { cwd: folder });
     edit('cluster/kustomization.yaml', 'coordination', namespace.name);
     await apply('cluster');
     pods = new Pods({ cleanup, folder, namespace, programs, network: await createNetwork(cleanup) });

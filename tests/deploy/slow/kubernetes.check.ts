@@ -62,7 +62,7 @@ it('the restricted standard is in force', async () => {
 });
 
 it('let an application in', async () => {
-  const heading = 'Let an application in';
+  const heading = 'Add an application';
   const [makeToken = '', handOut = ''] = blocksOf('deploy', heading);
   const caller = /^ +billing: .*/m.exec(await type(makeToken))![0];
   const grant = blocksOf('deploy', heading, 'yaml')[0]!.split('\n').at(-1);
@@ -108,9 +108,9 @@ it('a volume is lost', async () => {
 });
 
 it('save a backup, and restore it', async () => {
-  expect(await type(...blocksOf('deploy', 'Get at the backups'))).toContain('.zklb');
+  expect(await type(...blocksOf('deploy', 'Access the backups'))).toContain('.zklb');
   await inPod(0, 'zkl create /billing/not-saved');
-  const steps = blocksOf('deploy', 'Restore a backup');
+  const steps = blocksOf('restore', 'On Kubernetes');
   // As at a second try, the servers are stopped already.
   await type(...steps[0]!.split('\n').slice(0, 2), ...steps);
   expect(await inPod(2, 'zkl ls /billing')).toBe('invoice');
@@ -122,6 +122,7 @@ it('two of three are lost', async () => {
   for (const name of ['zkl-1', 'zkl-2'])
     await expect.poll(() => runner.running.get(name)?.log(), PATIENTLY).toContain('not_ready');
   await type('kubectl wait pod/zkl-0 --for=condition=ready=false --timeout=2m');
-  await type(...blocksOf('troubleshoot', 'Two of three are lost'));
+  const steps = blocksOf('restore', 'On Kubernetes');
+  await type(...steps.map((step) => step.replace('kubernetes/restore', 'kubernetes/survivor')));
   expect(await inPod(2, 'zkl ls /billing')).toBe('invoice\nsurvived');
 });

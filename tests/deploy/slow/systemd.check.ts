@@ -118,7 +118,7 @@ it('the unit that follows copies each write, and stops in good order', async () 
 it('the cluster comes back from one of three', async () => {
   await db1(`${asOps}; zkl create /survived`);
   await otherMembers[Symbol.asyncDispose]();
-  await db1(blocksOf('troubleshoot', 'Under systemd')[0]!);
+  await db1(blocksOf('restore', 'Under systemd')[0]!);
   startOtherMembers();
   await allServe();
   expect(await db1(`${asOps}; zkl ls / --server 2`)).toContain('survived');

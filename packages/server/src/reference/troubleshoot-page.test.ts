@@ -1,4 +1,4 @@
-/** Holds the troubleshooting page against the sources: no message without a row, no stale row. */
+/** Checks log-events.md and troubleshoot.md against the sources, for missing and stale rows. */
 import { readdirSync, readFileSync } from 'node:fs';
 import ts from 'typescript';
 import { expect, it } from 'vitest';
@@ -10,8 +10,8 @@ const read = (path: string): string => readFileSync(new URL(path, sources), 'utf
 const sorted = (texts: readonly string[]): string[] => [...new Set(texts)].sort();
 
 /** The rows below a heading, with the names in their first cell. No cell may be empty. */
-function rowsOf(heading: string): { readonly names: string[]; readonly second: string }[] {
-  const page = read('../../../docs/operating/troubleshoot.md');
+function rowsOf(path: string, heading: string): { readonly names: string[]; readonly second: string }[] {
+  const page = read(`../../../docs/${path}`);
   const section = page.split('\n## ').find((text) => text.startsWith(heading)) ?? '';
   return [...section.matchAll(/^\| (`.*) \|$/gm)].flatMap(([, row = '']) => {
     const [first = '', ...cells] = row.split('|').map((cell) => cell.trim());
@@ -67,7 +67,7 @@ it('has a row for each warning and error of the log, with its levels, and for no
   const logged = readdirSync(sources, { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.ts') && !/\btest\b|\.bench\./.test(file))
     .flatMap((file) => messagesIn(file, read(file)));
-  const listed = rowsOf('Messages of the log').flatMap(({ names, second }) =>
+  const listed = rowsOf('reference/log-events.md', 'Warnings and errors').flatMap(({ names, second }) =>
     names.flatMap((event) => second.split(', ').map((level) => `${event} ${level}`)),
   );
   expect(logged).toContain('disk_full error');
@@ -75,14 +75,19 @@ it('has a row for each warning and error of the log, with its levels, and for no
 });
 
 it('has a row for each reason to exit, with its exit code', () => {
-  const listed = rowsOf('Exit codes').map(({ names, second }) => [names.join(), Number(second)]);
+  const listed = rowsOf('operating/troubleshoot.md', 'Exit codes').map(({ names, second }) => [
+    names.join(),
+    Number(second),
+  ]);
   expect(Object.fromEntries(listed)).toEqual(EXIT_CODES);
 });
 
-it('has a row for each code of a link between servers', () => {
+it('has a row for each code of a peer connection error', () => {
   const texts = parse('peer-error.ts', read('peer/peer-error.ts')).filter(ts.isStringLiteral);
   const codes = texts.map(({ text }) => text).filter((text) => /^[A-Z_]+$/.test(text));
-  expect(sorted(rowsOf('Links between servers').flatMap(({ names }) => names))).toEqual(sorted(codes));
+  expect(sorted(rowsOf('reference/log-events.md', 'Peer connection errors').flatMap(({ names }) => names))).toEqual(
+    sorted(codes),
+  );
 });
 
 it('sees levels and events that are chosen at run time', () => {
