@@ -1,4 +1,4 @@
-# Restores a backup. See docs/operating/deploy.md for the steps before and after. Only the resources
+# Restores a backup. See docs/operating/restore.md for the complete procedure. Only the resources
 # in job.yaml are applied. The cluster manifests are included only to copy their names and options.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

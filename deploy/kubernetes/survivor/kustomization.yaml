@@ -1,4 +1,4 @@
-# Restores from the volume of the only surviving server: see docs/operating/troubleshoot.md. Set
+# Restores from the volume of the only surviving server: see docs/operating/restore.md. Set
 # `hostname` in ../restore/job.yaml to that server's pod. The backup volume is not needed.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
