@@ -1,13 +1,13 @@
 import type { PeerLimits } from '../peer/peer-limits.js';
 import type { IdentityDelays } from '../replica/identity/identity-delays.js';
-import type { StreamBounds } from './stream/stream-bounds.js';
+import type { StreamLimits } from './stream/stream-limits.js';
 
 /**
  * Internal queue limits and delays that have no option. Only tests and the simulator change them.
  */
 export interface ServerBounds {
   /** The limits on pending operations, responses and events in one session stream. */
-  readonly stream: StreamBounds;
+  readonly stream: StreamLimits;
   /** The approximate size of one piece of the initial snapshot that a watch receives. */
   readonly snapshotPieceBytes: number;
   /** The most session heartbeats that a follower sends to the leader in one batch. */

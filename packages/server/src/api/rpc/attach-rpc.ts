@@ -47,7 +47,7 @@ export function serveAttach(
       if (request === undefined) return stream.end(rejected('MARSHALLING_ERROR'));
       // The first message, the hello, must bypass the queue: `wantsMore` is false until it is
       // processed.
-      const isFirst = !stream.greeted;
+      const isFirst = !stream.helloReceived;
       if (isFirst || (waiting.length === 0 && stream.wantsMore)) feedRequest(stream, request);
       else waiting.push(request);
       if (waiting.length > 0) rpc.pause();
@@ -77,12 +77,12 @@ export function serveExchange(
   const stream = new SessionStream(dependencies, new RpcPort(rpc, context, false), permit);
   rpc.open({
     onMessage: (bytes) => {
-      const request = stream.greeted ? undefined : decode(ExchangeRequestSchema, bytes);
+      const request = stream.helloReceived ? undefined : decode(ExchangeRequestSchema, bytes);
       if (request === undefined) stream.end(rejected('MARSHALLING_ERROR'));
       else feedExchange(stream, request);
     },
     onEnd: () => {
-      if (!stream.greeted) stream.end(rejected('MARSHALLING_ERROR'));
+      if (!stream.helloReceived) stream.end(rejected('MARSHALLING_ERROR'));
     },
     onWritable: () => stream.onWritable(),
     onClose: () => stream.end(),

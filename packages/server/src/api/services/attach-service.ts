@@ -124,7 +124,8 @@ function helloOf({
   endsWithConnection,
 }: NonNullable<AttachRequest['hello']>): StreamHello {
   return {
-    claim: session === undefined ? undefined : { session: zxidFromBigint(session.sessionId), secret: session.secret },
+    credentials:
+      session === undefined ? undefined : { session: zxidFromBigint(session.sessionId), secret: session.secret },
     attachment: Number(attachment),
     lastSeen: zxidFromBigint(lastSeenZxid),
     layout,

@@ -34,7 +34,7 @@ import {
   type WriteRequest,
 } from '../../coordination/request/write-path.js';
 import { permitOf } from '../rpc/rpc-call.js';
-import type { SessionAccess, SessionClaim } from '../../coordination/session/session-access.js';
+import type { SessionAccess, SessionCredentials } from '../../coordination/session/session-access.js';
 import { readWriteId } from './write-id.js';
 import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
 
@@ -121,10 +121,10 @@ export class UnaryRequests {
       if ('code' in command) return end(command);
       const writeId = id === undefined ? undefined : readWriteId(id);
       if (writeId !== undefined && 'code' in writeId) return end(writeId);
-      const claim = session === undefined ? undefined : claimOf(session);
-      if (claim !== undefined && !isSession(claim.session)) return end(NO_SESSION);
+      const credentials = session === undefined ? undefined : credentialsOf(session);
+      if (credentials !== undefined && !isSession(credentials.session)) return end(NO_SESSION);
       const permit = permitOf(context);
-      const encoded = encodeCommand(command, { writeId, session: claim?.session });
+      const encoded = encodeCommand(command, { writeId, session: credentials?.session });
       const operation = admitWrite(this.#dependencies, encoded, permit);
       if ('code' in operation) return end(operation);
       const request = { operation, hasWriteId: writeId !== undefined, deadlineMs: this.#deadline(context) };
@@ -139,9 +139,9 @@ export class UnaryRequests {
           }
         };
         const giveUp =
-          claim === undefined
+          credentials === undefined
             ? submitWrite(this.#dependencies.writePath, request, onReply)
-            : this.#submitFor(claim, request, permit, onReply);
+            : this.#submitFor(credentials, request, permit, onReply);
         if (permit === undefined) return giveUp;
         return (why) => {
           // Audit a cancelled write too. Otherwise a caller could avoid the audit log by not
@@ -155,7 +155,7 @@ export class UnaryRequests {
 
   /** Verifies the session's secret, then submits the write. */
   #submitFor(
-    claim: SessionClaim,
+    credentials: SessionCredentials,
     request: WriteRequest,
     permit: Permit | undefined,
     done: (reply: WriteReply) => void,
@@ -163,7 +163,7 @@ export class UnaryRequests {
     const { access, writePath } = this.#dependencies;
     let giveUp: GiveUp | undefined;
     const mayBeRetry = (): boolean => request.hasWriteId && permit?.check(NEEDS.writeOfEndedSession) === undefined;
-    const stop = access.check(claim, request.deadlineMs, (verdict) => {
+    const stop = access.check(credentials, request.deadlineMs, (verdict) => {
       if (verdict.kind === 'refused') done({ kind: 'failure', failure: verdict.failure });
       // Submit a write with a write id even if its session has expired: it may be a retry of one
       // that was applied earlier, and only the state machine has that result. This is safe without
@@ -192,8 +192,8 @@ export class UnaryRequests {
       const { closed } = this.#dependencies.view;
       if (closed !== undefined) return end(closed);
       if (session === undefined) return end(NO_SESSION);
-      const claim = claimOf(session);
-      if (!isSession(claim.session)) return end(NO_SESSION);
+      const credentials = credentialsOf(session);
+      if (!isSession(credentials.session)) return end(NO_SESSION);
       const deadlineMs = this.#deadline(context);
       return this.#admitted<T>(READ_BYTES, end, (settle) => {
         let timer: NodeJS.Timeout | undefined;
@@ -202,11 +202,11 @@ export class UnaryRequests {
           cancelPending?.();
           settle(this.#noLeader());
         };
-        const stop = this.#dependencies.access.check(claim, deadlineMs, (verdict) => {
+        const stop = this.#dependencies.access.check(credentials, deadlineMs, (verdict) => {
           if (verdict.kind === 'refused') return settle(verdict.failure);
           if (verdict.kind === 'gone') return settle(rejected('SESSION_EXPIRED'));
           timer = setTimeout(late, Math.max(1, deadlineMs - performance.now()));
-          cancelPending = act(claim.session, verdict.timeoutMs, (failure, reply) => {
+          cancelPending = act(credentials.session, verdict.timeoutMs, (failure, reply) => {
             clearTimeout(timer);
             settle(failure, reply?.(this.header(this.#dependencies.state.appliedZxid)));
           });
@@ -333,7 +333,7 @@ export class UnaryRequests {
  */
 type End<T> = (failure: Failure | undefined, reply?: T | Failure) => undefined;
 
-function claimOf({ sessionId, secret }: SessionRef): SessionClaim {
+function credentialsOf({ sessionId, secret }: SessionRef): SessionCredentials {
   return { session: zxidFromBigint(sessionId), secret };
 }
 

@@ -19,12 +19,12 @@ const JOIN_BYTES_MAX = 4_096;
  * A join is delayed only if the lock has a holder and a waiter. The next release then cannot give
  * the lock to the joining client, so the delay costs that client nothing.
  */
-const PLACES_BEFORE_MIN = 2;
+const QUEUE_LENGTH_MIN = 2;
 /**
  * Name prefix of an exclusive lock's queue entries. Readers use another prefix and are never
  * delayed, because they may get the lock immediately.
  */
-const PLACE = '/lock-';
+const QUEUE_ENTRY_PREFIX = '/lock-';
 
 /** Exposes whether the leader has a replication round scheduled or in progress. */
 export type Rounds = Pick<ConsensusNode<unknown>, 'round'>;
@@ -95,8 +95,8 @@ export class JoinBatcher {
     reader.readOperation(bytes, second, length);
     if (!reader.sequential) return false;
     const path = readUtf8(bytes, reader.pathStart, reader.pathEnd);
-    if (!path.endsWith(PLACE)) return false;
-    const folder = this.#state.exists(path.slice(0, -PLACE.length));
-    return folder.kind === 'exists' && (folder.stat?.numChildren ?? 0) >= PLACES_BEFORE_MIN;
+    if (!path.endsWith(QUEUE_ENTRY_PREFIX)) return false;
+    const parent = this.#state.exists(path.slice(0, -QUEUE_ENTRY_PREFIX.length));
+    return parent.kind === 'exists' && (parent.stat?.numChildren ?? 0) >= QUEUE_LENGTH_MIN;
   }
 }

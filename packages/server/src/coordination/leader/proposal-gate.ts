@@ -1,6 +1,6 @@
 import { CommandReader, encodeCommand, HAS_SESSION, KIND_MASK, KIND_SESSION_CLOSE, tagOf } from '@zkl/wire';
 import type { LevelGate } from '../../replica/levels/level-gate.js';
-import type { DataBound } from './data-bound.js';
+import type { DataLimit } from './data-limit.js';
 import type { Propose, SessionEndings } from '../session/session-endings.js';
 
 /** The components that `ProposalGate` consults before it proposes a write. */
@@ -8,14 +8,14 @@ export interface ProposalGateDependencies {
   /** Proposes a write to the log. The proposal is rejected unless this server is the leader. */
   readonly propose: Propose;
   readonly endings: Pick<SessionEndings, 'size' | 'hold' | 'take'>;
-  readonly bound: Pick<DataBound, 'refuses'>;
+  readonly dataLimit: Pick<DataLimit, 'refuses'>;
   readonly isLeading: () => boolean;
   readonly levelGate: Pick<LevelGate, 'refusal'>;
   /** Whether this server is the leader and has applied everything committed by earlier leaders. */
   readonly isCaughtUp: () => boolean;
 }
 
-const NOTHING = encodeCommand({ kind: 'reap', nodes: [] });
+const NO_OP = encodeCommand({ kind: 'reap', nodes: [] });
 
 /**
  * This directory holds the decisions that only the leader makes about client writes. Servers of
@@ -35,7 +35,7 @@ export class ProposalGate {
   }
 
   readonly propose: Propose = (operation, done) => {
-    const { propose, bound, isLeading, levelGate, isCaughtUp } = this.#dependencies;
+    const { propose, dataLimit, isLeading, levelGate, isCaughtUp } = this.#dependencies;
     if (levelGate.refusal(operation[0]) !== undefined) {
       // A server that has not caught up may see an outdated feature level, so let the write retry.
       const reason = isCaughtUp() ? 'levelTooLow' : 'notLeader';
@@ -43,7 +43,7 @@ export class ProposalGate {
       return;
     }
     if (this.#isHeld(operation, done)) return;
-    if (isLeading() && bound.refuses(operation)) this.#refuseLater(operation, done);
+    if (isLeading() && dataLimit.refuses(operation)) this.#refuseLater(operation, done);
     else propose(operation, done);
   };
 
@@ -57,13 +57,13 @@ export class ProposalGate {
   }
 
   #refuseAll(): void {
-    const { propose, bound } = this.#dependencies;
+    const { propose, dataLimit } = this.#dependencies;
     const refused = this.#refused;
     this.#refused = [];
-    propose(NOTHING, (reply) => {
+    propose(NO_OP, (reply) => {
       for (const { operation, done } of refused) {
         if (reply.kind !== 'applied') done(reply);
-        else if (bound.refuses(operation)) done({ kind: 'refused', reason: 'memoryFull' });
+        else if (dataLimit.refuses(operation)) done({ kind: 'refused', reason: 'memoryFull' });
         else propose(operation, done);
       }
     });

@@ -6,7 +6,7 @@ import type { GiveUp } from './deadline.js';
 import { outcomeUnknown, rejected, type Failure } from '../../base/failure.js';
 import { LeaderWait, noLeader, type QuorumCheck } from './leader-wait.js';
 import type { ProposalRefusal, ProposalReply } from '../../base/proposal.js';
-import { afterRefusal, leaderForWrites, Pauses } from './write-rule.js';
+import { afterRefusal, leaderForWrites, Backoff } from './write-rule.js';
 
 /** The server components that carry a unary write to the leader. */
 export interface WritePathDependencies {
@@ -61,12 +61,12 @@ class PendingWrite {
   #deadline: NodeJS.Timeout | undefined;
   #stopWaitingForApply: (() => void) | undefined;
   #settled = false;
-  readonly #pauses = new Pauses();
+  readonly #backoff = new Backoff();
   #pause: NodeJS.Timeout | undefined;
   /** True while backing off because the leader was overloaded, or out of disk space or memory. */
   #isFull = false;
   /** True while an attempt has been sent to the leader and its response has not arrived. */
-  #underWay = false;
+  #inFlight = false;
   /**
    * Set when an attempt ends without a response. The write may then have been applied, even if
    * later attempts are rejected.
@@ -102,18 +102,18 @@ class PendingWrite {
   }
 
   #propose(): void {
-    this.#underWay = true;
+    this.#inFlight = true;
     this.#dependencies.propose(this.#request.operation, (reply) => {
-      this.#underWay = false;
+      this.#inFlight = false;
       if (reply.kind === 'applied') this.#settle({ kind: 'result', result: reply.result });
       else this.#onNoResult(reply);
     });
   }
 
   #forward(leader: ServerId): void {
-    this.#underWay = true;
+    this.#inFlight = true;
     this.#dependencies.forward(leader, this.#request.operation, (reply) => {
-      this.#underWay = false;
+      this.#inFlight = false;
       if (reply.kind === 'result') this.#onForwarded(reply.result);
       else this.#onNoResult(reply);
     });
@@ -158,7 +158,7 @@ class PendingWrite {
     this.#pause = setTimeout(() => {
       this.#isFull = false;
       this.#attempt();
-    }, this.#pauses.next());
+    }, this.#backoff.next());
   }
 
   #awaitLeader(): void {
@@ -171,7 +171,7 @@ class PendingWrite {
 
   #onDeadline(): void {
     if (this.#result !== undefined) return this.#settle({ kind: 'result', result: this.#result });
-    if (this.#underWay) {
+    if (this.#inFlight) {
       this.#mayBeApplied = true;
       return this.#fail(
         'REQUEST_TIMEOUT',
@@ -192,10 +192,10 @@ class PendingWrite {
     if (!this.#mayBeApplied)
       return this.#settle({ kind: 'failure', failure: rejected(code, message === undefined ? {} : { message }) });
     const known = code === 'REQUEST_TIMEOUT' || code === 'SYSTEM_ERROR';
-    const words =
+    const text =
       message ??
       'The leader was lost before it responded, and no new leader was reached in time. The write may have been applied.';
-    this.#settle({ kind: 'failure', failure: outcomeUnknown(known ? code : 'OUTCOME_UNKNOWN', hasWriteId, words) });
+    this.#settle({ kind: 'failure', failure: outcomeUnknown(known ? code : 'OUTCOME_UNKNOWN', hasWriteId, text) });
   }
 
   #settle(reply: WriteReply): void {

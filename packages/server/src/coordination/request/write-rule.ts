@@ -46,7 +46,7 @@ export function afterRefusal(reason: ProposalRefusal, mayBeApplied: boolean): Af
 }
 
 /** Exponential backoff for a write that the leader rejects repeatedly: each delay doubles. */
-export class Pauses {
+export class Backoff {
   #nextMs = FULL_RETRY_MS;
 
   next(): number {

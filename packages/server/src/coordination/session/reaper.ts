@@ -50,7 +50,7 @@ const PERIOD_MS = 1_000;
 export class Reaper {
   readonly #dependencies: ReaperDependencies;
   #timer: NodeJS.Timeout | undefined;
-  #lookDue = false;
+  #checkScheduled = false;
   #reaping = false;
   /** The number of TTL znodes whose deletion has been proposed and has not completed. */
   #expiring = 0;
@@ -82,10 +82,10 @@ export class Reaper {
    * a check for them, at most once per event loop iteration.
    */
   onApplied(): void {
-    if (this.#timer === undefined || this.#lookDue || !this.#dependencies.reapsAtOnce) return;
-    this.#lookDue = true;
+    if (this.#timer === undefined || this.#checkScheduled || !this.#dependencies.reapsAtOnce) return;
+    this.#checkScheduled = true;
     setImmediate(() => {
-      this.#lookDue = false;
+      this.#checkScheduled = false;
       this.#lookForContainers();
     });
   }

@@ -5,7 +5,7 @@ import type { GiveUp } from '../request/deadline.js';
 import { rejected, type Failure } from '../../base/failure.js';
 
 /** A session id, and the secret that proves the client's right to use the session. */
-export interface SessionClaim {
+export interface SessionCredentials {
   readonly session: Zxid;
   readonly secret: Uint8Array;
 }
@@ -41,7 +41,7 @@ export class SessionAccess {
    * Calls `done` once, possibly synchronously, and at the latest at `deadlineMs` on the
    * `performance.now()` clock. The returned function stops the wait.
    */
-  check(claim: SessionClaim, deadlineMs: number, done: (verdict: AccessVerdict) => void): GiveUp {
+  check(credentials: SessionCredentials, deadlineMs: number, done: (verdict: AccessVerdict) => void): GiveUp {
     let settled = false;
     const settle = (verdict: AccessVerdict): void => {
       if (settled) return;
@@ -51,7 +51,7 @@ export class SessionAccess {
     };
     const late = (): void => settle({ kind: 'refused', failure: rejected('NOT_SYNCED') });
     let timer: NodeJS.Timeout | undefined;
-    const stop = this.#dependencies.whenApplied(claim.session, () => settle(this.#verdict(claim)));
+    const stop = this.#dependencies.whenApplied(credentials.session, () => settle(this.#verdict(credentials)));
     if (!settled) timer = setTimeout(late, Math.max(0, deadlineMs - performance.now()));
     return (why) => {
       stop();
@@ -61,7 +61,7 @@ export class SessionAccess {
     };
   }
 
-  #verdict({ session, secret }: SessionClaim): AccessVerdict {
+  #verdict({ session, secret }: SessionCredentials): AccessVerdict {
     const entry = this.#dependencies.table.session(session);
     if (entry === undefined) return { kind: 'gone' };
     const hash = createHash('sha256').update(secret).digest();

@@ -30,7 +30,7 @@ interface Ending {
   /** The write that ends the session, followed by the session's held writes in arrival order. */
   readonly writes: Write[];
   /** True once the log has the marker that lets a new leader resume ending this session. */
-  isNoted: boolean;
+  hasMarker: boolean;
 }
 
 /** Maximum number of ephemeral znodes deleted in one step. */
@@ -84,10 +84,10 @@ export class SessionEndings {
     this.#leading = true;
     const { state } = this.#dependencies;
     // Check `ephemerals` first to skip most marker lookups: a half-ended session still owns some.
-    const begun = [...state.sessions()].filter(
-      ({ id, ephemerals }) => ephemerals > 0 && state.namedReaps(noteIdOf(id)).length > 0,
+    const unfinished = [...state.sessions()].filter(
+      ({ id, ephemerals }) => ephemerals > 0 && state.namedReaps(markerIdOf(id)).length > 0,
     );
-    for (const { id } of begun) {
+    for (const { id } of unfinished) {
       const operation = encodeCommand({ kind: 'sessionsExpire', sessions: [id] });
       this.#start(id, { operation, done: () => undefined });
     }
@@ -136,15 +136,15 @@ export class SessionEndings {
   }
 
   #start(session: Zxid, last: Write): void {
-    const ending: Ending = { session, writes: [last], isNoted: false };
+    const ending: Ending = { session, writes: [last], hasMarker: false };
     this.#endings.set(session, ending);
     this.#dependencies.onEnding(session);
-    const writeId = { clientId: noteIdOf(session), requestId: 1, answeredThrough: 0 };
+    const writeId = { clientId: markerIdOf(session), requestId: 1, answeredThrough: 0 };
     this.#persist(encodeCommand({ kind: 'reap', nodes: [] }, { writeId }), ({ kind }) => {
       // The marker is rejected if the exactly-once table is full. A new leader could not resume
       // without it, so the session and all its znodes are then deleted in one zxid.
-      ending.isNoted = kind === 'reaped';
-      this.#goOn(ending);
+      ending.hasMarker = kind === 'reaped';
+      this.#continue(ending);
     });
   }
 
@@ -154,7 +154,7 @@ export class SessionEndings {
     this.#dependencies.propose(operation, (reply) => {
       if (term !== this.#term) return;
       if (reply.kind === 'applied') done(reply.result);
-      else if (reply.kind === 'refused' && isPassing(reply.reason)) {
+      else if (reply.kind === 'refused' && isTransient(reply.reason)) {
         setTimeout(() => {
           if (term === this.#term) this.#persist(operation, done);
         }, RETRY_MS);
@@ -163,11 +163,11 @@ export class SessionEndings {
     });
   }
 
-  #goOn(ending: Ending, newest?: Iterator<NodeRef>): void {
+  #continue(ending: Ending, newest?: Iterator<NodeRef>): void {
     if (this.#endings.get(ending.session) !== ending) return;
     const { state, togetherMax } = this.#dependencies;
     const excess = (state.session(ending.session)?.ephemerals ?? 0) - togetherMax;
-    if (excess <= 0 || !ending.isNoted) this.#finish(ending);
+    if (excess <= 0 || !ending.hasMarker) this.#finish(ending);
     else this.#step(ending, newest ?? state.newestEphemerals(ending.session), Math.min(excess, STEP_MAX, togetherMax));
   }
 
@@ -175,12 +175,12 @@ export class SessionEndings {
     const nodes = takeFrom(newest, count);
     let left = nodes.length;
     // The iterator is exhausted, but misses znodes created since it started. Start a new one.
-    if (left === 0) setImmediate(() => this.#goOn(ending));
+    if (left === 0) setImmediate(() => this.#continue(ending));
     for (const node of nodes) {
       this.#persist(deleteIfSame(node), () => {
         left -= 1;
         // Yield to the event loop before the next step, so that other clients are served.
-        if (left === 0) setImmediate(() => this.#goOn(ending, newest));
+        if (left === 0) setImmediate(() => this.#continue(ending, newest));
       });
     }
   }
@@ -198,9 +198,9 @@ export class SessionEndings {
     const term = this.#term;
     propose(last.operation, (reply) => {
       const isCurrent = term === this.#term;
-      if (isCurrent && reply.kind === 'refused' && isPassing(reply.reason)) {
+      if (isCurrent && reply.kind === 'refused' && isTransient(reply.reason)) {
         ending.writes.unshift(last);
-        setTimeout(() => this.#goOn(ending), RETRY_MS);
+        setTimeout(() => this.#continue(ending), RETRY_MS);
         return;
       }
       if (isCurrent && reply.kind === 'applied') this.#release(ending);
@@ -221,7 +221,7 @@ export class SessionEndings {
 /**
  * Whether the rejection is temporary and this server is still the leader, so a retry may succeed.
  */
-function isPassing(reason: ProposalRefusal): boolean {
+function isTransient(reason: ProposalRefusal): boolean {
   return reason === 'overloaded' || reason === 'diskFull';
 }
 
@@ -249,6 +249,6 @@ function deleteIfSame({ path, czxid }: NodeRef): Uint8Array {
  * The reserved client id under which the marker for an ending session is written. The marker is a
  * no-op whose result the exactly-once table keeps. The table drops an idle id after ten minutes.
  */
-function noteIdOf({ epoch, counter }: Zxid): string {
+function markerIdOf({ epoch, counter }: Zxid): string {
   return `\u0001ending-${epoch}-${counter}`;
 }

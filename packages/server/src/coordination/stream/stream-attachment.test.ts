@@ -24,7 +24,7 @@ it('a session does not end with the connection of somebody who does not know its
     { onAttached: () => undefined, onPong: () => undefined, onFailed: () => undefined },
   );
   attachment.begin({
-    claim: { session: { epoch: 1, counter: 1 }, secret: new Uint8Array(32) },
+    credentials: { session: { epoch: 1, counter: 1 }, secret: new Uint8Array(32) },
     attachment: 1,
     lastSeen: ZXID_ZERO,
     layout: 1,

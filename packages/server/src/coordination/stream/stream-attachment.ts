@@ -1,7 +1,7 @@
 import { compareZxid, ZXID_ZERO, type Zxid } from '@zkl/consensus';
 import { rejected, type Failure } from '../../base/failure.js';
-import type { AccessVerdict, SessionAccess, SessionClaim } from '../session/session-access.js';
-import { touchPatienceMs, type SessionToucher, type TouchOutcome } from '../session/session-toucher.js';
+import type { AccessVerdict, SessionAccess, SessionCredentials } from '../session/session-access.js';
+import { touchBatchDelayMs, type SessionToucher, type TouchOutcome } from '../session/session-toucher.js';
 
 /**
  * The version of the binary encoding of stream operations and replies that this server supports.
@@ -16,7 +16,7 @@ const TOUCH_WAIT_MS = 5_000;
 /** The first message that a client sends on a stream. */
 export interface StreamHello {
   /** The session id and secret. Undefined for a stream without a session. */
-  readonly claim: SessionClaim | undefined;
+  readonly credentials: SessionCredentials | undefined;
   /** The client increments this number each time it attaches the session to a server. */
   readonly attachment: number;
   readonly lastSeen: Zxid;
@@ -81,7 +81,7 @@ export class StreamAttachment {
 
   /** The id of the stream's session. Undefined for a stream without a session. */
   get session(): Zxid | undefined {
-    return this.#hello?.claim?.session;
+    return this.#hello?.credentials?.session;
   }
 
   get attachment(): number {
@@ -126,18 +126,18 @@ export class StreamAttachment {
   }
 
   #onSynced(): void {
-    const claim = this.#hello?.claim;
-    if (claim === undefined) return this.#attached(0);
+    const credentials = this.#hello?.credentials;
+    if (credentials === undefined) return this.#attached(0);
     clearTimeout(this.#timer);
-    const giveUp = this.#dependencies.access.check(claim, performance.now() + APPLY_WAIT_MS, (verdict) =>
-      this.#onVerdict(claim, verdict),
+    const giveUp = this.#dependencies.access.check(credentials, performance.now() + APPLY_WAIT_MS, (verdict) =>
+      this.#onVerdict(credentials, verdict),
     );
     // `check` may have called back synchronously. Then `#cancel` already belongs to the heartbeat.
     if (this.#timeoutMs === 0) this.#cancel = () => giveUp('cancelled');
     return undefined;
   }
 
-  #onVerdict({ session }: SessionClaim, verdict: AccessVerdict): void {
+  #onVerdict({ session }: SessionCredentials, verdict: AccessVerdict): void {
     if (this.#state !== 'attaching') return;
     if (verdict.kind === 'refused') return this.#fail(verdict.failure);
     if (verdict.kind === 'gone') return this.#fail(rejected('SESSION_EXPIRED'));
@@ -165,7 +165,7 @@ export class StreamAttachment {
     this.#touching = true;
     const covered = this.#ping;
     const touch = { session, attachment: this.attachment };
-    this.#cancel = this.#dependencies.toucher.touch(touch, touchPatienceMs(this.#timeoutMs), (outcome) => {
+    this.#cancel = this.#dependencies.toucher.touch(touch, touchBatchDelayMs(this.#timeoutMs), (outcome) => {
       this.#touching = false;
       if (this.#state !== 'attached') return;
       if (outcome !== 'alive') return this.#fail(TOUCH_FAILURES[outcome]);
@@ -187,14 +187,14 @@ export class StreamAttachment {
   }
 }
 
-function helloFailure({ claim, attachment, layout }: StreamHello): Failure | undefined {
+function helloFailure({ credentials, attachment, layout }: StreamHello): Failure | undefined {
   if (layout !== STREAM_LAYOUT) {
     return rejected('UNIMPLEMENTED', {
       message: `The client's stream encoding is not supported: this server supports only layout version ${STREAM_LAYOUT}. Use a client of a compatible release.`,
     });
   }
-  if (claim === undefined) return undefined;
-  const isSession = compareZxid(claim.session, ZXID_ZERO) > 0 && claim.session.counter > 0;
+  if (credentials === undefined) return undefined;
+  const isSession = compareZxid(credentials.session, ZXID_ZERO) > 0 && credentials.session.counter > 0;
   if (isSession && Number.isSafeInteger(attachment) && attachment >= 1) return undefined;
   return rejected('BAD_ARGUMENTS', {
     message: 'Invalid hello message: the session id and the attachment number must be positive integers.',

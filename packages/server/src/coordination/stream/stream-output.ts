@@ -8,7 +8,7 @@ import type { EventBatch } from '../watch/shared-events.js';
 import { failureToProto, progressToProto, snapshotToProto } from '../watch/watch-messages.js';
 import type { SnapshotPiece, Watcher, WatchSink } from '../watch/watcher.js';
 import { StepChanges, type StepEvents } from './step-events.js';
-import type { StreamBounds } from './stream-bounds.js';
+import type { StreamLimits } from './stream-limits.js';
 
 /** One message to the client between the welcome and the goodbye: `AttachResponse` in the proto. */
 export interface StreamStep {
@@ -54,11 +54,11 @@ export interface StreamPort {
   goodbye(failure: Failure | undefined): void;
 }
 
-const MARK_BYTES = 32;
+const CONTROL_MESSAGE_BYTES = 32;
 /**
  * How many queued messages are searched for the same event batch, to send it once for all watches.
  */
-const SHARED_BACK = 8;
+const SHARED_BATCH_LOOKBACK = 8;
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -71,7 +71,7 @@ const SPARE_WRITERS_MAX = 16;
 /** A reply buffer that has grown beyond this size is not returned to the pool. */
 const SPARE_BYTES_MAX = 256 * 1024;
 
-function giveBack(writer: ByteWriter): void {
+function releaseWriter(writer: ByteWriter): void {
   writer.reset();
   if (writers.length < SPARE_WRITERS_MAX && writer.bytes.length <= SPARE_BYTES_MAX) writers.push(writer);
 }
@@ -82,11 +82,11 @@ export interface StreamOutputEvents {
    * A watch caught up, failed or received a snapshot part, so replies that it held back may be
    * sent.
    */
-  onTold(watcher: Watcher): void;
+  onWatchAdvanced(watcher: Watcher): void;
   /** A watch is blocked by backpressure. Call `WatchHub.onWritable` for it when there is space. */
   onFellBehind(watcher: Watcher): void;
   /** The output buffer was full and has been flushed, so blocked watches and replies may resume. */
-  onRoom(): void;
+  onDrained(): void;
 }
 
 /**
@@ -95,7 +95,7 @@ export interface StreamOutputEvents {
  */
 export class StreamOutput implements WatchSink {
   readonly #port: StreamPort;
-  readonly #bounds: StreamBounds;
+  readonly #limits: StreamLimits;
   readonly #callbacks: StreamOutputEvents;
   /**
    * The buffer of unsent replies. Undefined when there are none, so idle streams hold no buffer.
@@ -103,7 +103,7 @@ export class StreamOutput implements WatchSink {
   #replies: ByteWriter | undefined;
   #events: StepEvents[] = [];
   #eventBytes = 0;
-  #lastMark: StepEvents | undefined;
+  #lastProgress: StepEvents | undefined;
   #pong = 0;
   #leader: StepLeader | undefined;
   #flushDue = false;
@@ -114,9 +114,9 @@ export class StreamOutput implements WatchSink {
   #wasFull = false;
   #ended = false;
 
-  constructor(port: StreamPort, bounds: StreamBounds, callbacks: StreamOutputEvents) {
+  constructor(port: StreamPort, limits: StreamLimits, callbacks: StreamOutputEvents) {
     this.#port = port;
-    this.#bounds = bounds;
+    this.#limits = limits;
     this.#callbacks = callbacks;
   }
 
@@ -125,14 +125,14 @@ export class StreamOutput implements WatchSink {
    * this buffer was full, or by the transport if the connection was.
    */
   get writable(): boolean {
-    if (this.#eventBytes < this.#bounds.eventBytesMax) return this.#port.writable;
+    if (this.#eventBytes < this.#limits.eventBytesMax) return this.#port.writable;
     this.#wasFull = true;
     return false;
   }
 
   /** Whether more replies may be queued. After false, the stream is resumed when there is space. */
-  get takesReplies(): boolean {
-    if (this.#replyBytes <= this.#bounds.replyBytesMax) return this.writable;
+  get acceptsReplies(): boolean {
+    if (this.#replyBytes <= this.#limits.replyBytesMax) return this.writable;
     this.#wasFull = true;
     return false;
   }
@@ -161,7 +161,7 @@ export class StreamOutput implements WatchSink {
   }
 
   events(watcher: Watcher, batch: EventBatch): void {
-    for (let i = this.#events.length - 1; i >= 0 && i >= this.#events.length - SHARED_BACK; i -= 1) {
+    for (let i = this.#events.length - 1; i >= 0 && i >= this.#events.length - SHARED_BATCH_LOOKBACK; i -= 1) {
       const before = this.#events[i]!;
       if (before.batch !== batch) continue;
       before.ids.push(watcher.id);
@@ -171,26 +171,26 @@ export class StreamOutput implements WatchSink {
   }
 
   progress(watcher: Watcher, zxid: Zxid): void {
-    const mark = progressToProto(zxid, [watcher.id]);
+    const notification = progressToProto(zxid, [watcher.id]);
     const last = this.#events.at(-1);
     // Merge notifications for the same zxid: watches opened together are all due at the same time.
-    if (last === this.#lastMark && last?.message.zxid === mark.zxid) last.ids.push(watcher.id);
-    else this.#lastMark = this.#pushMessage(mark, MARK_BYTES);
+    if (last === this.#lastProgress && last?.message.zxid === notification.zxid) last.ids.push(watcher.id);
+    else this.#lastProgress = this.#pushMessage(notification, CONTROL_MESSAGE_BYTES);
   }
 
   snapshot(watcher: Watcher, piece: SnapshotPiece): void {
-    const bytes = piece.entries.reduce((sum, entry) => sum + weigh(entry), MARK_BYTES);
+    const bytes = piece.entries.reduce((sum, entry) => sum + weigh(entry), CONTROL_MESSAGE_BYTES);
     this.#pushMessage(snapshotToProto(piece, watcher.spec.withData, [watcher.id]), bytes);
-    this.#callbacks.onTold(watcher);
+    this.#callbacks.onWatchAdvanced(watcher);
   }
 
   fail(watcher: Watcher, code: ErrorCode): void {
-    this.#pushMessage(failureToProto(code, [watcher.id]), MARK_BYTES);
-    this.#callbacks.onTold(watcher);
+    this.#pushMessage(failureToProto(code, [watcher.id]), CONTROL_MESSAGE_BYTES);
+    this.#callbacks.onWatchAdvanced(watcher);
   }
 
   caughtUp(watcher: Watcher): void {
-    this.#callbacks.onTold(watcher);
+    this.#callbacks.onWatchAdvanced(watcher);
   }
 
   fellBehind(watcher: Watcher): void {
@@ -216,15 +216,15 @@ export class StreamOutput implements WatchSink {
     const replies = writer === undefined ? NO_BYTES : writer.bytes.subarray(0, writer.length);
     this.#port.step({ events: this.#events, replies, pong: this.#pong, leader: this.#leader });
     this.#replies = undefined;
-    if (writer !== undefined) giveBack(writer);
+    if (writer !== undefined) releaseWriter(writer);
     this.#events = [];
     this.#eventBytes = 0;
-    this.#lastMark = undefined;
+    this.#lastProgress = undefined;
     this.#pong = 0;
     this.#leader = undefined;
     if (!this.#wasFull) return;
     this.#wasFull = false;
-    this.#callbacks.onRoom();
+    this.#callbacks.onDrained();
   }
 
   /** Sends the output that is already queued. Nothing is sent after that. */

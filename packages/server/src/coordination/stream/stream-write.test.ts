@@ -10,7 +10,7 @@ it('knows when an id went to another caller between two attempts of a write', ()
       arrivedAtMs: 0,
       left: 1,
     });
-    return Object.assign(write, { result, mayBeApplied }).hasLostItsId;
+    return Object.assign(write, { result, mayBeApplied }).hasLostWriteId;
   };
   expect(verdictOf(forgotten, true)).toBe(true);
   expect(verdictOf(new ResultEncoder().encode(forgotten), true)).toBe(true);

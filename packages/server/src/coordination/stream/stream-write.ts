@@ -22,7 +22,7 @@ export class StreamWrite {
   readonly ticket: OperationsTicket;
   /** The index under which the operation metrics count this write. */
   counted = 0;
-  state: 'waiting' | 'underWay' | 'done' = 'waiting';
+  state: 'waiting' | 'inFlight' | 'done' = 'waiting';
   /**
    * The state machine's result, still encoded if the write was forwarded to the leader. A completed
    * write has either `result` and `zxid`, or a `failure`.
@@ -50,7 +50,7 @@ export class StreamWrite {
    * True if an earlier attempt may have been applied, but the retry was rejected because its write
    * id belongs to a different caller name. The write's outcome is then unknown.
    */
-  get hasLostItsId(): boolean {
+  get hasLostWriteId(): boolean {
     const result = this.mayBeApplied && this.operation[0] === KIND_AS ? this.#decoded() : undefined;
     return result?.kind === 'error' && result.code === 'CLIENT_FORGOTTEN';
   }

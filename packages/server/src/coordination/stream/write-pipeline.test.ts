@@ -72,7 +72,7 @@ describe('the writes of a stream', () => {
     const [first, second] = [write(1), write(2)];
     expect(numbers()).toEqual([1, 2]);
     sent[1]!.reply(applied(2));
-    expect([first.state, second.state]).toEqual(['underWay', 'done']);
+    expect([first.state, second.state]).toEqual(['inFlight', 'done']);
     sent[0]!.reply(applied(1));
     expect(first.zxid).toEqual({ epoch: 1, counter: 1 });
     expect(first.result).toEqual({ kind: 'deleted', zxid: { epoch: 1, counter: 1 } });
@@ -123,7 +123,7 @@ describe('the writes of a stream', () => {
     expect(bare).toMatchObject({ state: 'done', failure: 'OUTCOME_UNKNOWN', mayBeApplied: true });
     change(leading(2));
     expect(numbers()).toEqual([1, 2, 2]);
-    expect(named.state).toBe('underWay');
+    expect(named.state).toBe('inFlight');
   });
 
   it('of a follower are answered with the bytes that came, whatever they are', () => {

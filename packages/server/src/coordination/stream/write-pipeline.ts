@@ -3,7 +3,7 @@ import { decodeResult, zxidOfSetResult, type ErrorCode, type Result } from '@zkl
 import type { ForwardReply } from '../../peer/forward-reply.js';
 import type { ClusterView } from '../../replica/cluster-view.js';
 import type { ProposalRefusal, ProposalReply } from '../../base/proposal.js';
-import { afterRefusal, leaderForWrites, Pauses, type AfterRefusal } from '../request/write-rule.js';
+import { afterRefusal, leaderForWrites, Backoff, type AfterRefusal } from '../request/write-rule.js';
 import type { StreamWrite } from './stream-write.js';
 
 /** The server components that carry a stream's writes to the leader. */
@@ -31,7 +31,7 @@ export class WritePipeline {
   readonly #onDone: () => void;
   /** The writes in request order, starting with the oldest one that has not completed. */
   #writes: StreamWrite[] = [];
-  #underWay = 0;
+  #inFlight = 0;
   /** True while some writes wait to be sent or resent. New writes must queue behind them. */
   #holding = false;
   /** Incremented on a leader change, so that late responses to earlier attempts are ignored. */
@@ -39,7 +39,7 @@ export class WritePipeline {
   #leader = 0;
   #epoch = 0;
   #timer: NodeJS.Timeout | undefined;
-  readonly #pauses = new Pauses();
+  readonly #backoff = new Backoff();
   #ended = false;
 
   constructor(dependencies: WritePipelineDependencies, onDone: () => void) {
@@ -55,7 +55,7 @@ export class WritePipeline {
   submit(write: StreamWrite): void {
     this.#writes.push(write);
     if (this.#holding) return;
-    if (this.#underWay === 0) this.#takeLeader();
+    if (this.#inFlight === 0) this.#recordLeader();
     this.#send(write);
   }
 
@@ -65,10 +65,10 @@ export class WritePipeline {
    */
   onView(): void {
     const { leaderId, epoch } = this.#dependencies.view;
-    if (this.#underWay > 0 && (leaderId !== this.#leader || epoch !== this.#epoch)) {
+    if (this.#inFlight > 0 && (leaderId !== this.#leader || epoch !== this.#epoch)) {
       this.#round += 1;
-      this.#underWay = 0;
-      for (const write of this.#writes) if (write.state === 'underWay') this.#onUnknown(write);
+      this.#inFlight = 0;
+      for (const write of this.#writes) if (write.state === 'inFlight') this.#onUnknown(write);
       this.#dropDone();
       this.#onDone();
     }
@@ -83,7 +83,7 @@ export class WritePipeline {
     this.#writes = [];
   }
 
-  #takeLeader(): void {
+  #recordLeader(): void {
     this.#leader = this.#dependencies.view.leaderId;
     this.#epoch = this.#dependencies.view.epoch;
   }
@@ -94,8 +94,8 @@ export class WritePipeline {
       this.#holding = true;
       return;
     }
-    write.state = 'underWay';
-    this.#underWay += 1;
+    write.state = 'inFlight';
+    this.#inFlight += 1;
     const round = this.#round;
     if (target === 0) {
       this.#dependencies.propose(write.operation, (reply) => {
@@ -119,7 +119,7 @@ export class WritePipeline {
   #onForwarded(write: StreamWrite, answer: Uint8Array): void {
     const zxid = zxidOfSetResult(answer);
     if (zxid !== undefined) {
-      this.#underWay -= 1;
+      this.#inFlight -= 1;
       this.#succeed(write, answer, zxid);
       this.#settle();
       return;
@@ -130,7 +130,7 @@ export class WritePipeline {
   }
 
   #onResult(write: StreamWrite, result: Result, answer: Result | Uint8Array): void {
-    this.#underWay -= 1;
+    this.#inFlight -= 1;
     // OUT_OF_ORDER is expected if an earlier write is still pending: resend this one after it.
     // Otherwise the client itself skipped a write, and must receive the error.
     const tooEarly = write.ordered && result.kind === 'error' && result.code === 'OUT_OF_ORDER';
@@ -148,17 +148,17 @@ export class WritePipeline {
     write.result = answer;
     write.zxid = zxid;
     write.state = 'done';
-    this.#pauses.reset();
+    this.#backoff.reset();
   }
 
   #onUnreadable(write: StreamWrite): void {
-    this.#underWay -= 1;
+    this.#inFlight -= 1;
     this.#fail(write, 'SYSTEM_ERROR', true);
     this.#settle();
   }
 
   #onNoResult(write: StreamWrite, reply: { kind: 'refused'; reason: ProposalRefusal } | { kind: 'unknown' }): void {
-    this.#underWay -= 1;
+    this.#inFlight -= 1;
     if (reply.kind === 'unknown') this.#onUnknown(write);
     else this.#onRefused(write, afterRefusal(reply.reason, write.mayBeApplied));
     this.#settle();
@@ -176,7 +176,7 @@ export class WritePipeline {
         this.#timer = undefined;
         this.#resend();
       },
-      next === 'pause' ? this.#pauses.next() : RETRY_MS,
+      next === 'pause' ? this.#backoff.next() : RETRY_MS,
     );
   }
 
@@ -215,10 +215,10 @@ export class WritePipeline {
 
   /** Resends the waiting writes in order, once there is a leader and no attempt is in flight. */
   #resend(): void {
-    if (!this.#holding || this.#underWay > 0 || this.#timer !== undefined || this.#ended) return;
+    if (!this.#holding || this.#inFlight > 0 || this.#timer !== undefined || this.#ended) return;
     if (leaderForWrites(this.#dependencies.view) === undefined) return;
     this.#holding = false;
-    this.#takeLeader();
+    this.#recordLeader();
     for (const write of [...this.#writes]) {
       if (this.#holding) return;
       if (write.state === 'waiting') this.#send(write);

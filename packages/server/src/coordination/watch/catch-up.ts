@@ -6,11 +6,11 @@ import type { Watcher } from './watcher.js';
 const STEP = 64;
 
 /** Callbacks from a `CatchUp` to the watch hub. */
-export interface CatchUpEvents extends Pick<ChangeDispatcherEvents, 'onTold'> {
+export interface CatchUpEvents extends Pick<ChangeDispatcherEvents, 'onDelivered'> {
   /** The watch has reached the end of the change history, and the hub takes it over again. */
   onCaughtUp(watcher: Watcher): void;
   /** The next change that the watch needs has been evicted from the change history. */
-  onGone(watcher: Watcher): void;
+  onEvicted(watcher: Watcher): void;
 }
 
 /**
@@ -22,7 +22,7 @@ export interface CatchUpEvents extends Pick<ChangeDispatcherEvents, 'onTold'> {
 export class CatchUp {
   readonly #source: ChangeSource;
   readonly #events: CatchUpEvents;
-  readonly #teller: ChangeDispatcher;
+  readonly #dispatcher: ChangeDispatcher;
   /** The watches that have joined the current round and are receiving its changes. */
   readonly #joined = new Set<Watcher>();
   /** Watches whose position the current round has not reached yet. The next one to join is last. */
@@ -32,8 +32,8 @@ export class CatchUp {
   constructor(source: ChangeSource, events: CatchUpEvents) {
     this.#source = source;
     this.#events = events;
-    this.#teller = new ChangeDispatcher(source, {
-      onTold: (watcher, changes) => events.onTold(watcher, changes),
+    this.#dispatcher = new ChangeDispatcher(source, {
+      onDelivered: (watcher, changes) => events.onDelivered(watcher, changes),
       onFull: (watcher, position) => {
         this.#leave(watcher);
         watcher.cursor = position;
@@ -66,15 +66,15 @@ export class CatchUp {
    * delivery does not receive a change twice.
    */
   work(untilMs: number): void {
-    const teller = this.#teller;
+    const dispatcher = this.#dispatcher;
     do {
       if (this.#joined.size === 0 && !this.#begin()) return;
-      if (teller.position < this.#source.first) this.#loseJoined();
+      if (dispatcher.position < this.#source.first) this.#resetJoined();
       this.#join();
       if (this.#joined.size === 0) continue;
       const end = this.#ahead.at(-1)?.cursor ?? this.#source.end;
-      if (teller.position < end) teller.tellTo(end, untilMs);
-      else this.#land(untilMs);
+      if (dispatcher.position < end) dispatcher.dispatchTo(end, untilMs);
+      else this.#finishRound(untilMs);
     } while (performance.now() <= untilMs);
   }
 
@@ -88,49 +88,49 @@ export class CatchUp {
       this.#nextRound = [];
     }
     const next = this.#ahead.at(-1);
-    if (next !== undefined) this.#teller.position = next.cursor;
+    if (next !== undefined) this.#dispatcher.position = next.cursor;
     return next !== undefined;
   }
 
   /** Adds the waiting watches whose position the round has reached. */
   #join(): void {
-    const { position } = this.#teller;
+    const { position } = this.#dispatcher;
     for (let next = this.#ahead.at(-1); next !== undefined && next.cursor <= position; next = this.#ahead.at(-1)) {
       this.#ahead.pop();
       if (next.state !== 'behind') continue;
-      if (next.cursor < this.#source.first) this.#lose(next);
+      if (next.cursor < this.#source.first) this.#reset(next);
       else {
         this.#joined.add(next);
-        this.#teller.index.add(next);
+        this.#dispatcher.index.add(next);
       }
     }
   }
 
-  #land(untilMs: number): void {
-    let landed = 0;
+  #finishRound(untilMs: number): void {
+    let finished = 0;
     for (const watcher of this.#joined) {
       this.#leave(watcher);
       this.#events.onCaughtUp(watcher);
-      landed += 1;
-      if (landed % STEP === 0 && performance.now() > untilMs) return;
+      finished += 1;
+      if (finished % STEP === 0 && performance.now() > untilMs) return;
     }
   }
 
-  #loseJoined(): void {
+  #resetJoined(): void {
     for (const watcher of this.#joined) {
       this.#leave(watcher);
-      this.#lose(watcher);
+      this.#reset(watcher);
     }
   }
 
-  #lose(watcher: Watcher): void {
+  #reset(watcher: Watcher): void {
     watcher.isCatchingUp = false;
-    this.#events.onGone(watcher);
+    this.#events.onEvicted(watcher);
   }
 
   #leave(watcher: Watcher): void {
     this.#joined.delete(watcher);
-    this.#teller.index.delete(watcher);
+    this.#dispatcher.index.delete(watcher);
     watcher.isCatchingUp = false;
   }
 }

@@ -11,7 +11,7 @@ const STEP = 256;
 /** Callbacks from a `ChangeDispatcher` to its owner. */
 export interface ChangeDispatcherEvents {
   /** Called for each batch of events sent to a watch, with the number of changes in it. */
-  onTold(watcher: Watcher, changes: number): void;
+  onDelivered(watcher: Watcher, changes: number): void;
   /**
    * The watch was removed from the index because its client is not reading. It has received all
    * changes before `position`.
@@ -49,14 +49,14 @@ export class ChangeDispatcher {
    * Delivers the changes up to position `end`, which must be a boundary between zxids. Stops early
    * if no watch is left, or after `untilMs` on the `performance.now()` clock.
    */
-  tellTo(end: number, untilMs = Infinity): void {
+  dispatchTo(end: number, untilMs = Infinity): void {
     const view = this.#view;
     let [epoch, counter] = [0, 0];
     let lookedAt = this.position;
     for (this.#at = this.position; this.#at < end; this.#at += 1) {
       this.#source.read(this.#at, view);
       if (view.counter !== counter || view.epoch !== epoch) {
-        this.#tell(epoch, counter);
+        this.#dispatch(epoch, counter);
         this.position = this.#at;
         if (this.index.size === 0) return;
         if (this.#at - lookedAt >= STEP) {
@@ -67,7 +67,7 @@ export class ChangeDispatcher {
       }
       this.index.match(view.type, view.path, this.#onHit);
     }
-    this.#tell(epoch, counter);
+    this.#dispatch(epoch, counter);
     this.position = end;
   }
 
@@ -79,7 +79,7 @@ export class ChangeDispatcher {
   };
 
   /** Sends each matched watch its events for the zxid that starts at `position`, as one batch. */
-  #tell(epoch: number, counter: number): void {
+  #dispatch(epoch: number, counter: number): void {
     if (this.#hit.length === 0) return;
     const zxid = { epoch, counter };
     this.#shared.begin(this.position, zxid);
@@ -91,7 +91,7 @@ export class ChangeDispatcher {
         this.index.delete(watcher);
         this.#events.onFull(watcher, this.position);
       } else if (compareZxid(zxid, watcher.after) > 0) {
-        this.#events.onTold(watcher, 1 + moreHits.length);
+        this.#events.onDelivered(watcher, 1 + moreHits.length);
         watcher.sink.events(watcher, this.#shared.batch(hit, moreHits, watcher.flags));
       }
     }

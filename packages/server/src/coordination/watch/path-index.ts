@@ -46,20 +46,20 @@ export class PathIndex<W extends Indexed> {
   /** Calls `found` once for each watch that matches this change. */
   match(type: ChangeType, path: string, found: (watcher: W) => void): void {
     const { node, children, subtree } = this.#scopes;
-    if (node.size > 0) tell(node.get(path), type, found);
+    if (node.size > 0) visit(node.get(path), type, found);
     if (children.size > 0) {
-      if (type !== 'set') tell(children.get(path), type, found);
+      if (type !== 'set') visit(children.get(path), type, found);
       const parent = parentOf(path);
-      if (parent !== undefined) tell(children.get(parent), type, found);
+      if (parent !== undefined) visit(children.get(parent), type, found);
     }
     if (subtree.size === 0) return;
     for (let top: string | undefined = path; top !== undefined; top = parentOf(top)) {
-      tell(subtree.get(top), type, found);
+      visit(subtree.get(top), type, found);
     }
   }
 }
 
-function tell<W extends Indexed>(watchers: Set<W> | undefined, type: ChangeType, found: (watcher: W) => void): void {
+function visit<W extends Indexed>(watchers: Set<W> | undefined, type: ChangeType, found: (watcher: W) => void): void {
   if (watchers === undefined) return;
   for (const watcher of watchers) if ((watcher.spec.types & TYPE_BITS[type]) !== 0) found(watcher);
 }

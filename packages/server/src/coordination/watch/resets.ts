@@ -10,9 +10,9 @@ const SERVED_MIN = 64;
 /** Callbacks from `Resets` to the watch hub. */
 export interface ResetsEvents {
   /** A snapshot has been assigned to the watch. */
-  onBegun(watcher: Watcher): void;
+  onStarted(watcher: Watcher): void;
   /** A part of its snapshot is being sent to the watch. */
-  onGiven(watcher: Watcher): void;
+  onPieceSent(watcher: Watcher): void;
   /** The whole snapshot has been sent. The watch continues at `position` in the change history. */
   onDone(watcher: Watcher, position: number): void;
   /** The snapshot could not be built: it is too large, or the znodes change too quickly. */
@@ -94,7 +94,7 @@ export class Resets {
       }
       watcher.state = 'resetting';
       this.#served.add(watcher);
-      this.#events.onBegun(watcher);
+      this.#events.onStarted(watcher);
     }
     this.#lost.delete(key);
   }
@@ -113,7 +113,7 @@ export class Resets {
     }
     while (watcher.sink.writable) {
       const piece = this.#snapshots.nextPiece(watcher);
-      this.#events.onGiven(watcher);
+      this.#events.onPieceSent(watcher);
       watcher.sink.snapshot(watcher, piece);
       if (piece.last) {
         const { position } = shared.snapshot;

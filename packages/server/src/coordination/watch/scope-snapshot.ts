@@ -72,8 +72,8 @@ export class ScopeSnapshot {
   gather(untilMs: number): void {
     while (this.state === 'gathering') {
       if (this.position < this.#source.first) this.#restart();
-      else if (this.#walk.length > 0) this.#walkOn();
-      else if (this.position < this.#source.end) this.#readAgain();
+      else if (this.#walk.length > 0) this.#walkNextPage();
+      else if (this.position < this.#source.end) this.#replayChanges();
       else this.#finish();
       if (this.bytes > this.#bytesMax) this.#giveUp('tooLarge');
       if (performance.now() > untilMs) return;
@@ -86,7 +86,7 @@ export class ScopeSnapshot {
     this.bytes = SNAPSHOT_BYTES;
     this.#walk = [];
     const { path, scope } = this.spec;
-    this.#note(path);
+    this.#refresh(path);
     if (scope !== 'node' && this.#found.has(path)) this.#walk.push({ path, after: '' });
   }
 
@@ -96,7 +96,7 @@ export class ScopeSnapshot {
     else this.#begin();
   }
 
-  #walkOn(): void {
+  #walkNextPage(): void {
     const at = this.#walk[this.#walk.length - 1]!;
     const { withData, scope } = this.spec;
     const page = this.#tree.children(at.path, { startAfter: at.after, limit: PAGE_CHILDREN, withStat: true, withData });
@@ -112,15 +112,15 @@ export class ScopeSnapshot {
     }
   }
 
-  #readAgain(): void {
+  #replayChanges(): void {
     const end = Math.min(this.#source.end, this.position + STEP);
     for (; this.position < end; this.position += 1) {
       this.#source.read(this.position, this.#view);
       const { path, type } = this.#view;
       // Creating or deleting a child also changes the parent's stat, so reread the parent too.
       const parent = type === 'set' ? undefined : parentOf(path);
-      if (parent !== undefined && inScope(this.spec, parent)) this.#note(parent);
-      if (inScope(this.spec, path)) this.#note(path);
+      if (parent !== undefined && inScope(this.spec, parent)) this.#refresh(parent);
+      if (inScope(this.spec, path)) this.#refresh(path);
     }
   }
 
@@ -128,7 +128,7 @@ export class ScopeSnapshot {
    * Updates the entry for `path` from the current state. A recreated znode moves to the end of the
    * map, so that it still comes after its parent if that was recreated too.
    */
-  #note(path: string): void {
+  #refresh(path: string): void {
     const before = this.#found.get(path);
     const now = this.#read(path);
     if (before !== undefined && (now === undefined || before.stat.czxid.counter !== now.stat.czxid.counter)) {

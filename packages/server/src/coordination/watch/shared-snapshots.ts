@@ -47,7 +47,7 @@ export class SharedSnapshots {
     // Do not share a finished snapshot that is outdated: this client may have seen newer state.
     if (shared?.snapshot.state === 'ready' && shared.snapshot.position < this.#source.end) shared = undefined;
     if (shared === undefined) {
-      if (this.#bytes >= this.#limits.snapshotsBytesMax && !this.#makeRoom()) return false;
+      if (this.#bytes >= this.#limits.snapshotsBytesMax && !this.#freeMemory()) return false;
       const snapshot = new ScopeSnapshot(watcher.spec, this.#source, this.#tree, this.#limits.snapshotBytesMax);
       shared = { key, snapshot, watchers: new Set() };
       this.#bytes += snapshot.bytes;
@@ -56,7 +56,7 @@ export class SharedSnapshots {
     }
     shared.watchers.add(watcher);
     watcher.snapshot = shared;
-    watcher.given = 0;
+    watcher.entriesSent = 0;
     return true;
   }
 
@@ -81,12 +81,12 @@ export class SharedSnapshots {
   nextPiece(watcher: Watcher): SnapshotPiece {
     const { snapshot } = watcher.snapshot!;
     const { pieceBytes = PIECE_BYTES } = this.#limits;
-    const from = watcher.given;
+    const from = watcher.entriesSent;
     let to = from;
     for (let bytes = 0; to < snapshot.entries.length && bytes < pieceBytes; to += 1) {
       bytes += weigh(snapshot.entries[to]!);
     }
-    watcher.given = Math.max(1, to);
+    watcher.entriesSent = Math.max(1, to);
     return {
       reason: watcher.reason,
       zxid: snapshot.zxid,
@@ -100,13 +100,13 @@ export class SharedSnapshots {
    * Frees the snapshots that no client is reading, and returns their watches to the `lost` state.
    * Returns true if there is then memory for another snapshot.
    */
-  #makeRoom(): boolean {
+  #freeMemory(): boolean {
     for (const shared of this.#all) {
       if ([...shared.watchers].some(({ sink }) => sink.writable)) continue;
       this.#drop(shared);
       for (const watcher of shared.watchers) {
         watcher.snapshot = undefined;
-        watcher.given = 0;
+        watcher.entriesSent = 0;
         watcher.state = 'lost';
       }
     }

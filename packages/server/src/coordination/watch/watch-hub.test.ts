@@ -331,12 +331,12 @@ describe('the watch hub', () => {
     slow.sink.writable = false;
     for (let i = 1; i <= 5; i += 1) {
       tree.create(`/n${i}`);
-      tree.hub.markProgress(watcher);
-      tree.hub.markProgress(slow.watcher);
+      tree.hub.requestProgress(watcher);
+      tree.hub.requestProgress(slow.watcher);
     }
     expect(sink.log).toEqual(['mark 1', 'mark 2', 'mark 3', 'mark 4', 'mark 5']);
     tree.create('/a');
-    tree.hub.markProgress(watcher);
+    tree.hub.requestProgress(watcher);
     expect(sink.log.slice(5)).toEqual(['6 created /a', 'mark 6']);
     await until(() => sink.log.length >= 9);
     expect(sink.log.slice(7)).toEqual(sink.log.slice(7).map(() => 'mark 6'));

@@ -42,7 +42,7 @@ const SLICE_MS = 1;
  */
 const NEAR_CHANGES = 1_024;
 /** A new watch at most this many changes behind skips catch-up if none of them affects its path. */
-const GLANCE_CHANGES = 16;
+const PEEK_CHANGES = 16;
 
 /** Watch statistics since the server started. */
 export interface WatchCounts {
@@ -70,7 +70,7 @@ export class WatchHub {
   readonly #watchesMax: number;
   readonly #snapshots: SharedSnapshots;
   /** Delivers new changes to the watches that are up to date. */
-  readonly #present: ChangeDispatcher;
+  readonly #live: ChangeDispatcher;
   readonly #near: CatchUp;
   readonly #far: CatchUp;
   readonly #resets: Resets;
@@ -86,27 +86,27 @@ export class WatchHub {
     this.#tree = tree;
     this.#watchesMax = limits.watchesMax;
     this.#snapshots = new SharedSnapshots(source, tree, limits);
-    const onTold = (watcher: Watcher, changes: number): void => {
+    const onDelivered = (watcher: Watcher, changes: number): void => {
       this.counts.events += changes;
       this.#renew(watcher);
     };
-    this.#present = new ChangeDispatcher(source, {
-      onTold,
+    this.#live = new ChangeDispatcher(source, {
+      onDelivered,
       onFull: (watcher, position) => this.#fallBehind(watcher, position),
     });
     const catchUpHost = {
-      onTold,
+      onDelivered,
       onCaughtUp: (watcher: Watcher) => this.#synced(watcher),
-      onGone: (watcher: Watcher) => this.#onGone(watcher, 'tooSlow'),
+      onEvicted: (watcher: Watcher) => this.#onEvicted(watcher, 'tooSlow'),
     };
     this.#near = new CatchUp(source, catchUpHost);
     this.#far = new CatchUp(source, catchUpHost);
     this.#resets = new Resets(this.#snapshots, {
-      onBegun: () => (this.counts.resets += 1),
-      onGiven: (watcher) => this.#renew(watcher),
+      onStarted: () => (this.counts.resets += 1),
+      onPieceSent: (watcher) => this.#renew(watcher),
       onDone: (watcher, position) => {
         watcher.after = ZXID_ZERO;
-        this.#goOnFrom(watcher, position);
+        this.#catchUpFrom(watcher, position);
       },
       onFailed: (watcher, code) => {
         this.remove(watcher);
@@ -122,7 +122,7 @@ export class WatchHub {
 
   /** The number of watches that are catching up or being reset, and so receive no live events. */
   get behind(): number {
-    return this.#all.size - this.#present.index.size;
+    return this.#all.size - this.#live.index.size;
   }
 
   /** Memory used by the watch snapshots that are being built or sent, in bytes. */
@@ -148,12 +148,12 @@ export class WatchHub {
     });
     this.#all.add(watcher);
     const cursor = start.from === undefined ? this.#source.end : this.#source.positionAfter(start.from);
-    if (start.withSnapshot) this.#lose(watcher, 'requested');
-    else if (cursor === undefined) this.#lose(watcher, 'historyGone');
-    else if (this.#mayHaveMissed(start.spec, cursor)) this.#goOnFrom(watcher, cursor);
+    if (start.withSnapshot) this.#reset(watcher, 'requested');
+    else if (cursor === undefined) this.#reset(watcher, 'historyGone');
+    else if (this.#mayHaveMissed(start.spec, cursor)) this.#catchUpFrom(watcher, cursor);
     else {
       watcher.state = 'synced';
-      this.#present.index.add(watcher);
+      this.#live.index.add(watcher);
     }
     this.#timer ??= setInterval(() => this.#onTick(), PROGRESS_TICK_MS);
     this.#renew(watcher);
@@ -166,7 +166,7 @@ export class WatchHub {
     if (!this.#all.delete(watcher)) return;
     watcher.state = 'ended';
     watcher.onRemoved?.();
-    this.#present.index.delete(watcher);
+    this.#live.index.delete(watcher);
     this.#near.remove(watcher);
     this.#far.remove(watcher);
     this.#resets.remove(watcher);
@@ -179,16 +179,16 @@ export class WatchHub {
   /** Resumes a watch after backpressure, when its client is reading again. */
   onWritable(watcher: Watcher): void {
     if (watcher.state === 'ended') return;
-    if (watcher.state !== 'synced') this.#bringOn(watcher);
-    else if (watcher.markWanted) this.markProgress(watcher);
+    if (watcher.state !== 'synced') this.#schedule(watcher);
+    else if (watcher.progressPending) this.requestProgress(watcher);
   }
 
   /**
    * Sends a progress notification: immediately if the watch is up to date, otherwise once it is.
    */
-  markProgress(watcher: Watcher): void {
+  requestProgress(watcher: Watcher): void {
     this.pump();
-    watcher.markWanted = !this.#mark(watcher);
+    watcher.progressPending = !this.#sendProgress(watcher);
   }
 
   /**
@@ -196,14 +196,14 @@ export class WatchHub {
    * before sending any reply, so that events precede the replies that reflect them.
    */
   pump(): void {
-    const present = this.#present;
+    const live = this.#live;
     const { end, first } = this.#source;
-    if (present.position === end || this.#pumping) return;
+    if (live.position === end || this.#pumping) return;
     this.#pumping = true;
-    if (present.index.size > 0 && present.position < first) this.#loseAll();
-    if (present.index.size > 0) present.tellTo(end);
+    if (live.index.size > 0 && live.position < first) this.#resetAll();
+    if (live.index.size > 0) live.dispatchTo(end);
     // The dispatcher stops early, or is skipped, when it has no watches. Move it to the end anyway.
-    present.position = end;
+    live.position = end;
     this.#pumping = false;
   }
 
@@ -214,7 +214,7 @@ export class WatchHub {
    */
   #mayHaveMissed({ path }: WatchSpec, cursor: number): boolean {
     const { end } = this.#source;
-    if (end - cursor > GLANCE_CHANGES) return true;
+    if (end - cursor > PEEK_CHANGES) return true;
     for (let at = cursor; at < end; at += 1) {
       this.#source.read(at, this.#view);
       if (this.#view.path.startsWith(path)) return true;
@@ -233,38 +233,38 @@ export class WatchHub {
    * Handles the loss of changes that the up-to-date watches have not received yet, which happens
    * when this server replaces its state with a snapshot from the leader.
    */
-  #loseAll(): void {
-    const { index } = this.#present;
+  #resetAll(): void {
+    const { index } = this.#live;
     for (const watcher of [...index.values()]) {
       index.delete(watcher);
-      this.#onGone(watcher, 'historyGone');
+      this.#onEvicted(watcher, 'historyGone');
       watcher.sink.fellBehind(watcher);
     }
   }
 
   /** Resets a watch whose next change has been evicted from the change history. */
-  #onGone(watcher: Watcher, reason: ResetReason): void {
+  #onEvicted(watcher: Watcher, reason: ResetReason): void {
     // A watch whose start zxid is not older than the retained changes has missed nothing.
-    if (compareZxid(watcher.after, this.#source.floor) >= 0) this.#goOnFrom(watcher, this.#source.first);
-    else this.#lose(watcher, reason);
+    if (compareZxid(watcher.after, this.#source.floor) >= 0) this.#catchUpFrom(watcher, this.#source.first);
+    else this.#reset(watcher, reason);
   }
 
-  #lose(watcher: Watcher, reason: ResetReason): void {
+  #reset(watcher: Watcher, reason: ResetReason): void {
     this.#snapshots.release(watcher);
     watcher.state = 'lost';
     watcher.reason = reason;
-    watcher.given = 0;
-    this.#bringOn(watcher);
+    watcher.entriesSent = 0;
+    this.#schedule(watcher);
   }
 
-  #goOnFrom(watcher: Watcher, cursor: number): void {
+  #catchUpFrom(watcher: Watcher, cursor: number): void {
     watcher.state = 'behind';
     watcher.cursor = cursor;
-    this.#bringOn(watcher);
+    this.#schedule(watcher);
   }
 
   /** Schedules a lagging watch for catch-up or reset in a later event loop iteration. */
-  #bringOn(watcher: Watcher): void {
+  #schedule(watcher: Watcher): void {
     if (watcher.state !== 'behind') this.#resets.add(watcher);
     else if (this.#source.end - watcher.cursor <= NEAR_CHANGES) this.#near.add(watcher);
     else this.#far.add(watcher);
@@ -289,9 +289,9 @@ export class WatchHub {
 
   #synced(watcher: Watcher): void {
     watcher.state = 'synced';
-    this.#present.index.add(watcher);
+    this.#live.index.add(watcher);
     watcher.sink.caughtUp(watcher);
-    if (watcher.markWanted) watcher.markWanted = !this.#mark(watcher);
+    if (watcher.progressPending) watcher.progressPending = !this.#sendProgress(watcher);
   }
 
   #onTick(): void {
@@ -299,7 +299,7 @@ export class WatchHub {
     this.#resets.retry();
     if (!this.#resets.isIdle) this.#work();
     for (const watcher of this.#progress.advance(this.#progress.tick + 1, hasEnded)) {
-      watcher.markWanted = !this.#mark(watcher);
+      watcher.progressPending = !this.#sendProgress(watcher);
       this.#renew(watcher);
       this.#progress.add(watcher);
     }
@@ -309,7 +309,7 @@ export class WatchHub {
    * Sends a progress notification, or returns false if the watch is lagging or its client is not
    * reading. Notifications share the queue of events, so they never overtake one or go backwards.
    */
-  #mark(watcher: Watcher): boolean {
+  #sendProgress(watcher: Watcher): boolean {
     if (watcher.state !== 'synced') return false;
     if (!watcher.sink.writable) {
       watcher.sink.fellBehind(watcher);

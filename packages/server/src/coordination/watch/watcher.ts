@@ -88,7 +88,7 @@ export class Watcher implements Due {
   after: Zxid;
   dueTick = 0;
   /** True if a progress notification is due but could not be sent yet. */
-  markWanted = false;
+  progressPending = false;
   /**
    * The change history position of the first matching change in the zxid being dispatched, or -1.
    * Further matches are rare and go into `moreHits`, so that the usual case needs no array.
@@ -98,7 +98,7 @@ export class Watcher implements Due {
   reason: ResetReason = 'requested';
   snapshot: SharedSnapshot | undefined;
   /** The number of snapshot entries already sent to the client. */
-  given = 0;
+  entriesSent = 0;
 
   constructor(options: {
     readonly spec: WatchSpec;

@@ -50,7 +50,7 @@ describe('what other servers forward to the leader', () => {
     const gate = new ProposalGate({
       propose: (operation) => void proposed.push(operation),
       endings: { size: 0, hold: () => false, take: () => false },
-      bound: { refuses: () => false },
+      dataLimit: { refuses: () => false },
       isLeading: () => true,
       levelGate: gateAt(level),
       isCaughtUp: () => isCaughtUp,

@@ -5,7 +5,7 @@ import type { Logger } from '../../base/logger.js';
 import { growthOf, type GrowthState } from './write-growth.js';
 
 /** The server state that `DataLimit` reads to decide whether a write fits in memory. */
-export interface DataBoundDependencies {
+export interface DataLimitDependencies {
   readonly state: GrowthState & Pick<ZnodeStateMachine, 'dataBytes' | 'isAnswered'>;
   /** Total size of the writes that have been proposed but not yet applied. */
   readonly pendingBytes: () => number;
@@ -20,35 +20,35 @@ const SLACK_BYTES = 1 << 20;
  * The end of a `memory_full` condition is logged only when this fraction of the limit is free
  * again, so that the log does not flap with every write.
  */
-const ROOM_SHARE = 0.02;
+const RECOVERY_FRACTION = 0.02;
 
 /**
  * Limits the total size of the data, because every server holds all of it in memory. The leader
  * must reject an oversized write before proposing it, since every server has to apply whatever is
  * in the log. It enforces the smallest of its own limit and those that its peers have reported.
  */
-export class DataBound {
-  readonly #dependencies: DataBoundDependencies;
-  readonly #others = new Map<ServerId, number>();
-  #leastOfOthers = Infinity;
+export class DataLimit {
+  readonly #dependencies: DataLimitDependencies;
+  readonly #peerLimits = new Map<ServerId, number>();
+  #smallestPeerLimit = Infinity;
   #refusing = false;
   #isAboveOwn = false;
 
-  constructor(dependencies: DataBoundDependencies) {
+  constructor(dependencies: DataLimitDependencies) {
     this.#dependencies = dependencies;
   }
 
   /** The limit on the data size, in bytes, that this server enforces while it is the leader. */
   get max(): number {
-    return Math.min(this.#dependencies.ownMax(), this.#leastOfOthers);
+    return Math.min(this.#dependencies.ownMax(), this.#smallestPeerLimit);
   }
 
   /**
    * Records a peer's limit. It still applies after the peer disconnects, as the peer will return.
    */
-  onPeerBound(peer: ServerId, bytes: number): void {
-    this.#others.set(peer, bytes);
-    this.#leastOfOthers = Math.min(...this.#others.values());
+  onPeerLimit(peer: ServerId, bytes: number): void {
+    this.#peerLimits.set(peer, bytes);
+    this.#smallestPeerLimit = Math.min(...this.#peerLimits.values());
   }
 
   /**
@@ -66,7 +66,7 @@ export class DataBound {
     if (growth <= 0 || heldBytes + growth <= max) return false;
     // A retry of a write that was already applied adds no data, and must get its original result.
     if (writeId !== undefined && state.isAnswered(writeId)) return false;
-    this.#tell(true, heldBytes, max);
+    this.#logTransition(true, heldBytes, max);
     return true;
   }
 
@@ -77,7 +77,8 @@ export class DataBound {
   onApplied(): void {
     const { state, ownMax, logger } = this.#dependencies;
     const { dataBytes } = state;
-    if (this.#refusing && dataBytes < (1 - ROOM_SHARE) * this.max) this.#tell(false, dataBytes, this.max);
+    if (this.#refusing && dataBytes < (1 - RECOVERY_FRACTION) * this.max)
+      this.#logTransition(false, dataBytes, this.max);
     const max = ownMax();
     if (dataBytes > max === this.#isAboveOwn) return;
     this.#isAboveOwn = !this.#isAboveOwn;
@@ -88,16 +89,16 @@ export class DataBound {
     );
   }
 
-  #tell(refusing: boolean, dataBytes: number, dataBytesMax: number): void {
+  #logTransition(refusing: boolean, dataBytes: number, dataBytesMax: number): void {
     if (refusing === this.#refusing) return;
     this.#refusing = refusing;
     const { logger } = this.#dependencies;
     if (refusing) {
-      const smallest = [...this.#others].find(([, bytes]) => bytes === dataBytesMax)?.[0];
-      const who = smallest === undefined ? 'this server' : `server ${smallest}`;
+      const smallest = [...this.#peerLimits].find(([, bytes]) => bytes === dataBytesMax)?.[0];
+      const server = smallest === undefined ? 'this server' : `server ${smallest}`;
       logger.error(
         { event: 'memory_full', dataBytes, dataBytesMax, ...(smallest !== undefined && { smallest }) },
-        `rejecting writes that add data, because ${who} has reached its data size limit: delete znodes, or give that server more memory`,
+        `rejecting writes that add data, because ${server} has reached its data size limit: delete znodes, or give that server more memory`,
       );
     } else
       logger.info(

@@ -2,7 +2,7 @@
  * Buffer limits of one client stream. A single message, reply or event batch is always accepted,
  * even if it exceeds the limit on its own.
  */
-export interface StreamBounds {
+export interface StreamLimits {
   /** The server stops reading the stream when this many operations, or bytes, are in progress. */
   readonly operationsMax: number;
   readonly operationBytesMax: number;
@@ -13,7 +13,7 @@ export interface StreamBounds {
 }
 
 /** The production limits. Simulations use smaller ones, so that little data reaches them. */
-export const STREAM_BOUNDS: StreamBounds = {
+export const STREAM_LIMITS: StreamLimits = {
   operationsMax: 8_192,
   operationBytesMax: 4 * 1024 * 1024,
   replyBytesMax: 1024 * 1024,

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { Logger } from '../../base/logger.js';
 import { silentLogger } from '../../base/logger.js';
 import { TestTree } from '../watch/test-tree.js';
-import { DataBound } from './data-bound.js';
+import { DataLimit } from './data-limit.js';
 
 const MIB = 1024 * 1024;
 
@@ -13,13 +13,14 @@ function setUp(max = 3 * MIB) {
   const tell = (fields: object): void => void told.push((fields as { event: string }).event);
   const logger = { ...silentLogger, error: tell, warn: tell, info: tell } as unknown as Logger;
   const room = { pending: 0, max };
-  const bound = new DataBound({
+  const dataLimit = new DataLimit({
     state: tree.state,
     pendingBytes: () => room.pending,
     ownMax: () => room.max,
     logger,
   });
-  const refuses = (command: Command, writeId?: WriteId): boolean => bound.refuses(encodeCommand(command, { writeId }));
+  const refuses = (command: Command, writeId?: WriteId): boolean =>
+    dataLimit.refuses(encodeCommand(command, { writeId }));
   const create = (path: string, length: number): Command => ({
     kind: 'create',
     path,
@@ -32,7 +33,7 @@ function setUp(max = 3 * MIB) {
     data: new Uint8Array(length),
     expectedVersion: -1,
   });
-  return { tree, told, room, bound, refuses, create, set };
+  return { tree, told, room, dataLimit, refuses, create, set };
 }
 
 describe('the bound of all data', () => {
@@ -77,24 +78,24 @@ describe('the bound of all data', () => {
   });
 
   it('keeps to the least of what the servers have room for, also of one that is away', () => {
-    const { bound, refuses, create } = setUp();
+    const { dataLimit, refuses, create } = setUp();
     expect(refuses(create('/a', 1.5 * MIB))).toBe(false);
-    bound.onPeerBound(2, MIB);
-    bound.onPeerBound(3, 100 * MIB);
+    dataLimit.onPeerLimit(2, MIB);
+    dataLimit.onPeerLimit(3, 100 * MIB);
     expect(refuses(create('/a', 1.5 * MIB))).toBe(true);
-    bound.onPeerBound(2, 2 * MIB);
+    dataLimit.onPeerLimit(2, 2 * MIB);
     expect(refuses(create('/a', 1.5 * MIB))).toBe(false);
   });
 
   it('says once that it refuses, once that it takes writes again, and when the data are above its own bound', () => {
-    const { tree, told, room, bound, refuses, create } = setUp();
+    const { tree, told, room, dataLimit, refuses, create } = setUp();
     tree.apply(create('/a', MIB), create('/b', MIB - 10));
-    bound.onApplied();
+    dataLimit.onApplied();
     for (let i = 0; i < 3; i++) expect(refuses(create('/c', 1.5 * MIB))).toBe(true);
-    bound.onApplied();
+    dataLimit.onApplied();
     expect(told).toEqual(['memory_full', 'memory_free']);
     room.max = MIB;
-    for (let i = 0; i < 3; i++) bound.onApplied();
+    for (let i = 0; i < 3; i++) dataLimit.onApplied();
     expect(told.slice(2)).toEqual(['data_above_bound']);
   });
 });
