@@ -386,7 +386,7 @@ describe('the watch hub', () => {
     const near = start(tree, 'subtree', '/', { from: zxid(19_990) });
     await turns(3);
     expect(near.sink.log).toHaveLength(10);
-    await until(() => far.sink.log.length === 1);
-    expect(far.watcher.state).toBe('synced');
+    await until(() => far.watcher.state === 'synced');
+    expect(far.sink.log).toHaveLength(1);
   });
 });
