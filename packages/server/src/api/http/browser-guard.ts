@@ -3,6 +3,7 @@ import { isLoopback } from '../../options/members.js';
 import { securityOf } from '../../security/tls/socket-security.js';
 import type { HttpRequest, HttpResponse } from './http-types.js';
 import type { RequestTarget } from './request-target.js';
+import type { Membership } from '../../replica/membership.js';
 import { TrustedHosts } from './trusted-hosts.js';
 
 const ALLOWED_METHODS = cors.allowedMethods.join(', ');
@@ -23,6 +24,8 @@ export interface BrowserGuardOptions {
    * Host names of this server, in addition to the private names that `TrustedHosts` always accepts.
    */
   readonly hosts: readonly string[];
+  /** The cluster's members, whose host names are trusted too. */
+  readonly membership?: Pick<Membership, 'members' | 'onChange'>;
 }
 
 /**
@@ -36,14 +39,18 @@ export interface BrowserGuardOptions {
  */
 export class BrowserGuard {
   readonly #origins: readonly string[];
-  readonly #hosts: TrustedHosts;
+  #hosts: TrustedHosts;
 
-  constructor({ corsAllowedOrigins, hosts }: BrowserGuardOptions) {
+  constructor({ corsAllowedOrigins, hosts, membership }: BrowserGuardOptions) {
     this.#origins = corsAllowedOrigins;
     // Trust the hosts of the allowed origins too: behind a reverse proxy, such a page and the
     // server share a host name.
     const ofOrigins = corsAllowedOrigins.map((origin) => (URL.canParse(origin) ? new URL(origin).hostname : origin));
-    this.#hosts = new TrustedHosts([...hosts, ...ofOrigins.filter((host) => host !== 'loopback')]);
+    const fixed = [...hosts, ...ofOrigins.filter((host) => host !== 'loopback')];
+    const trusted = (): TrustedHosts =>
+      new TrustedHosts([...fixed, ...[...(membership?.members.values() ?? [])].map(({ host }) => host)]);
+    this.#hosts = trusted();
+    membership?.onChange(() => (this.#hosts = trusted()));
   }
 
   /**
