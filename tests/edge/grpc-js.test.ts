@@ -182,7 +182,7 @@ describe('reflection', () => {
     );
     expect(error).toMatchObject({ code: GrpcStatus.NOT_FOUND });
     // The message holds no slash for gRPC to mangle; the path is in the typed detail.
-    expect(error!.details).toMatch(/^NO_NODE: The node/);
+    expect(error!.details).toMatch(/^NO_NODE: The znode/);
     const detail = error!.metadata.get('grpc-status-details-bin')[0] as Buffer;
     const inner = detail.subarray(detail.indexOf('zkl.v1.ErrorDetail') + 'zkl.v1.ErrorDetail'.length + 2);
     expect(fromBinary(ErrorDetailSchema, inner)).toMatchObject({
