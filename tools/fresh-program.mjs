@@ -36,11 +36,12 @@ function isFresh(list) {
  * Returns the up-to-date bundle of a program.
  *
  * @param {string} source - Its TypeScript file, relative to the repository's root.
+ * @param {string} [directory] - Where the bundle is kept. Default: a cache in node_modules.
  * @returns {Promise<string>} The bundle's URL.
  */
-export async function freshProgram(source) {
+export async function freshProgram(source, directory = cache) {
   const name = source.replace(/^packages\//, '').replace(/\W+/g, '-');
-  const [file, list] = [join(cache, `${name}.mjs`), join(cache, `${name}.json`)];
+  const [file, list] = [join(directory, `${name}.mjs`), join(directory, `${name}.json`)];
   if (!isFresh(list)) await make(source, file, list);
   return pathToFileURL(file).href;
 }
@@ -81,7 +82,7 @@ async function make(source, file, list) {
   });
   const inputs = [...Object.keys(made.metafile.inputs), relative(root, fileURLToPath(import.meta.url))];
   const stamps = Object.fromEntries(inputs.map((path) => [path, stamp(path)]));
-  mkdirSync(cache, { recursive: true });
+  mkdirSync(dirname(file), { recursive: true });
   // Write the list of stamps last, so that an interrupted build is never taken as up to date.
   rmSync(list, { force: true });
   replace(file, made.outputFiles[0]?.contents ?? '');

@@ -230,7 +230,7 @@ test('a server that does not exist is told at once, with the exit code of wrong 
     expect(stderr).toMatch(/there is no server 9 in (?:this|the) cluster/i);
     expect(stderr).toContain('1, 2, 3');
   }
-}, 50_000);
+});
 
 describe('files and pipes', () => {
   test('data from a file or from standard input is stored as it is', async () => {

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startLocalCluster } from '../support/local-cluster.js';
-import { run } from './run-zkl.js';
+import { runSnippet } from './run-zkl.js';
 
 /** On npm a package has its page alone, so the programs there are the first that people try. */
 const root = new URL('../../', import.meta.url);
@@ -42,7 +42,7 @@ test.each([
       .replaceAll('127.0.0.1:7001', cluster.endpoints[0]!)
       .replace(/'\.\/(data|log)'/, (_, folder: string) => JSON.stringify(join(parent, folder)));
     await writeFile(file, local);
-    const done = await run(file, []);
+    const done = await runSnippet(file);
     expect([done.code, done.stderr]).toEqual([0, '']);
     stdout += done.stdout;
   }

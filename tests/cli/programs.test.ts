@@ -52,33 +52,29 @@ function start(): {
   return { child: started, line, lines };
 }
 
-test(
-  'npm start without a terminal: serves, and stops its servers at SIGTERM; the data is there the next time',
-  { timeout: 240_000 },
-  async () => {
-    const first = start();
-    child = first.child;
-    const endpoints = (await first.line(/^endpoints (.+)$/))[1]!.split(',');
-    expect(endpoints).toHaveLength(3);
-    await first.line(/serving until SIGTERM/);
-    {
-      await using client = createClient({ endpoints });
-      await client.register.write('kept');
-    }
+test('npm start without a terminal: serves, and stops its servers at SIGTERM; the data is there the next time', async () => {
+  const first = start();
+  child = first.child;
+  const endpoints = (await first.line(/^endpoints (.+)$/))[1]!.split(',');
+  expect(endpoints).toHaveLength(3);
+  await first.line(/serving until SIGTERM/);
+  {
+    await using client = createClient({ endpoints });
+    await client.register.write('kept');
+  }
 
-    // A second one finds the cluster, uses it, and leaves it alone when it ends.
-    const second = start();
-    await second.line(/the servers are already running/);
-    await second.line(/serving until SIGTERM/);
-    second.child.kill('SIGTERM');
-    expect((await once(second.child, 'exit'))[0]).toBe(0);
-    const read = await zkl(['read', '--json', '--folder', join(folder, '.zkl')]);
-    expect(read.json()).toEqual([expect.objectContaining({ value: 'kept' })]);
+  // A second one finds the cluster, uses it, and leaves it alone when it ends.
+  const second = start();
+  await second.line(/the servers are already running/);
+  await second.line(/serving until SIGTERM/);
+  second.child.kill('SIGTERM');
+  expect((await once(second.child, 'exit'))[0]).toBe(0);
+  const read = await zkl(['read', '--json', '--folder', join(folder, '.zkl')]);
+  expect(read.json()).toEqual([expect.objectContaining({ value: 'kept' })]);
 
-    first.child.kill('SIGTERM');
-    expect((await once(first.child, 'exit'))[0]).toBe(0);
-    expect(first.lines.at(-1)).toBe('stopped server 1, 2, 3; the data is kept in ./.zkl');
-    await using cluster = await openProcessCluster(join(folder, '.zkl'));
-    expect((await cluster.status()).map(({ process }) => process)).toEqual(['stopped', 'stopped', 'stopped']);
-  },
-);
+  first.child.kill('SIGTERM');
+  expect((await once(first.child, 'exit'))[0]).toBe(0);
+  expect(first.lines.at(-1)).toBe('stopped server 1, 2, 3; the data is kept in ./.zkl');
+  await using cluster = await openProcessCluster(join(folder, '.zkl'));
+  expect((await cluster.status()).map(({ process }) => process)).toEqual(['stopped', 'stopped', 'stopped']);
+});

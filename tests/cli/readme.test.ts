@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startLocalCluster } from '../support/local-cluster.js';
-import { run, zkl } from './run-zkl.js';
+import { runSnippet, zkl } from './run-zkl.js';
 
 /** The front page and the tour are programs that people run by hand: here they are run by a machine, word for word. */
 const root = new URL('../../', import.meta.url);
@@ -50,36 +50,32 @@ test("the front page's tour: every line that is typed there does what it says", 
   expect(answers.find(({ command }) => command === 'lock')).toMatchObject({ event: 'acquired', path: '/app/lock' });
 });
 
-test(
-  'the guided tour, word for word and in one go: its lines do what it says, those that are to be refused included',
-  { timeout: 240_000 },
-  async () => {
-    const done = await shell(typed(await page('docs/tour.md')));
-    const answers = done.json();
-    const refused = answers.filter(({ ok }) => ok !== true) as { command: string; error: { code: string } }[];
-    expect(refused.map(({ command, error }) => [command, error.code])).toEqual([
-      ['write', expect.stringMatching(/^NO_(QUORUM|LEADER)$/)],
-      ['set', 'BAD_VERSION'],
-    ]);
-    const of = (name: string) => answers.filter(({ command }) => command === name);
-    expect(of('guess').map(({ matched }) => matched)).toEqual([false, true]);
-    expect(of('read').map(({ value }) => value)).toEqual(['two', 'two', 'two', 'two']);
-    expect(of('cluster restart').map(({ serving }) => serving)).toHaveLength(2);
-    // All are back, and equal.
-    const last = of('status').slice(-3);
-    expect(last.map(({ serving }) => serving)).toEqual([true, true, true]);
-    expect(new Set(last.map(({ comparedDigest }) => comparedDigest)).size).toBe(1);
-    expect(watched(answers)).toEqual(['created /crew/anna', 'set /crew/anna']);
-    const sessions = of('session');
-    expect(sessions.map(({ state }) => state)).toEqual(['connected', 'closed']);
-    expect(of('ls').map(({ children, descendants }) => children ?? descendants)).toEqual([3, 1, 0, 2]);
-    expect(of('txn').map(({ committed, branch }) => [committed, branch])).toEqual([
-      [true, 'then'],
-      [true, 'then'],
-    ]);
-    expect(of('lock')[0]).toMatchObject({ event: 'acquired' });
-  },
-);
+test('the guided tour, word for word and in one go: its lines do what it says, those that are to be refused included', async () => {
+  const done = await shell(typed(await page('docs/tour.md')));
+  const answers = done.json();
+  const refused = answers.filter(({ ok }) => ok !== true) as { command: string; error: { code: string } }[];
+  expect(refused.map(({ command, error }) => [command, error.code])).toEqual([
+    ['write', expect.stringMatching(/^NO_(QUORUM|LEADER)$/)],
+    ['set', 'BAD_VERSION'],
+  ]);
+  const of = (name: string) => answers.filter(({ command }) => command === name);
+  expect(of('guess').map(({ matched }) => matched)).toEqual([false, true]);
+  expect(of('read').map(({ value }) => value)).toEqual(['two', 'two', 'two', 'two']);
+  expect(of('cluster restart').map(({ serving }) => serving)).toHaveLength(2);
+  // All are back, and equal.
+  const last = of('status').slice(-3);
+  expect(last.map(({ serving }) => serving)).toEqual([true, true, true]);
+  expect(new Set(last.map(({ comparedDigest }) => comparedDigest)).size).toBe(1);
+  expect(watched(answers)).toEqual(['created /crew/anna', 'set /crew/anna']);
+  const sessions = of('session');
+  expect(sessions.map(({ state }) => state)).toEqual(['connected', 'closed']);
+  expect(of('ls').map(({ children, descendants }) => children ?? descendants)).toEqual([3, 1, 0, 2]);
+  expect(of('txn').map(({ committed, branch }) => [committed, branch])).toEqual([
+    [true, 'then'],
+    [true, 'then'],
+  ]);
+  expect(of('lock')[0]).toMatchObject({ event: 'acquired' });
+});
 
 test('the programs of the front page run', async () => {
   const programs = blocks(await page('README.md'), 'ts');
@@ -93,7 +89,7 @@ test('the programs of the front page run', async () => {
       .replace(/zkl:\/\/[^']+/, `zkl://${cluster.endpoints.join(',')}`)
       .replace('./zkl-data', join(parent, 'embedded'));
     await writeFile(file, local);
-    const done = await run(file, []);
+    const done = await runSnippet(file);
     expect([done.code, done.stderr]).toEqual([0, '']);
     expect(done.stdout).toMatch([/^hello, world\n$/, /^serving on port \d+\n$/][index]!);
   }

@@ -2,10 +2,11 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { openProcessCluster } from '@zkl/cli/cluster';
+import { freshProgram } from '../../tools/fresh-program.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const fromSource = ['--import', 'tsx', '--conditions', '@zkl/source'];
@@ -41,6 +42,11 @@ export function zkl(words: readonly string[], options: RunOptions = {}): Promise
 /** Runs one of our programs from its source to its end; one that does not end in time is killed, and its code is null. */
 export function run(program: string, words: readonly string[], options: RunOptions = {}): Promise<Run> {
   return runNode([...fromSource, program, ...words], options);
+}
+
+/** Runs an example from the docs. Bundling it first takes a fraction of the time that tsx needs. */
+export async function runSnippet(file: string): Promise<Run> {
+  return runNode([fileURLToPath(await freshProgram(file, dirname(file)))], {});
 }
 
 function runNode(args: readonly string[], options: RunOptions): Promise<Run> {

@@ -62,7 +62,7 @@ async function runLine(line: string): Promise<string> {
   return text;
 }
 
-test('the page on security: every command does what it says, on free ports', { timeout: 300_000 }, async () => {
+test('the page on security: every command does what it says, on free ports', async () => {
   const page = await readFile(new URL('docs/security.md', root), 'utf8');
   let printed = '';
   for (const [, language, block = ''] of page.matchAll(/^```(\w+)\n(.*?)^```/gms)) {

@@ -25,5 +25,4 @@ it.skipIf(!isInHistory(LAST_RELEASE.commit))(
     expect(await saveBackup(client, file)).toMatchObject({ serverId: 2, history: undefined });
     expect(await verifyBackup(file)).toMatchObject([{ head: { level: 0 }, znodes: 2 }]);
   },
-  300_000,
 );

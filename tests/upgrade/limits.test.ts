@@ -32,4 +32,4 @@ it('a server with other limits does not slip in by a leader of the last release,
     message: expect.stringMatching(/limits\.valueBytesMax is 2048 on server 2 and 1048576 on server 1/) as string,
   });
   expect([old, first].map((server) => server.status().serving)).toEqual([true, true]);
-}, 120_000);
+});

@@ -26,7 +26,7 @@ async function findExamples(): Promise<ReadonlyMap<string, string>> {
   return examples;
 }
 
-it('examples compile', { timeout: 240_000 }, async () => {
+it('examples compile', async () => {
   const examples = await findExamples();
   expect(examples.size).toBeGreaterThanOrEqual(5);
   const { config } = ts.readConfigFile(join(root, 'tsconfig.base.json'), (path) => ts.sys.readFile(path)) as {

@@ -38,7 +38,7 @@ async function bundle(format: 'esm' | 'cjs', file: string): Promise<string> {
   return outfile;
 }
 
-it('works as ESM and as CommonJS, also both in one process', { timeout: 120_000 }, async () => {
+it('works as ESM and as CommonJS, also both in one process', async () => {
   const esm = (await import(pathToFileURL(await bundle('esm', 'zkl.mjs')).href)) as Package;
   const cjs = createRequire(import.meta.url)(await bundle('cjs', 'zkl.cjs')) as Package;
   expect(cjs.createClient).not.toBe(esm.createClient);

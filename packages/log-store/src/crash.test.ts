@@ -67,7 +67,7 @@ describe('a crash', () => {
         await check(device, point, `crash ${at}, seed ${seed}`);
       }
     }
-  }, 300_000);
+  });
 
   it('of the process, at any operation, leaves the state before or after the step', async () => {
     for (const [at, point] of (await trace(story())).entries()) {
@@ -75,7 +75,7 @@ describe('a crash', () => {
       device.kill();
       await check(device, point, `kill ${at}`);
     }
-  }, 300_000);
+  });
 
   it('during the recovery from a crash does no more harm', async () => {
     const points = await trace(story());
@@ -88,7 +88,7 @@ describe('a crash', () => {
         await check(second, point, `crash ${at}, and again while recovering`);
       }
     }
-  }, 300_000);
+  });
 
   it('during random steps leaves the state before or after one of them', async () => {
     const steps = fc.array(fc.record({ dice: fc.nat(99), size: fc.nat(900), count: fc.integer({ min: 1, max: 4 }) }), {
@@ -104,7 +104,7 @@ describe('a crash', () => {
       }),
       { numRuns: 15 },
     );
-  }, 300_000);
+  });
 });
 
 async function recoveryPoints(device: MemoryDisk): Promise<MemoryDisk[]> {

@@ -84,36 +84,29 @@ async function judge(device: MemoryDisk, before: Contents, where: string): Promi
 
 describe('a log that ends early', () => {
   /** Cuts the last segment with blocks at each byte, by shortening it or with zeros. */
-  it.each(['cut', 'zeroed'] as const)(
-    'starts when it is %s at any byte, and drops only the torn tail',
-    async (how) => {
-      const device = new MemoryDisk();
-      const before = await fillFolder(device);
-      const path = device.files.findLast(
-        (file) =>
-          sequenceOf(file.slice(FOLDER.length + 1)) !== undefined && device.contents(file)[SEGMENT_HEADER_BYTES] !== 0,
-      ) as string;
-      const bytes = device.contents(path);
-      let shortest = before.blocks.length;
-      for (let at = bytes.byteLength; at >= SEGMENT_HEADER_BYTES; at -= 1) {
-        const copy = device.fork();
-        copy.plant(
-          path,
-          how === 'cut' ? bytes.slice(0, at) : Uint8Array.from(bytes, (byte, index) => (index < at ? byte : 0)),
-        );
-        const { recovered, blocks, store } = await openAndRead(copy);
-        expect(recovered.damage, `at ${at}`).toBeUndefined();
-        expect(blocks).toEqual(before.blocks.slice(0, blocks.length));
-        // Cutting a byte costs at most one block.
-        expect(blocks.length).toBeLessThanOrEqual(shortest);
-        expect(blocks.length).toBeGreaterThanOrEqual(shortest - 1);
-        shortest = blocks.length;
-        await store.close();
-      }
-      expect(shortest).toBeLessThan(before.blocks.length - 3);
-    },
-    60_000,
-  );
+  it.each(['cut', 'zeroed'] as const)('starts when it is %s at any byte, and drops only the torn tail', async (how) => {
+    const device = new MemoryDisk();
+    const before = await fillFolder(device);
+    const path = device.files.findLast(
+      (file) =>
+        sequenceOf(file.slice(FOLDER.length + 1)) !== undefined && device.contents(file)[SEGMENT_HEADER_BYTES] !== 0,
+    ) as string;
+    const bytes = device.contents(path);
+    let shortest = before.blocks.length;
+    for (let at = bytes.byteLength; at >= SEGMENT_HEADER_BYTES; at -= 1) {
+      const copy = device.fork();
+      copy.plant(path, how === 'cut' ? bytes.slice(0, at) : Uint8Array.from(bytes).fill(0, at));
+      const { recovered, blocks, store } = await openAndRead(copy);
+      expect(recovered.damage, `at ${at}`).toBeUndefined();
+      expect(blocks).toEqual(before.blocks.slice(0, blocks.length));
+      // Cutting a byte costs at most one block.
+      expect(blocks.length).toBeLessThanOrEqual(shortest);
+      expect(blocks.length).toBeGreaterThanOrEqual(shortest - 1);
+      shortest = blocks.length;
+      await store.close();
+    }
+    expect(shortest).toBeLessThan(before.blocks.length - 3);
+  });
 
   it('is damage when the hard state knows that it was longer', async () => {
     const device = new MemoryDisk();

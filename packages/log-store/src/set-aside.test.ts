@@ -114,7 +114,6 @@ describe('data that are set aside', () => {
         }
       }
     },
-    120_000,
   );
 
   it('leave a server that counts for nothing, with damage that is noted with it', async () => {
@@ -129,7 +128,7 @@ describe('data that are set aside', () => {
       await store.close();
       expect((await openAndRead(copy)).recovered.damage, `at ${at}`).toBeUndefined();
     }
-  }, 120_000);
+  });
 
   it('count for nothing in a release that does not know of it, at any step', async () => {
     const { points } = await pointsOfSettingAside();
@@ -145,7 +144,7 @@ describe('data that are set aside', () => {
       if (damage === undefined) expect(map.last, `at ${at}`).toEqual(ZXID_ZERO);
       else expect(damage, `at ${at}`).toContain(REASON);
     }
-  }, 120_000);
+  });
 });
 
 describe('data that are set aside again', () => {

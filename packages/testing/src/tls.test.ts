@@ -18,4 +18,4 @@ it('speaks TLS in memory, through the death of a leader, and leaves no files', a
     expect(existsSync(caFile)).toBe(true);
   }
   expect(existsSync(caFile)).toBe(false);
-}, 90_000);
+});

@@ -127,7 +127,7 @@ function touched(one: Command | TransactionOperation): string[] {
 
 const rights: FuzzTarget = {
   name: 'server-rights',
-  covers: inAuth('lacks'),
+  covers: inAuth('missing-rights'),
   valid: fc.oneof(step, transaction).map((command) => encodeCommand(command)),
   run: (input) => {
     const reader = new CommandReader();

@@ -120,9 +120,12 @@ function load(file: string | undefined, environment: Record<string, string>): st
 
 const optionsFile: FuzzTarget = {
   name: 'server-options-file',
-  covers: ['load-options', 'options-file', 'decode-text', 'option-text', 'resolve-options', 'define-options'].map(
-    (file) => `packages/server/src/options/${file}.ts`,
-  ),
+  covers: [
+    'packages/server/src/base/decode-text.ts',
+    ...['load-options', 'options-file', 'option-text', 'resolve-options', 'define-options'].map(
+      (file) => `packages/server/src/options/${file}.ts`,
+    ),
+  ],
   valid: texts(
     'clusterId: orders\nmembers:\n  1: 127.0.0.1:7001\n  2: 127.0.0.1:7002\nlimits:\n  valueBytesMax: 1048576\n',
     '{"clusterId":"a","limits":{"__proto__":{"valueBytesMax":1}},"__proto__":{"port":1}}',

@@ -27,19 +27,15 @@ describe('format 1', () => {
   it.each([
     ['a backup', BACKUP, readBackup],
     ['a log', LOG, readLog],
-  ] as const)(
-    'refuses %s with a flipped bit in any byte, and names the place',
-    async (_, bytes, read) => {
-      for (let at = 0; at < bytes.length; at++) {
-        const flipped = Buffer.from(bytes);
-        flipped[at]! ^= 1 << (at % 8);
-        const told = await read(flipped).then(() => 'whole', String);
-        const [, from, to] = /damaged in bytes (\d+) to (\d+)/.exec(told) ?? [];
-        expect(Number(from) <= at && at <= Number(to), `byte ${at}: ${told}`).toBe(true);
-      }
-    },
-    60_000,
-  );
+  ] as const)('refuses %s with a flipped bit in any byte, and names the place', async (_, bytes, read) => {
+    for (let at = 0; at < bytes.length; at++) {
+      const flipped = Buffer.from(bytes);
+      flipped[at]! ^= 1 << (at % 8);
+      const told = await read(flipped).then(() => 'whole', String);
+      const [, from, to] = /damaged in bytes (\d+) to (\d+)/.exec(told) ?? [];
+      expect(Number(from) <= at && at <= Number(to), `byte ${at}: ${told}`).toBe(true);
+    }
+  });
 
   it('refuses a backup that is cut off, or has more behind its end', async () => {
     const cuts = Array.from({ length: BACKUP.length >> 4 }, (_, index) => BACKUP.subarray(0, -16 * index || -1));

@@ -6,7 +6,7 @@ import { runSeed } from './run-seed.js';
 
 const plantedBugs = new Set(['edge-reads-without-barrier']);
 
-it('makes the settings of a failing seed milder, and the same property still fails', { timeout: 120_000 }, async () => {
+it('makes the settings of a failing seed milder, and the same property still fails', async () => {
   const seed = await firstFailing();
   const before = await runSeed(NODE_LEVEL, seed, { plantedBugs });
   const told: string[] = [];

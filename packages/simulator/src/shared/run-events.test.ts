@@ -44,7 +44,7 @@ describe('a run that is stepped by hand', () => {
     expect(cluster.servers.every(({ run }) => run?.node.status.serving)).toBe(true);
   });
 
-  it('the same with whole servers and clients', { timeout: 60_000 }, async () => {
+  it('the same with whole servers and clients', async () => {
     const override = { ...QUIET, clients: 1, slips: [], upgrades: false, safetyMs: 4_000 };
     const world = prepareSeed(WORLD_LEVEL, 1, { override });
     const events = world.events();

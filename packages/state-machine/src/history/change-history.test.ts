@@ -132,12 +132,14 @@ describe('the history of changes', () => {
           const feeders = [all, few].map((history) => new Feeder({ history }));
           for (let i = 0; i < 4; i++) for (const feeder of feeders) feeder.create(`/n${i}`, null);
           let end = 0;
+          const everything: Told[] = [];
           for (const steps of blocks) {
             for (const feeder of feeders) feeder.applyAll(steps.map((one) => ({ command: commandOf(one) })));
             expect(few.end).toBeGreaterThanOrEqual(end);
             expect(few.end - few.first).toBeLessThanOrEqual(changesMax);
             end = few.end;
-            const expected = tellFrom(all, 0).filter((one) => compareZxids(one.zxid, few.floor) > 0);
+            everything.push(...tellFrom(all, everything.length));
+            const expected = everything.filter((one) => compareZxids(one.zxid, few.floor) > 0);
             const from = few.positionAfter(few.floor);
             expect(from).toBeDefined();
             expect(tellFrom(few, from!)).toEqual(expected);

@@ -53,4 +53,4 @@ it('a server without its list of members refuses clients beside the cluster that
   await expect(register.read({})).rejects.toThrow(/members 1, 2, 3 lists it as a member, so it rejects clients/);
   expect(alone.status().serving).toBe(false);
   expect(cluster.every((server) => server.status().serving)).toBe(true);
-}, 60_000);
+});
