@@ -1,3 +1,4 @@
+import { runInNewContext } from 'node:vm';
 import { encodeCommand, KIND_AS, KIND_SET_LIMITS, LEVEL_OF_CALLERS } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
 import { rejected } from '../../base/failure.js';
@@ -18,6 +19,12 @@ function set(path: string, bytes = 1): Uint8Array {
 const SET_LIMITS = encodeCommand({ kind: 'setLimits', valueBytesMax: 1, sessionsMax: undefined });
 
 describe('admitWrite', () => {
+  it('checks a command from another realm, as in a Jest sandbox, like any other', () => {
+    const foreign = (runInNewContext('Uint8Array') as typeof Uint8Array).from(set('/a', 200));
+    expect(admitWrite(rulesOf(1), foreign, undefined)).toBe(foreign);
+    expect(admitWrite(rulesOf(1, 100), foreign, undefined)).toMatchObject({ code: 'MESSAGE_TOO_LARGE' });
+  });
+
   const { permit } = permitFor('/mine');
 
   it('returns an accepted write without copying it', () => {

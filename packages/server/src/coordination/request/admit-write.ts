@@ -42,7 +42,7 @@ export function admitWrite(
 ): Uint8Array | Failure {
   if (!reader.read(command, 0, command.length)) return tooLarge(rules, command) ?? unreadable(rules, command[0]);
   const prepared = prepare?.(reader, command) ?? command;
-  if (!(prepared instanceof Uint8Array)) return prepared;
+  if ('code' in prepared) return prepared;
   const failure = permit?.checkCommand(reader) ?? rules.levelGate.refusal(command[0]);
   if (failure !== undefined) return failure;
   const named = stamper?.named(prepared, rules.state.rules.level) ?? prepared;

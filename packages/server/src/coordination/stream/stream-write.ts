@@ -56,7 +56,7 @@ export class StreamWrite {
   }
 
   #decoded(): Result | undefined {
-    return this.result instanceof Uint8Array ? decodeResult(this.result) : this.result;
+    return ArrayBuffer.isView(this.result) ? decodeResult(this.result) : this.result;
   }
 
   /**
