@@ -1,82 +1,15 @@
 import type { LogStore, ServerId } from '@zkl/consensus';
-import type { ClusterRules, RecalledRules } from '@zkl/state-machine';
+import type { ClusterRules } from '@zkl/state-machine';
 import { encodeCommand, LEVEL_PLANS, LEVEL_RELEASES, type ClusterLimits, type LevelPlan } from '@zkl/wire';
 import { ServerError } from '../../base/server-error.js';
-import type { Logger } from '../../base/logger.js';
 import { VERSION } from '../../base/version.js';
-import type { Membership } from '../membership.js';
+import type { FeatureLevelsDependencies, PeerLevelInfo } from './level-dependencies.js';
 import { nextStep, type LevelStep, type MemberLevel } from './next-step.js';
 
 /** How often the leader checks whether it can raise the feature level. */
 const CHECK_EVERY_MS = 250;
 /** The data directory format at feature level 0. Each higher level adds one. */
 const FIRST_FORMAT = 1;
-
-/** The part of a peer's handshake info that concerns feature levels. */
-export interface PeerLevelInfo {
-  /** False while the peer is still recovering its log, and does not know its prepared level. */
-  readonly logRecovered: boolean;
-  readonly release: string;
-  readonly levelMax: number;
-  readonly levelPrepared: number;
-  readonly levelPlan: LevelPlan;
-  readonly valueBytesPossible: number;
-  /**
-   * The limits with which the peer applies the part of its log that was written at feature level 0.
-   */
-  readonly limits: ClusterLimits;
-}
-
-/** What `FeatureLevels` needs from the rest of the server. */
-export interface FeatureLevelsDependencies {
-  readonly membership: Pick<Membership, 'selfId' | 'peers'>;
-  readonly levelMax: number;
-  /** The highest feature level that this server's configuration needs. */
-  readonly levelWanted: () => number;
-  /**
-   * The rollback window: how long all members must have supported the next feature level before it
-   * is raised automatically.
-   */
-  readonly delayMs: number;
-  /**
-   * The limits in this server's options. From feature level 1 on they only initialize a new
-   * cluster.
-   */
-  readonly options: ClusterLimits;
-  /**
-   * Names the options that must be raised for this server to handle values of this size. Undefined
-   * if they suffice.
-   */
-  readonly limitsToRaise: (valueBytes: number) => string | undefined;
-  readonly state: {
-    readonly rules: ClusterRules;
-    readonly firstLimits: ClusterLimits;
-    recall(known: RecalledRules): void;
-  };
-  readonly store: Pick<LogStore, 'format' | 'raiseFormat' | 'notes' | 'note'>;
-  /** Whether a peer is connected, with a protocol version that reports feature levels. */
-  readonly isConnected: (server: ServerId) => boolean;
-  /** Whether a peer is connected with protocol version 1, which means that it runs release 0.1. */
-  readonly isOld: (server: ServerId) => boolean;
-  readonly sendPrepare: (server: ServerId, level: number) => void;
-  readonly sendPrepared: (server: ServerId, level: number) => void;
-  /**
-   * Called once the data directory is prepared for a level. Peers with older releases must be
-   * rejected from then on.
-   */
-  readonly onPrepared: (level: number) => void;
-  /**
-   * Calls back once all earlier commits are applied here, or with the reason why that cannot be
-   * confirmed.
-   */
-  readonly readBarrier: (done: (refusal: unknown) => void) => void;
-  readonly propose: (operation: Uint8Array, done: () => void) => void;
-  /**
-   * Whether the cluster was bootstrapped by release 0.2 or later, and so needs no rollback window.
-   */
-  readonly isNew: () => Promise<boolean>;
-  readonly logger: Logger;
-}
 
 /**
  * Makes rolling upgrades safe. A new release must not write commands that an older member cannot
