@@ -11,8 +11,6 @@ ENV NODE_ENV=production
 ENV RES_OPTIONS="timeout:1 attempts:2"
 ENV ZKL_HOST=*
 # Use a subdirectory, because the root of a volume belongs to root and may contain lost+found.
-# Release 0.2 knows only this name for ZKL_DATA_DIR. Setting both to different values is an error,
-# so override this variable or pass --data-dir.
 ENV ZKL_DATA_FOLDER=/data/zkl
 # The default endpoint for the `zkl` CLI inside the container.
 ENV ZKL_ENDPOINTS=localhost:7001

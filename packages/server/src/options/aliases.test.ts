@@ -12,7 +12,6 @@ const file = join(directory, 'zkl.yaml');
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 const NAMES = ['dataDir', 'dataFolder'] as const;
-const VARIABLES = { dataDir: 'ZKL_DATA_DIR', dataFolder: 'ZKL_DATA_FOLDER' };
 const PAIRS = NAMES.flatMap((higher) => NAMES.map((lower) => [higher, lower] as const));
 
 type Values = Record<string, string>;
@@ -39,10 +38,10 @@ describe('dataDir and dataFolder', () => {
     const flags = { [higher]: 'flag' };
     expect(load({ yaml }).options.dataFolder).toBe('file');
     expect(load({ flags, yaml }).options.dataFolder).toBe('flag');
-    expect(load({ flags, environment: { [VARIABLES[lower]]: 'variable' } }).options.dataFolder).toBe('flag');
-    const { options, origins, unknownVariables } = load({ environment: { [VARIABLES[higher]]: 'variable' }, yaml });
+    expect(load({ flags, environment: { ZKL_DATA_FOLDER: 'variable' } }).options.dataFolder).toBe('flag');
+    const { options, origins, unknownVariables } = load({ environment: { ZKL_DATA_FOLDER: 'variable' }, yaml });
     expect(options.dataFolder).toBe('variable');
-    expect([...origins]).toEqual([['dataFolder', VARIABLES[higher]]]);
+    expect([...origins]).toEqual([['dataFolder', 'ZKL_DATA_FOLDER']]);
     expect(unknownVariables).toEqual([]);
   });
 
@@ -53,14 +52,15 @@ describe('dataDir and dataFolder', () => {
     expect(() => resolveOptions(both)).toThrow('dataDir = "a": conflicts with its alias dataFolder = "b": set only');
     expect(() => load({ flags: both })).toThrow(message('--data-dir', '--data-folder'));
     expect(() => load({ yaml: both, flags: { dataDir: 'c' } })).toThrow(message(file, file));
-    expect(() => load({ environment: { ZKL_DATA_DIR: 'a', ZKL_DATA_FOLDER: 'b' } })).toThrow(
-      message('ZKL_DATA_DIR', 'ZKL_DATA_FOLDER'),
-    );
   });
 
-  it('accepts equal values in one source, and ignores an empty variable', () => {
+  it('accepts equal values in one source', () => {
     expect(load({ flags: { dataDir: 'a', dataFolder: 'a' } }).options.dataFolder).toBe('a');
-    expect(load({ environment: { ZKL_DATA_DIR: 'a', ZKL_DATA_FOLDER: '' } }).options.dataFolder).toBe('a');
+  });
+
+  it('ignores ZKL_DATA_DIR with a warning, as earlier releases do', () => {
+    const { options, unknownVariables } = load({ environment: { ZKL_DATA_DIR: 'a' }, yaml: { dataFolder: 'b' } });
+    expect([options.dataFolder, unknownVariables]).toEqual(['b', ['ZKL_DATA_DIR']]);
   });
 
   it.each(NAMES)('reports an invalid %s under that name', (name) => {

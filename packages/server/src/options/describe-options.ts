@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { resolvedKey } from './aliases.js';
 import { optionsSchema } from './define-options.js';
 import { optionMeta, type OptionKind } from './option-kinds.js';
 
@@ -33,14 +34,17 @@ function describeShape(shape: Readonly<Record<string, z.core.$ZodType>>, prefix:
   });
 }
 
+function kebabCase(key: string): string {
+  return key.replaceAll('.', '-').replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+}
+
 function describe(key: string, schema: z.core.$ZodType): OptionDescription {
   const meta = optionMeta.get(schema);
   if (meta === undefined) throw new Error(`the option ${key} has no description in the schema`);
-  const words = key.replaceAll('.', '-').replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
   return {
     key,
-    flag: `--${words}`,
-    environment: `ZKL_${words.replaceAll('-', '_').toUpperCase()}`,
+    flag: `--${kebabCase(key)}`,
+    environment: `ZKL_${kebabCase(resolvedKey(key)).replaceAll('-', '_').toUpperCase()}`,
     kind: meta.kind,
     allowed: meta.allowed,
     fallback: meta.fallback ?? fallbackOf(schema),

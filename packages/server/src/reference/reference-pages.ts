@@ -31,7 +31,7 @@ export function optionsPage(): string {
     '',
     'A flag overrides an environment variable, which overrides the file, even if one uses `dataDir` and',
     'the other its alias `dataFolder`. Setting both names to different values in one source is an error.',
-    'The container image sets `ZKL_DATA_FOLDER`, so override it with that variable or with `--data-dir`.',
+    'Both names share the variable `ZKL_DATA_FOLDER`.',
     '',
     ...markdownTable(['key', 'environment', 'default', 'allowed', 'what it does'], rows),
     '',
