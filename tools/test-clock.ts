@@ -1,11 +1,11 @@
 /**
  * Gives test files with the tag `@module-tag stepped-clock` a clock that ignores machine load.
  *
- * Tests with real sockets cannot simply stop the clock, and with the real clock a busy machine makes
- * their short timeouts expire. The stepped clock is a fake clock that advances by 1 ms per event
- * loop iteration, at most once per real millisecond. Time that the process spends computing or
- * waiting for a CPU does not count. It replaces the global timers, `Date` and `performance`, but not
- * `node:timers/promises`.
+ * Tests with real sockets cannot simply stop the clock, and with the real clock a busy machine
+ * makes their short timeouts expire. The stepped clock is a fake clock that advances by 1 ms per
+ * event loop iteration, at most once per real millisecond. Time that the process spends computing
+ * or waiting for a CPU does not count. It replaces the global timers, `Date` and `performance`, but
+ * not `node:timers/promises`.
  */
 import { afterAll, beforeAll, vi } from 'vitest';
 
