@@ -11,7 +11,10 @@ import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { until } from '../support/until.js';
 import { attacks } from './attacks.js';
 
-/** `ZKL_HOSTILE_SECONDS=20 ZKL_HOSTILE_SCALE=10 npx vitest run tests/hostile`: longer, with 10,000 idle connections and 2,000 slow readers; the figures are in reports/hostile.json. */
+/**
+ * `ZKL_HOSTILE_SECONDS=20 ZKL_HOSTILE_SCALE=10 npx vitest run tests/hostile`: longer, with 10,000
+ * idle connections and 2,000 slow readers; the figures are in reports/hostile.json.
+ */
 const ATTACK_MS = Number(process.env['ZKL_HOSTILE_SECONDS'] ?? 0.5) * 1_000;
 const SCALE = Number(process.env['ZKL_HOSTILE_SCALE'] ?? 1);
 const RSS_MIB_MAX = 1_024;
@@ -62,7 +65,9 @@ function rssMiB(): number {
   }
 }
 
-/** Another client, on a connection of its own: reads and writes, one after the other, until told. */
+/**
+ * Another client, on a connection of its own: reads and writes, one after the other, until told.
+ */
 async function bystander(
   signal: AbortSignal,
   onServed?: () => void,
@@ -110,7 +115,8 @@ describe('while a hostile client does its worst, another is served and memory st
     const before = rssMiB();
     const attacked = once(attacker, 'message') as Promise<[{ count: number }]>;
     attacker.send({ name, port, ms: ATTACK_MS, scale: SCALE });
-    // A call without a response throws. The latency is only reported, since it depends on the machine.
+    // A call without a response throws. The latency is only reported, since it depends on the
+    // machine.
     const served = await watched(ATTACK_MS, () => attacker.send('served'));
     const [{ count }] = await attacked;
     figures[name] = { ...served, count, rssBeforeMiB: before, rssAfterMiB: rssMiB() };

@@ -51,8 +51,8 @@ describe('a lock whose holder is a process', () => {
     const { held, atMs } = await next;
     const last = holder.lines.findLast(({ event }) => event === 'confirmed');
     const aliveAtMs = Number(last?.expiresAtMs) - TIMEOUT_MS * (1 - MARGIN);
-    // The lock was freed by the timeout and not by the closed connection, and before a session with a
-    // longer timeout expired.
+    // The lock was freed by the timeout and not by the closed connection, and before a session with
+    // a longer timeout expired.
     expect(atMs - aliveAtMs).toBeGreaterThanOrEqual(TIMEOUT_MS);
     await sessions.keepAlive({ session: witness.ref });
     await sessions.close({ session: witness.ref });
@@ -160,7 +160,8 @@ it('a watch tells of each change once and in order across five elections', async
   const epochs = new Set<number>();
   for (let round = 0; round < 5; round += 1) {
     await untilWritten(10);
-    // What the watcher is told from here on is lost, before the election and after it, until it is cut off and goes on.
+    // What the watcher is told from here on is lost, before the election and after it, until it is
+    // cut off and goes on.
     for (const way of ways) way.muted = true;
     await untilWritten(10);
     const leader = await own.untilLeader();
@@ -198,7 +199,10 @@ describe('a write whose reply is lost', () => {
 
   const applied = async (): Promise<bigint> => (await client.cluster.status({ serverId: leader })).appliedZxid;
 
-  /** Cuts the connection when the write is applied and before its reply is told. @returns What the caller got, and the zxid of the write. */
+  /**
+   * Cuts the connection when the write is applied and before its reply is told. @returns What the
+   * caller got, and the zxid of the write.
+   */
   async function loseReply<T>(write: () => Promise<T>): Promise<{ answer: T; zxid: bigint }> {
     // A stream stands, and so does the connection for calls of their own.
     await lossy.exists('/lost');

@@ -11,7 +11,9 @@ function layerOf(path: string): string {
   return rest.length === 0 ? '.' : first;
 }
 
-/** Type imports count too. Tests are exempt, because they may drive a layer through a whole server. */
+/**
+ * Type imports count too. Tests are exempt, because they may drive a layer through a whole server.
+ */
 export function importsAgainstLayers(file: SourceFile): Finding[] {
   const { path } = file;
   if (!path.startsWith(root) || !isCode(path) || isTest(path)) return [];

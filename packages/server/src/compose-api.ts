@@ -145,7 +145,9 @@ function addStreams(grpc: PlainGrpc, { unary, coordination, shutdownSignal }: Ro
   );
 }
 
-/** The members as clients reach them: a single server configured with port 0 reports its real port. */
+/**
+ * The members as clients reach them: a single server configured with port 0 reports its real port.
+ */
 function reachableMembers({ selfId, members }: Membership, own: MemberAddress): Members {
   const configured = members.get(selfId);
   if (configured?.port !== 0) return members;

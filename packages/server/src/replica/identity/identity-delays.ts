@@ -2,7 +2,8 @@
 export interface IdentityDelays {
   /**
    * A mismatch must last this long before the server exits. Stale DNS records can point all member
-   * names at another cluster for a while, and waiting costs nothing since the server does not serve.
+   * names at another cluster for a while, and waiting costs nothing since the server does not
+   * serve.
    */
   readonly exitAfterMs: number;
   /** Peers dial every second, so a report that has not been repeated for this long is outdated. */

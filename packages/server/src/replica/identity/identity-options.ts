@@ -33,7 +33,10 @@ export interface ClusterIdentityOptions {
   readonly assignsUuid: () => boolean;
   /** Stops the server, because it does not belong to the cluster that its peers form. */
   readonly onFatal: (reason: ServerError) => void;
-  /** Called with the reason when another cluster lists this server, and with undefined when that ends. */
+  /**
+   * Called with the reason when another cluster lists this server, and with undefined when that
+   * ends.
+   */
   readonly onConflict: (reason: string | undefined) => void;
   /** Called when this empty server finds a peer with restored data. See `RestoredCluster`. */
   readonly onRestored?: ((reason: string) => void) | undefined;
