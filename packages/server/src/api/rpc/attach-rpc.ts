@@ -72,8 +72,8 @@ export function serveExchange(
   context: OutboxContext,
   permit: Permit | undefined,
 ): void {
-  // The connection closing between two exchanges is normal, so it never signals that the client is
-  // gone.
+  // A client that polls with one HTTP request after another may close its connection in between, so
+  // the port must not take a closed connection for a dead client (the argument `false`).
   const stream = new SessionStream(dependencies, new RpcPort(rpc, context, false), permit);
   rpc.open({
     onMessage: (bytes) => {

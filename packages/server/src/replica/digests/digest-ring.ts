@@ -65,9 +65,9 @@ export class DigestRing {
   }
 
   /**
-   * The best digest to compare with the followers. It prefers one from the sparse list, if there is
-   * one newer than `after`, because lagging followers keep those longer. Otherwise it returns the
-   * newest.
+   * Chooses the digest to compare with the followers. It prefers the latest of those recorded every
+   * 256 writes, because lagging followers keep these longer. If that was already compared (it is
+   * not newer than `after`), it returns the newest digest.
    */
   toCompare(after: Zxid | undefined): DigestPoint | undefined {
     const [all, sparse] = this.#levels.map((points) => points.at(-1));

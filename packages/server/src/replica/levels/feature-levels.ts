@@ -271,8 +271,9 @@ export class FeatureLevels {
   }
 
   /**
-   * Asks the members to prepare, which cannot be undone. A read barrier comes first, so that an
-   * operator's earlier `hold` is applied and respected.
+   * Asks the members to prepare their data directories for the next feature level, which rules out
+   * a rollback. A read barrier comes first, so that an earlier `zkl level --hold` is applied and
+   * respected.
    */
   #begin(target: number): void {
     const { readBarrier, state, membership, sendPrepare } = this.#dependencies;
