@@ -56,7 +56,7 @@ it('serves no calls, and answers a probe among many idle connections', async () 
   await Promise.all(idle.map((socket) => once(socket, 'connect')));
   await until('the bound', () => idle.filter(({ destroyed }) => !destroyed).length <= 128);
   expect(await ask(port, '/livez', 'HEAD')).toBe('200 ');
-  expect(await ask(port, '/metrics')).toMatch(/^404 .*off/);
+  expect(await ask(port, '/metrics')).toMatch(/^404 .*disabled/);
   expect(await ask(port, '/zkl.v1.RegisterService/Read')).toMatch(/^404/);
   expect(await ask(port, '/zkl.v1.RegisterService/Read', 'POST')).toMatch(/^405/);
 });
