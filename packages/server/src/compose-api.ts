@@ -53,6 +53,14 @@ export function composeApi(
   const shutdown = new AbortController();
   // Each open stream listens to this signal, so many listeners are not a leak.
   setMaxListeners(0, shutdown.signal);
+  const unary = new UnaryRequests({
+    // Unary requests reach the leader in the same way as the requests of a session stream.
+    ...layers.coordination.streams,
+    serverId: options.serverId,
+    writeBytesMax: writeBytesMax(options.limits),
+    requestTimeoutMs: options.timing.requestTimeoutMs,
+    onRequestEnd: (method, code, durationMs) => metrics?.onRequestEnd(method, code, durationMs),
+  });
   const services: RoutesDependencies = {
     options,
     node,
@@ -62,10 +70,8 @@ export function composeApi(
     coordination: layers.coordination,
     backups: layers.backups,
     status: layers.status,
-    unary: createUnary(context, layers, metrics),
+    unary,
     members: () => reachableMembers(membership, context.ownAddress()),
-    reflection: options.reflection,
-    sessionTimeouts: options.timing,
     shutdownSignal: shutdown.signal,
   };
   const readMaxBytes = messageBytesMax(options.limits);
@@ -102,27 +108,6 @@ export function composeApi(
   };
 }
 
-function createUnary(
-  { options }: ServerContext,
-  { replica, coordination }: DataLayers,
-  metrics: ServerMetrics | undefined,
-): UnaryRequests {
-  return new UnaryRequests({
-    serverId: options.serverId,
-    view: replica.view,
-    state: replica.state,
-    admission: coordination.admission,
-    access: coordination.access,
-    levelGate: replica.levelGate,
-    writeBytesMax: writeBytesMax(options.limits),
-    requestTimeoutMs: options.timing.requestTimeoutMs,
-    onRequestEnd: (method, code, durationMs) => metrics?.onRequestEnd(method, code, durationMs),
-    // Unary requests reach the leader in the same way as the requests of a session stream.
-    writePath: coordination.streams,
-    readPath: coordination.streams,
-  });
-}
-
 /** Registers the streaming calls that bypass Connect for speed. */
 function addStreams(grpc: PlainGrpc, { unary, coordination, shutdownSignal }: RoutesDependencies): void {
   const { hub, streams } = coordination;
@@ -134,12 +119,9 @@ function addStreams(grpc: PlainGrpc, { unary, coordination, shutdownSignal }: Ro
     },
     writeBytesMax: unary.writeBytesMax,
   };
-  grpc.addStream(`/${SessionService.typeName}/Attach`, (stream, permit) =>
-    serveAttach(stream, streams, context, permit),
-  );
-  grpc.addStream(`/${SessionService.typeName}/Exchange`, (stream, permit) =>
-    serveExchange(stream, streams, context, permit),
-  );
+  const sessions = `/${SessionService.typeName}`;
+  grpc.addStream(`${sessions}/Attach`, (stream, permit) => serveAttach(stream, streams, context, permit));
+  grpc.addStream(`${sessions}/Exchange`, (stream, permit) => serveExchange(stream, streams, context, permit));
   grpc.addStream(`/${WatchService.typeName}/Watch`, (stream, permit) =>
     serveWatch(stream, unary, hub, shutdownSignal, permit),
   );

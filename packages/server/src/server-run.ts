@@ -22,8 +22,8 @@ export interface RunEnd {
  */
 export class ServerRun {
   readonly parts: ServerParts;
+  readonly conditions: Conditions;
   readonly #context: ServerContext;
-  readonly #conditions: Conditions;
   #announced: { readonly serving: boolean; readonly role: string } = { serving: false, role: '' };
   /** The most recent leader, which may be this server. Undefined until the first election ends. */
   #leader: number | undefined;
@@ -32,7 +32,7 @@ export class ServerRun {
   private constructor(context: ServerContext, parts: ServerParts) {
     this.parts = parts;
     this.#context = context;
-    this.#conditions = new Conditions({
+    this.conditions = new Conditions({
       logger: context.logger,
       dataFolder: context.options.dataFolder,
       unreachable: () => parts.status().peers.flatMap(({ id, connected }) => (connected ? [] : [id])),
@@ -44,10 +44,6 @@ export class ServerRun {
   /** Opens the data directory and builds the layers, without starting them. */
   static async compose(context: ServerContext): Promise<ServerRun> {
     return new ServerRun(context, await composeServer(context));
-  }
-
-  get conditions(): Conditions {
-    return this.#conditions;
   }
 
   /** Recovers the log and starts looking for a leader. Resolves with the status after recovery. */
@@ -95,7 +91,7 @@ export class ServerRun {
     const { replica, coordination, api, close } = this.parts;
     const { node, view } = replica;
     view.stop();
-    this.#conditions.stop();
+    this.conditions.stop();
     // To act like a killed process, close the client connections before anything can be answered.
     if (!graceful) await endConnections(0);
     // Forwarded writes need the leader's response, so let them finish before the node stops.
@@ -126,10 +122,11 @@ export class ServerRun {
   }
 
   #onStatus(status: NodeStatus): void {
+    const { logger } = this.#context;
     const { view, transport } = this.parts.replica;
     this.parts.coordination.onStatus(status);
     view.update(status);
-    this.#conditions.onStatus(status);
+    this.conditions.onStatus(status);
     const { role, caughtUp: serving, epoch, leader, lookingBecause } = status;
     if (leader !== undefined && leader !== this.#leader) {
       if (this.#leader !== undefined) transport.abandonForwards(this.#leader);
@@ -139,19 +136,14 @@ export class ServerRun {
     this.#announced = { role, serving };
     if (role !== before.role) {
       const reason = role === 'looking' ? { reason: lookingBecause } : {};
-      this.#context.logger.info({ event: role, epoch, leader, ...reason }, `this server is ${role}`);
+      logger.info({ event: role, epoch, leader, ...reason }, `this server is ${role}`);
     }
     if (serving && !before.serving) {
-      this.#context.logger.info(
-        { event: 'serving', role, epoch, leader, address: formatAddress(this.#context.ownAddress()) },
-        'joined a quorum; serving clients',
-      );
+      const address = formatAddress(this.#context.ownAddress());
+      logger.info({ event: 'serving', role, epoch, leader, address }, 'joined a quorum; serving clients');
       this.#context.onServing();
     } else if (!serving && before.serving) {
-      this.#context.logger.warn(
-        { event: 'not_serving', reason: lookingBecause, epoch },
-        'lost the quorum; not serving clients',
-      );
+      logger.warn({ event: 'not_serving', reason: lookingBecause, epoch }, 'lost the quorum; not serving clients');
     }
   }
 }

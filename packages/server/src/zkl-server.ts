@@ -36,9 +36,7 @@ export interface StopOptions {
 
 /** A running server, created by `createServer`. Stop it with `stop` or with `await using`. */
 export class ZklServer implements AsyncDisposable {
-  readonly #options: ServerOptions;
   readonly #logger: Logger;
-  readonly #dependencies: ServerDependencies;
   readonly #ready = deferred<void>();
   readonly #failed = deferred<ServerError>();
   readonly #context: ServerContext;
@@ -58,9 +56,7 @@ export class ZklServer implements AsyncDisposable {
   readonly #started = deferred<void>();
 
   private constructor(options: ServerOptions, logger: Logger, dependencies: ServerDependencies, files: WatchedFiles) {
-    this.#options = options;
     this.#logger = logger;
-    this.#dependencies = dependencies;
     this.#files = files;
     this.#tls = options.tls.mode === 'off' ? undefined : new ServerTls(options, logger, files);
     this.#context = {
@@ -116,7 +112,7 @@ export class ZklServer implements AsyncDisposable {
 
   /** The listening address, with the real port if port 0 was configured. */
   get address(): MemberAddress {
-    return this.#port?.address ?? { host: this.#options.host, port: this.#options.port };
+    return this.#port?.address ?? { host: this.#context.options.host, port: this.#context.options.port };
   }
 
   /** Where health and metrics are served, with the real port; undefined without `adminAddress`. */
@@ -201,7 +197,7 @@ export class ZklServer implements AsyncDisposable {
     try {
       await this.#openAdmin();
       // Listen first, because a server that its peers cannot reach must not join an election.
-      this.#port = await this.#openAt(this.#options.host, () => this.#listen());
+      this.#port = await this.#openAt(this.#context.options.host, () => this.#listen());
       this.#warnIfUnreachable();
       this.#logStarted(await this.#run.start());
       this.#run.announce();
@@ -218,7 +214,7 @@ export class ZklServer implements AsyncDisposable {
 
   /** Opens before recovery, which can be slow, so that liveness probes succeed during it. */
   async #openAdmin(): Promise<void> {
-    const { adminAddress } = this.#options;
+    const { adminAddress } = this.#context.options;
     if (adminAddress === undefined) return;
     const address = parseAddress(adminAddress);
     const whyNotReady = (): string | undefined => this.#addressWait ?? this.#run.parts.api.admin.whyNotReady();
@@ -227,7 +223,7 @@ export class ZklServer implements AsyncDisposable {
   }
 
   async #openAt<T>(host: string, listen: () => Promise<T>): Promise<T> {
-    const { waitForAddress: waits, onAddressWait } = this.#dependencies;
+    const { waitForAddress: waits, onAddressWait } = this.#context.dependencies;
     if (waits !== true) return listen();
     onAddressWait?.(() => this.stop());
     const opened = await waitForAddress(listen, ({ message }) => {
@@ -242,7 +238,8 @@ export class ZklServer implements AsyncDisposable {
 
   /** Opens the port. It outlives a resync, so each handler looks up the current run when called. */
   #listen(): Promise<OnePort> {
-    const { host, port, limits } = this.#options;
+    const { host, port, limits } = this.#context.options;
+    const { connectionsMax, connectionsPerAddressMax, http2StreamsMax } = limits;
     const parts = (): ServerRun['parts'] => this.#run.parts;
     const { readMaxBytes } = parts().api.direct;
     const direct = {
@@ -258,12 +255,8 @@ export class ZklServer implements AsyncDisposable {
     return listenOnePort({
       host,
       port,
-      limits: {
-        connectionsMax: limits.connectionsMax,
-        connectionsPerAddressMax: limits.connectionsPerAddressMax,
-        http2StreamsMax: limits.http2StreamsMax,
-      },
-      listen: this.#dependencies.listen,
+      limits: { connectionsMax, connectionsPerAddressMax, http2StreamsMax },
+      listen: this.#context.dependencies.listen,
       onHttp: (request, response) => parts().api.handleHttp(request, response),
       onHttp2Stream: (stream, headers) => parts().api.handleStream(stream, headers),
       direct: (portLimits) => new DirectPort(direct, portLimits),
@@ -282,7 +275,7 @@ export class ZklServer implements AsyncDisposable {
    * machine's own name to 127.0.1.1, for example.
    */
   #warnIfUnreachable(): void {
-    const { host, serverId } = this.#options;
+    const { host, serverId } = this.#context.options;
     const { members } = this.#run.parts.replica.membership;
     const { address } = this;
     const others = [...members].filter(([id]) => id !== serverId).map(([, member]) => member.host);
@@ -294,18 +287,13 @@ export class ZklServer implements AsyncDisposable {
   }
 
   #logStarted(status: NodeStatus): void {
-    const { dataFolder } = this.#options;
+    const { options } = this.#context;
     const { members } = this.#run.parts.replica.membership;
     const fresh = compareZxid(status.lastLogged, ZXID_ZERO) === 0;
     const lastLogged = formatZxid(status.lastLogged);
     const address = formatAddress(this.address);
-    const found = {
-      dataFolder,
-      fresh,
-      lastLogged,
-      tls: this.#options.tls.mode,
-      caFile: autoAuthorityOf(this.#options),
-    };
+    const caFile = autoAuthorityOf(options);
+    const found = { dataFolder: options.dataFolder, fresh, lastLogged, tls: options.tls.mode, caFile };
     this.#logger.info(
       { event: 'listening', address, ...found, members: members.size, version: VERSION, pid: process.pid },
       `listening on ${address}`,
@@ -329,7 +317,7 @@ export class ZklServer implements AsyncDisposable {
     this.#logger.warn({ event: 'begins_anew', reason, setAside }, `resyncing: ${reason}`);
     await run.end({
       graceful: true,
-      graceMs: Math.min(this.#options.timing.shutdownGraceMs, RESYNC_GRACE_MS),
+      graceMs: Math.min(this.#context.options.timing.shutdownGraceMs, RESYNC_GRACE_MS),
       endConnections: async (graceMs) => this.#port?.endConnections({ graceMs }),
     });
     onRunEnded();
@@ -347,7 +335,7 @@ export class ZklServer implements AsyncDisposable {
   }
 
   async #stop(graceful: boolean): Promise<void> {
-    const graceMs = graceful ? this.#options.timing.shutdownGraceMs : 0;
+    const graceMs = graceful ? this.#context.options.timing.shutdownGraceMs : 0;
     this.#ready.reject(new ServerError('INTERNAL', 'the server was stopped before it became ready'));
     this.#logger.info({ event: 'stopping', graceful }, 'stopping the server');
     const closePort = async (closeGraceMs: number): Promise<void> => this.#port?.close({ graceMs: closeGraceMs });

@@ -33,6 +33,11 @@ export function rejected(
   return { code, outcome: 'rejected', retryable: ERROR_CODES[code].retryable, ...details };
 }
 
+/** The rejection of a malformed request. `message` names the field and what it must be. */
+export function badArguments(message: string): Failure {
+  return rejected('BAD_ARGUMENTS', { message });
+}
+
 const PATH_SHOWN_MAX = 256;
 
 /**

@@ -22,40 +22,29 @@ export class PortError extends Error {
 /** Converts an error from `listen` to a PortError whose message says what to do. */
 export function portErrorOf(error: NodeJS.ErrnoException, host: string, port: number): PortError {
   const where = `${host}:${port}`;
+  const failed = (code: PortErrorCode, message: string): PortError => new PortError(code, message, { cause: error });
   switch (error.code) {
     case 'EADDRINUSE':
-      return new PortError('PORT_IN_USE', `${where} is in use by another process: stop it, or choose another port`, {
-        cause: error,
-      });
+      return failed('PORT_IN_USE', `${where} is in use by another process: stop it, or choose another port`);
     case 'ENOTFOUND':
     case 'EAI_AGAIN':
     case 'EAI_FAIL':
-      return new PortError(
+      return failed(
         'ADDRESS_NOT_AVAILABLE',
         `the host name ${host} does not resolve (${error.code}): check the host to listen on, and DNS`,
-        { cause: error },
       );
     case 'EADDRNOTAVAIL':
     case 'EINVAL':
-      return new PortError(
-        'ADDRESS_NOT_AVAILABLE',
-        `${where} is not an address of this machine: check the host to listen on`,
-        {
-          cause: error,
-        },
-      );
+      return failed('ADDRESS_NOT_AVAILABLE', `${where} is not an address of this machine: check the host to listen on`);
     case 'EAFNOSUPPORT':
-      return new PortError(
+      return failed(
         'ADDRESS_NOT_AVAILABLE',
         `${host} needs IPv6, which this machine does not have: listen on an IPv4 address, or on *`,
-        { cause: error },
       );
     case 'EACCES':
     case 'EPERM':
-      return new PortError('PERMISSION_DENIED', `this user may not listen on ${where}: choose a port from 1024 up`, {
-        cause: error,
-      });
+      return failed('PERMISSION_DENIED', `this user may not listen on ${where}: choose a port from 1024 up`);
     default:
-      return new PortError('LISTEN_FAILED', `cannot listen on ${where}: ${error.message}`, { cause: error });
+      return failed('LISTEN_FAILED', `cannot listen on ${where}: ${error.message}`);
   }
 }

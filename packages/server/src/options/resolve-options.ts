@@ -70,28 +70,22 @@ function problemsOf(issue: z.core.$ZodIssue, input: unknown, origins: OptionOrig
   }
   const description = describeOptions().find(({ key }) => `${path.join('.')}.`.startsWith(`${key}.`));
   const key = description?.key ?? path.join('.');
-  const value = valueAt(input, key.split('.'));
+  const value = valueAt(input, key);
   const expected = issue.code === 'custom' ? issue.message : 'invalid value';
   const shown = description?.secret === true ? '(secret)' : showValue(value);
   return [{ key, value: shown, problem: expected, allowed: description?.allowed, origin: origins.get(key) }];
 }
 
 function unknownKey(key: string, origins: OptionOrigins): OptionProblem {
-  return {
-    key,
-    value: undefined,
-    problem: 'there is no such option',
-    allowed: undefined,
-    origin: origins.get(key),
-  };
+  return { key, value: undefined, problem: 'there is no such option', allowed: undefined, origin: origins.get(key) };
 }
 
-function valueAt(input: unknown, path: readonly string[]): unknown {
-  return path.reduce<unknown>(
-    (value, name) =>
-      typeof value === 'object' && value !== null ? (value as Record<string, unknown>)[name] : undefined,
-    input,
-  );
+function valueAt(input: unknown, key: string): unknown {
+  let value = input;
+  for (const name of key.split('.')) {
+    value = typeof value === 'object' && value !== null ? (value as Record<string, unknown>)[name] : undefined;
+  }
+  return value;
 }
 
 function showValue(value: unknown): string | undefined {
@@ -152,24 +146,9 @@ const RULES: readonly Rule[] = [
         }
       : undefined;
   },
-  ({ timing }) =>
-    timing.electionTimeoutMs < 2 * timing.heartbeatMs
-      ? {
-          key: 'timing.electionTimeoutMs',
-          problem: `must be at least twice timing.heartbeatMs (${timing.heartbeatMs})`,
-        }
-      : undefined,
-  ({ timing }) =>
-    timing.heartbeatMs < timing.tickMs
-      ? { key: 'timing.heartbeatMs', problem: `must be at least timing.tickMs (${timing.tickMs})` }
-      : undefined,
-  ({ timing }) =>
-    timing.maxSessionTimeoutMs < timing.minSessionTimeoutMs
-      ? {
-          key: 'timing.maxSessionTimeoutMs',
-          problem: `must be at least timing.minSessionTimeoutMs (${timing.minSessionTimeoutMs})`,
-        }
-      : undefined,
+  atLeast('timing.electionTimeoutMs', 'timing.heartbeatMs', 2),
+  atLeast('timing.heartbeatMs', 'timing.tickMs'),
+  atLeast('timing.maxSessionTimeoutMs', 'timing.minSessionTimeoutMs'),
   ({ limits }) =>
     limits.historyBytesMax < limits.valueBytesMax * 3 + 8 * 1024
       ? {
@@ -177,27 +156,26 @@ const RULES: readonly Rule[] = [
           problem: `must be at least three times limits.valueBytesMax (${limits.valueBytesMax}) plus 8,192 bytes, so that the change history can store a change of the largest value`,
         }
       : undefined,
-  ({ limits }) =>
-    limits.pendingBytesMax < 2 * limits.valueBytesMax
-      ? {
-          key: 'limits.pendingBytesMax',
-          problem: `must be at least twice limits.valueBytesMax (${limits.valueBytesMax})`,
-        }
-      : undefined,
-  ({ limits }) =>
-    limits.requestBytesInFlightMax < 2 * limits.valueBytesMax
-      ? {
-          key: 'limits.requestBytesInFlightMax',
-          problem: `must be at least twice limits.valueBytesMax (${limits.valueBytesMax})`,
-        }
-      : undefined,
+  atLeast('limits.pendingBytesMax', 'limits.valueBytesMax', 2),
+  atLeast('limits.requestBytesInFlightMax', 'limits.valueBytesMax', 2),
 ];
+
+type NumericKey = `timing.${keyof ServerOptions['timing']}` | `limits.${keyof ServerOptions['limits']}`;
+
+/** The rule that the option `key` is at least `factor` times the option `other`. */
+function atLeast(key: NumericKey, other: NumericKey, factor: 1 | 2 = 1): Rule {
+  return (options) => {
+    const base = Number(valueAt(options, other));
+    if (Number(valueAt(options, key)) >= factor * base) return undefined;
+    return { key, problem: `must be at least ${factor === 2 ? 'twice ' : ''}${other} (${base})` };
+  };
+}
 
 function contradictions(options: ServerOptions, origins: OptionOrigins): OptionProblem[] {
   return RULES.flatMap((rule) => {
     const broken = rule(options);
     if (broken === undefined) return [];
-    const value = broken.key === 'peerSecret' ? undefined : showValue(valueAt(options, broken.key.split('.')));
+    const value = broken.key === 'peerSecret' ? undefined : showValue(valueAt(options, broken.key));
     return [{ ...broken, value, allowed: undefined, origin: origins.get(broken.key) }];
   });
 }
@@ -220,11 +198,6 @@ function offLoopback({ members, host, port }: ServerOptions): string[] {
  * secret masked.
  */
 export function printableOptions(options: ServerOptions): Readonly<Record<string, unknown>> {
-  const members = Object.fromEntries(
-    [...options.members].map(([id, address]: [ServerId, { host: string; port: number }]) => [
-      id,
-      formatAddress(address),
-    ]),
-  );
+  const members = Object.fromEntries([...options.members].map(([id, address]) => [id, formatAddress(address)]));
   return { ...options, members, peerSecret: options.peerSecret === undefined ? undefined : '(secret)' };
 }

@@ -93,10 +93,7 @@ export class Acceptor {
     const { handshakeTimeoutMs } = this.#limits;
     const timer = setTimeout(() => {
       frames.close(
-        new PeerError(
-          'HANDSHAKE_TIMEOUT',
-          `an incoming peer connection did not complete the handshake within ${handshakeTimeoutMs} ms`,
-        ),
+        new PeerError('HANDSHAKE_TIMEOUT', `an incoming peer handshake timed out after ${handshakeTimeoutMs} ms`),
       );
     }, handshakeTimeoutMs);
     let incoming: IncomingPeer | undefined;

@@ -58,10 +58,7 @@ export function peerSecurityOf(
   const onClearText: PeerTls['onClearText'] = (peer, { message }) => {
     if (lastWarning.get(peer) === message) return;
     lastWarning.set(peer, message);
-    logger.warn(
-      { event: 'peers_in_clear_text', peer },
-      `${message}. Connected in clear text instead, because tls.peers is optional`,
-    );
+    logger.warn({ event: 'peers_in_clear_text', peer }, `${message}. Using clear text, because tls.peers is optional`);
   };
   return { secrets, tls: { isRequired: peers === 'required', context: () => tls.material.context, onClearText } };
 }

@@ -119,10 +119,7 @@ class SnapshotStream {
       const isIntact =
         end.sizeBytes === this.#sizeBytes && end.sizeBytes === this.#receivedBytes && end.crc === this.#crc;
       if (!isIntact)
-        throw new PeerError(
-          'SNAPSHOT_BROKEN',
-          'the size or checksum of the received snapshot differs from what its sender announced',
-        );
+        throw new PeerError('SNAPSHOT_BROKEN', 'the received snapshot does not have the announced size or checksum');
       this.isComplete = true;
       return;
     }
@@ -147,10 +144,7 @@ class SnapshotStream {
     let timer: NodeJS.Timeout | undefined;
     await new Promise<void>((resolve, reject) => {
       const { snapshotStallMs } = this.#limits;
-      const stalled = new PeerError(
-        'SNAPSHOT_STALLED',
-        `the snapshot transfer stalled: no data was received for ${snapshotStallMs} ms`,
-      );
+      const stalled = new PeerError('SNAPSHOT_STALLED', `no snapshot data was received for ${snapshotStallMs} ms`);
       // If this process was paused, data may be waiting in the socket. `setImmediate` lets it be
       // read before the transfer counts as stalled.
       timer = setTimeout(() => setImmediate(reject, stalled), snapshotStallMs);

@@ -135,10 +135,7 @@ async function sendChunks(
     throw peerErrorOf(error, 'SNAPSHOT_BROKEN');
   }
   if (sizeBytes !== snapshot.sizeBytes) {
-    throw new PeerError(
-      'SNAPSHOT_BROKEN',
-      `the snapshot being sent has ${sizeBytes} bytes, not ${snapshot.sizeBytes} as announced`,
-    );
+    throw new PeerError('SNAPSHOT_BROKEN', `sent ${sizeBytes} snapshot bytes, not ${snapshot.sizeBytes} as announced`);
   }
   encodeSnapshotEnd(frames.writer, { sizeBytes, crc });
   frames.flush();

@@ -1,9 +1,9 @@
-import type { SessionTouch } from './touch-codec.js';
 import type { FrameSocket } from './frame-socket.js';
 import {
   encodeMoved,
   encodeTouch,
   encodeTouchAck,
+  type SessionTouch,
   type TouchAck,
   type TouchAnswer,
   type TouchBatch,

@@ -1,7 +1,6 @@
+import { HISTORY_ID_BYTES } from '@zkl/wire';
 import { rejected, type Failure } from '../base/failure.js';
-
-/** The length of a cluster UUID. */
-const UUID_BYTES = 16;
+import { hexOf } from './identity/ids.js';
 
 /**
  * The committed cluster UUID of a server's data. Clients send it so that they never mix up two
@@ -31,20 +30,12 @@ const UUID_UNKNOWN = rejected('NOT_SYNCED', {
  */
 export function uuidMismatchFailure(named: Uint8Array | undefined, { id }: ClusterUuids): Failure | undefined {
   if (named === undefined || named.byteLength === 0) return undefined;
-  if (named.byteLength !== UUID_BYTES) {
-    const message = `A cluster UUID has ${UUID_BYTES} bytes, not ${named.byteLength}.`;
+  if (named.byteLength !== HISTORY_ID_BYTES) {
+    const message = `A cluster UUID has ${HISTORY_ID_BYTES} bytes, not ${named.byteLength}.`;
     return rejected('BAD_ARGUMENTS', { message });
   }
   if (id === undefined) return UUID_UNKNOWN;
-  if (sameUuid(named, id)) return undefined;
-  const message = `The client expects cluster UUID ${hex(named)}, but this server has ${hex(id)}: it belongs to another cluster, or the cluster was restored. Check the client's server addresses.`;
+  if (Buffer.compare(named, id) === 0) return undefined;
+  const message = `The client expects cluster UUID ${hexOf(named)}, but this server has ${hexOf(id)}: it belongs to another cluster, or the cluster was restored. Check the client's server addresses.`;
   return rejected('OTHER_HISTORY', { message, history: id });
-}
-
-function sameUuid(one: Uint8Array, other: Uint8Array): boolean {
-  return one.byteLength === other.byteLength && one.every((byte, at) => byte === other[at]);
-}
-
-function hex(id: Uint8Array): string {
-  return Array.from(id, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }

@@ -1,5 +1,4 @@
-import type { ConnectError } from '@connectrpc/connect';
-import { Code } from '@connectrpc/connect';
+import { Code, type ConnectError } from '@connectrpc/connect';
 import { ErrorDetailSchema, type ErrorDetail } from '@zkl/protocol';
 import type { Permit } from '../../security/auth/permit.js';
 import type { RpcStream } from './rpc-stream.js';

@@ -1,6 +1,6 @@
 import { CreateMode as ProtoCreateMode, type CreateOperation } from '@zkl/protocol';
 import { isSequential, TTL_MS_MAX, type CreateCommand, type CreateMode } from '@zkl/wire';
-import { rejected, type Failure } from '../../base/failure.js';
+import { badArguments, rejected, type Failure } from '../../base/failure.js';
 import { pathFailure, valueFailure } from './request-checks.js';
 
 const MODES: Readonly<Record<ProtoCreateMode, CreateMode>> = {
@@ -29,7 +29,7 @@ export function readCreate(
 ): CreateCommand | Failure {
   // proto3 enums are open, so a client can send a number that is no mode.
   const mode = (MODES as Readonly<Record<number, CreateMode | undefined>>)[protoMode];
-  if (mode === undefined) return rejected('BAD_ARGUMENTS', { message: 'mode is not a known create mode.' });
+  if (mode === undefined) return badArguments('mode is not a known create mode.');
   const failure =
     modeFailure(mode, ttlMs, ifAbsent, hasSession) ??
     pathFailure(path, isSequential(mode)) ??

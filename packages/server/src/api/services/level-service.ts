@@ -15,7 +15,7 @@ import {
 import type { ClusterRules } from '@zkl/state-machine';
 import { SESSIONS_LIMIT_MAX, VALUE_BYTES_LIMIT_MAX, type Command, type LevelPlan } from '@zkl/wire';
 import type { MemberLevel } from '../../replica/levels/next-step.js';
-import { rejected, type Failure } from '../../base/failure.js';
+import { badArguments, rejected, type Failure } from '../../base/failure.js';
 import type { UnaryRequests } from './unary-requests.js';
 
 /** Dependencies of the calls for the feature level and the cluster limits. */
@@ -90,7 +90,7 @@ function planCommand(
   { members, levelMax }: LevelServiceDependencies,
 ): Command | Failure {
   const plan = (Object.keys(PLANS) as LevelPlan[]).find((one) => PLANS[one] === wanted);
-  if (plan === undefined) return rejected('BAD_ARGUMENTS', { message: 'plan must be one of WAIT, NOW and HOLD.' });
+  if (plan === undefined) return badArguments('plan must be one of WAIT, NOW and HOLD.');
   const prepared = members().filter((member) => member.prepared > level);
   if (plan === 'hold' && level < levelMax && prepared.length > 0) {
     const ids = prepared.map(({ id }) => id).join(', ');

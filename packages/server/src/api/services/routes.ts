@@ -15,12 +15,10 @@ import type { FeatureLevels } from '../../replica/levels/feature-levels.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import type { ClusterView } from '../../replica/cluster-view.js';
 import { valueBytesPossible } from '../../options/message-sizes.js';
-import type { SessionTimeouts } from '../../coordination/session/granted-timeout.js';
 import { attachService } from './attach-service.js';
 import { authService } from './auth-service.js';
 import { backupService, type BackupServiceDependencies } from './backup-service.js';
 import { clusterService, type ClusterServiceDependencies } from './cluster-service.js';
-import type { UnaryRequests } from './unary-requests.js';
 import { healthService } from './health-service.js';
 import { addReflection } from './reflection/reflection-service.js';
 import { levelService, type LevelServiceDependencies } from './level-service.js';
@@ -32,14 +30,11 @@ import { znodeService } from './znode-service.js';
 
 /** Dependencies of all RPC services. */
 export interface RoutesDependencies extends ClusterServiceDependencies, BackupServiceDependencies {
-  readonly unary: UnaryRequests;
   readonly coordination: Coordination;
   readonly memory: HistorySource;
-  readonly sessionTimeouts: SessionTimeouts;
   readonly view: ClusterView;
   readonly options: ServerOptions;
   readonly levels: FeatureLevels;
-  readonly reflection: boolean;
   /**
    * Aborts open streams when the server stops. Passed only to services with streaming methods,
    * because Connect adds a listener to it for every call.
@@ -55,13 +50,13 @@ export interface RoutesDependencies extends ClusterServiceDependencies, BackupSe
  * the result into a response. Every transport calls these same implementations.
  */
 export function addServices(router: ConnectRouter, dependencies: RoutesDependencies): void {
-  const { unary, view, shutdownSignal, coordination, sessionTimeouts } = dependencies;
+  const { unary, view, shutdownSignal, coordination, options } = dependencies;
   const { hub, toucher, streams } = coordination;
   router.service(ZnodeService, znodeService(unary));
   router.service(HistoryService, historyService(unary, dependencies.memory));
   router.service(RegisterService, registerService(unary));
   const session = {
-    ...sessionService({ unary, timeouts: sessionTimeouts, toucher }),
+    ...sessionService({ unary, timeouts: options.timing, toucher }),
     ...attachService(unary, streams),
   };
   router.service(SessionService, session, { shutdownSignal });
@@ -72,15 +67,14 @@ export function addServices(router: ConnectRouter, dependencies: RoutesDependenc
     AuthService,
     authService(() => dependencies.status().policy),
   );
+  const needQuorum = [ZnodeService, HistoryService, RegisterService, SessionService, BackupService];
   const health = healthService(view, {
-    withQuorum: [ZnodeService, HistoryService, RegisterService, SessionService, BackupService].map(
-      ({ typeName }) => typeName,
-    ),
+    withQuorum: needQuorum.map(({ typeName }) => typeName),
     withData: [WatchService.typeName],
     always: [ClusterService.typeName],
   });
   router.service(grpcHealthV1.Health, health, { shutdownSignal });
-  if (dependencies.reflection) {
+  if (options.reflection) {
     const all = [
       ZnodeService,
       HistoryService,

@@ -8,7 +8,7 @@ import {
   type SessionService,
 } from '@zkl/protocol';
 import { SECRET_HASH_BYTES, type Command } from '@zkl/wire';
-import { rejected, type Failure } from '../../base/failure.js';
+import { badArguments, rejected, type Failure } from '../../base/failure.js';
 import { grantedTimeoutMs, type SessionTimeouts } from '../../coordination/session/granted-timeout.js';
 import type { SessionToucher } from '../../coordination/session/session-toucher.js';
 import type { UnaryRequests } from './unary-requests.js';
@@ -25,10 +25,10 @@ export interface SessionServiceDependencies {
 export function sessionService(
   dependencies: SessionServiceDependencies,
 ): Pick<ServiceImpl<typeof SessionService>, 'open' | 'keepAlive' | 'close'> {
-  const { unary, toucher } = dependencies;
+  const { unary, timeouts, toucher } = dependencies;
   return {
     open: (request, context) =>
-      unary.write(context, openCommand(dependencies, request), request.writeId, (result, header) =>
+      unary.write(context, openCommand(timeouts, request), request.writeId, (result, header) =>
         result.kind === 'sessionOpened'
           ? create(OpenResponseSchema, {
               header,
@@ -47,9 +47,7 @@ export function sessionService(
     close: ({ session, writeId }, context) =>
       unary.write(
         context,
-        session === undefined
-          ? rejected('BAD_ARGUMENTS', { message: 'session must be given.' })
-          : { kind: 'sessionClose' },
+        session === undefined ? badArguments('session must be given.') : { kind: 'sessionClose' },
         writeId,
         (result, header) =>
           result.kind === 'sessionClosed'
@@ -60,14 +58,9 @@ export function sessionService(
   };
 }
 
-function openCommand(
-  { timeouts }: SessionServiceDependencies,
-  { timeoutMs, secretHash }: OpenRequest,
-): Command | Failure {
+function openCommand(timeouts: SessionTimeouts, { timeoutMs, secretHash }: OpenRequest): Command | Failure {
   if (secretHash.byteLength !== SECRET_HASH_BYTES) {
-    return rejected('BAD_ARGUMENTS', {
-      message: `secret_hash must have ${SECRET_HASH_BYTES} bytes: the SHA-256 hash of the session secret.`,
-    });
+    return badArguments(`secret_hash must have ${SECRET_HASH_BYTES} bytes: the SHA-256 hash of the session secret.`);
   }
   return { kind: 'sessionOpen', timeoutMs: grantedTimeoutMs(timeoutMs, timeouts), secretHash };
 }

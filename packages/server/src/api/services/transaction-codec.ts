@@ -24,7 +24,7 @@ import {
   type TransactionOperation,
   type TransactionResult,
 } from '@zkl/wire';
-import { rejected, type Failure } from '../../base/failure.js';
+import { badArguments, type Failure } from '../../base/failure.js';
 import { readCreate } from './create-mode.js';
 import { failureDetail } from '../../coordination/watch/failure-detail.js';
 import { pathFailure, valueFailure } from './request-checks.js';
@@ -75,8 +75,7 @@ function readComparison({ path, relation, operand }: Comparison): Compare | Fail
   const failure = pathFailure(path, false);
   if (failure !== undefined) return failure;
   const operator = (RELATIONS as Readonly<Record<number, CompareOperator | undefined>>)[relation];
-  if (operator === undefined)
-    return rejected('BAD_ARGUMENTS', { message: 'relation is not a known comparison operator.' });
+  if (operator === undefined) return badArguments('relation is not a known comparison operator.');
   switch (operand.case) {
     case 'version':
     case 'cversion':
@@ -89,7 +88,7 @@ function readComparison({ path, relation, operand }: Comparison): Compare | Fail
     case 'exists':
       return { path, operator, target: 'exists', operand: operand.value };
     case undefined:
-      return rejected('BAD_ARGUMENTS', { message: 'A comparison must have an operand.' });
+      return badArguments('A comparison must have an operand.');
   }
 }
 
@@ -99,9 +98,7 @@ function readOperation(
   hasSession: boolean,
 ): TransactionOperation | Failure {
   if (kind.case === undefined)
-    return rejected('BAD_ARGUMENTS', {
-      message: 'An operation must have its kind set, such as create, set or delete.',
-    });
+    return badArguments('An operation must have its kind set, such as create, set or delete.');
   if (kind.case === 'create') return readCreate(kind.value, valueBytesMax, hasSession);
   const { path } = kind.value;
   const failure = pathFailure(path, false);

@@ -23,9 +23,8 @@ import type { Permit } from '../../security/auth/permit.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import type { Admission } from '../../coordination/request/admission.js';
 import { admitWrite, type WriteRules } from '../../coordination/request/admit-write.js';
-import type { ClusterView } from '../../replica/cluster-view.js';
 import { deadlineOf, type GiveUp } from '../../coordination/request/deadline.js';
-import { rejected, type Failure } from '../../base/failure.js';
+import { badArguments, rejected, type Failure } from '../../base/failure.js';
 import { awaitRead, type ReadPathDependencies } from '../../coordination/request/read-path.js';
 import {
   submitWrite,
@@ -39,13 +38,10 @@ import { readWriteId } from './write-id.js';
 import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
 
 /** The parts of the server that unary calls of all services use. */
-export interface UnaryRequestsDependencies extends WriteRules {
+export interface UnaryRequestsDependencies extends WriteRules, WritePathDependencies, ReadPathDependencies {
   readonly serverId: ServerId;
-  readonly view: ClusterView;
   readonly state: ZnodeStateMachine;
   readonly admission: Admission;
-  readonly writePath: WritePathDependencies;
-  readonly readPath: ReadPathDependencies;
   readonly access: SessionAccess;
   readonly requestTimeoutMs: number;
   /**
@@ -140,7 +136,7 @@ export class UnaryRequests {
         };
         const giveUp =
           credentials === undefined
-            ? submitWrite(this.#dependencies.writePath, request, onReply)
+            ? submitWrite(this.#dependencies, request, onReply)
             : this.#submitFor(credentials, request, permit, onReply);
         if (permit === undefined) return giveUp;
         return (why) => {
@@ -160,7 +156,7 @@ export class UnaryRequests {
     permit: Permit | undefined,
     done: (reply: WriteReply) => void,
   ): GiveUp {
-    const { access, writePath } = this.#dependencies;
+    const { access } = this.#dependencies;
     let giveUp: GiveUp | undefined;
     const mayBeRetry = (): boolean => request.hasWriteId && permit?.check(NEEDS.writeOfEndedSession) === undefined;
     const stop = access.check(credentials, request.deadlineMs, (verdict) => {
@@ -168,7 +164,7 @@ export class UnaryRequests {
       // Submit a write with a write id even if its session has expired: it may be a retry of one
       // that was applied earlier, and only the state machine has that result. This is safe without
       // the secret, because an expired session cannot be used for anything.
-      else if (verdict.kind === 'granted' || mayBeRetry()) giveUp = submitWrite(writePath, request, done);
+      else if (verdict.kind === 'granted' || mayBeRetry()) giveUp = submitWrite(this.#dependencies, request, done);
       else done({ kind: 'failure', failure: rejected('SESSION_EXPIRED') });
     });
     return (why) => (giveUp ?? stop)(why);
@@ -200,7 +196,7 @@ export class UnaryRequests {
         let cancelPending: (() => void) | undefined;
         const late = (): void => {
           cancelPending?.();
-          settle(this.#noLeader());
+          settle(rejected(this.#dependencies.quorumReachable() ? 'NO_LEADER' : 'NO_QUORUM'));
         };
         const stop = this.#dependencies.access.check(credentials, deadlineMs, (verdict) => {
           if (verdict.kind === 'refused') return settle(verdict.failure);
@@ -237,7 +233,7 @@ export class UnaryRequests {
       const atLeast = options?.atLeastZxid ?? 0n;
       return this.#admitted(READ_BYTES, end, (settle) =>
         awaitRead(
-          this.#dependencies.readPath,
+          this.#dependencies,
           {
             linearizable: options?.consistency !== Consistency.LOCAL,
             atLeast: atLeast === 0n ? undefined : zxidFromBigint(atLeast),
@@ -255,10 +251,6 @@ export class UnaryRequests {
 
   #deadline(context: HandlerContext): number {
     return deadlineOf(context.timeoutMs(), this.#dependencies.requestTimeoutMs);
-  }
-
-  #noLeader(): Failure {
-    return rejected(this.#dependencies.writePath.quorumReachable() ? 'NO_LEADER' : 'NO_QUORUM');
   }
 
   /** Builds the header of a response that reflects the state at `zxid`. */
@@ -341,9 +333,7 @@ function isSession({ epoch, counter }: Zxid): boolean {
   return epoch > 0 && counter > 0;
 }
 
-const NO_SESSION: Failure = rejected('BAD_ARGUMENTS', {
-  message: 'session.session_id must be set to the id that Open returned.',
-});
+const NO_SESSION: Failure = badArguments('session.session_id must be set to the id that Open returned.');
 
 /**
  * Distinguishes a `Failure`, which is a plain object, from a protobuf message, which has

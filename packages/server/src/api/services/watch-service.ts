@@ -10,7 +10,7 @@ import {
 } from '@zkl/protocol';
 import { permitOf } from '../rpc/rpc-call.js';
 import { toConnectError } from '../rpc/connect-error.js';
-import { rejected, type Failure } from '../../base/failure.js';
+import { badArguments, rejected, type Failure } from '../../base/failure.js';
 import { eventLoopBudget } from './event-loop-budget.js';
 import { openWatch } from '../../coordination/watch/open-watch.js';
 import { PROGRESS_INTERVAL_MS } from '../../coordination/watch/progress-interval.js';
@@ -86,16 +86,16 @@ async function* watch(
  */
 export function watchStartOf(request: WatchRequest): Omit<WatchStart, 'sink'> | Failure {
   const scope = SCOPES[request.scope];
-  if (scope === undefined) return rejected('BAD_ARGUMENTS', { message: 'scope must be given.' });
+  if (scope === undefined) return badArguments('scope must be given.');
   const failure = pathFailure(request.path, false);
   if (failure !== undefined) return failure;
   const types = typesOf(request.types);
-  if (types === undefined) return rejected('BAD_ARGUMENTS', { message: 'types contains an unknown change type.' });
+  if (types === undefined) return badArguments('types contains an unknown change type.');
   const progressIntervalMs =
     request.progressIntervalMs === 0 ? PROGRESS_INTERVAL_MS.default : request.progressIntervalMs;
   const { min, max } = PROGRESS_INTERVAL_MS;
   if (progressIntervalMs < min || progressIntervalMs > max) {
-    return rejected('BAD_ARGUMENTS', { message: `progress_interval_ms must be 0 or in ${min} .. ${max}.` });
+    return badArguments(`progress_interval_ms must be 0 or in ${min} .. ${max}.`);
   }
   const { path, withData, withStat, withPreviousData: withPrevious, withSnapshot, fromZxid } = request;
   const from = fromZxid === undefined ? undefined : zxidFromBigint(fromZxid);

@@ -20,7 +20,7 @@ import {
 } from '@zkl/wire';
 import type { Permit } from '../../security/auth/permit.js';
 import { answerEach, answerOne, MULTI_READS_MAX, type SingleQuery } from '../../coordination/request/answer-query.js';
-import { rejected, type Failure } from '../../base/failure.js';
+import { badArguments, rejected, type Failure } from '../../base/failure.js';
 import type { UnaryRequests } from './unary-requests.js';
 import {
   childrenMessage,
@@ -63,7 +63,7 @@ export function znodeReads(unary: UnaryRequests): Pick<ServiceImpl<typeof ZnodeS
           return create(MultiReadResponseSchema, { header, results: answers.map(resultMessage) });
         },
         reads.length > MULTI_READS_MAX
-          ? rejected('BAD_ARGUMENTS', { message: `A multi-read may have at most ${MULTI_READS_MAX} reads.` })
+          ? badArguments(`A multi-read may have at most ${MULTI_READS_MAX} reads.`)
           : undefined,
       ),
   };

@@ -12,7 +12,7 @@ import {
   type ZnodeService,
 } from '@zkl/protocol';
 import type { Command, Quota } from '@zkl/wire';
-import { rejected, type Failure } from '../../base/failure.js';
+import { badArguments, rejected, type Failure } from '../../base/failure.js';
 import { readCreate } from './create-mode.js';
 import type { UnaryRequests } from './unary-requests.js';
 import { checked, pathFailure, valueFailure } from './request-checks.js';
@@ -105,7 +105,7 @@ function treeWrites(
 function createCommand(request: CreateRequest, valueBytesMax: number): Command | Failure {
   const { sequential, mode, session } = request;
   if (sequential && mode !== CreateMode.UNSPECIFIED) {
-    return rejected('BAD_ARGUMENTS', { message: 'Set either mode or the older field sequential, not both.' });
+    return badArguments('Set either mode or the older field sequential, not both.');
   }
   const asked = sequential ? CreateMode.PERSISTENT_SEQUENTIAL : mode;
   return readCreate({ ...request, mode: asked }, valueBytesMax, session !== undefined);

@@ -39,7 +39,7 @@ export function awaitRead(
 ): GiveUp {
   const read = new PendingRead(dependencies, request, done);
   read.start();
-  return (why) => (why === 'deadline' ? read.expire() : read.cancel());
+  return (why) => (why === 'deadline' ? read.expire() : read.finish());
 }
 
 class PendingRead {
@@ -60,17 +60,9 @@ class PendingRead {
   }
 
   start(): void {
-    this.#deadline = setTimeout(() => this.#onDeadline(), Math.max(0, this.#request.deadlineMs - performance.now()));
+    this.#deadline = setTimeout(() => this.expire(), Math.max(0, this.#request.deadlineMs - performance.now()));
     if (this.#request.linearizable) this.#barrier();
     else this.#awaitApplied();
-  }
-
-  cancel(): void {
-    this.#finish();
-  }
-
-  expire(): void {
-    this.#onDeadline();
   }
 
   #barrier(): void {
@@ -89,7 +81,7 @@ class PendingRead {
     this.#phase = 'leader';
     return this.#leaderWait.begin(
       () => this.#barrier(),
-      () => this.#settle(this.#noLeader()),
+      () => this.#settle(noLeader(this.#dependencies)),
     );
   }
 
@@ -101,7 +93,7 @@ class PendingRead {
     return undefined;
   }
 
-  #onDeadline(): void {
+  expire(): void {
     if (this.#phase === 'apply') {
       return this.#settle(
         rejected('NOT_SYNCED', {
@@ -111,7 +103,7 @@ class PendingRead {
     }
     // Without a leader the read barrier is retried constantly, so a barrier in flight at the
     // deadline does not mean that there is a leader. Check the cluster view too.
-    if (this.#phase === 'leader' || !this.#dependencies.view.serving) return this.#settle(this.#noLeader());
+    if (this.#phase === 'leader' || !this.#dependencies.view.serving) return this.#settle(noLeader(this.#dependencies));
     return this.#settle(
       readTimedOut(
         'REQUEST_TIMEOUT',
@@ -120,17 +112,13 @@ class PendingRead {
     );
   }
 
-  #noLeader(): Failure {
-    return noLeader(this.#dependencies);
-  }
-
   #settle(failure: Failure | undefined): void {
     if (this.#settled) return;
-    this.#finish();
+    this.finish();
     this.#done(failure);
   }
 
-  #finish(): void {
+  finish(): void {
     this.#settled = true;
     clearTimeout(this.#deadline);
     this.#leaderWait.cancel();

@@ -50,7 +50,7 @@ export function submitWrite(
 ): GiveUp {
   const write = new PendingWrite(dependencies, request, done);
   write.start();
-  return (why) => (why === 'deadline' ? write.expire() : write.cancel());
+  return (why) => (why === 'deadline' ? write.expire() : write.finish());
 }
 
 class PendingWrite {
@@ -82,16 +82,8 @@ class PendingWrite {
   }
 
   start(): void {
-    this.#deadline = setTimeout(() => this.#onDeadline(), Math.max(0, this.#request.deadlineMs - performance.now()));
+    this.#deadline = setTimeout(() => this.expire(), Math.max(0, this.#request.deadlineMs - performance.now()));
     this.#attempt();
-  }
-
-  cancel(): void {
-    this.#finish();
-  }
-
-  expire(): void {
-    this.#onDeadline();
   }
 
   #attempt(): void {
@@ -169,14 +161,11 @@ class PendingWrite {
     );
   }
 
-  #onDeadline(): void {
+  expire(): void {
     if (this.#result !== undefined) return this.#settle({ kind: 'result', result: this.#result });
     if (this.#inFlight) {
       this.#mayBeApplied = true;
-      return this.#fail(
-        'REQUEST_TIMEOUT',
-        'The write timed out before a quorum acknowledged it. It may still be applied.',
-      );
+      return this.#fail('REQUEST_TIMEOUT', 'No quorum acknowledged the write in time. It may still be applied.');
     }
     if (this.#isFull) return this.#fail('THROTTLED');
     return this.#failWithoutLeader();
@@ -200,11 +189,11 @@ class PendingWrite {
 
   #settle(reply: WriteReply): void {
     if (this.#settled) return;
-    this.#finish();
+    this.finish();
     this.#done(reply);
   }
 
-  #finish(): void {
+  finish(): void {
     this.#settled = true;
     clearTimeout(this.#deadline);
     clearTimeout(this.#pause);

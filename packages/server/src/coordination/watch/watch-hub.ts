@@ -1,5 +1,4 @@
-import type { Zxid } from '@zkl/consensus';
-import { compareZxid, ZXID_ZERO } from '@zkl/consensus';
+import { compareZxid, ZXID_ZERO, type Zxid } from '@zkl/consensus';
 import { ChangeView } from '@zkl/state-machine';
 import { DeadlineWheel } from '../session/deadline-wheel.js';
 import { CatchUp } from './catch-up.js';

@@ -189,10 +189,7 @@ export class DigestChecker {
     const newIn = (now: readonly ServerId[], then: readonly ServerId[] = []): readonly ServerId[] =>
       now.filter((other) => other !== id && !then.includes(other));
     for (const peer of newIn(result.differing, before?.differing)) {
-      logger.error(
-        { event: 'peer_state_diverged', peer },
-        `the state of server ${peer} has diverged from the majority`,
-      );
+      logger.error({ event: 'peer_state_diverged', peer }, `server ${peer}'s state has diverged from the majority`);
     }
     for (const peer of newIn(result.divergedAgain, before?.divergedAgain)) {
       logger.error(

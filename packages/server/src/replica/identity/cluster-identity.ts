@@ -1,5 +1,5 @@
 import { maxZxid, ZXID_ZERO, type NodeStatus, type RecoveredLog, type ServerId } from '@zkl/consensus';
-import { encodeCommand } from '@zkl/wire';
+import { encodeCommand, HISTORY_ID_BYTES } from '@zkl/wire';
 import { ServerError } from '../../base/server-error.js';
 import { formatAddress } from '../../options/members.js';
 import type { HandshakeHooks } from '../../peer/handshake.js';
@@ -17,7 +17,6 @@ import { StartupCheck } from './startup-check.js';
 import { findMismatch, describeUuid, type Mismatch, type ServerInfo } from './find-mismatch.js';
 import type { ClusterIdentityOptions } from './identity-options.js';
 
-const UUID_BYTES = 16;
 /** How often to check whether another cluster still lists this server as a member. */
 const CHECK_AGAIN_MS = 1_000;
 
@@ -76,7 +75,7 @@ export class ClusterIdentity implements HandshakeHooks {
   /** The write that a leader with an empty log proposes first. It assigns the cluster UUID. */
   firstWrite(): Uint8Array | undefined {
     if (!this.#options.assignsUuid()) return undefined;
-    return encodeCommand({ kind: 'nameHistory', id: randomId(UUID_BYTES) });
+    return encodeCommand({ kind: 'nameHistory', id: randomId(HISTORY_ID_BYTES) });
   }
 
   /**
@@ -230,11 +229,7 @@ export class ClusterIdentity implements HandshakeHooks {
     this.#conflictReason = reason;
     const { logger } = this.#options;
     if (reason !== undefined) logger.error({ event: 'claimed' }, reason);
-    else
-      logger.info(
-        { event: 'claimed_no_more' },
-        'no other cluster lists this server as a member any more; serving clients again',
-      );
+    else logger.info({ event: 'claimed_no_more' }, 'no other cluster lists this server; serving clients again');
     this.#options.onConflict(reason);
   }
 
@@ -299,10 +294,7 @@ export class ClusterIdentity implements HandshakeHooks {
 
   #exit({ message }: Mismatch): void {
     if (this.#fatalError !== undefined) return;
-    this.#fatalError = new ServerError(
-      'CONFIGURATION',
-      `${message}. The other servers are serving, so this server exits`,
-    );
+    this.#fatalError = new ServerError('CONFIGURATION', `${message}. The others are serving, so this server exits`);
     if (this.status !== undefined) this.#options.onFatal(this.#fatalError);
   }
 

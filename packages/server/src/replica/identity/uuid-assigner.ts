@@ -1,11 +1,11 @@
 import type { NodeStatus, ServerId } from '@zkl/consensus';
-import { encodeCommand } from '@zkl/wire';
+import { encodeCommand, HISTORY_ID_BYTES } from '@zkl/wire';
 import type { ControlMessage } from '../../peer/control-codec.js';
 import type { Membership } from '../membership.js';
+import { randomId } from './ids.js';
 
 /** How often the leader checks whether it can assign the cluster UUID. */
 const CHECK_EVERY_MS = 250;
-const UUID_BYTES = 16;
 
 /** What `UuidAssigner` needs from the rest of the server. */
 export interface UuidAssignerDependencies {
@@ -74,7 +74,7 @@ export class UuidAssigner {
     if (known !== undefined && connectedSpeak(2)) return this.#propose(Buffer.from(known, 'hex'));
     if (!this.#areAllSynced()) return this.#reset();
     if (this.#candidate === undefined) {
-      const candidate = randomId();
+      const candidate = Buffer.from(randomId(HISTORY_ID_BYTES));
       this.#candidate = candidate;
       void keep(candidate).then(
         () => {
@@ -127,8 +127,4 @@ export class UuidAssigner {
     this.#isOwnKept = false;
     this.#isProposed = false;
   }
-}
-
-function randomId(): Buffer {
-  return Buffer.from(crypto.getRandomValues(new Uint8Array(UUID_BYTES)));
 }

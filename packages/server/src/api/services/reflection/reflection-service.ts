@@ -12,7 +12,7 @@ export interface ServiceRouter {
 }
 
 /** The request of gRPC reflection, which is the same in v1 and v1alpha. */
-type MessageRequest = grpcReflectionV1.ServerReflectionRequest['messageRequest'];
+type AnyRequest = grpcReflectionV1.ServerReflectionRequest | grpcReflectionV1alpha.ServerReflectionRequest;
 
 /** The response of gRPC reflection, which is the same in v1 and v1alpha. */
 type MessageResponse =
@@ -36,41 +36,17 @@ export function addReflection(given: ServiceRouter, services: readonly DescServi
     grpcReflectionV1.ServerReflection,
     grpcReflectionV1alpha.ServerReflection,
   ]);
-  router.service(
-    grpcReflectionV1.ServerReflection,
-    {
-      serverReflectionInfo: async function* (requests) {
-        for await (const request of requests) {
-          yield {
-            validHost: request.host,
-            originalRequest: request,
-            messageResponse: answer(index, request.messageRequest),
-          };
-        }
-      },
-    },
-    options,
-  );
-  router.service(
-    grpcReflectionV1alpha.ServerReflection,
-    {
-      serverReflectionInfo: async function* (requests) {
-        for await (const request of requests) {
-          yield {
-            validHost: request.host,
-            originalRequest: request,
-            messageResponse: answer(index, request.messageRequest),
-          };
-        }
-      },
-    },
-    options,
-  );
+  const serverReflectionInfo = async function* <Request extends AnyRequest>(requests: AsyncIterable<Request>) {
+    for await (const request of requests) {
+      const messageResponse = answer(index, request.messageRequest);
+      yield { validHost: request.host, originalRequest: request, messageResponse };
+    }
+  };
+  router.service(grpcReflectionV1.ServerReflection, { serverReflectionInfo }, options);
+  router.service(grpcReflectionV1alpha.ServerReflection, { serverReflectionInfo }, options);
 }
 
-type AnyMessageRequest = MessageRequest | grpcReflectionV1alpha.ServerReflectionRequest['messageRequest'];
-
-function answer(index: DescriptorIndex, request: AnyMessageRequest): MessageResponse {
+function answer(index: DescriptorIndex, request: AnyRequest['messageRequest']): MessageResponse {
   switch (request.case) {
     case 'fileByFilename':
       return files(index.fileByName(request.value));
