@@ -158,9 +158,7 @@ export class Cluster implements AsyncDisposable {
   async start(id: number, options: TestServerOptions = {}): Promise<ZklServer> {
     await this.stop([id]);
     const all = { logger: this.log, ...this.optionsOf(id), ...options };
-    // A first leader whose disk lags behind its followers does not recognise its cluster as new,
-    // and waits for this delay before it raises the feature level.
-    const server = await launch({ ...all, timing: { upgradeDelayMs: 0, ...all.timing } });
+    const server = await launch(all);
     this.servers.set(id, server);
     return server;
   }

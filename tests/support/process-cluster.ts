@@ -34,9 +34,7 @@ export class ProcessCluster {
     const members = Object.entries(this.members).map((member) => member.join('='));
     const list = flags.includes('--members') ? [] : ['--members', members.join(',')];
     const own = ['--server-id', `${id}`, '--data-folder', this.path(id), '--admin-address', this.#adminAddresses[id]!];
-    // See `Cluster.start` for the reason.
-    const timing = ['--timing-upgrade-delay-ms', '0'];
-    const server = zklServer(this.#cleanup, ...own, ...timing, ...list, ...flags);
+    const server = zklServer(this.#cleanup, ...own, ...list, ...flags);
     this.#running.set(id, server);
     return server;
   }

@@ -42,13 +42,15 @@ export function composeLevels(
 
 /**
  * Whether the log's first write assigns the cluster UUID, which shows that release 0.1 did not
- * bootstrap this cluster.
+ * bootstrap this cluster. Undefined if no write is on this disk yet: followers can commit the first
+ * write before the leader has stored it.
  */
-async function startsWithUuid(logStore: LogStore): Promise<boolean> {
+export async function startsWithUuid(logStore: Pick<LogStore, 'read'>): Promise<boolean | undefined> {
   let after = ZXID_ZERO;
   for (;;) {
     const read = await logStore.read(after, 1);
-    const blocks = read.kind === 'blocks' ? read.blocks : [];
+    if (read.kind !== 'blocks') return false;
+    const { blocks } = read;
     // Skip blocks without a write, which only mark the start of an epoch.
     const first = blocks.find(({ payload }) => payload.byteLength > 0);
     const [operation] = first === undefined ? [] : splitOperations(first.payload);
@@ -56,7 +58,7 @@ async function startsWithUuid(logStore: LogStore): Promise<boolean> {
       return decodeCommand(operation)?.command.kind === 'nameHistory';
     }
     const last = blocks.at(-1);
-    if (last === undefined) return false;
+    if (last === undefined) return undefined;
     after = { epoch: last.epoch, counter: last.firstCounter + last.count - 1 };
   }
 }

@@ -248,7 +248,7 @@ export class FeatureLevels {
       .then((isNew) => {
         this.#isNew = isNew;
         this.#isBusy = false;
-        this.#check();
+        if (isNew !== undefined) this.#check();
       });
   }
 

@@ -65,7 +65,8 @@ export interface FeatureLevelsDependencies {
   readonly propose: (operation: Uint8Array, done: () => void) => void;
   /**
    * Whether the cluster was bootstrapped by release 0.2 or later, and so needs no rollback window.
+   * Undefined if that is not known yet.
    */
-  readonly isNew: () => Promise<boolean>;
+  readonly isNew: () => Promise<boolean | undefined>;
   readonly logger: Logger;
 }
