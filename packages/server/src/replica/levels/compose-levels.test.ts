@@ -7,9 +7,10 @@ const blockOf = (payload: Uint8Array): LogRead => ({
   kind: 'blocks',
   blocks: [{ epoch: 1, firstCounter: 1, count: 1, payload } as Block],
 });
+const writeOf = (command: Uint8Array): LogRead => blockOf(joinOperations([command], command.byteLength));
 const EPOCH_START = blockOf(new Uint8Array(0));
-const UUID = blockOf(joinOperations([encodeCommand({ kind: 'nameHistory', id: new Uint8Array(16) })]));
-const OTHER_WRITE = blockOf(joinOperations([encodeCommand({ kind: 'reap', nodes: [] })]));
+const UUID = writeOf(encodeCommand({ kind: 'nameHistory', id: new Uint8Array(16) }));
+const OTHER_WRITE = writeOf(encodeCommand({ kind: 'reap', nodes: [] }));
 
 it.each<[string, LogRead[], boolean | undefined]>([
   ['that starts with the UUID', [EPOCH_START, UUID], true],
