@@ -10,9 +10,9 @@ it('a server that has lost its disk and its list of members does not end the oth
   await cluster.stop([3]);
   await cluster.wipe([3]);
   // It is a cluster of its own, which serves until the others notice it.
-await cluster.start(3, '--members', `3=${cluster.members[3]!}`).event('serving');
+  await cluster.start(3, '--members', `3=${cluster.members[3]!}`).event('serving');
 
-await cluster.stop([1, 2]);
+  await cluster.stop([1, 2]);
   await cluster.serve([1, 2]);
   const { data } = await cluster.client(1, 2).get('/a');
   expect(new TextDecoder().decode(data)).toBe('x');

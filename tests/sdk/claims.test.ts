@@ -68,11 +68,14 @@ describe('a job that only one machine runs', () => {
       return () => job().then((value) => void settled.push(value));
     });
     for (const round of [1, 2]) {
-      const date = new Date(Date.now() + 2_500);
+      const date = new Date(Math.ceil((Date.now() + 2_500) / 1_000) * 1_000);
       new Cron(date, jobs[0]);
-      CronJob.from({ cronTime: date, onTick: jobs[1]!, start: true });
+      // With a Date, cron throws if its timer fires a millisecond early. A pattern has no such race.
+      const cronTime = `${date.getUTCSeconds()} ${date.getUTCMinutes()} * * * *`;
+      const repeating = CronJob.from({ cronTime, utcOffset: 0, onTick: jobs[1]!, start: true });
       scheduleJob(date, jobs[2]!);
       await until(() => settled.length === 3 * round);
+      await repeating.stop();
       expect(ran).toHaveLength(round);
     }
     expect(settled.filter((value) => value !== undefined)).toEqual([1, 2]);
