@@ -15,11 +15,22 @@ export type Project = 'unit' | 'integration' | 'isolated';
 
 /** Files that are too slow for every change. */
 export const NIGHTLY_FILES: readonly string[] = [
+  'tests/cli/cluster-copy.test.ts',
   'tests/cli/demo.test.ts',
   'tests/cli/examples.test.ts',
+  'tests/cli/security-page.test.ts',
   'tests/deploy/pods.test.ts',
+  'tests/fuzz/fuzz.test.ts',
+  'tests/lab/page.test.ts',
+  'tests/restore/first-transfer.test.ts',
+  'tests/robustness/disk-faults.test.ts',
+  'tests/robustness/injected-failures.test.ts',
+  'tests/robustness/network-failures.test.ts',
+  'tests/robustness/server-failures.test.ts',
+  'tests/robustness/snapshot-catch-up.test.ts',
   'tests/start/names.test.ts',
   'tests/upgrade/backup.test.ts',
+  'tests/upgrade/limits.test.ts',
   'tests/upgrade/locks.test.ts',
   'tests/upgrade/old-clients.test.ts',
   'tests/upgrade/other-cluster.test.ts',
