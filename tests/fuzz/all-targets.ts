@@ -3,7 +3,7 @@ import { authTargets } from './targets/auth.js';
 import { backupTargets } from './targets/backup.js';
 import { clientTargets } from './targets/client.js';
 import { directEndpointTargets } from './targets/direct-endpoint.js';
-import { doorTargets } from './targets/endpoints.js';
+import { endpointTargets } from './targets/endpoints.js';
 import { hostileServerTargets } from './targets/hostile-server.js';
 import { hostileWebTargets } from './targets/hostile-web.js';
 import { logStoreTargets } from './targets/log-store.js';
@@ -30,6 +30,6 @@ export const allTargets: readonly FuzzTarget[] = [
   ...clientTargets,
   ...hostileServerTargets,
   ...hostileWebTargets,
-  ...doorTargets,
+  ...endpointTargets,
   ...directEndpointTargets,
 ];

@@ -70,7 +70,8 @@ describe('a job that only one machine runs', () => {
     for (const round of [1, 2]) {
       const date = new Date(Math.ceil((Date.now() + 2_500) / 1_000) * 1_000);
       new Cron(date, jobs[0]);
-      // With a Date, cron throws if its timer fires a millisecond early. A pattern has no such race.
+      // With a Date, cron throws if its timer fires a millisecond early. A pattern has no such
+      // race.
       const cronTime = `${date.getUTCSeconds()} ${date.getUTCMinutes()} * * * *`;
       const repeating = CronJob.from({ cronTime, utcOffset: 0, onTick: jobs[1]!, start: true });
       scheduleJob(date, jobs[2]!);

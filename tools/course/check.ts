@@ -1,8 +1,8 @@
-/** Runs the judges on the real core and simulator, with one source replaced by the learner's. */
+/** Runs the graders on the real core and simulator, with one source replaced by the learner's. */
 import type { Plugin } from 'esbuild';
 import { basename, dirname, join } from 'node:path';
 import { compileFunction, createContext, runInContext } from 'node:vm';
-import type * as Judges from '../../packages/lab/src/course/judges.js';
+import type * as Graders from '../../packages/lab/src/course/graders.js';
 import type { Objection, Trial } from '../../packages/lab/src/course/trial.js';
 import { breachOf } from '../../packages/lab/src/run/run.js';
 import { bundle, ROOT } from '../lab/bundle.js';
@@ -26,9 +26,9 @@ export function withSolution({ source }: Exercise, contents: string): Plugin {
   };
 }
 
-export async function loadJudges(plugins: Plugin[] = []): Promise<typeof Judges> {
-  const code = await bundle('packages/lab/src/course/judges.ts', { plugins, globalName: 'judges', minify: false });
-  return (compileFunction(`${code}\nreturn judges;`) as () => typeof Judges)();
+export async function loadGraders(plugins: Plugin[] = []): Promise<typeof Graders> {
+  const code = await bundle('packages/lab/src/course/graders.ts', { plugins, globalName: 'graders', minify: false });
+  return (compileFunction(`${code}\nreturn graders;`) as () => typeof Graders)();
 }
 
 /** A verdict for each stage, up to the first objection. A trial takes some milliseconds. */
@@ -37,7 +37,7 @@ export async function* check(
   solution: string,
   { seeds = 1_000, trialMsMax = 15_000 } = {},
 ): AsyncGenerator<Verdict> {
-  const judges = await loadJudges([withSolution(exercise, solution)]);
+  const graders = await loadGraders([withSolution(exercise, solution)]);
   const context = createContext();
   const attempt = (trial: Trial): Objection | undefined => {
     try {
@@ -50,7 +50,7 @@ export async function* check(
       };
     }
   };
-  for (const { claim, trials } of judges[exercise.judge](seeds)) {
+  for (const { claim, trials } of graders[exercise.grader](seeds)) {
     let objection: Objection | undefined;
     for (const trial of trials) objection ??= attempt(trial);
     yield { claim, objection };

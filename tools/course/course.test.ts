@@ -3,16 +3,16 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { WITNESSES } from '../../packages/lab/src/course/checker-judge.js';
-import { judgeLink } from '../../packages/lab/src/course/judges.js';
+import { WITNESSES } from '../../packages/lab/src/course/checker-grader.js';
+import { gradeLink } from '../../packages/lab/src/course/graders.js';
 import { demonstrationOf, MISTAKES } from '../../packages/lab/src/words/mistakes.js';
 import { runSeed } from '../../packages/simulator/src/core-entry.js';
 import { ROOT } from '../lab/bundle.js';
 import { check } from './check.js';
 import { EXERCISES } from './exercises.js';
 
-/** Judges the real source after an edit. Returns the first objection. */
-async function judge(number: number, edit: (source: string) => string, options = {}): Promise<string> {
+/** Grades the real source after an edit. Returns the first objection. */
+async function grader(number: number, edit: (source: string) => string, options = {}): Promise<string> {
   const exercise = EXERCISES[number - 1]!;
   for await (const { claim, objection } of check(
     exercise,
@@ -28,16 +28,16 @@ describe.each([1, 2, 3])('exercise %i', (number) => {
   const exercise = EXERCISES[number - 1]!;
 
   it('refuses its starting point, and accepts the real code', async () => {
-    expect(await judge(number, (source) => exercise.takeOut(source))).toMatch(/: (durable-on-quorum|election)$/);
-    expect(await judge(number, (source) => source, { seeds: 10 })).toBe('done');
+    expect(await grader(number, (source) => exercise.takeOut(source))).toMatch(/: (durable-on-quorum|election)$/);
+    expect(await grader(number, (source) => source, { seeds: 10 })).toBe('done');
   });
 
   it('accepts a link only if its own mistake does harm there', () => {
     const { bugs } = exercise;
     for (const mistake of MISTAKES)
-      expect(judgeLink(demonstrationOf(mistake), bugs) === undefined).toBe(mistake.bugs === bugs);
-    expect(judgeLink(`#seed=4&bugs=${bugs}&at=5000`, bugs)?.message).toMatch(/no leader/);
-    expect(judgeLink('nonsense', bugs)?.message).toMatch(/in quotes/);
+      expect(gradeLink(demonstrationOf(mistake), bugs) === undefined).toBe(mistake.bugs === bugs);
+    expect(gradeLink(`#seed=4&bugs=${bugs}&at=5000`, bugs)?.message).toMatch(/no leader/);
+    expect(gradeLink('nonsense', bugs)?.message).toMatch(/in quotes/);
   });
 });
 
@@ -52,12 +52,12 @@ it.each([
   [3, 'leaderVotes && ', '', /the candidate must/],
   [3, 'a.epoch - b.epoch || ', '', /a later epoch/],
 ])('exercise %i refuses "%s" made "%s"', async (number, right, wrong, objection) => {
-  expect(await judge(number, (source) => source.replace(right, wrong))).toMatch(objection);
+  expect(await grader(number, (source) => source.replace(right, wrong))).toMatch(objection);
 });
 
 it('an endless loop ends the check', async () => {
   expect(
-    await judge(2, (source) => source.replace('durable.sort', 'for (;;) durable.sort'), { trialMsMax: 100 }),
+    await grader(2, (source) => source.replace('durable.sort', 'for (;;) durable.sort'), { trialMsMax: 100 }),
   ).toMatch(/time$/);
 });
 

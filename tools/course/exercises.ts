@@ -1,4 +1,4 @@
-/** The exercises: what is taken out of the real code, and who judges what is put back. */
+/** The exercises: what is taken out of the real code, and which grader checks the solution. */
 
 export interface Exercise {
   readonly title: string;
@@ -9,7 +9,7 @@ export interface Exercise {
   readonly nudge: string;
   /** The source that the learner gets a copy of, from the root. */
   readonly source: string;
-  readonly judge: 'judgeChecker' | 'judgeCommit' | 'judgeElection';
+  readonly grader: 'gradeChecker' | 'gradeCommit' | 'gradeElection';
   /** Makes the learner's copy of the source. */
   takeOut(source: string): string;
 }
@@ -41,7 +41,7 @@ export const EXERCISES: readonly Exercise[] = [
     bugs: 'disk-loses-a-flush',
     nudge: 'A dashed letter is in memory only. The next leader must have lost what it had in memory.',
     source: 'packages/simulator/src/core/checkers/durable-on-quorum.ts',
-    judge: 'judgeChecker',
+    grader: 'gradeChecker',
     takeOut: () => EMPTY_CHECKER,
   },
   {
@@ -50,7 +50,7 @@ export const EXERCISES: readonly Exercise[] = [
     bugs: 'commit-without-quorum',
     nudge: 'The leader must accept a write that it cannot send to any follower. Then another server must be elected.',
     source: 'packages/consensus/src/core/leader.ts',
-    judge: 'judgeCommit',
+    grader: 'gradeCommit',
     takeOut: (source) =>
       replaceBody(source, '#advanceCommit', [
         'if (!this.serving) return;',
@@ -64,7 +64,7 @@ export const EXERCISES: readonly Exercise[] = [
     bugs: 'elect-by-id+skip-history-check',
     nudge: 'A server that returns after the election just follows. Make sure the others have no majority without it.',
     source: 'packages/consensus/src/core/election.ts',
-    judge: 'judgeElection',
+    grader: 'gradeElection',
     takeOut: (source) =>
       Object.entries({
         'export function compareVotes': [

@@ -1,4 +1,4 @@
-/** `npm run course`: starts an exercise, and judges it. Exit code 1 means "not yet". */
+/** `npm run course`: starts an exercise, and grades it. Exit code 1 means "not yet". */
 import { Command, InvalidArgumentError } from 'commander';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url';
 import { decodeText } from '../../packages/server/src/base/decode-text.js';
 import { buildPage, type PageOptions } from '../lab/build-page.js';
 import { ROOT } from '../lab/bundle.js';
-import { check, loadJudges, withSolution, type Verdict } from './check.js';
+import { check, loadGraders, withSolution, type Verdict } from './check.js';
 import { EXERCISES, type Exercise } from './exercises.js';
 
 const program = new Command('npm run course --')
@@ -68,7 +68,7 @@ function report({ claim, objection }: Verdict): void {
 }
 
 async function checkLink({ bugs, nudge }: Exercise, link: string): Promise<void> {
-  const objection = (await loadJudges()).judgeLink(link, bugs);
+  const objection = (await loadGraders()).gradeLink(link, bugs);
   report({ claim: 'the bug loses a promised write', objection });
   console.log(objection === undefined ? '\nYou broke it. Now fix it.' : `A hint: ${nudge}`);
 }

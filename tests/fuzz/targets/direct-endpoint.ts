@@ -50,7 +50,7 @@ const directTalk = fc
 
 /** A direct connection: how the first call on it ended, or that the server hung up. */
 const direct: FuzzTarget = {
-  name: 'door-direct',
+  name: 'endpoint-direct',
   covers: ['packages/server/src/api/direct/direct-connection.ts'],
   valid: directTalk,
   ...{ inputBytesMax: 16_384, runs: 50, timeMsMax: ANSWER_MS, sharesProcess: true, close: closeEndpoint },
@@ -84,5 +84,5 @@ const direct: FuzzTarget = {
   },
 };
 
-/** The server's door for clients that speak frames. */
+/** The server's endpoint for clients that speak frames. */
 export const directEndpointTargets: readonly FuzzTarget[] = [direct];

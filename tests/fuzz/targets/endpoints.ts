@@ -27,7 +27,7 @@ export const STREAM_MS = 20;
 /** A server in this process, and all that it logged as an error. */
 class Endpoint {
   readonly errors: LogFields[] = [];
-  readonly #folder = mkdtempSync(join(tmpdir(), 'zkl-fuzz-door-'));
+  readonly #folder = mkdtempSync(join(tmpdir(), 'zkl-fuzz-endpoint-'));
   readonly agent = new Agent({ keepAlive: true });
   #server: ZklServer | undefined;
   #session: ClientHttp2Session | undefined;
@@ -74,12 +74,12 @@ class Endpoint {
   }
 }
 
-let door: Promise<Endpoint> | undefined;
-export const theEndpoint = (): Promise<Endpoint> => (door ??= new Endpoint().start());
+let current: Promise<Endpoint> | undefined;
+export const theEndpoint = (): Promise<Endpoint> => (current ??= new Endpoint().start());
 
 export async function closeEndpoint(): Promise<void> {
-  const open = door;
-  door = undefined;
+  const open = current;
+  current = undefined;
   await (await open)?.close();
 }
 
@@ -188,7 +188,7 @@ export function envelope(payload: Uint8Array): Buffer {
 const framed = binary.map((input) => new Uint8Array([input[0] ?? 0, ...envelope(input.subarray(1))]));
 
 const grpcWeb: FuzzTarget = {
-  name: 'door-grpc-web',
+  name: 'endpoint-grpc-web',
   covers: ['packages/server/src/api/http/framework-errors.ts'],
   valid: framed,
   ...{ inputBytesMax: 16_384, runs: 50, timeMsMax: ANSWER_MS, sharesProcess: true, close: closeEndpoint },
@@ -241,7 +241,7 @@ function onLane(
 }
 
 const grpc: FuzzTarget = {
-  name: 'door-grpc',
+  name: 'endpoint-grpc',
   covers: ['packages/server/src/api/grpc/plain-grpc.ts', 'packages/server/src/api/grpc/grpc-body.ts'],
   valid: framed,
   ...{ inputBytesMax: 16_384, runs: 60, timeMsMax: ANSWER_MS, sharesProcess: true, close: closeEndpoint },
@@ -303,7 +303,7 @@ const watchRequest = toBinary(
 );
 
 const raw: FuzzTarget = {
-  name: 'door-raw',
+  name: 'endpoint-raw',
   covers: ['packages/server/src/api/port/protocol-sniffer.ts'],
   valid: fc
     .constantFrom(
@@ -342,19 +342,19 @@ const raw: FuzzTarget = {
 };
 
 /** A whole server behind its port. */
-export const doorTargets: readonly FuzzTarget[] = [
-  connectEndpoint('door-json', 'application/json', json),
-  connectEndpoint('door-connect', 'application/proto', binary),
+export const endpointTargets: readonly FuzzTarget[] = [
+  connectEndpoint('endpoint-json', 'application/json', json),
+  connectEndpoint('endpoint-connect', 'application/proto', binary),
   grpcWeb,
   grpc,
   streamEndpoint(
-    'door-attach',
+    'endpoint-attach',
     ['packages/server/src/api/rpc/attach-rpc.ts', 'packages/server/src/api/grpc/grpc-stream.ts'],
     SessionService.method.attach,
     attachMessages,
   ),
   streamEndpoint(
-    'door-watch',
+    'endpoint-watch',
     ['packages/server/src/api/rpc/watch-rpc.ts', 'packages/server/src/api/grpc/grpc-stream.ts'],
     WatchService.method.watch,
     fc.constant(new Uint8Array(envelope(watchRequest))),

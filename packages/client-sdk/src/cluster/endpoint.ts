@@ -141,7 +141,7 @@ export class Endpoint {
   }
 
   /** Forgets what was learned about the endpoint, after a switch to a new cluster UUID. */
-  beginAnew(): void {
+  resetForNewCluster(): void {
     this.succeeded();
     this.#avoidedUntilMs = 0;
     this.#serverId = undefined;

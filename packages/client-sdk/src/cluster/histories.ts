@@ -172,7 +172,7 @@ export class Histories {
     const before = historyText(this.#known.history);
     this.#known = withTold(NOTHING_KNOWN, told);
     this.changes += 1;
-    this.#router.beginAnew();
+    this.#router.resetForNewCluster();
     this.onChange({ kind, before, now: historyText(told.history) });
   }
 

@@ -170,12 +170,12 @@ export class Router {
   }
 
   /** Forgets everything learned about the cluster, after a switch to a new cluster UUID. */
-  beginAnew(): void {
+  resetForNewCluster(): void {
     this.learnMembers([]);
     this.#leaderId = 0;
     this.#epoch = 0;
     this.#home = undefined;
-    for (const endpoint of this.#seeds) endpoint.beginAnew();
+    for (const endpoint of this.#seeds) endpoint.resetForNewCluster();
   }
 
   close(): void {

@@ -9,7 +9,7 @@ export class SeenZxid {
   }
 
   /** Resets the zxid, after a switch to an unrelated cluster. */
-  beginAnew(): void {
+  resetForNewCluster(): void {
     this.#zxid = ZXID_ZERO;
   }
 

@@ -1,4 +1,4 @@
-/** The types and helpers that the course's judges share. */
+/** The types and helpers that the course's graders share. */
 import { runSeed, stormFragment } from '@zkl/simulator/core';
 import { breachOf } from '../run/run.js';
 

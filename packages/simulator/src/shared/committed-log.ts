@@ -45,7 +45,7 @@ export interface Scope {
 }
 
 /** The beginning and the end of a session. */
-export interface SessionLife {
+export interface SessionLifetime {
   readonly id: number;
   readonly timeoutMs: number;
   readonly openedAt: number;
@@ -65,7 +65,7 @@ export interface AppliedBlock {
  */
 export class CommittedLog {
   readonly changes: Change[] = [];
-  readonly sessions = new Map<number, SessionLife>();
+  readonly sessions = new Map<number, SessionLifetime>();
   readonly #history = new ChangeHistory({ changesMax: 20_000, bytesMax: 1 << 22 });
   readonly #view = new ChangeView();
   readonly #reference: ZnodeStateMachine;
@@ -127,7 +127,7 @@ export class CommittedLog {
   }
 
   /** Takes in a block that follows on the last one, and answers what came of it; undefined for one that does not follow. */
-  apply(block: Block): { readonly results: readonly Result[]; readonly ended: readonly SessionLife[] } | undefined {
+  apply(block: Block): { readonly results: readonly Result[]; readonly ended: readonly SessionLifetime[] } | undefined {
     if (!sameZxid(prevOf(block), this.#last)) return undefined;
     const results = this.#reference.apply(this.#plant(block));
     this.#last = endOf(block);
@@ -224,14 +224,14 @@ export class CommittedLog {
     }
   }
 
-  #followSessions(): readonly SessionLife[] {
+  #followSessions(): readonly SessionLifetime[] {
     const open = new Set<number>();
     for (const { id, timeoutMs } of this.#reference.sessions()) {
       const key = keyOf(id);
       open.add(key);
       if (!this.sessions.has(key)) this.sessions.set(key, { id: key, timeoutMs, openedAt: key, endedAt: undefined });
     }
-    const ended: SessionLife[] = [];
+    const ended: SessionLifetime[] = [];
     for (const life of this.sessions.values()) {
       if (life.endedAt !== undefined || open.has(life.id)) continue;
       life.endedAt = this.last;

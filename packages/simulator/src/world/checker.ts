@@ -1,7 +1,7 @@
 import type { Block } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import type { WatchStep } from '@zkl/client-sdk';
-import type { CommittedLog, SessionLife } from '../shared/committed-log.js';
+import type { CommittedLog, SessionLifetime } from '../shared/committed-log.js';
 import type { CallRecord, HoldRecord, RecordedClient, SessionRecord, WatchRecord } from './records.js';
 import type { WorldHistory } from './client-history.js';
 import type { WorldServer } from './server.js';
@@ -28,7 +28,7 @@ export interface WorldChecker {
   onApplied?(server: WorldServer, block: Block, state: ZnodeStateMachine, isNew: boolean): void;
   onRestored?(server: WorldServer, state: ZnodeStateMachine): void;
   /** A session is over, for a server. */
-  onSessionEnded?(session: SessionLife): void;
+  onSessionEnded?(session: SessionLifetime): void;
   onCall?(call: CallRecord): void;
   onStep?(watch: WatchRecord, step: WatchStep): void;
   onHeld?(hold: HoldRecord): void;

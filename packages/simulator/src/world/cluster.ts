@@ -116,7 +116,7 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
       },
       onExit: (server: WorldServer) => this.faults.onExit(server),
       onPrepared: () => this.#releases.onPrepared(),
-      onBeginsAnew: (server: WorldServer) => this.#slips.onBeginsAnew(server),
+      onResync: (server: WorldServer) => this.#slips.onResync(server),
       fail: (error: Error) => this.fail(error),
     };
   }

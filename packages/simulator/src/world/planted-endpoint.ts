@@ -3,16 +3,22 @@ import type { RpcCalls, RpcStream, RpcStreamEvents } from '@zkl/server/testing';
 /** What a planted stream takes before it says that it is full, in bytes. */
 const BYTES_MAX = 100;
 
-/** What a bug of queues makes of a server's door. `full-queue-wakes-nobody`: see `ForgetfulStream`. */
-export function plantInEndpoint(bugs: ReadonlySet<string>, door: RpcCalls): RpcCalls {
-  if (!bugs.has('full-queue-wakes-nobody')) return door;
+/**
+ * What a bug of queues makes of a server's RPC endpoint. `full-queue-wakes-nobody`: see
+ * `ForgetfulStream`.
+ */
+export function plantInEndpoint(bugs: ReadonlySet<string>, rpcCalls: RpcCalls): RpcCalls {
+  if (!bugs.has('full-queue-wakes-nobody')) return rpcCalls;
   return {
-    call: (path, message, timeoutMs, done) => door.call(path, message, timeoutMs, done),
-    stream: (path, stream) => door.stream(path, new ForgetfulStream(stream)),
+    call: (path, message, timeoutMs, done) => rpcCalls.call(path, message, timeoutMs, done),
+    stream: (path, stream) => rpcCalls.stream(path, new ForgetfulStream(stream)),
   };
 }
 
-/** Gathers what is sent in one turn, up to a bound of its own. When that has left there is room again, and whoever found that there was none is not told. */
+/**
+ * Gathers what is sent in one turn, up to a bound of its own. When that has left there is room
+ * again, and whoever found that there was none is not told.
+ */
 class ForgetfulStream implements RpcStream {
   readonly detectsClientGone = false;
   readonly #stream: RpcStream;

@@ -7,8 +7,11 @@ import type { Party, Wire } from './network.js';
 /** A server as its clients' connections see it. */
 export interface CallServer {
   /** Undefined while it starts. */
-  readonly door: RpcCalls | undefined;
-  /** What may wait for a client's reading on one stream, in bytes, before the stream is not writable any more. */
+  readonly rpcCalls: RpcCalls | undefined;
+  /**
+   * What may wait for a client's reading on one stream, in bytes, before the stream is not writable
+   * any more.
+   */
   readonly bufferedBytesMax: number;
   /** False of release 0.1: it skips what clients say of histories, and says nothing of its own. */
   readonly knowsHistories: boolean;
@@ -17,7 +20,10 @@ export interface CallServer {
 /** A gRPC message's prefix, which the lane's frames have: 1 byte of flags, and a length. */
 const PREFIX_BYTES = 5;
 
-/** The server's end of a client's connection: calls and streams for the server's door, as HTTP/2 would bring them. */
+/**
+ * The server's end of a client's connection: calls and streams for the server's RPC endpoint, as
+ * HTTP/2 would bring them.
+ */
 export class ServerConnection {
   readonly #wire: Wire;
   readonly #party: Party;
@@ -70,9 +76,9 @@ export class ServerConnection {
   }
 
   #call({ id, path, bytes, timeoutMs }: Extract<ClientMessage, { kind: 'call' }>): void {
-    const { door } = this.#server;
-    if (door === undefined) return this.#send({ kind: 'failure', id, result: STARTING });
-    const cancel = door.call(path, bytes, timeoutMs, (answer) => {
+    const { rpcCalls } = this.#server;
+    if (rpcCalls === undefined) return this.#send({ kind: 'failure', id, result: STARTING });
+    const cancel = rpcCalls.call(path, bytes, timeoutMs, (answer) => {
       this.#calls.delete(id);
       this.#send(toMessage(id, answer));
     });
@@ -80,8 +86,8 @@ export class ServerConnection {
   }
 
   #open(id: number, path: string): void {
-    const { door, bufferedBytesMax } = this.#server;
-    if (door === undefined) return this.#send({ kind: 'end', id, end: STARTING });
+    const { rpcCalls, bufferedBytesMax } = this.#server;
+    if (rpcCalls === undefined) return this.#send({ kind: 'end', id, end: STARTING });
     const stream = new EndpointStream(bufferedBytesMax, {
       send: (bytes) => this.#send({ kind: 'message', id, bytes }),
       taken: (bytes) => this.#send({ kind: 'taken', id, bytes }),
@@ -95,7 +101,7 @@ export class ServerConnection {
       },
     });
     this.#streams.set(id, stream);
-    if (!door.stream(path, stream)) this.#send({ kind: 'end', id, end: { kind: 'unimplemented' } });
+    if (!rpcCalls.stream(path, stream)) this.#send({ kind: 'end', id, end: { kind: 'unimplemented' } });
   }
 
   #onLost(): void {

@@ -8,7 +8,7 @@ import type { WorldSettings } from './settings.js';
 export class ServerProcess implements CallServer {
   readonly process: VirtualProcess;
   readonly bufferedBytesMax: number;
-  door: RpcCalls | undefined;
+  rpcCalls: RpcCalls | undefined;
   server: ZklServer | undefined;
   readonly number: number;
   readonly knowsHistories: boolean;

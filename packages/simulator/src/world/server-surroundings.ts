@@ -16,7 +16,7 @@ export interface WorldServerEvents<Server> {
   /** A data folder is prepared for a level: release 0.1 cannot read it any more. */
   onPrepared(): void;
   /** Its state has parted from that of the others, and it puts it aside. */
-  onBeginsAnew(server: Server): void;
+  onResync(server: Server): void;
   fail(error: Error): void;
 }
 

@@ -254,8 +254,8 @@ export class WorldServer {
       ...plantInNaming(settings.plantedBugs),
       ...RELEASES[this.release],
       ...(settings.levels ? {} : { levelMax: 0 }),
-      onCalls: (door) => {
-        run.door = plantInEndpoint(settings.plantedBugs, door);
+      onCalls: (rpcCalls) => {
+        run.rpcCalls = plantInEndpoint(settings.plantedBugs, rpcCalls);
       },
       aroundState: (machine, state) => this.#observe(run, machine, state),
       ...networkOf({ id: this.id, process: run.process, network, bounds: settings.bounds }, () => {
@@ -322,7 +322,7 @@ export class WorldServer {
   #onSetAside(): void {
     this.tell('sets its data aside');
     this.around.count('set aside');
-    if (this.differs) this.around.onBeginsAnew(this);
+    if (this.differs) this.around.onResync(this);
     this.harmedInRun = Number.POSITIVE_INFINITY;
     this.#partingRun = undefined;
     if (this.isForeign) this.slip = undefined;

@@ -164,7 +164,7 @@ export class WorldSlips {
   }
 
   /** Nothing else strikes meanwhile: all others must be there for the one that is brought up. */
-  onBeginsAnew(server: WorldServer): void {
+  onResync(server: WorldServer): void {
     const other = this.#around.servers.find((one) => one !== server && one.harmedInRun !== undefined);
     if (other === undefined || !this.#around.faults.isHeld) return;
     this.#around.violate(

@@ -31,14 +31,14 @@ class NotedStore extends MemoryLogStore {
   }
 }
 
-function keeperOf(...rounds: ReadonlyMap<number, HandshakeInfo>[]) {
+function identityOf(...rounds: ReadonlyMap<number, HandshakeInfo>[]) {
   const logStore = new NotedStore();
   const state = new ZnodeStateMachine({ limits: { valueBytesMax: 1_024, sessionsMax: 10 } });
   const parted: number[] = [];
   const questions: number[] = [];
   const forgotten: number[] = [];
   const ended: Error[] = [];
-  const keeper = new ClusterIdentity({
+  const identity = new ClusterIdentity({
     options: {
       serverId: 3,
       dataFolder: 'data',
@@ -67,7 +67,7 @@ function keeperOf(...rounds: ReadonlyMap<number, HandshakeInfo>[]) {
     onFatal: (reason) => void ended.push(reason),
     onConflict: () => undefined,
   });
-  return { keeper, logStore, state, forgotten, ended, parted, questions };
+  return { identity, logStore, state, forgotten, ended, parted, questions };
 }
 
 function info(changes: Partial<HandshakeInfo>): HandshakeInfo {
@@ -86,13 +86,13 @@ const WITH_DATA: RecoveredLog = {
 
 describe('a server of another cluster that dials in, because an address there is wrong', () => {
   it('is refused, and gives this cluster neither its id nor its end', async () => {
-    const { keeper, forgotten, ended } = keeperOf();
-    await keeper.beforeVoting(WITH_DATA);
-    expect(keeper.onPeerInfo(1, info({ dataIncarnation: 'a' }), true)).toBeUndefined();
+    const { identity, forgotten, ended } = identityOf();
+    await identity.beforeVoting(WITH_DATA);
+    expect(identity.onPeerInfo(1, info({ dataIncarnation: 'a' }), true)).toBeUndefined();
     const stranger = info({ history: 'ff'.repeat(16), dataIncarnation: 'b' });
-    for (const id of [1, 2]) expect(keeper.onPeerInfo(id, stranger, false)?.code).toBe('OTHER_HISTORY');
-    expect(keeper.knownElsewhere).toBeUndefined();
-    expect(keeper.localInfo(1, false).remembered?.dataIncarnation).toBe('a');
+    for (const id of [1, 2]) expect(identity.onPeerInfo(id, stranger, false)?.code).toBe('OTHER_HISTORY');
+    expect(identity.knownElsewhere).toBeUndefined();
+    expect(identity.localInfo(1, false).remembered?.dataIncarnation).toBe('a');
     expect({ forgotten, ended }).toEqual({ forgotten: [], ended: [] });
   });
 });
@@ -117,9 +117,9 @@ describe('what others remember of a server', () => {
     },
     { folder: '02', other: '01', isOlder: false, why: 'of an earlier data incarnation, which is over' },
   ])('counts or not: $why', async ({ folder, other, isOlder }) => {
-    const { keeper, logStore } = keeperOf(remembered(other));
+    const { identity, logStore } = identityOf(remembered(other));
     if (folder !== undefined) logStore.notes.set('life', folder);
-    expect((await keeper.beforeVoting(WITH_DATA)) !== undefined).toBe(isOlder);
+    expect((await identity.beforeVoting(WITH_DATA)) !== undefined).toBe(isOlder);
     expect(logStore.damage.length).toBe(isOlder ? 1 : 0);
     expect(logStore.notes.get('life')).toMatch(isOlder ? /^[0-9a-f]{16}$/ : /^02$/);
   });
@@ -138,8 +138,8 @@ describe('a server without data', () => {
   it('waits for one that still reads its own, and then until that one can be seen', async () => {
     const reading = new Map([[1, info({ logRecovered: false, serving: false, empty: true })]]);
     const known = new Map([[1, info({ serving: false })]]);
-    const { keeper, questions } = keeperOf(reading, reading, known, known);
-    await keeper.beforeVoting(EMPTY);
+    const { identity, questions } = identityOf(reading, reading, known, known);
+    await identity.beforeVoting(EMPTY);
     expect(questions.length).toBe(4);
   });
 
@@ -147,8 +147,8 @@ describe('a server without data', () => {
     ['all are empty', info({ serving: false, empty: true })],
     ['others serve', info({})],
   ])('waits for nobody when %s', async (_, theirs) => {
-    const { keeper, questions } = keeperOf(new Map([[1, theirs]]));
-    await keeper.beforeVoting(EMPTY);
+    const { identity, questions } = identityOf(new Map([[1, theirs]]));
+    await identity.beforeVoting(EMPTY);
     // What is silent for an election timeout counts as silent everywhere.
     expect(questions).toEqual([5]);
   });
@@ -164,13 +164,13 @@ describe('the id of the history', () => {
   };
 
   it('parts links that stood before it was known, and lead into another history', async () => {
-    const { keeper, state, parted, logStore } = keeperOf();
-    await keeper.beforeVoting(EMPTY);
+    const { identity, state, parted, logStore } = identityOf();
+    await identity.beforeVoting(EMPTY);
     // Both have no id yet, so nothing is between them: the first has data, the second has none.
-    expect(keeper.onPeerInfo(1, info({ committed: zxid(1, 5), currentEpoch: 1 }), true)).toBeUndefined();
-    expect(keeper.onPeerInfo(2, info({ empty: true }), true)).toBeUndefined();
+    expect(identity.onPeerInfo(1, info({ committed: zxid(1, 5), currentEpoch: 1 }), true)).toBeUndefined();
+    expect(identity.onPeerInfo(2, info({ empty: true }), true)).toBeUndefined();
     state.apply(named);
-    keeper.onApplied();
+    identity.onApplied();
     await Promise.resolve();
     await Promise.resolve();
     expect(parted).toEqual([1]);
@@ -181,39 +181,39 @@ describe('the id of the history', () => {
     { committed: zxid(1, 1), note: 'history' as const },
     { committed: ZXID_ZERO, note: 'candidate' as const },
   ])('is found in the log by a server that ended before it was noted: $note', async ({ committed, note }) => {
-    const { keeper, logStore } = keeperOf();
+    const { identity, logStore } = identityOf();
     await logStore.open();
     await logStore.write({ blocks: [named] });
-    await keeper.beforeVoting({ ...WITH_DATA, firstZxid: ZXID_ZERO, committedZxid: committed, lastZxid: zxid(1, 1) });
-    expect(keeper.localInfo(1, false)[note]).toBe('ab'.repeat(16));
+    await identity.beforeVoting({ ...WITH_DATA, firstZxid: ZXID_ZERO, committedZxid: committed, lastZxid: zxid(1, 1) });
+    expect(identity.localInfo(1, false)[note]).toBe('ab'.repeat(16));
   });
 
   it('is found in a snapshot when the notes are unreadable and the log is purged', async () => {
-    const { keeper, state, logStore } = keeperOf();
+    const { identity, state, logStore } = identityOf();
     const limits = { valueBytesMax: 1_024, sessionsMax: 10 };
     const raise = encodeCommand({ kind: 'raiseLevel', level: 1, limits, history: { id } });
     const risen = new ZnodeStateMachine({ limits });
     risen.apply({ ...named, payload: joinOperations([raise], raise.byteLength) });
     const chunks = Array.from(risen.snapshot(), (chunk) => chunk.slice());
     await state.restore(Readable.from(chunks));
-    await keeper.beforeVoting(WITH_DATA);
-    expect(keeper.localInfo(1, false)).toMatchObject({ history: 'ab'.repeat(16), parent: undefined });
+    await identity.beforeVoting(WITH_DATA);
+    expect(identity.localInfo(1, false)).toMatchObject({ history: 'ab'.repeat(16), parent: undefined });
     expect(logStore.notes.get('history')).toBe('ab'.repeat(16));
   });
 });
 
 describe('a server with another list of members', () => {
   it('keeps the list that its data began with, or needs an empty folder', async () => {
-    const { keeper, logStore } = keeperOf();
+    const { identity, logStore } = identityOf();
     logStore.notes.set('members', '3');
-    await expect(keeper.beforeVoting(WITH_DATA)).rejects.toThrow(
+    await expect(identity.beforeVoting(WITH_DATA)).rejects.toThrow(
       /belongs to a cluster with the members 3, but the option members lists 1, 2, 3: start .* If .* an empty data directory$/,
     );
   });
 });
 
 it('tells how far its history goes also while it still applies its log', async () => {
-  const { keeper } = keeperOf();
-  await keeper.beforeVoting(WITH_DATA);
-  expect(keeper.localInfo(1, false).committed).toEqual(zxid(4, 8));
+  const { identity } = identityOf();
+  await identity.beforeVoting(WITH_DATA);
+  expect(identity.localInfo(1, false).committed).toEqual(zxid(4, 8));
 });

@@ -9,7 +9,7 @@ export interface SeenEnd {
   readonly witness: Item;
 }
 
-interface Life {
+interface Lifetime {
   /** Until when its client claims to have it; infinite when to the end of the history. */
   claimedUntil: number;
   /** When its client said by itself that it was over: it may not use it after that. */
@@ -54,9 +54,9 @@ function tooEarly(session: number, record: HistoryRecord): HistoryFault {
   return { property: 'session', message };
 }
 
-function livesIn(history: readonly HistoryRecord[]): Map<number, Life> {
-  const lives = new Map<number, Life>();
-  const lifeOf = (session: number): Life => {
+function livesIn(history: readonly HistoryRecord[]): Map<number, Lifetime> {
+  const lives = new Map<number, Lifetime>();
+  const lifeOf = (session: number): Lifetime => {
     const life = lives.get(session) ?? { claimedUntil: Infinity, saidOver: Infinity, endedAt: undefined };
     lives.set(session, life);
     return life;
@@ -73,7 +73,7 @@ function livesIn(history: readonly HistoryRecord[]): Map<number, Life> {
   return lives;
 }
 
-function note(life: Life, record: SessionRecord): void {
+function note(life: Lifetime, record: SessionRecord): void {
   switch (record.event) {
     case 'ended':
       life.endedAt = record.zxid;

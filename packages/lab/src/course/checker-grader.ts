@@ -34,7 +34,7 @@ const ONLY_THIS_RULE = ALL_CHECKERS.map((create): CheckerFactory => (world) => {
   return checker.name === RULE ? checker : { name: checker.name };
 });
 
-export function judgeChecker(seeds: number): Stage[] {
+export function gradeChecker(seeds: number): Stage[] {
   return [
     ...Object.keys(WITNESSES).map((bug) => ({ claim: `it detects ${bug}`, trials: [() => notices(bug)] })),
     { claim: `it reports nothing in ${seeds} runs of correct servers`, trials: storms(seeds, FALSE_ALARM) },

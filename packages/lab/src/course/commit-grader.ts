@@ -5,7 +5,7 @@ import { parseMoment } from '../run/moment.js';
 import { Run } from '../run/run.js';
 import { storms, type Stage, type Trial } from './trial.js';
 
-export function judgeCommit(seeds: number): Stage[] {
+export function gradeCommit(seeds: number): Stage[] {
   return [
     { claim: 'five healthy servers commit writes', trials: [goesOn('#seed=4')] },
     {

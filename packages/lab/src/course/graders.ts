@@ -4,15 +4,15 @@ import { BadLink, parseMoment } from '../run/moment.js';
 import { Run } from '../run/run.js';
 import type { Objection } from './trial.js';
 
-export { judgeChecker } from './checker-judge.js';
-export { judgeCommit } from './commit-judge.js';
-export { judgeElection } from './election-judge.js';
+export { gradeChecker } from './checker-grader.js';
+export { gradeCommit } from './commit-grader.js';
+export { gradeElection } from './election-grader.js';
 
 /** Extra simulated time, because a link may be copied shortly before the write is lost. */
 const GRACE_UNITS = 3_000;
 
 /** Checks the first half of an exercise: the linked run must lose a write with only these bugs. */
-export function judgeLink(link: string, bugs: string): Objection | undefined {
+export function gradeLink(link: string, bugs: string): Objection | undefined {
   const object = (message: string): Objection => ({ rule: 'link', message });
   try {
     const moment = parseMoment(link);

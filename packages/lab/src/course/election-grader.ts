@@ -1,6 +1,6 @@
 /**
  * Exercise 3. The protocol phases after an election correct many wrong results, so random runs
- * alone would pass a wrong solution. This judge also feeds fixed votes to one core and checks its
+ * alone would pass a wrong solution. This grader also feeds fixed votes to one core and checks its
  * decision.
  */
 import { ConsensusCore, formatZxid, ZXID_ZERO, type Standing, type Vote } from '@zkl/consensus';
@@ -67,7 +67,7 @@ const CASES: readonly Case[] = [
   },
 ];
 
-export function judgeElection(seeds: number): Stage[] {
+export function gradeElection(seeds: number): Stage[] {
   return [...CASES.map(stageOf), { claim: `all invariants hold in ${seeds} runs with faults`, trials: storms(seeds) }];
 }
 
