@@ -101,3 +101,13 @@ describe.each(told)('the command of %s', (command, signals) => {
     expect(await linesOf(file)).toHaveLength(1);
   });
 });
+
+test('a background process that the command left behind does not outlive a killed zkl', async () => {
+  const file = join(parent, 'left-behind');
+  // `timeout` moves to another process group, so a signal to the command's group misses it.
+  const script = `timeout 600 sh -c 'echo pids $PPID $$ > "$0"; exec sleep 600' "$0" &`;
+  await using first = start('lock', '/left-behind', ['sh', '-c', script, file]);
+  const pids = await pidsIn(file);
+  first.kill('SIGKILL');
+  await expect.poll(() => alive(pids)).toBe(0);
+});

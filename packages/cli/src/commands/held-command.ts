@@ -1,5 +1,6 @@
 import type { Holding } from '@zkl/client-sdk/recipes/lock';
 import { CommandError } from '../output/explain-error.js';
+import { showError } from '../shell/show-error.js';
 import type { Context } from './context.js';
 import type { GuardedCommand } from './guarded-command.js';
 import { runUserCommand } from './user-command.js';
@@ -11,10 +12,10 @@ export const FENCING_TOKEN_VARIABLE = 'ZKL_FENCING_TOKEN';
  * Runs a command while holding a lock or leadership. If that is lost, the command and its
  * descendants are killed immediately, so that they never run alongside the next holder. Termination
  * signals (Ctrl-C, `kill`, a closed terminal) are forwarded to the command, and the lock is held
- * until the command exits. The command never outlives this process.
+ * until the command and its descendants have exited. They never outlive this process.
  *
  * @returns The command's exit code, or 128 plus the signal number if a signal terminated it.
- * @throws CommandError `HOLD_LOST`, `COMMAND_NOT_STARTED`.
+ * @throws CommandError `HOLD_LOST`, whatever the command's exit code; `COMMAND_NOT_STARTED`.
  */
 export async function runHeld(
   { output, signal, interruptions, shell }: Context,
@@ -22,7 +23,16 @@ export async function runHeld(
   holding: Pick<Holding, 'token' | 'signal'>,
 ): Promise<number> {
   let command: GuardedCommand | undefined;
-  const onLost = (): void => command?.end();
+  let survivors: readonly number[] = [];
+  const onLost = (): void => {
+    survivors = command?.end() ?? [];
+    if (survivors.length === 0) return;
+    // Report this at once: the processes may keep running for hours, alongside the next holder.
+    const what = `the lock or leadership was lost, and zkl has no permission to kill these processes of the command: ${survivors.join(', ')}`;
+    showError(output, new CommandError('HOLD_LOST', what, 'Stop them. zkl waits until they have exited.'), {
+      isWrite: false,
+    });
+  };
   holding.signal.addEventListener('abort', onLost, { once: true });
   try {
     const { code, by } = await runUserCommand(words, {
@@ -33,10 +43,12 @@ export async function runHeld(
         if (holding.signal.aborted) onLost();
       },
     });
-    if (holding.signal.aborted && by === 'SIGKILL')
+    if (holding.signal.aborted)
       throw new CommandError(
         'HOLD_LOST',
-        'the lock or leadership was lost, so the command was killed',
+        by === 'SIGKILL' && survivors.length === 0
+          ? 'the lock or leadership was lost, so the command was killed'
+          : 'the lock or leadership was lost while the command was running',
         'Check how far the command got, then run it again.',
       );
     return code;

@@ -62,16 +62,31 @@ local cluster with TLS, a command without a token or certificate authenticates a
 | 130 | interrupted by Ctrl-C or SIGTERM; no write was applied |
 
 When \`lock\` or \`elect\` runs a command, it exits with that command's exit code. The command receives
-its fencing token in \`${FENCING_TOKEN_VARIABLE}\` as a decimal number. \`zkl\` forwards termination signals
-(Ctrl-C, \`kill\`, a closed terminal) to the command, and holds the lock until the command has exited.
-If \`zkl\` itself is killed, the command is killed too.
+its fencing token in \`${FENCING_TOKEN_VARIABLE}\` as a decimal number. If the lock is lost before the job has
+finished, \`lock\` reports \`HOLD_LOST\` and exits with 1, and \`elect\` rejoins the election.
 
-When \`watch\` runs a command, it forwards signals in the same way, waits for the command, and exits
-with 0. With \`--count\` it exits with the exit code of the last run.
+When \`watch\` runs a command and is interrupted, it waits for the job and exits with 0. With
+\`--count\` it exits with the exit code of the last run.
 
 A shell that reads from a file or pipe (\`zkl < commands.txt\`) runs every line, even after a failure.
 It exits with 3 if any line did, otherwise with 130 if any line did, otherwise with 1 if any line
 failed. An interactive shell exits with 0.
+
+## Running a command
+
+\`lock\`, \`elect\` and \`watch\` treat a command and all processes that it starts as one *job*.
+
+- The job has finished when its last process has exited. Until then the lock is held, and \`watch\`
+  starts no further run. To leave a process running, start it as a daemon: \`setsid -f program\`.
+- Termination signals (Ctrl-C, \`kill\`, a closed terminal) are forwarded to every process of the job.
+  If the command has already exited with 0 and the signal cuts the rest of the job short, the exit
+  code is 128 plus the signal number.
+- The job is killed if the lock is lost, on a second Ctrl-C, or if \`zkl\` itself is killed. If \`zkl\`
+  has no permission to kill a process after losing the lock, for example under \`sudo\`, it reports
+  \`HOLD_LOST\` with the process id at once, and waits for the process.
+
+On Windows, only the command's own process is tracked. On a terminal, a process whose parent has
+exited is recognised by the variable \`_ZKL_JOB_<id>\`, so it must keep its environment.
 
 ## Files and pipes
 

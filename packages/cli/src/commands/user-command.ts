@@ -1,10 +1,9 @@
 import { once } from 'node:events';
-import { constants } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Output } from '../output/output.js';
 import { CommandError } from '../output/explain-error.js';
 import type { Interruptions } from './interruptions.js';
-import { GuardedCommand } from './guarded-command.js';
+import { type CommandEnd, GuardedCommand } from './guarded-command.js';
 
 /** A terminal sends these signals to its whole foreground process group. */
 const BY_TERMINAL: ReadonlySet<string> = new Set(['SIGINT', 'SIGQUIT']);
@@ -28,42 +27,37 @@ export interface UserCommandOptions {
   readonly onStart?: (command: GuardedCommand) => void;
 }
 
-/** The exit status of a command. */
-export interface CommandEnd {
-  /** The exit code, or 128 plus the signal number if a signal terminated it. */
-  readonly code: number;
-  readonly by: NodeJS.Signals | undefined;
-}
-
 /**
- * Runs a user's command until it exits. The arguments are passed directly, without a shell.
- * Termination signals (Ctrl-C, `kill`, a closed terminal) are forwarded, and the command decides
- * when to exit. It never outlives this process.
+ * Runs a user's command until it and all processes that it started have exited. The arguments are
+ * passed directly, without a shell. Termination signals (Ctrl-C, `kill`, a closed terminal) are
+ * forwarded to all these processes, which decide when to exit. They never outlive this process.
  *
  * @throws CommandError `COMMAND_NOT_STARTED`
  */
 export async function runUserCommand(words: readonly string[], options: UserCommandOptions): Promise<CommandEnd> {
-  const { interruptions, signal, isInShell } = options;
-  // A separate process group lets signals reach the command's descendants too. But a background
-  // group cannot read from the terminal, so a command that inherits the terminal stays in ours.
+  const { output, interruptions, signal, isInShell } = options;
+  // A separate process session identifies the command's descendants most reliably. But it has no
+  // controlling terminal, so a command that inherits the terminal stays in our session and group.
   const hasGroup = isInShell || !process.stdin.isTTY;
   const command = start(words, options, hasGroup);
-  const relay = (name: NodeJS.Signals): void => {
-    if (hasGroup || !BY_TERMINAL.has(name)) command.kill(name);
-  };
+  const relay = (name: NodeJS.Signals): void => command.kill(name, !hasGroup && BY_TERMINAL.has(name));
   const onInterrupt = (): void => command.kill('SIGINT');
   const stopRelaying = interruptions?.relayTo(relay);
   if (interruptions === undefined) signal.addEventListener('abort', onInterrupt, { once: true });
   try {
-    const ended = once(command.child, 'exit') as Promise<[code: number | null, by: NodeJS.Signals | null]>;
+    const ended = command.wait((pids) =>
+      output.note(
+        output.style.quiet(`the command has exited; waiting for the processes that it started: ${pids.join(', ')}`),
+      ),
+    );
     const closed = once(command.child, 'close');
     closed.catch(() => undefined);
     options.onStart?.(command);
     if (signal.aborted) onInterrupt();
-    const [code, by] = await ended;
-    // A descendant may keep the output pipe open, so limit the wait for `close`.
+    const end = await ended;
+    // A daemon may keep the output pipe open, so limit the wait for `close`.
     if (command.child.stdout) await Promise.race([closed, delay(LAST_OUTPUT_MS)]);
-    return { code: code ?? 128 + (by ? constants.signals[by] : 0), by: by ?? undefined };
+    return end;
   } catch (error) {
     throw notStarted(words, error);
   } finally {

@@ -6,9 +6,9 @@ import { formatZxid, hexZxid } from '../output/zxid.js';
 import type { Context } from './context.js';
 import { DueChanges } from './due-changes.js';
 import type { DueRun } from './due-run.js';
-import type { GuardedCommand } from './guarded-command.js';
+import type { CommandEnd, GuardedCommand } from './guarded-command.js';
 import { untilStanding, type WatchRequest } from './standing-watch.js';
-import { type CommandEnd, runUserCommand } from './user-command.js';
+import { runUserCommand } from './user-command.js';
 
 /** Size limit for ZKL_VALUE, because Linux limits the size of an environment variable. */
 const VARIABLE_BYTES_MAX = 100_000;

@@ -1,0 +1,83 @@
+import { once } from 'node:events';
+import { createInterface } from 'node:readline';
+import { afterEach, describe, expect, test } from 'vitest';
+import { GuardedCommand } from './guarded-command.js';
+import { listFromPs, listProcesses } from './list-processes.js';
+
+/** Prints its process id, and runs until it receives a signal. */
+const WORKER = `sh -c 'echo $$; exec sleep 600'`;
+
+const isAlive = (pid: number): boolean => listProcesses().some((entry) => entry.pid === pid);
+
+const started: { readonly job: GuardedCommand; readonly pid: number }[] = [];
+afterEach(() => {
+  for (const { job, pid } of started.splice(0)) {
+    job.end();
+    if (isAlive(pid)) process.kill(pid, 'SIGKILL');
+  }
+});
+
+/** Starts a script, and waits until it has printed the id of its worker. */
+async function start(script: string, detached: boolean) {
+  const job = new GuardedCommand('sh', ['-c', script], { detached, env: process.env });
+  const exited = once(job.child, 'exit');
+  let onLingering!: (pids: readonly number[]) => void;
+  const lingering = new Promise<readonly number[]>((resolve) => (onLingering = resolve));
+  const ended = job.wait(onLingering);
+  const [line] = (await once(createInterface({ input: job.child.stdout! }), 'line')) as [string];
+  const pid = Number(line);
+  started.push({ job, pid });
+  return { job, pid, exited, ended, lingering };
+}
+
+describe.runIf(process.platform === 'linux').each([
+  ['in its own session', true],
+  ['in the session of zkl, as on a terminal', false],
+])('a job %s', (_, detached) => {
+  test('lasts until a worker has exited that survives the signal and its parent', async () => {
+    const { job, pid, ended, lingering } = await start(`(trap '' TERM; exec ${WORKER}); :`, detached);
+    job.kill('SIGTERM');
+    expect(await Promise.race([lingering, ended])).toEqual([pid]);
+    process.kill(pid, 'SIGKILL');
+    expect(await ended).toEqual({ code: 143, by: 'SIGTERM' });
+  });
+
+  test('forwards a signal to a background worker, and then does not report success', async () => {
+    const { job, pid, exited, ended } = await start(`${WORKER} &`, detached);
+    await exited;
+    job.kill('SIGTERM');
+    expect(await ended).toEqual({ code: 143, by: 'SIGTERM' });
+    expect(isAlive(pid)).toBe(false);
+  });
+
+  test.each([
+    ['an orphan', `(${WORKER} &); sleep 600`],
+    ['a child with another session and environment', `env -i setsid ${WORKER}; :`],
+  ])('is killed together with %s', async (_, script) => {
+    const { job, pid, ended } = await start(script, detached);
+    expect(job.end()).toEqual([]);
+    expect(await ended).toMatchObject({ by: 'SIGKILL' });
+    expect(isAlive(pid)).toBe(false);
+  });
+
+  test('does not include a daemon', async () => {
+    const { pid, ended } = await start(`setsid -f ${WORKER}`, detached);
+    expect(await ended).toEqual({ code: 0, by: undefined });
+    expect(isAlive(pid)).toBe(true);
+  });
+});
+
+test.runIf(process.platform === 'linux')('ps reports the same about a process as /proc', async () => {
+  const job = new GuardedCommand('sleep', ['600'], { detached: true, env: { ...process.env, WANTED: '1' } });
+  const ended = job.wait(() => undefined);
+  const { pid } = job.child;
+  const entries = [listProcesses(), listFromPs()].map((list) => list.find((entry) => entry.pid === pid));
+  const found = entries.map((entry) => ({
+    ...entry,
+    has: ['WANTED', 'UNKNOWN'].map((name) => entry?.hasVariable(name)),
+  }));
+  job.end();
+  await ended;
+  for (const entry of found)
+    expect(entry).toMatchObject({ parent: process.pid, group: pid, session: pid, has: [true, false] });
+});
