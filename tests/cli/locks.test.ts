@@ -1,3 +1,5 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -67,13 +69,14 @@ describe('lock', () => {
     const first = await one(['lock', '/l/a', '--', ...printToken]);
     const second = await one(['lock', '/l/a', '--', ...printToken]);
     const token = ({ stdout }: Run): bigint => BigInt(/^token=(\d+)$/m.exec(stdout)![1]!);
-    expect(first.stdout).toMatch(/^holding \/l\/a · fencing token \d+ · waited \d+ ms\n/);
-    expect(first.stdout).toContain(`fencing token ${token(first)} ·`);
+    expect(first.stdout).toBe(`token=${token(first)}\n`);
+    expect(first.stderr).toMatch(/^holding \/l\/a · fencing token \d+ · waited \d+ ms\n$/);
+    expect(first.stderr).toContain(`fencing token ${token(first)} ·`);
     expect(token(second)).toBeGreaterThan(token(first));
     const failing = await one(['lock', '/l/a', '--', 'node', '-e', 'process.exit(7)']);
     expect(failing.code).toBe(7);
     const missing = await one(['lock', '/l/a', '--', 'there-is-no-such-program']);
-    expect([missing.code, missing.stderr.startsWith('COMMAND_NOT_STARTED')]).toEqual([1, true]);
+    expect([missing.code, missing.stderr.includes('\nCOMMAND_NOT_STARTED')]).toEqual([1, true]);
     await using reader = client();
     expect((await reader.exists('/l/a'))?.numChildren ?? 0).toBe(0);
   });
@@ -82,6 +85,16 @@ describe('lock', () => {
     const run = await one(['lock', '/l/json', '--json', '--', ...printToken]);
     expect(run.json()).toEqual([expect.objectContaining({ command: 'lock', event: 'acquired', path: '/l/json' })]);
     expect(run.stderr).toBe(`token=${String(run.json()[0]?.fencingToken)}\n`);
+  });
+
+  test.each([
+    { closed: 'stdout', flags: ['--json'], job: ['sleep', '600'], code: 1 },
+    { closed: 'stderr', flags: [], job: ['sh', '-c', 'exit 7'], code: 7 },
+  ] as const)('exits with $code, not with 0, if its $closed is closed', async ({ closed, flags, job, code }) => {
+    const { command, args, options } = startZkl.commandLine(['lock', `/l/${closed}`, ...flags, ...at(), '--', ...job]);
+    const child = spawn(command, args, options);
+    child[closed].destroy();
+    expect(await once(child, 'exit')).toEqual([code, null]);
   });
 
   test('excludes the recipe of the client, and is excluded by it; --wait gives up', async () => {
@@ -155,5 +168,5 @@ test('elect: one leads; when it is killed another one leads, with a higher token
   await expect.poll(() => isAlive(nextPid)).toBe(false);
   await writeFile(first, '');
   const done = await one(['elect', '/e', '--', 'node', '-e', 'process.exit(3)']);
-  expect(done.code).toBe(3);
+  expect([done.code, done.stdout]).toEqual([3, '']);
 });

@@ -1,12 +1,13 @@
 #!/usr/bin/env node
 import { main } from '../main.js';
 
-// EPIPE means that the reader closed the pipe (`zkl ls / | head`), which is not an error. EIO means
-// that the terminal was closed: the command keeps running, and its output is discarded.
+// EPIPE on standard output means that the reader has seen enough (`zkl ls / | head`), so exit. The
+// exit code is 0, unless a user's command has been started. After EPIPE on standard error, or EIO
+// from a closed terminal, the command keeps running and that output is discarded.
 for (const stream of [process.stdout, process.stderr]) {
   stream.on('error', (error: NodeJS.ErrnoException) => {
-    if (error.code === 'EPIPE') process.exit(0);
-    if (error.code !== 'EIO') throw error;
+    if (error.code === 'EPIPE' && stream === process.stdout) process.exit();
+    if (error.code !== 'EPIPE' && error.code !== 'EIO') throw error;
   });
 }
 

@@ -32,7 +32,7 @@ export const electCommand: CommandSpec = {
       } catch (error) {
         if (context.signal.aborted || !isWorthAnotherTerm(error)) throw error;
         const what = error instanceof Error ? error.message : String(error);
-        context.output.answer(
+        context.output.event(
           { command: 'elect', event: 'lost', path },
           () => `not leading: ${what}; rejoining the election`,
         );
@@ -46,7 +46,7 @@ async function lead(context: Context, path: string, command: readonly string[], 
   const election = new LeaderElection(session, path, { data: `${hostname()}:${process.pid}` });
   const { result: term, elapsedMs } = await timed(() => election.lead({ signal: context.signal }));
   try {
-    showHolding(context.output, 'elect', path, term, elapsedMs);
+    showHolding(context.output, 'elect', path, term, elapsedMs, true);
     return await runHeld(context, command, term);
   } finally {
     await term.release();

@@ -4,7 +4,10 @@ import { Output } from '../output/output.js';
 import { Connection } from './context.js';
 import { runHeld } from './held-command.js';
 
-afterEach(() => vi.restoreAllMocks());
+afterEach(() => {
+  vi.restoreAllMocks();
+  process.exitCode = undefined;
+});
 
 test('a lost lock is reported at once if the command cannot be killed, and fails the run', async () => {
   const error = new PassThrough();

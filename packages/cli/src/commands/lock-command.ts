@@ -45,7 +45,7 @@ export const lockCommand: CommandSpec = {
   run: async (context, [path = '', ...command], options) => {
     if (context.shell?.jobs.isFull) throw new CommandError('TOO_MANY_JOBS', `${JOBS_MAX} jobs are already running`);
     const { result: holding, elapsedMs } = await timed(() => acquire(context, path, options));
-    showHolding(context.output, 'lock', path, holding, elapsedMs);
+    showHolding(context.output, 'lock', path, holding, elapsedMs, command.length > 0);
     if (command.length > 0) {
       try {
         return await runHeld(context, command, holding);
@@ -101,10 +101,11 @@ export function showHolding(
   path: string,
   { token }: Holding,
   waitedMs: number,
+  hasCommand: boolean,
 ): void {
   const { style } = output;
   const object = { command, event: command === 'lock' ? 'acquired' : 'elected', path, fencingToken: String(token) };
-  output.answer({ ...object, waitedMs: Math.round(waitedMs) }, () => {
+  output[hasCommand ? 'event' : 'answer']({ ...object, waitedMs: Math.round(waitedMs) }, () => {
     const what = command === 'lock' ? style.good('holding') : `${style.good('elected')}: leading`;
     return `${what} ${showName(path)} · ${style.quiet('fencing token')} ${token} · ${style.quiet(`waited ${waitedMs.toFixed(0)} ms`)}`;
   });

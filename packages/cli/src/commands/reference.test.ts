@@ -84,6 +84,9 @@ failed. An interactive shell exits with 0.
 - The job is killed if the lock is lost, on a second Ctrl-C, or if \`zkl\` itself is killed. If \`zkl\`
   has no permission to kill a process after losing the lock, for example under \`sudo\`, it reports
   \`HOLD_LOST\` with the process id at once, and waits for the process.
+- Standard output belongs to the job, and the messages of \`zkl\` go to standard error. With \`--json\`
+  it is the reverse. If the reader of that JSON closes the pipe, the next event makes \`zkl\` kill the
+  job and exit with 1.
 
 On Windows, only the command's own process is tracked. On a terminal, a process whose parent has
 exited is recognised by the variable \`_ZKL_JOB_<id>\`, so it must keep its environment.

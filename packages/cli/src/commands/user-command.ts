@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Output } from '../output/output.js';
-import { CommandError } from '../output/explain-error.js';
+import { CommandError, EXIT_FAILED } from '../output/explain-error.js';
 import type { Interruptions } from './interruptions.js';
 import { type CommandEnd, GuardedCommand } from './guarded-command.js';
 
@@ -39,6 +39,9 @@ export async function runUserCommand(words: readonly string[], options: UserComm
   // A separate process session identifies the command's descendants most reliably. But it has no
   // controlling terminal, so a command that inherits the terminal stays in our session and group.
   const hasGroup = isInShell || !process.stdin.isTTY;
+  // A closed standard output makes `zkl` exit early with this code, which cuts the job short. The
+  // result of `main` replaces it.
+  process.exitCode = EXIT_FAILED;
   const command = start(words, options, hasGroup);
   const relay = (name: NodeJS.Signals): void => command.kill(name, !hasGroup && BY_TERMINAL.has(name));
   const onInterrupt = (): void => command.kill('SIGINT');

@@ -48,6 +48,15 @@ export class Output {
   }
 
   /**
+   * Prints an event while standard output belongs to a user's command: as text to standard error.
+   * With `--json` it is a normal result, because the command's output goes to standard error then.
+   */
+  event(object: JsonObject, text: () => string): void {
+    if (this.json) this.answer(object, text);
+    else this.note(text());
+  }
+
+  /**
    * Prints an error: as text to standard error, or with `--json` to standard output as an object
    * with `"ok": false`.
    */
