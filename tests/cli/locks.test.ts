@@ -138,6 +138,20 @@ describe('lock', () => {
     await expect.poll(() => isAlive(pid)).toBe(false);
   });
 
+  test('a waiter whose session expires joins the queue again', async () => {
+    await using other = client();
+    await using session = await other.session();
+    const held = await new Lock(session, '/l/expired').acquire();
+    const entries = async () => (await other.exists('/l/expired'))?.numChildren;
+    await using waiter = start(['lock', '/l/expired', '--', 'true']);
+    await expect.poll(entries).toBe(2);
+    waiter.kill('SIGSTOP');
+    await expect.poll(entries).toBe(1);
+    waiter.kill('SIGCONT');
+    await held.release();
+    await waiter.line(({ event }) => event === 'acquired');
+  });
+
   test('in the shell it is held behind the prompt until it is stopped', async () => {
     const lines = ['lock /l/d', 'jobs', 'ls /l/d', 'stop 1', 'lock /l/d --wait 5s'];
     const answers = (await zkl(['--json', ...at()], { stdin: `${lines.join('\n')}\n` })).json();

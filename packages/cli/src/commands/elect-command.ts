@@ -1,14 +1,12 @@
 import { hostname } from 'node:os';
-import { isZklError } from '@zkl/client-sdk';
+import type { Session } from '@zkl/client-sdk';
 import { LeaderElection } from '@zkl/client-sdk/recipes/leader-election';
 import { CommandError } from '../output/explain-error.js';
 import type { CommandSpec } from './command.js';
-import { type Context, timed } from './context.js';
+import { timed } from './context.js';
 import { FENCING_TOKEN_VARIABLE, runHeld } from './held-command.js';
 import { showHolding } from './lock-command.js';
-import { sessionTimeoutOption, useSession } from './own-session.js';
-
-type Options = Readonly<Record<string, unknown>>;
+import { acrossSessions, sessionTimeoutOption } from './own-session.js';
 
 /** `elect`: run a command on one of many machines at a time. */
 export const electCommand: CommandSpec = {
@@ -26,34 +24,22 @@ export const electCommand: CommandSpec = {
   completes: 'path',
   options: [sessionTimeoutOption],
   run: async (context, [path = '', ...command], options) => {
+    const { output, signal } = context;
+    const rejoin = (reason: string): void =>
+      output.event({ command: 'elect', event: 'lost', path }, () => `not leading: ${reason}; rejoining the election`);
+    const lead = (session: Session) =>
+      new LeaderElection(session, path, { data: `${hostname()}:${process.pid}` }).lead({ signal });
     for (;;) {
+      const { result: term, elapsedMs } = await timed(() => acrossSessions(context, options, lead, rejoin));
       try {
-        return await lead(context, path, command, options);
+        showHolding(output, 'elect', path, term, elapsedMs, true);
+        return await runHeld(context, command, term);
       } catch (error) {
-        if (context.signal.aborted || !isWorthAnotherTerm(error)) throw error;
-        const what = error instanceof Error ? error.message : String(error);
-        context.output.event(
-          { command: 'elect', event: 'lost', path },
-          () => `not leading: ${what}; rejoining the election`,
-        );
+        if (signal.aborted || !(error instanceof CommandError) || error.code !== 'HOLD_LOST') throw error;
+        rejoin(error.message);
+      } finally {
+        await term.release();
       }
     }
   },
 };
-
-async function lead(context: Context, path: string, command: readonly string[], options: Options): Promise<number> {
-  const session = await useSession(context, options);
-  const election = new LeaderElection(session, path, { data: `${hostname()}:${process.pid}` });
-  const { result: term, elapsedMs } = await timed(() => election.lead({ signal: context.signal }));
-  try {
-    showHolding(context.output, 'elect', path, term, elapsedMs, true);
-    return await runHeld(context, command, term);
-  } finally {
-    await term.release();
-  }
-}
-
-function isWorthAnotherTerm(error: unknown): boolean {
-  if (error instanceof CommandError) return error.code === 'HOLD_LOST';
-  return isZklError(error) && (error.retryable || error.code === 'SESSION_EXPIRED');
-}

@@ -9,7 +9,7 @@ import type { CommandSpec } from './command.js';
 import { type Context, timed } from './context.js';
 import { FENCING_TOKEN_VARIABLE, runHeld } from './held-command.js';
 import { duration } from './option-parsers.js';
-import { aborted, sessionTimeoutOption, useSession } from './own-session.js';
+import { aborted, acrossSessions, sessionTimeoutOption, useSession } from './own-session.js';
 
 type Options = Readonly<Record<string, unknown>>;
 
@@ -58,13 +58,24 @@ export const lockCommand: CommandSpec = {
 };
 
 async function acquire(context: Context, path: string, options: Options): Promise<Holding> {
-  const lock = new ReadWriteLock(await useSession(context, options), path);
-  const call = { signal: context.signal, timeoutMs: options.wait as number | undefined };
+  const { output } = context;
+  // A cluster that is unreachable from the start is an error, as for every other command.
+  await useSession(context, options);
+  using limit = joinSignals([context.signal], options.wait as number | undefined);
+  const { signal } = limit;
   try {
-    // The write lock and a plain `Lock` on the same path also exclude each other.
-    return await (options.shared === true ? lock.acquireRead(call) : lock.acquireWrite(call));
+    return await acrossSessions(
+      { ...context, signal },
+      options,
+      (session) => {
+        const lock = new ReadWriteLock(session, path);
+        // The write lock and a plain `Lock` on the same path also exclude each other.
+        return options.shared === true ? lock.acquireRead({ signal }) : lock.acquireWrite({ signal });
+      },
+      (reason) => output.note(output.style.warn(`still waiting for the lock: ${reason}`)),
+    );
   } catch (error) {
-    if (!(error instanceof DOMException) || error.name !== 'TimeoutError') throw error;
+    if (!signal.aborted || context.signal.aborted) throw error;
     throw new CommandError(
       'LOCK_TAKEN',
       `timed out waiting for the lock ${path}`,

@@ -1,4 +1,5 @@
-import type { Session } from '@zkl/client-sdk';
+import { setTimeout as delay } from 'node:timers/promises';
+import { isZklError, type Session } from '@zkl/client-sdk';
 import { joinSignals, onAbort } from '@zkl/client-sdk/signals';
 import { hexZxid } from '../output/zxid.js';
 import type { OptionSpec } from './command.js';
@@ -29,6 +30,33 @@ export async function useSession(context: Context, options: Readonly<Record<stri
     output.note(output.style.quiet(what));
   }
   return session;
+}
+
+/** The pause before another attempt, in milliseconds. Some errors are returned immediately. */
+const RETRY_MS = 250;
+
+/**
+ * Waits for a lock or leadership, through outages of any length. If the session expires, it opens a
+ * new one and calls `wait` again, which joins the end of the queue.
+ *
+ * @param onRetry - Called with the reason before each further attempt.
+ */
+export async function acrossSessions<T>(
+  context: Context,
+  options: Readonly<Record<string, unknown>>,
+  wait: (session: Session) => Promise<T>,
+  onRetry: (reason: string) => void,
+): Promise<T> {
+  const { signal } = context;
+  for (;;) {
+    try {
+      return await wait(await useSession(context, options));
+    } catch (error) {
+      if (signal.aborted || !isZklError(error) || !(error.retryable || error.code === 'SESSION_EXPIRED')) throw error;
+      onRetry(error.message);
+      await delay(RETRY_MS, undefined, { signal });
+    }
+  }
 }
 
 /**

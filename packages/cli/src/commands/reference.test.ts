@@ -91,6 +91,10 @@ failed. An interactive shell exits with 0.
 On Windows, only the command's own process is tracked. On a terminal, a process whose parent has
 exited is recognised by the variable \`_ZKL_JOB_<id>\`, so it must keep its environment.
 
+A waiting \`lock\` or \`elect\` survives outages of any length: if its session expires, it opens a new
+one and joins the end of the queue. \`lock\` gives up only after \`--wait\`, or if it cannot reach the
+cluster at the start.
+
 ## Files and pipes
 
 Input must be UTF-8 or UTF-16, with or without a byte-order mark, and lines may end with LF, CRLF or
