@@ -138,6 +138,21 @@ describe('a command that is run for changes', () => {
     expect(await running.stop()).toBe(0);
   });
 
+  test('as in the help keeps its file while the znode is missing', async () => {
+    const help = await zkl(['help', 'watch']);
+    const script = /sh -c '(.*app\.conf.*)'/.exec(help.stdout)![1]!;
+    const file = join(parent, 'app.conf');
+    await writeFile(file, 'old');
+    const command = ['sh', '-c', `cd "$0"; nginx() { :; }; ${script}`, parent];
+    await using running = startZkl(words('/conf', ['--count', '1'], command));
+    await running.line(({ event }) => event === 'ended');
+    expect(await readFile(file, 'utf8')).toBe('old');
+    await using writer = client();
+    await writer.create('/conf', 'new');
+    expect(await running.ended).toBe(0);
+    expect(await readFile(file, 'utf8')).toBe('new');
+  });
+
   test('that cannot be started ends it with an error', async () => {
     const run = await zkl(words('/', [], ['./there is none']));
     expect(run.code).toBe(1);

@@ -28,13 +28,15 @@ export const watchCommand: CommandSpec = {
     'list of paths, one per line: all paths on the first run, then those that changed. Its ' +
     'environment has ZKL_PATH, ZKL_EVENT (start, created, set, deleted, reset) and ZKL_ZXID, ' +
     'and for a single znode also ZKL_VERSION and ZKL_VALUE (if the data is text of at most ' +
-    "100,000 bytes). The command's exit code is reported, and the watch continues.",
+    '100,000 bytes). The command also runs if the znode is missing or was deleted. Its input is ' +
+    'then empty and ZKL_VERSION is not set, so test that variable before overwriting a file. The ' +
+    "command's exit code is reported, and the watch continues.",
   examples: [
     'watch /app',
     'watch /app --scope subtree --data',
     'watch / --scope subtree --from 0x100000002',
     'watch /app/config -- ./reload.sh',
-    `watch /app/config -- sh -c 'cat > app.conf && nginx -s reload'`,
+    `watch /app/config -- sh -c 'test "$ZKL_VERSION" && cat > app.conf && nginx -s reload'`,
     'watch /app/config --restart -- node server.js',
   ],
   completes: 'path',
