@@ -72,6 +72,15 @@ describe('a server that comes back', () => {
     expect(stdout).toContain('the leader sends it the 4 writes that it missed');
   });
 
+  test('one that completes a majority is reported as serving', async () => {
+    await cluster.serving();
+    for (const id of [1, 2]) await cluster.kill(id);
+    await expect.poll(async () => (await cluster.status()).some(({ status }) => status?.serving)).toBe(false);
+    const { stdout } = await zkl(['cluster', 'restart', '--folder', folder.path]);
+    expect(stdout).not.toContain('waits for a majority');
+    expect(stdout.match(/caught up/g)).toHaveLength(2);
+  });
+
   test('one that lost its disk begins with nothing', async () => {
     const id = await follower();
     await killWithEnd(id);

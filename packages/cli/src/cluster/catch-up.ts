@@ -5,6 +5,9 @@ import { nextLogStart } from './server-process.js';
 import { epochOf, formatZxid } from '../output/zxid.js';
 import { waitUntil } from './wait-until.js';
 
+/** How long a restarted server that completes a majority may take to serve, in milliseconds. */
+const ELECTION_MS = 15_000;
+
 /** How a restarted server caught up. Times are measured from the start of its process. */
 export interface CatchUp {
   readonly id: number;
@@ -16,6 +19,8 @@ export interface CatchUp {
    * was serving.
    */
   readonly target: bigint | undefined;
+  /** Whether a majority of the servers, including this one, was responding. */
+  readonly hasMajority: boolean;
   /** When it first responded to a status request; `caughtUpMs` is when it had applied `target`. */
   readonly answeredMs: number;
   readonly caughtUpMs: number;
@@ -27,7 +32,7 @@ export interface CatchUp {
 /**
  * Starts a server, after stopping it gracefully if it is running, and waits until it has applied
  * everything that the others had committed at that moment. If no other server is serving, waits
- * only until it responds, because it cannot serve without a majority.
+ * for the election if a majority is up, and otherwise only until the server responds.
  */
 export async function restartAndCatchUp(
   cluster: ProcessCluster,
@@ -42,12 +47,17 @@ export async function restartAndCatchUp(
   const start = performance.now();
   await cluster.spawn([id]);
   let answered: { readonly status: ServerStatus; readonly atMs: number } | undefined;
+  let hasMajority = false;
   const look = async (): Promise<ServerStatus | undefined> => {
     await cluster.checkAlive(id);
-    const { status } = (await cluster.status()).find((member) => member.id === id) ?? {};
+    const members = await cluster.status();
+    const { status } = members.find((member) => member.id === id) ?? {};
     if (!status) return undefined;
     answered ??= { status, atMs: performance.now() - start };
-    if (target === undefined) return status;
+    hasMajority = members.filter((member) => member.status).length > members.length / 2;
+    // A majority may never serve, for example if its data directories are empty.
+    const isElecting = hasMajority && !status.serving && performance.now() - start < answered.atMs + ELECTION_MS;
+    if (target === undefined) return isElecting ? undefined : status;
     return status.serving && status.appliedZxid >= target ? status : undefined;
   };
   const timeoutMs = options.timeoutMs ?? 60_000;
@@ -65,6 +75,7 @@ export async function restartAndCatchUp(
     pid: cluster.member(id).pid ?? 0,
     ownLogEnd: ownLogEndOf(lines) ?? seenLogEnd(first.status),
     target,
+    hasMajority,
     answeredMs: first.atMs,
     caughtUpMs,
     status,

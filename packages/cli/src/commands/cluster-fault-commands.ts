@@ -124,7 +124,7 @@ export function describeEvent(event: FailoverEvent, style: Style): string {
 }
 
 function showCatchUp({ output }: Context, caughtUp: CatchUp): void {
-  const { id, pid, ownLogEnd, target, answeredMs, caughtUpMs, status, bySnapshot } = caughtUp;
+  const { id, pid, ownLogEnd, target, hasMajority, answeredMs, caughtUpMs, status, bySnapshot } = caughtUp;
   const object = {
     ...{ command: 'cluster restart', server: id, pid, role: status.role, serving: status.serving, epoch: status.epoch },
     ...{
@@ -144,7 +144,10 @@ function showCatchUp({ output }: Context, caughtUp: CatchUp): void {
     const lines = [`${at(answeredMs)}  server ${id} is up again (pid ${pid})`];
     const missed = describeCatchUp(caughtUp);
     if (missed !== undefined) lines.push(`${' '.repeat(9)}  ${missed}`);
-    if (target === undefined) lines.push(`${' '.repeat(9)}  no other server is serving: it waits for a majority`);
+    const why = hasMajority
+      ? `it is not serving: ${status.notServing}`
+      : 'too few servers are up: it waits for a majority';
+    if (!status.serving) lines.push(`${' '.repeat(9)}  ${why}`);
     else
       lines.push(
         `${at(caughtUpMs)}  ${style.good('caught up')}: it has applied ${formatZxid(status.appliedZxid)}, and is ${status.role} in epoch ${status.epoch}`,
