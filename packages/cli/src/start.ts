@@ -7,8 +7,9 @@ import { rowOf } from './commands/cluster-commands.js';
 import { openShell } from './main.js';
 import { formatCluster } from './output/cluster-table.js';
 import { EXIT_OK, explainError, formatExplanation } from './output/explain-error.js';
-import { Output } from './output/output.js';
+import { columnsOf, Output } from './output/output.js';
 import { createStyle, wantsColors } from './output/style.js';
+import { fitLines } from './output/wrap.js';
 
 const SIZE = 3;
 /** The first of three easily remembered ports. If they are taken, free ports are used instead. */
@@ -59,12 +60,12 @@ async function run(signal: AbortSignal): Promise<number> {
   const { stdin, stdout, stderr, env } = process;
   const colors = wantsColors({ isTTY: stdout.isTTY, environment: env });
   const style = createStyle(colors);
-  const say = (text: string): boolean => stdout.write(`${text}\n`);
+  const say = (text: string): boolean => stdout.write(`${fitLines(text, columnsOf(stdout))}\n`);
   say(style.quiet(`zkl: three servers on this machine, with their data in ./${CLUSTER_FOLDER}`));
   const { cluster, started } = await serve(signal);
   try {
     if (!started) say('the servers are already running: this shell uses them, and leaves them running on exit');
-    say(formatCluster((await cluster.status()).map(rowOf), style, stdout.columns || undefined));
+    say(formatCluster((await cluster.status()).map(rowOf), style, columnsOf(stdout)));
     say(`endpoints ${cluster.endpoints.join(',')}`);
     if (!stdin.isTTY || !stdout.isTTY) {
       say('serving until SIGTERM or SIGINT');
@@ -95,7 +96,7 @@ async function main(): Promise<number> {
   } catch (error) {
     const explanation = explainError(error, false);
     const style = createStyle(wantsColors({ isTTY: process.stderr.isTTY, environment: process.env }));
-    process.stderr.write(`${formatExplanation(explanation, style)}\n`);
+    process.stderr.write(`${fitLines(formatExplanation(explanation, style), columnsOf(process.stderr))}\n`);
     return explanation.exitCode;
   }
 }

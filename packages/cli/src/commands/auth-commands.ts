@@ -82,7 +82,7 @@ async function makeToken(
   const line = `${key}: { token: "${hash}" }`;
   if (file !== undefined) await writeSecret(file, token);
   const where = file === undefined ? `The token is shown only once:\n  ${token}` : `The token is in ${file}.`;
-  output.answer(
+  output.verbatim(
     { command: 'auth token', caller, hash, line, ...(file === undefined ? { token } : { file }) },
     () => `${where}\nPut this line under "callers:" in the policy:\n  ${line}`,
   );

@@ -114,7 +114,7 @@ async function client(context: Context, [caller = '']: readonly string[], option
   const subject = { use: 'client', names: [name], fileName: caller } as const;
   const files = await writeCertificate({ ...writeOptionsOf(options), authority, ...subject });
   const line = `${caller}: { certificate: "${name}" }`;
-  context.output.answer(
+  context.output.verbatim(
     { command: 'cert client', ...files, caFile: authority.certFile, line },
     () => `${wrote(files, authority)}\nadd this line under "callers:" in the policy:\n  ${line}`,
   );

@@ -20,7 +20,7 @@ export function helpCommand(table: () => readonly CommandSpec[]): CommandSpec {
       if (output.json) return found.forEach((spec) => output.answer({ command: 'help', ...describe(spec) }, () => ''));
       const [only] = found;
       if (found.length === 1 && only && wanted !== '')
-        return output.answer({}, () => explain(only, output.style, output.columns));
+        return output.verbatim({}, () => explain(only, output.style, output.columns));
       output.answer({}, () => list(found, output.style, output.columns));
     },
   };

@@ -97,6 +97,22 @@ describe('Output', () => {
     expect(output.style.bad('x')).toBe('x');
   });
 
+  test('on a terminal, lines break between words, but not in values or lines to copy', () => {
+    const terminal = Object.assign(new PassThrough(), { columns: 24 });
+    const output = new Output({ json: false, colors: true, streams: { out: terminal, error: terminal } });
+    const { quiet } = output.style;
+    output.answer({}, () => `${quiet('version')} 1  ${quiet('zxid')} 0x1 (0:1) linearizable`);
+    output.error({}, () => 'FULL  the disk has no space left');
+    output.note('it is "a \\" value with many words" now');
+    output.verbatim({}, () => '  billing: { tokens: [one, two] }');
+    expect(String(terminal.read()).split('\n')).toEqual([
+      ...[`${quiet('version')} 1  ${quiet('zxid')} 0x1`, '(0:1) linearizable'],
+      ...['FULL  the disk has no', '      space left'],
+      ...['it is', '"a \\" value with many words"', 'now'],
+      ...['  billing: { tokens: [one, two] }', ''],
+    ]);
+  });
+
   test('without: answers on one stream, errors and remarks on the other', () => {
     const { output, read } = outputOf(false);
     output.answer({}, () => 'answer');

@@ -1,4 +1,5 @@
 import { createStyle, type Style } from './style.js';
+import { fitLines } from './wrap.js';
 
 /**
  * A value in JSON output. zxids are `0x...` strings, because JSON numbers are exact only to 2^53.
@@ -15,7 +16,8 @@ export interface OutputStreams {
 
 /**
  * All output of commands goes through this class. It prints text, or with `--json` one object per
- * line, and then writes nothing else to standard output.
+ * line, and then writes nothing else to standard output. On a terminal, text is wrapped between
+ * words.
  */
 export class Output {
   readonly json: boolean;
@@ -44,6 +46,11 @@ export class Output {
 
   /** Prints one result. `text` is called only in text mode. */
   answer(object: JsonObject, text: () => string): void {
+    this.verbatim(object, () => fitLines(text(), this.columns));
+  }
+
+  /** Like `answer`, but never wraps the text. For results with lines that the user will copy. */
+  verbatim(object: JsonObject, text: () => string): void {
     this.#streams.out.write(this.json ? `${JSON.stringify({ ok: true, ...object })}\n` : `${text()}\n`);
   }
 
@@ -62,12 +69,12 @@ export class Output {
    */
   error(object: JsonObject, text: () => string): void {
     if (this.json) this.#streams.out.write(`${JSON.stringify({ ok: false, ...object })}\n`);
-    else this.#streams.error.write(`${text()}\n`);
+    else this.note(text());
   }
 
   /** Prints a progress message or hint to standard error. Suppressed with `--json`. */
   note(text: string): void {
-    if (!this.json) this.#streams.error.write(`${text}\n`);
+    if (!this.json) this.#streams.error.write(`${fitLines(text, columnsOf(this.#streams.error))}\n`);
   }
 
   /** Whether results go to a terminal, rather than to a file or pipe. */
@@ -77,7 +84,7 @@ export class Output {
 
   /** The width of the terminal; undefined if it is unknown, or the output is not a terminal. */
   get columns(): number | undefined {
-    return (this.#streams.out as Partial<NodeJS.WriteStream>).columns || undefined;
+    return columnsOf(this.#streams.out);
   }
 
   /** Writes text or bytes unchanged, in either mode. */
@@ -90,4 +97,9 @@ export class Output {
   endLine(): void {
     if (this.#isInLine) this.raw('\n');
   }
+}
+
+/** The width of a terminal; undefined if it is unknown, or the stream is not a terminal. */
+export function columnsOf(stream: NodeJS.WritableStream): number | undefined {
+  return (stream as Partial<NodeJS.WriteStream>).columns || undefined;
 }

@@ -1,6 +1,7 @@
 import { Writable } from 'node:stream';
 import { clearScreenDown, cursorTo, moveCursor, type Interface } from 'node:readline';
 import type { Interface as PromisesInterface } from 'node:readline/promises';
+import { columnsOf } from '../output/output.js';
 
 /** The part of a readline interface that is needed to redraw its line. */
 export type LineEditor = Pick<Interface | PromisesInterface, 'getCursorPos' | 'prompt'>;
@@ -20,6 +21,10 @@ export class AbovePrompt extends Writable {
     super({ decodeStrings: false });
     this.#screen = screen;
     this.#editor = editor;
+  }
+
+  get columns(): number | undefined {
+    return columnsOf(this.#screen);
   }
 
   override _write(chunk: Uint8Array | string, _encoding: BufferEncoding, done: (error?: Error | null) => void): void {
