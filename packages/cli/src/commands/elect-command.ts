@@ -37,8 +37,6 @@ export const electCommand: CommandSpec = {
       } catch (error) {
         if (signal.aborted || !(error instanceof CommandError) || error.code !== 'HOLD_LOST') throw error;
         rejoin(error.message);
-      } finally {
-        await term.release();
       }
     }
   },

@@ -14,7 +14,8 @@ test('a lost lock is reported at once if the command cannot be killed, and fails
   const output = new Output({ json: false, colors: false, streams: { out: new PassThrough(), error } });
   const context = { output, connection: new Connection({ timeoutMs: 1 }), signal: new AbortController().signal };
   const lost = new AbortController();
-  const running = runHeld(context, ['sleep', '600'], { token: 1n, signal: lost.signal });
+  const release = () => Promise.reject(new Error('the release was refused'));
+  const running = runHeld(context, ['sleep', '600'], { token: 1n, signal: lost.signal, release });
   const kill = vi.spyOn(process, 'kill').mockImplementation(() => {
     throw Object.assign(new Error('kill EPERM'), { code: 'EPERM' });
   });

@@ -9,10 +9,10 @@ import { runUserCommand } from './user-command.js';
 export const FENCING_TOKEN_VARIABLE = 'ZKL_FENCING_TOKEN';
 
 /**
- * Runs a command while holding a lock or leadership. If that is lost, the command and its
- * descendants are killed immediately, so that they never run alongside the next holder. Termination
- * signals (Ctrl-C, `kill`, a closed terminal) are forwarded to the command, and the lock is held
- * until the command and its descendants have exited. They never outlive this process.
+ * Runs a command while holding a lock or leadership, and then releases it. If it is lost, the
+ * command and its descendants are killed immediately, so that they never run alongside the next
+ * holder. Termination signals (Ctrl-C, `kill`, a closed terminal) are forwarded to them, and the
+ * lock is held until all of them have exited. They never outlive this process.
  *
  * @returns The command's exit code, or 128 plus the signal number if a signal terminated it.
  * @throws CommandError `HOLD_LOST`, whatever the command's exit code; `COMMAND_NOT_STARTED`.
@@ -20,7 +20,7 @@ export const FENCING_TOKEN_VARIABLE = 'ZKL_FENCING_TOKEN';
 export async function runHeld(
   { output, signal, interruptions, shell }: Context,
   words: readonly string[],
-  holding: Pick<Holding, 'token' | 'signal'>,
+  holding: Pick<Holding, 'token' | 'signal' | 'release'>,
 ): Promise<number> {
   let command: GuardedCommand | undefined;
   let survivors: readonly number[] = [];
@@ -54,5 +54,7 @@ export async function runHeld(
     return code;
   } finally {
     holding.signal.removeEventListener('abort', onLost);
+    // A refused release must not hide the command's result or the loss. The client retries it.
+    await holding.release().catch(() => undefined);
   }
 }

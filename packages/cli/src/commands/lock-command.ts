@@ -46,14 +46,7 @@ export const lockCommand: CommandSpec = {
     if (context.shell?.jobs.isFull) throw new CommandError('TOO_MANY_JOBS', `${JOBS_MAX} jobs are already running`);
     const { result: holding, elapsedMs } = await timed(() => acquire(context, path, options));
     showHolding(context.output, 'lock', path, holding, elapsedMs, command.length > 0);
-    if (command.length > 0) {
-      try {
-        return await runHeld(context, command, holding);
-      } finally {
-        await holding.release();
-      }
-    }
-    return hold(context, path, holding);
+    return command.length > 0 ? runHeld(context, command, holding) : hold(context, path, holding);
   },
 };
 
@@ -101,7 +94,9 @@ async function untilLost(path: string, holding: Holding, stopped: AbortSignal): 
   using either = joinSignals([stopped, holding.signal]);
   await aborted(either.signal);
   const isLost = holding.signal.aborted;
-  await holding.release();
+  await holding.release().catch((error: unknown) => {
+    if (!isLost) throw error;
+  });
   if (isLost && !stopped.aborted) throw new CommandError('HOLD_LOST', `the lock ${path} was lost`, 'Acquire it again.');
 }
 
