@@ -58,7 +58,7 @@ describe.concurrent('one cluster has one history', () => {
     await write(cluster, '/new');
     const end = await exitOf(cluster, 3);
     expect(end).toMatchObject({ code: 'CONFIGURATION' });
-    expect(String(end)).toMatch(/cluster UUID [0-9a-f]{8} up to .*Start that server with an empty/);
+    expect(String(end)).toMatch(/cluster UUID [0-9a-f]{8} up to .*"zkl-server restore".*wrong data with an empty/);
     await cluster.wipe([3]);
     await cluster.serve([3]);
     await cluster.untilConverged([1, 2, 3]);

@@ -27,6 +27,10 @@ async function refusal(
   return outcome as { code: string; exitCode: number; message: string };
 }
 
+const restoreFirst: unknown = expect.stringMatching(
+  /Move the data directory away.*"zkl-server restore".*Otherwise.*empty/,
+);
+
 describe('openDataFolder', () => {
   it('creates a folder, and finds it again', async () => {
     const store = await openDataFolder(folder, self);
@@ -114,7 +118,11 @@ describe('openDataFolder', () => {
       const flipped = Buffer.from(bytes);
       flipped[at] = (flipped[at] ?? 0) ^ (1 << (at % 8));
       await writeFile(meta, flipped);
-      expect(await refusal(folder, self), `at ${at}`).toMatchObject({ code: 'FOLDER_DAMAGED', exitCode: 4 });
+      expect(await refusal(folder, self), `at ${at}`).toMatchObject({
+        code: 'FOLDER_DAMAGED',
+        exitCode: 4,
+        message: restoreFirst,
+      });
     }
     const { crc32 } = await import('node:zlib');
     const future = 'zkl data folder, format 4\ncluster orders\nserver 3\n';
@@ -148,7 +156,7 @@ describe('openDataFolder', () => {
     await store.open();
     await store.close();
     await rm(join(folder, 'meta'));
-    expect(await refusal(folder, self)).toMatchObject({ code: 'FOLDER_DAMAGED', exitCode: 4 });
+    expect(await refusal(folder, self)).toMatchObject({ code: 'FOLDER_DAMAGED', exitCode: 4, message: restoreFirst });
   });
 
   it('completes a creation that was interrupted', async () => {

@@ -16,7 +16,7 @@ import {
   TEMPORARY_SUFFIX,
 } from './format.js';
 import { createHardState, HARD_STATE_ZERO } from './hard-state-file.js';
-import { readIdentity, writeIdentity, type FolderIdentity } from './identity.js';
+import { LOST_DIRECTORY_ADVICE, readIdentity, writeIdentity, type FolderIdentity } from './identity.js';
 import { nodeDisk } from './node-disk.js';
 import type { FileLogStoreOptions } from './options.js';
 import { endSteps } from './swap-data.js';
@@ -163,7 +163,7 @@ export function refuseForeign(folder: string, names: readonly string[]): void {
   if (names.some((name) => sequenceOf(name) !== undefined || snapshotZxidOf(name) !== undefined)) {
     throw new LogStoreError(
       'FOLDER_DAMAGED',
-      `${folder} holds a zkl server's data, but its file ${META_FILE} is missing: restore that file, or choose an empty directory.`,
+      `${folder} holds a zkl server's data, but its file ${META_FILE} is missing. ${LOST_DIRECTORY_ADVICE}`,
     );
   }
   const ours = [LOCK_FILE, HARD_STATE_FILE, 'lost+found'];

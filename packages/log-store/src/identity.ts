@@ -10,6 +10,14 @@ export interface FolderIdentity {
   readonly serverId: ServerId;
 }
 
+/**
+ * What to do with a data directory whose identity is lost. It must not suggest putting back a copy,
+ * which would make the server forget the writes that it has acknowledged since.
+ */
+export const LOST_DIRECTORY_ADVICE =
+  'Move the data directory away. If no majority of the servers has intact data, run "zkl-server restore" with a ' +
+  'surviving data directory or a backup. Otherwise start this server with an empty directory.';
+
 const META = /^zkl data folder, format (\d+)\ncluster (.+)\nserver (\d+)\ncheck ([0-9a-f]{8})\n$/;
 
 /**
@@ -45,10 +53,7 @@ async function readMeta(
   const match = META.exec(text);
   const [, format, clusterId, serverId, check] = match ?? [];
   if (clusterId === undefined || check !== checkOf(text.slice(0, text.lastIndexOf('check ')))) {
-    throw new LogStoreError(
-      'FOLDER_DAMAGED',
-      `The file ${folder}/${META_FILE} is damaged: restore it from another copy, or start with an empty directory.`,
-    );
+    throw new LogStoreError('FOLDER_DAMAGED', `The file ${folder}/${META_FILE} is damaged. ${LOST_DIRECTORY_ADVICE}`);
   }
   if (!(Number(format) >= FORMAT_VERSION && Number(format) <= FORMAT_MAX)) {
     const versions = `format ${format}, but this version reads formats up to ${FORMAT_MAX}`;

@@ -117,7 +117,7 @@ export class ServerRun {
     }
     throw new ServerError(
       'DAMAGE',
-      `part of the log is unreadable, and there is no other server to repair it from: ${damage}. For details, run: zkl-server inspect ${this.#context.options.dataFolder}`,
+      `part of the log is unreadable, and there is no other server to repair it from: ${damage}. Run "zkl-server restore" with a backup, or with this directory to keep its readable part. For details, run: zkl-server inspect ${this.#context.options.dataFolder}`,
     );
   }
 

@@ -49,7 +49,8 @@ function lossProblem({ kept, committed }: CommittedLost): string {
   return (
     `the other servers have lost writes: this server has committed writes up to ${formatZxid(committed)}, but the leader has them only up to ` +
     `${formatZxid(kept)}. The data directory of another server was emptied or replaced with an older copy. Keep the data directory of this ` +
-    'server, which may be the only copy of these writes. To continue without them, start this server with an empty data directory'
+    'server, which may be the only copy of these writes. To keep them, stop all servers and run "zkl-server restore" with this directory, ' +
+    'which discards what the other servers have written since. To continue without them, start this server with an empty data directory'
   );
 }
 

@@ -50,7 +50,7 @@ describe('servers without data begin no cluster', () => {
     const later = run();
     expect(later.refuse(blank(2, [1, 2, 3]))).toMatchObject({ code: 'MEMBERS_DIFFER' });
     expect(later.reason).toMatch(
-      /server 1 has the members 1, 2, 3, server 3 has 1, 2, 3, 4, 5: no cluster is bootstrapped/,
+      /server 1 has the members 1, 2, 3, server 3 has 1, 2, 3, 4, 5: no cluster is bootstrapped.* restore a backup .* new data directories/,
     );
     // Who has data is joined, and begins nothing.
     expect(later.refuse(blank(2, [1, 2, 3], WITH_DATA))).toBeUndefined();
@@ -87,6 +87,7 @@ describe('servers without data begin no cluster', () => {
     expect(later.refuse(blank(2, [1, 2, 3]))).toMatchObject({ code: 'WAITS_FOR_DATA' });
     expect(later.refuse(blank(3, [1, 2, 3], WITH_DATA))).toBeUndefined();
     expect(later.reason).toMatch(/has seen data on server 3: it is waiting for a leader with that data/);
+    expect(later.reason).toMatch(/run "zkl-server restore" .* instead, start all servers with new data directories$/);
   });
 
   it('unless the operator says that empty folders vote', () => {

@@ -142,14 +142,14 @@ export class BootstrapGuard {
     const [other] = this.#lists;
     if (other !== undefined) {
       const lists = `server ${id} has the members ${membership.ids.join(', ')}, server ${other[0]} has ${other[1].replaceAll(',', ', ')}`;
-      return `${lists}: no cluster is bootstrapped until server ${other[0]} reports the same member list. If that server is gone permanently, start the remaining servers with new data directories`;
+      return `${lists}: no cluster is bootstrapped until server ${other[0]} reports the same member list. If that server is gone permanently, restore a backup on one of the remaining servers, or start them with new data directories to bootstrap an empty cluster`;
     }
     if (isExisting === true && this.#data.size === 0) {
       return `server ${id} has no data, and initialClusterState is "existing", so it is waiting for a leader that has data. If all data is lost, restore a backup on one server. To start a new cluster, remove the option`;
     }
     if (this.#data.size === 0 || isForced) return undefined;
     const those = `server${this.#data.size === 1 ? '' : 's'} ${[...this.#data].sort((a, b) => a - b).join(', ')}`;
-    return `server ${id} has no data, but has seen data on ${those}: it is waiting for a leader with that data, and will not bootstrap an empty cluster. To discard that data, start all servers with new data directories`;
+    return `server ${id} has no data, but has seen data on ${those}: it is waiting for a leader with that data, and will not bootstrap an empty cluster. Start all servers that have data. If a majority of the data directories is lost, stop all servers and run "zkl-server restore" with a surviving one. To discard the data instead, start all servers with new data directories`;
   }
 
   #noted(): Record<string, string | undefined> {

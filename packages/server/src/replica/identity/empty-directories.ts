@@ -24,7 +24,7 @@ export function describeEmptyDirectories(servers: readonly ReportedLog[]): strin
   const folders = empty.length === 1 ? 'its data directory is' : 'their data directories are';
   return (
     `${named(empty)} cannot vote: ${folders} empty, while there is data on ${named(holding)}. ` +
-    `Put the missing directories back. If they are lost, ` +
+    'Put the original directories back, never older copies of them. If they are lost, ' +
     'stop all servers and run "zkl-server restore" with a surviving data directory'
   );
 }

@@ -54,7 +54,7 @@ describe('two servers have nothing to do with each other', () => {
       'when one without a past would win the election',
       { history: X },
       { committed: ZXID_ZERO, currentEpoch: 3 },
-      /Start that server with an empty data directory/,
+      /run "zkl-server restore" .* Otherwise start the server that has the wrong data with an empty data directory/,
     ],
     [
       'TWO_HISTORIES',

@@ -130,7 +130,7 @@ function otherHistory(own: ServerInfo, theirs: ServerInfo): Mismatch {
 function adviceFor(own: ServerInfo, theirs: ServerInfo): string {
   const restoresOf = ({ committed }: ServerInfo): number => Math.floor(committed.epoch / RESTORE_EPOCHS);
   if (own.empty || theirs.empty || restoresOf(own) === restoresOf(theirs)) {
-    return 'the data of one of them is from another cluster. Start that server with an empty data directory, and keep its old directory in case data is missing';
+    return 'the data of one of them is from another cluster. If only a minority of the servers has the data that you need, stop all servers and run "zkl-server restore" with that data. Otherwise start the server that has the wrong data with an empty data directory, and keep its old directory in case data is missing';
   }
   const [restored, old] = restoresOf(own) > restoresOf(theirs) ? [own, theirs] : [theirs, own];
   // If the old servers are serving, they have granted new locks since the restore waited for the

@@ -98,7 +98,7 @@ export class RestoredCluster {
     const { server, history } = this.#chosen;
     return (
       `server ${this.#id} has no data, and is waiting for the data that was restored on server ${server} (${describeUuid(history)}). ` +
-      'It joins no other cluster unless it gets a new data directory'
+      'Start that server to continue the restore. This server joins no other cluster unless it gets a new data directory'
     );
   }
 
