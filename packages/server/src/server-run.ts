@@ -38,6 +38,7 @@ export class ServerRun {
       unreachable: () => parts.status().peers.flatMap(({ id, connected }) => (connected ? [] : [id])),
       refusing: () => refusing(parts.replica),
       withoutVotes: () => parts.replica.identity.obstacle,
+      softQuotasExceeded: () => parts.replica.state.softQuotasExceeded(),
     });
   }
 

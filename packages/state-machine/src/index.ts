@@ -32,6 +32,7 @@ export type {
   ReadError,
   RegisterAnswer,
   SessionAnswer,
+  SoftQuotaExcess,
   TtlClock,
 } from './reads/reads.js';
 export type { ClusterRules, RecalledRules } from './rules/rules.js';

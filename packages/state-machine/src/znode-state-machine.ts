@@ -39,6 +39,7 @@ import type {
   ReadError,
   RegisterAnswer,
   SessionAnswer,
+  SoftQuotaExcess,
   TtlClock,
 } from './reads/reads.js';
 import { pick, type ClusterRules, type RecalledRules } from './rules/rules.js';
@@ -313,6 +314,11 @@ export class ZnodeStateMachine {
   /** Returns a znode's quota and the usage of its subtree. Errors: BAD_ARGUMENTS, NO_NODE. */
   quota(path: string): QuotaAnswer | ReadError {
     return this.#stateReader.quota(path);
+  }
+
+  /** Returns the subtrees that exceed a soft limit. The cost depends on the number of quotas. */
+  softQuotasExceeded(): SoftQuotaExcess[] {
+    return this.#stateReader.softQuotasExceeded();
   }
 
   /**

@@ -144,7 +144,7 @@ export interface TransactionCommand {
 /**
  * Limits on the number of znodes and on the bytes in a subtree, including its root. Each is a
  * non-negative integer, or absent for no limit. A write that would exceed a hard limit fails with
- * QUOTA_EXCEEDED. Soft limits are only stored and reported.
+ * QUOTA_EXCEEDED. If a soft limit is exceeded, the servers log a warning.
  */
 export interface Quota {
   readonly countSoft?: number | undefined;

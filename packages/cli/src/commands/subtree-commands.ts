@@ -8,13 +8,13 @@ import { integerIn } from './option-parsers.js';
 import { attribution, readOptions, toReadOptions } from './register-commands.js';
 
 const bounds = [
-  ['countSoft', '--count-soft', "soft limit on znodes, including the subtree's root: only stored and reported"],
+  ['countSoft', '--count-soft', "soft limit on znodes, including the subtree's root: servers log a warning above it"],
   [
     'countHard',
     '--count-hard',
     "hard limit on znodes, including the subtree's root: writes that exceed it are rejected",
   ],
-  ['bytesSoft', '--bytes-soft', 'soft limit on bytes of data: only stored and reported'],
+  ['bytesSoft', '--bytes-soft', 'soft limit on bytes of data: servers log a warning above it'],
   ['bytesHard', '--bytes-hard', 'hard limit on bytes of data: writes that exceed it are rejected'],
 ] as const;
 
@@ -51,9 +51,9 @@ export const subtreeCommands: readonly CommandSpec[] = [
     teaches:
       'A quota limits the number of znodes in a subtree and the total size of their data, ' +
       'including the root of the subtree. The state machine enforces hard limits: a write that ' +
-      'would exceed one is rejected with QUOTA_EXCEEDED, at the same zxid on every server. Soft ' +
-      'limits are only stored and reported: exceeding one has no effect. Usage is tracked only ' +
-      'for subtrees that have a quota.',
+      'would exceed one is rejected with QUOTA_EXCEEDED, at the same zxid on every server. A ' +
+      'soft limit rejects nothing: the servers check it every 10 s, and log a warning if it is ' +
+      'exceeded. Usage is tracked only for subtrees that have a quota.',
     examples: ['quota /app'],
     completes: 'path',
     options: readOptions,

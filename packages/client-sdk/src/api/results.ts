@@ -79,8 +79,8 @@ export interface CountResult extends ReadResult {
 
 /**
  * Limits on a subtree, including its root znode. An omitted limit does not apply. A write that
- * would exceed a hard limit is rejected with `QUOTA_EXCEEDED`. Soft limits are only stored and
- * reported: servers do not compare usage against them.
+ * would exceed a hard limit is rejected with `QUOTA_EXCEEDED`. A soft limit rejects nothing: the
+ * servers check it every 10 s, and log a warning if it is exceeded.
  */
 export interface Quota {
   /** Limits on the number of znodes. */

@@ -116,7 +116,7 @@ export interface ZnodeCalls {
   quota(path: string, options?: ReadCallOptions): Promise<QuotaResult>;
   /**
    * Sets the quota of a subtree; null removes it. Writes that would exceed a hard limit reject with
-   * `QUOTA_EXCEEDED`. Soft limits are only stored and reported.
+   * `QUOTA_EXCEEDED`. If a soft limit is exceeded, the servers log a warning.
    */
   setQuota(path: string, quota: Quota | null, options?: CallOptions): Promise<WriteResult>;
   /** Starts building a {@link Transaction}. Nothing is sent until its `commit` or `run`. */

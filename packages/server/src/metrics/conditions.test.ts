@@ -1,3 +1,4 @@
+import type { SoftQuotaExcess } from '@zkl/state-machine';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { Conditions } from './conditions.js';
 import type { LogFields, Logger } from '../base/logger.js';
@@ -21,13 +22,18 @@ function watch(
   readonly conditions: Conditions;
   readonly events: string[];
   readonly messages: string[];
+  readonly lines: LogFields[];
+  readonly exceeded: SoftQuotaExcess[];
 } {
   const events: string[] = [];
   const messages: string[] = [];
+  const lines: LogFields[] = [];
+  const exceeded: SoftQuotaExcess[] = [];
   const note =
     (level: string) =>
-    ({ event }: LogFields, message = ''): void => {
-      events.push(`${level} ${event}`);
+    (fields: LogFields, message = ''): void => {
+      events.push(`${level} ${fields.event}`);
+      lines.push(fields);
       messages.push(message);
     };
   const logger: Logger = {
@@ -39,7 +45,8 @@ function watch(
     child: () => logger,
   };
   const told = { unreachable: () => [2, 3], refusing: () => refused, withoutVotes: () => withoutVotes };
-  return { conditions: new Conditions({ logger, dataFolder: '/data', ...told }), events, messages };
+  const conditions = new Conditions({ logger, dataFolder: '/data', softQuotasExceeded: () => exceeded, ...told });
+  return { conditions, events, messages, lines, exceeded };
 }
 
 it('tells once that the disk is full, and once that it has room, however often it has room for a moment', () => {
@@ -115,6 +122,37 @@ it('tells of refused connections at once, and then how many there were each minu
   expect(events).toHaveLength(2);
   conditions.onRefused('too-many-from-address');
   expect(events).toHaveLength(3);
+});
+
+const excessAt = (path: string): SoftQuotaExcess => ({ path, quota: { countSoft: 2 }, count: 3, bytes: 7 });
+
+it('warns of an exceeded soft quota once, and again only after the usage was within it', () => {
+  const { conditions, events, lines, exceeded } = watch();
+  conditions.onStatus(WELL);
+  exceeded.push(excessAt('/a'));
+  vi.advanceTimersByTime(60_000);
+  expect(events).toEqual(['warn soft_quota_exceeded']);
+  expect(lines[0]).toMatchObject({ path: '/a', count: 3, countSoft: 2, bytes: 7 });
+  exceeded[0] = excessAt('/b');
+  vi.advanceTimersByTime(10_000);
+  exceeded.push(excessAt('/a'));
+  vi.advanceTimersByTime(10_000);
+  expect(lines.map(({ path }) => path)).toEqual(['/a', '/b', '/a']);
+  conditions.stop();
+  expect(vi.getTimerCount()).toBe(0);
+});
+
+it('warns of soft quotas only when it has caught up, and of 100 at a time', () => {
+  const { conditions, events, lines, exceeded } = watch();
+  exceeded.push(...Array.from({ length: 150 }, (_, at) => excessAt(`/${at}`)));
+  conditions.onStatus({ ...WELL, caughtUp: false });
+  vi.advanceTimersByTime(10_000);
+  expect(events.splice(0)).toEqual(['warn still_not_serving']);
+  conditions.onStatus(WELL);
+  vi.advanceTimersByTime(10_000);
+  expect(events).toHaveLength(100);
+  vi.advanceTimersByTime(60_000);
+  expect(lines.slice(1).map(({ path }) => path)).toEqual(exceeded.map(({ path }) => path));
 });
 
 it('tells nothing more once the server has stopped', () => {

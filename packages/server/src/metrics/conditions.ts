@@ -1,5 +1,7 @@
 import type { NodeStatus } from '@zkl/consensus';
+import type { SoftQuotaExcess } from '@zkl/state-machine';
 import type { ConnectionRefusal } from '../api/port/one-port.js';
+import { shownPath } from '../base/failure.js';
 import type { Logger } from '../base/logger.js';
 
 /**
@@ -14,6 +16,10 @@ const DISK_RECOVERY_MS = 5_000;
 const NOT_SERVING_MS = 10_000;
 /** Rejected connections are logged at most once per this interval, with a count. */
 const LOG_REPEAT_MS = 60_000;
+/** Usage is compared with soft quotas at this interval, so that writes do not pay for it. */
+const QUOTA_CHECK_MS = 10_000;
+/** One check logs at most this many subtrees. The following checks log the rest. */
+const QUOTA_LINES_MAX = 100;
 
 const LIMIT_REASONS: ReadonlySet<ConnectionRefusal> = new Set(['too-many-connections', 'too-many-from-address']);
 
@@ -32,14 +38,16 @@ export interface ConditionsOptions {
    * served since it started.
    */
   readonly withoutVotes: () => string | undefined;
+  /** Returns the subtrees that currently exceed a soft quota. */
+  readonly softQuotasExceeded: () => readonly SoftQuotaExcess[];
 }
 
 type Watched = Pick<NodeStatus, 'caughtUp' | 'standing' | 'writesRefused' | 'snapshotsRefused' | 'lookingBecause'>;
 
 /**
  * Logs the conditions that need an operator because the server will not recover from them soon by
- * itself: a full disk, a lost quorum, an exhausted connection limit. A condition is logged once
- * when it starts and once when it ends, even if it flaps in between.
+ * itself: a full disk, a lost quorum, an exhausted connection limit, an exceeded soft quota. A
+ * condition that lasts or flaps does not flood the log.
  */
 export class Conditions {
   readonly #options: ConditionsOptions;
@@ -51,6 +59,9 @@ export class Conditions {
   #status: Watched | undefined;
   #refused = 0;
   #refusedTimer: NodeJS.Timeout | undefined;
+  #quotaTimer: NodeJS.Timeout | undefined;
+  /** The paths that were logged as exceeding a soft quota, and still did at the last check. */
+  #loggedQuotas: ReadonlySet<string> = new Set();
   #isStopped = false;
 
   constructor(options: ConditionsOptions) {
@@ -64,6 +75,7 @@ export class Conditions {
     this.#status = status;
     this.#onDisk(status.writesRefused !== undefined);
     this.#onQuorum(status.caughtUp);
+    this.#quotaTimer ??= setInterval(() => this.#checkQuotas(), QUOTA_CHECK_MS).unref();
     const { logger, dataFolder } = this.#options;
     if (status.snapshotsRefused !== undefined && before?.snapshotsRefused === undefined) {
       logger.warn(
@@ -99,6 +111,7 @@ export class Conditions {
     clearTimeout(this.#diskTimer);
     clearTimeout(this.#quorumTimer);
     clearInterval(this.#refusedTimer);
+    clearInterval(this.#quotaTimer);
   }
 
   #onDisk(isFull: boolean): void {
@@ -154,6 +167,26 @@ export class Conditions {
       { event: 'still_not_serving', unreachable: missing },
       `this server has not been serving clients for ${NOT_SERVING_MS / 1_000} s; ${why}${others.join('')}${votes === undefined ? '' : `; ${votes}`}`,
     );
+  }
+
+  #checkQuotas(): void {
+    // A server that is catching up has an outdated state.
+    if (this.#status?.caughtUp !== true) return;
+    const { logger, softQuotasExceeded } = this.#options;
+    const logged = new Set<string>();
+    let lines = 0;
+    for (const { path, quota, count, bytes } of softQuotasExceeded()) {
+      if (!this.#loggedQuotas.has(path)) {
+        if (lines++ >= QUOTA_LINES_MAX) continue;
+        const { countSoft, bytesSoft } = quota;
+        logger.warn(
+          { event: 'soft_quota_exceeded', path: shownPath(path), count, countSoft, bytes, bytesSoft },
+          'a subtree exceeds its soft quota, which does not reject writes: delete data, or raise the quota',
+        );
+      }
+      logged.add(path);
+    }
+    this.#loggedQuotas = logged;
   }
 
   #logRefused(reason: ConnectionRefusal): void {

@@ -122,3 +122,9 @@ export interface QuotaAnswer {
   readonly count: number;
   readonly bytes: number;
 }
+
+/** A subtree that exceeds a soft limit of its quota, and its usage. */
+export interface SoftQuotaExcess extends Pick<QuotaAnswer, 'count' | 'bytes'> {
+  readonly path: string;
+  readonly quota: Quota;
+}

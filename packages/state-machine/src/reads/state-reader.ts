@@ -9,6 +9,7 @@ import type {
   QuotaAnswer,
   ReadError,
   SessionAnswer,
+  SoftQuotaExcess,
   TtlClock,
 } from './reads.js';
 import { NO_SLOT } from '../store/slot-index.js';
@@ -113,5 +114,10 @@ export class StateReader {
     const entry = this.#state.store.quotas.get(node);
     if (entry === undefined) return { kind: 'quota', quota: undefined, count: 0, bytes: 0 };
     return { kind: 'quota', quota: entry.quota, count: entry.count, bytes: entry.bytes };
+  }
+
+  softQuotasExceeded(): SoftQuotaExcess[] {
+    const found = this.#state.store.quotas.aboveSoftLimit();
+    return Array.from(found, ([node, entry]) => ({ path: this.#pathOf(node), ...entry }));
   }
 }

@@ -130,6 +130,22 @@ describe('Quotas', () => {
     expect(feeder.create('/q/c', 'x'.repeat(100)).kind).toBe('created');
   });
 
+  it('are listed while their usage is above a soft limit', () => {
+    const feeder = new Feeder();
+    const quotas = { '/': { countHard: 9 }, '/q': { countSoft: 2 }, '/q/a': { bytesSoft: 0 } };
+    feeder.create('/q', '');
+    feeder.create('/q/a', '');
+    for (const [path, quota] of Object.entries(quotas)) feeder.send({ kind: 'setQuota', path, quota });
+    expect(feeder.machine.softQuotasExceeded()).toEqual([]);
+    feeder.create('/q/a/b', 'x');
+    expect(feeder.machine.softQuotasExceeded()).toEqual([
+      { path: '/q', quota: quotas['/q'], count: 3, bytes: 1 },
+      { path: '/q/a', quota: quotas['/q/a'], count: 2, bytes: 1 },
+    ]);
+    feeder.delete('/q/a/b');
+    expect(feeder.machine.softQuotasExceeded()).toEqual([]);
+  });
+
   it('hold for the register too', () => {
     const feeder = new Feeder();
     feeder.send({ kind: 'setQuota', path: '/', quota: { countHard: 2 } });

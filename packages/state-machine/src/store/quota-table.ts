@@ -83,6 +83,14 @@ export class QuotaTable {
     }
   }
 
+  /** The nodes whose subtree uses more than a soft limit allows, each with its quota and usage. */
+  *aboveSoftLimit(): IterableIterator<readonly [number, Readonly<Entry>]> {
+    for (const [node, entry] of this.#entries) {
+      const { countSoft = Infinity, bytesSoft = Infinity } = entry.quota;
+      if (entry.count > countSoft || entry.bytes > bytesSoft) yield [node, entry];
+    }
+  }
+
   /** After a restore: counts what every node of a subtree uses into all quotas above it. */
   recount(isLive: (slot: number) => boolean, end: number): void {
     if (this.#entries.size === 0) return;

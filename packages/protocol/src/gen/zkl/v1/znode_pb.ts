@@ -1116,8 +1116,8 @@ export const CountResponseSchema: GenMessage<CountResponse> = /*@__PURE__*/
 
 /**
  * Quota limits the number of znodes and the bytes in a subtree, including its root. An absent field
- * means no limit. A write that would exceed a hard limit fails with QUOTA_EXCEEDED. Soft limits are
- * only stored and reported: servers do not compare usage with them.
+ * means no limit. A write that would exceed a hard limit fails with QUOTA_EXCEEDED. A soft limit
+ * rejects nothing: the servers check it every 10 s, and log a warning if it is exceeded.
  *
  * @generated from message zkl.v1.Quota
  */
