@@ -42,9 +42,16 @@ export const backupCommands: readonly CommandSpec[] = [
       'Restores the data into memory and compares its digest with the digest that the server ' +
       'recorded. This command does not need a cluster.',
     examples: ['backup verify orders.zklb'],
-    run: async ({ output }, [source = '']) => {
+    run: async ({ output, shell }, [source = '']) => {
+      const path = source === '-' ? '/dev/stdin' : source;
+      if (path === '/dev/stdin' && shell !== undefined) {
+        throw new UsageError(
+          'cannot read a backup from standard input, because the shell reads its commands there',
+          'Specify a file, or run the command outside the shell.',
+        );
+      }
       const { verifyBackup } = await import('@zkl/server/backup');
-      for (const range of await verifyBackup(source === '-' ? '/dev/stdin' : source)) showRange(output, range);
+      for (const range of await verifyBackup(path)) showRange(output, range);
     },
   },
   {

@@ -168,16 +168,52 @@ function guess(opening: Buffer): string {
 /** Size of the read buffer. Most log frames are tiny, so reading them one by one would be slow. */
 const READ_BYTES = 1 << 20;
 
+/** The path that stands for standard input, on every platform. */
+export const STANDARD_INPUT = '/dev/stdin';
+
+interface Input {
+  /** Reads into the start of `buffer`. Resolves with the number of bytes, which is 0 at the end. */
+  read(buffer: Buffer): Promise<number>;
+  close(): Promise<unknown>;
+}
+
+async function openInput(path: string): Promise<Input> {
+  if (path === STANDARD_INPUT) return standardInput();
+  const file = await open(path, 'r');
+  return {
+    read: async (buffer) => (await file.read(buffer, 0, buffer.length, null)).bytesRead,
+    close: () => file.close(),
+  };
+}
+
+/**
+ * Standard input cannot be opened by its path if it is a socket, as it is in a child process of
+ * Node.js, or if it is a pipe that another user created, as it is under `sudo -u`.
+ */
+function standardInput(): Input {
+  const chunks = process.stdin[Symbol.asyncIterator]() as AsyncGenerator<Buffer, void>;
+  let chunk: Buffer = Buffer.alloc(0);
+  return {
+    read: async (buffer) => {
+      if (chunk.length === 0) chunk = (await chunks.next()).value ?? chunk;
+      const length = chunk.copy(buffer);
+      chunk = chunk.subarray(length);
+      return length;
+    },
+    close: () => chunks.return(),
+  };
+}
+
 /** Opens a file or pipe, passes a FrameReader for it to `use`, and closes it afterwards. */
 export async function withFrames<T>(path: string, use: (frames: FrameReader) => Promise<T>): Promise<T> {
-  const file = await open(path, 'r').catch(unreadable(path));
+  const input = await openInput(path).catch(unreadable(path));
   let rest = Buffer.alloc(0);
   const take: TakeBytes = async (length) => {
     if (rest.length < length) {
       const buffer = Buffer.allocUnsafe(Math.max(length, READ_BYTES));
       let filled = rest.copy(buffer);
       while (filled < length) {
-        const { bytesRead } = await file.read(buffer, filled, buffer.length - filled, null).catch(unreadable(path));
+        const bytesRead = await input.read(buffer.subarray(filled)).catch(unreadable(path));
         if (bytesRead === 0) break;
         filled += bytesRead;
       }
@@ -190,6 +226,6 @@ export async function withFrames<T>(path: string, use: (frames: FrameReader) => 
   try {
     return await use(new FrameReader(path, take));
   } finally {
-    await file.close();
+    await input.close();
   }
 }

@@ -4,7 +4,7 @@ import { compareZxid } from '@zkl/consensus';
 import { unreadable, unusable } from './backup-error.js';
 import { decodeBackup, type RestoredFile } from './backup-file.js';
 import { isFollowFolder } from './follow-files.js';
-import { withFrames } from './frames.js';
+import { STANDARD_INPUT, withFrames } from './frames.js';
 import type { BackupHead } from './heads.js';
 import { listWhole, replayLogs, type Moment } from './load-backup.js';
 
@@ -33,7 +33,7 @@ export async function verifyBackup(path: string): Promise<VerifiedRange[]> {
 }
 
 async function filesAt(path: string): Promise<string[]> {
-  if (!(await stat(path).catch(unreadable(path))).isDirectory()) return [path];
+  if (path === STANDARD_INPUT || !(await stat(path).catch(unreadable(path))).isDirectory()) return [path];
   const names = (await readdir(path).catch(unreadable(path))).filter((name) => name.endsWith('.zklb'));
   if (names.length === 0) throw unusable(`${path} contains no backup: no file name ends with .zklb`);
   return names.map((name) => join(path, name));

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { idsOf } from '../replica/identity/recovered-log.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 import { restore } from '../restore-server.js';
+import { STANDARD_INPUT } from '../backup/frames.js';
 import type { RestoreReport } from '../backup/restore/restore-types.js';
 import { addOptionFlags, loadProcessOptions } from './option-flags.js';
 
@@ -23,19 +24,20 @@ export function addRestoreCommand(program: Command): void {
     .description("create this server's data directory from a backup, or from the data directory of a surviving server")
     .argument(
       '<source>',
-      'a backup file, a directory of backups, a directory written by "zkl backup follow", or a data directory',
+      'a backup file or - (standard input), a directory of backups, a directory written by "zkl backup follow", or a data directory',
     )
     .option('--until <time|zxid>', 'the last write to keep: 2026-03-14T09:30:00Z, or 0x100000002')
     .option('--after-epoch <number>', 'the latest epoch of the old cluster, if it was restored before', parseInteger)
     .option('--no-wait', 'do not wait for the old sessions to expire; safe only if all clients have stopped')
     .option('--copy', 'create an independent second cluster instead of replacing the original')
     .option('--json', 'print the report as JSON');
-  addOptionFlags(command).action(async (from: string, { until, afterEpoch, wait, copy, json }: Flags) => {
+  addOptionFlags(command).action(async (source: string, { until, afterEpoch, wait, copy, json }: Flags) => {
     const { options, unknownVariables } = loadProcessOptions(command);
     for (const variable of unknownVariables) console.error(`warning: ${variable} in the environment is not an option`);
     // As PID 1 in a container, the process would ignore signals that have no handler. A restore is
     // safe to interrupt at any point.
     for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, interrupt);
+    const from = source === '-' ? STANDARD_INPUT : source;
     const report = await restore(options, { from, until, afterEpoch, wait, copy, onProgress: console.error });
     const nextSteps = nextStepsOf(report, options);
     if (json !== true) console.log(describe(report, nextSteps));

@@ -9,6 +9,7 @@
 import { readdir, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { isDataFolder, lockFolder, LogStoreError, refuseUnfinishedRestore } from '@zkl/log-store';
+import { STANDARD_INPUT } from '../frames.js';
 import { isFollowFolder, type Until } from '../index.js';
 import { ServerError } from '../../base/server-error.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
@@ -27,6 +28,7 @@ export interface FoundSource {
  * that this server cannot start during the restore.
  */
 export async function findSource(from: string, options: ServerOptions, until?: Until): Promise<FoundSource> {
+  if (from === STANDARD_INPUT) return { read: () => readBackupSource('backup', from, until) };
   const path = resolve(from);
   const found = await stat(path, { bigint: true });
   if (!found.isDirectory()) return { read: () => readBackupSource('backup', path, until) };
