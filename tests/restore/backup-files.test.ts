@@ -1,7 +1,10 @@
 // Backups that reach a restore through other tools. These tests start no server.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
+import type { RestoreReport } from '@zkl/server';
+import { verifyBackup } from '@zkl/server/backup';
 import { expect, it } from 'vitest';
 import { recorded } from '../../packages/server/src/backup/test-frames.js';
 import { startZkl, zkl } from '../cli/run-zkl.js';
@@ -44,4 +47,38 @@ it("does not read a backup from the input of zkl's shell", async () => {
   const { members } = await Site.of(cleanup, 1);
   const { stdout, stderr } = await zkl(['--endpoints', members[1]!], { stdin: 'backup verify -\n' });
   expect(stdout + stderr).toContain('the shell reads its commands there');
+});
+
+/** A directory with one intact backup, and a function that names a backup of another day in it. */
+async function directoryOfBackups(site: Site): Promise<(day: number, prefix?: string) => string> {
+  const pathOf = (day: number, prefix = 'zkl-a-0000aaaa'): string =>
+    site.path(`backups/${prefix}-202603${day}T020000Z-0000000100000006.zklb`);
+  await mkdir(site.path('backups'));
+  await writeFile(pathOf(15), BACKUP);
+  return pathOf;
+}
+
+it('ignores the ._ files of macOS in a directory of backups', async () => {
+  await using cleanup = new Cleanup();
+  const site = await Site.of(cleanup, 1);
+  const pathOf = await directoryOfBackups(site);
+  await writeFile(pathOf(15, '._zkl-a-0000aaaa'), 'Mac OS X');
+  expect(await verifyBackup(site.path('backups'))).toMatchObject([{ path: pathOf(15) }]);
+  expect((await site.restore(1, site.path('backups'), { copy: true })).source.path).toBe(pathOf(15));
+});
+
+it('skips an unreadable backup only if its name shows that it is older', async () => {
+  await using cleanup = new Cleanup();
+  const site = await Site.of(cleanup, 1);
+  const pathOf = await directoryOfBackups(site);
+  const restore = (): Promise<RestoreReport> => site.restore(1, site.path('backups'), { copy: true });
+  await writeFile(pathOf(14), '');
+  const { source, warnings } = await restore();
+  expect(source.path).toBe(pathOf(15));
+  expect(warnings).toContainEqual(expect.stringContaining(`skipped: ${pathOf(14)}`));
+  for (const file of [pathOf(16), pathOf(14, 'zkl-a-00000000'), site.path('backups/orders.zklb')]) {
+    await writeFile(file, '');
+    await expect(restore()).rejects.toThrow(`${file} is not a zkl backup: it is empty. It may be the newest`);
+    await rm(file);
+  }
 });

@@ -1,4 +1,6 @@
 import { createHash, randomInt, type Hash } from 'node:crypto';
+import { readdir } from 'node:fs/promises';
+import { join } from 'node:path';
 import { formatZxid, sameZxid, type Block } from '@zkl/consensus';
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import { FRAME, FrameWriter, openingOf, withFrames, type FrameReader } from './frames.js';
@@ -77,6 +79,16 @@ export function requireDigest(frames: FrameReader, state: ZnodeStateMachine, dig
 /** Reads the header of a backup file, without verifying the rest. @throws BackupError */
 export function readBackupHead(file: string): Promise<BackupHead> {
   return withFrames(file, beginBackup);
+}
+
+/**
+ * Lists the paths of the backup files in a directory. It omits the `._NAME` files in which macOS
+ * stores the attributes of each file in archives and on file shares.
+ */
+export async function backupsIn(folder: string): Promise<string[]> {
+  const entries = await readdir(folder, { withFileTypes: true });
+  const names = entries.filter((entry) => entry.isFile() || entry.isSymbolicLink()).map(({ name }) => name);
+  return names.filter((name) => name.endsWith('.zklb') && !name.startsWith('._')).map((name) => join(folder, name));
 }
 
 function idOf(hex: string | undefined): Uint8Array | undefined {

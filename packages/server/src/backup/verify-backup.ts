@@ -1,8 +1,7 @@
-import { readdir, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { stat } from 'node:fs/promises';
 import { compareZxid } from '@zkl/consensus';
 import { unreadable, unusable } from './backup-error.js';
-import { decodeBackup, type RestoredFile } from './backup-file.js';
+import { backupsIn, decodeBackup, type RestoredFile } from './backup-file.js';
 import { isFollowFolder } from './follow-files.js';
 import { STANDARD_INPUT, withFrames } from './frames.js';
 import type { BackupHead } from './heads.js';
@@ -34,9 +33,9 @@ export async function verifyBackup(path: string): Promise<VerifiedRange[]> {
 
 async function filesAt(path: string): Promise<string[]> {
   if (path === STANDARD_INPUT || !(await stat(path).catch(unreadable(path))).isDirectory()) return [path];
-  const names = (await readdir(path).catch(unreadable(path))).filter((name) => name.endsWith('.zklb'));
-  if (names.length === 0) throw unusable(`${path} contains no backup: no file name ends with .zklb`);
-  return names.map((name) => join(path, name));
+  const files = await backupsIn(path).catch(unreadable(path));
+  if (files.length === 0) throw unusable(`${path} contains no backup: no file name ends with .zklb`);
+  return files;
 }
 
 async function verifyFollowFolder(folder: string): Promise<VerifiedRange[]> {

@@ -1,11 +1,14 @@
-import { readdir } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import { compareZxid } from '@zkl/consensus';
-import { loadBackup, readBackupHead, type BackupHead, type Until } from '../index.js';
+import { backupsIn } from '../backup-file.js';
+import { BackupError, loadBackup, readBackupHead, type BackupHead, type Until } from '../index.js';
 import { ServerError } from '../../base/server-error.js';
 import { hexOf } from '../../replica/identity/ids.js';
 import { parseAddress } from '../../options/members.js';
 import type { Source } from './source.js';
+
+/** What follows the cluster id and UUID in a name that `zkl backup save` has chosen. */
+const TIME_AND_ZXID = /\d{8}T\d{6}Z-[0-9a-f]{16}\.zklb$/;
 
 /** Reads and verifies a backup file, or a directory of `zkl backup follow`. */
 export async function readBackupSource(kind: 'backup' | 'followFolder', path: string, until?: Until): Promise<Source> {
@@ -31,13 +34,28 @@ export async function readBackupSource(kind: 'backup' | 'followFolder', path: st
 /**
  * Returns the most recently saved backup of this cluster. Throws if that backup does not continue
  * the older ones: a cluster that lost its data and restarted empty keeps saving backups, and those
- * are unlikely to be the ones to restore.
+ * are unlikely to be the ones to restore. Also throws if a file that may be newer is unreadable.
  */
-export async function newestBackupIn(folder: string, clusterId: string): Promise<string> {
+export async function newestBackupIn(
+  folder: string,
+  clusterId: string,
+): Promise<{ readonly file: string; readonly warnings: readonly string[] }> {
   const all: { readonly file: string; readonly head: BackupHead }[] = [];
-  for (const file of await backupsIn(folder)) all.push({ file, head: await readBackupHead(file) });
+  const unread = new Map<string, BackupError>();
+  for (const file of await backupsIn(folder)) {
+    try {
+      all.push({ file, head: await readBackupHead(file) });
+    } catch (error) {
+      if (!(error instanceof BackupError)) throw error;
+      unread.set(file, error);
+    }
+  }
   const own = all.filter(({ head }) => head.clusterId === clusterId);
   const [newest, ...older] = (own.length > 0 ? own : all).sort((a, b) => b.head.savedAtMs - a.head.savedAtMs);
+  const warnings = [...unread].map(([file, { code, message }]) => {
+    if (newest !== undefined && isNamedAsOlder(file, newest.file)) return `An older backup was skipped: ${message}.`;
+    throw new BackupError(code, `${message}. It may be the newest backup: name the file to restore`);
+  });
   if (newest === undefined) {
     throw new ServerError('CONFIGURATION', `${folder} contains neither backups (*.zklb) nor the data of a server`);
   }
@@ -47,12 +65,17 @@ export async function newestBackupIn(folder: string, clusterId: string): Promise
       compareZxid(head.zxid, zxid) > 0 ||
       (head.history !== undefined && head.history !== history && parentHistory === undefined),
   );
-  if (rival === undefined) return newest.file;
+  if (rival === undefined) return { file: newest.file, warnings };
   throw new ServerError(
     'CONFIGURATION',
     `the newest backup, ${newest.file} (${newest.head.znodes} znodes), does not continue ` +
       `${rival.file} (${rival.head.znodes} znodes): name the file to restore`,
   );
+}
+
+/** Whether the names show that `file` has the same cluster UUID as `other`, and an earlier time. */
+function isNamedAsOlder(file: string, other: string): boolean {
+  return file < other && file.replace(TIME_AND_ZXID, '') === other.replace(TIME_AND_ZXID, '');
 }
 
 /**
@@ -66,10 +89,4 @@ async function latestEpochIn(folder: string, clusterId: string): Promise<number>
     if (head?.clusterId === clusterId) epoch = Math.max(epoch, head.zxid.epoch);
   }
   return epoch;
-}
-
-async function backupsIn(folder: string): Promise<string[]> {
-  const entries = await readdir(folder, { withFileTypes: true });
-  const files = entries.filter((entry) => entry.name.endsWith('.zklb') && (entry.isFile() || entry.isSymbolicLink()));
-  return files.map(({ name }) => join(folder, name));
 }

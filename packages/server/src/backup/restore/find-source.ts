@@ -45,8 +45,8 @@ export async function findSource(from: string, options: ServerOptions, until?: U
     return { read, release: async () => lock?.release() };
   }
   if (await isFollowFolder(path)) return { read: () => readBackupSource('followFolder', path, until) };
-  const file = await newestBackupIn(path, options.clusterId);
-  if (until === undefined) return { read: () => readBackupSource('backup', file) };
+  const { file, warnings } = await newestBackupIn(path, options.clusterId);
+  if (until === undefined) return { read: async () => ({ ...(await readBackupSource('backup', file)), warnings }) };
   throw new ServerError(
     'CONFIGURATION',
     `${path} is not a directory of "zkl backup follow": with --until, name one file`,
