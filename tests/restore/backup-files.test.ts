@@ -1,7 +1,7 @@
 // Backups that reach a restore through other tools. These tests start no server.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdir, rm, writeFile } from 'node:fs/promises';
+import { chown, mkdir, rm, writeFile } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
 import type { RestoreReport } from '@zkl/server';
 import { verifyBackup } from '@zkl/server/backup';
@@ -81,4 +81,21 @@ it('skips an unreadable backup only if its name shows that it is older', async (
     await expect(restore()).rejects.toThrow(`${file} is not a zkl backup: it is empty. It may be the newest`);
     await rm(file);
   }
+});
+
+it("warns if root restores into or below another user's directory", async ({ skip }) => {
+  skip(process.getuid?.() !== 0, 'only root can make files of two users');
+  await using cleanup = new Cleanup();
+  const site = await Site.of(cleanup, 1);
+  const file = (await directoryOfBackups(site))(15);
+  const adviceFor = async (dataFolder: string): Promise<string[]> => {
+    const { warnings } = await site.restore(1, file, { copy: true, dataFolder });
+    return warnings.flatMap((warning) => /chown.*/.exec(warning) ?? []);
+  };
+  const volume = site.path('volume');
+  await mkdir(volume);
+  await chown(volume, 4321, 4321);
+  expect(await adviceFor(volume)).toEqual([`chown -R 4321 ${volume}`]);
+  expect(await adviceFor(`${volume}/new`)).toEqual([`chown -R 4321 ${volume}/new`]);
+  expect(await adviceFor(site.path('own'))).toEqual([]);
 });

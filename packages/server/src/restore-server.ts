@@ -11,7 +11,7 @@ import { bootstrapRestoredData } from './backup/restore/bootstrap-restored-data.
 import { findSource, type FoundSource } from './backup/restore/find-source.js';
 import { OldServers } from './backup/restore/old-servers.js';
 import { parseUntil } from './backup/restore/parse-until.js';
-import { checkRequest, checkSource, restoreError, warningsOf } from './backup/restore/restore-checks.js';
+import { checkRequest, checkSource, ownerWarnings, restoreError, warningsOf } from './backup/restore/restore-checks.js';
 import type { RestoreReport, RestoreRequest } from './backup/restore/restore-types.js';
 import type { Source } from './backup/restore/source.js';
 
@@ -107,12 +107,15 @@ async function prepare(
     level: state.rules.level,
     znodes: state.znodeCount,
     sessionsEnded: sessionCount,
-    warnings: warningsOf(source, options, {
-      epoch,
-      isEpochKnown,
-      isCopy: copy,
-      unreached: hasClients ? servers.unreached : [],
-    }),
+    warnings: [
+      ...warningsOf(source, options, {
+        epoch,
+        isEpochKnown,
+        isCopy: copy,
+        unreached: hasClients ? servers.unreached : [],
+      }),
+      ...(await ownerWarnings(target.folder)),
+    ],
   };
 }
 

@@ -1,3 +1,5 @@
+import { stat } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { LogStoreError } from '@zkl/log-store';
 import { OtherLimitsError, SnapshotDamagedError } from '@zkl/state-machine';
 import { BackupError } from '../index.js';
@@ -85,6 +87,23 @@ export function warningsOf(
     warnings.push('Fencing tokens have more than 53 bits now: compare them as 64-bit integers, not as floats.');
   }
   return warnings;
+}
+
+/**
+ * Warns if root restores into another user's directory, or creates the data directory in one. This
+ * is not an error, because a server in a container may run as root on such a volume.
+ */
+export async function ownerWarnings(folder: string): Promise<string[]> {
+  if (process.geteuid?.() !== 0) return [];
+  for (const path of [folder, dirname(folder)]) {
+    const { uid } = await stat(path);
+    if (uid === 0) continue;
+    return [
+      `The restored files belong to root, but ${path} belongs to user ${uid}. ` +
+        `If the server runs as that user, run this before you start it: chown -R ${uid} ${folder}`,
+    ];
+  }
+  return [];
 }
 
 /**
