@@ -2,11 +2,11 @@ import type { Command } from 'commander';
 import { stringify } from 'yaml';
 import { AccessControl } from '../security/auth/access-control.js';
 import { WatchedFiles } from '../base/watched-files.js';
-import { silentLogger } from '../base/logger.js';
+import { silentLogger, type Logger } from '../base/logger.js';
 import { printableOptions } from '../options/resolve-options.js';
 import { watchSecrets } from '../peer/peer-security.js';
 import { checkTls } from '../security/tls/check-tls.js';
-import { addOptionFlags, loadProcessOptions } from './option-flags.js';
+import { addOptionFlags, loadOptionsAndWarn, printWarning } from './option-flags.js';
 
 /**
  * Adds `zkl-server config print` and `config check`, which show and validate the options without
@@ -18,7 +18,7 @@ export function addConfigCommands(program: Command): void {
     .description('print the effective options as YAML, with secrets masked')
     .option('--json', 'print JSON, including the source of each option')
     .action((flags: { json?: boolean }, command: Command) => {
-      const { options, origins } = loadProcessOptions(command);
+      const { options, origins } = loadOptionsAndWarn(command);
       const printable = printableOptions(options);
       if (flags.json === true)
         console.log(JSON.stringify({ options: printable, origins: Object.fromEntries(origins) }, undefined, 2));
@@ -27,14 +27,15 @@ export function addConfigCommands(program: Command): void {
   addOptionFlags(config.command('check'))
     .description('validate the options; if they are invalid, print the problems and exit with 2')
     .action((_flags: unknown, command: Command) => {
-      const { options } = loadProcessOptions(command);
+      const { options } = loadOptionsAndWarn(command);
       // Load the certificates, secrets and policy as a server does at startup, to find errors in
       // them too.
       const files = new WatchedFiles(silentLogger);
       const warning = checkTls(options, files);
-      if (warning !== undefined) console.error(`warning: ${warning}`);
+      if (warning !== undefined) printWarning(warning);
       if (options.peerSecretFile !== undefined) watchSecrets(options.peerSecretFile, files);
-      new AccessControl(options, silentLogger, files).stop();
+      const logger: Logger = { ...silentLogger, warn: (_fields, message) => printWarning(message) };
+      new AccessControl(options, logger, files).stop();
       console.log('the options are valid');
     });
 }

@@ -1,6 +1,7 @@
 import { Option, type Command } from 'commander';
 import { describeOptions, type OptionDescription } from '../options/describe-options.js';
 import { loadOptions, type LoadedOptions } from '../options/load-options.js';
+import { optionWarnings } from '../options/option-warnings.js';
 
 const PLACEHOLDERS = {
   integer: '<number>',
@@ -34,6 +35,24 @@ export function loadProcessOptions(command: Command): LoadedOptions {
   }
   const { config } = given;
   return loadOptions({ flags, environment: process.env, file: typeof config === 'string' ? config : undefined });
+}
+
+/**
+ * Like `loadProcessOptions`, for commands that start no server. The warnings about options that a
+ * server would log at startup go to standard error.
+ */
+export function loadOptionsAndWarn(command: Command): LoadedOptions {
+  const loaded = loadProcessOptions(command);
+  const { options, unknownVariables, emptyFile } = loaded;
+  for (const variable of unknownVariables) printWarning(`${variable} in the environment is not an option`);
+  if (emptyFile !== undefined) printWarning(`the configuration file ${emptyFile} contains no options`);
+  for (const { key, warning } of optionWarnings(options)) printWarning(`${key}: ${warning}`);
+  return loaded;
+}
+
+/** Prints a warning to standard error. */
+export function printWarning(message = ''): void {
+  console.error(`warning: ${message}`);
 }
 
 /**

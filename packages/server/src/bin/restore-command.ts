@@ -4,7 +4,7 @@ import type { ServerOptions } from '../options/resolve-options.js';
 import { restore } from '../restore-server.js';
 import { STANDARD_INPUT } from '../backup/frames.js';
 import type { RestoreReport } from '../backup/restore/restore-types.js';
-import { addOptionFlags, loadProcessOptions } from './option-flags.js';
+import { addOptionFlags, loadOptionsAndWarn } from './option-flags.js';
 
 interface Flags {
   readonly until?: string;
@@ -32,8 +32,7 @@ export function addRestoreCommand(program: Command): void {
     .option('--copy', 'create an independent second cluster instead of replacing the original')
     .option('--json', 'print the report as JSON');
   addOptionFlags(command).action(async (source: string, { until, afterEpoch, wait, copy, json }: Flags) => {
-    const { options, unknownVariables } = loadProcessOptions(command);
-    for (const variable of unknownVariables) console.error(`warning: ${variable} in the environment is not an option`);
+    const { options } = loadOptionsAndWarn(command);
     // As PID 1 in a container, the process would ignore signals that have no handler. A restore is
     // safe to interrupt at any point.
     for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, interrupt);
