@@ -31,4 +31,6 @@ jobs:
         run: test "v$(node -p "require('./packages/protocol/package.json').version")" = "$GITHUB_REF_NAME"
       - name: Name the repository, which provenance is checked against
         run: node tools/set-repository.mjs "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
-      - run: npm publish --workspaces --access public --provenance
+      # npm refuses a prerelease, such as 0.3.0-rc.1, without a dist-tag. Other versions get no
+      # --tag, so that npm still refuses to make an older version the latest.
+      - run: npm publish --workspaces --access public --provenance $([[ $GITHUB_REF_NAME != *-* ]] || echo --tag next)

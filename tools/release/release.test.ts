@@ -57,3 +57,15 @@ it('changes nothing if the version or the work tree is not right', () => {
   expect(() => release(root, '0.4.0', today)).toThrow('not committed');
   expect([git('rev-parse', 'HEAD'), git('status', '--porcelain')]).toEqual([before, '?? new.txt\n']);
 });
+
+it.each([
+  ['v0.3.0', '--provenance'],
+  ['v0.3.0-rc.1', '--provenance --tag next'],
+])('publishes %s with a command that ends in %s', (tag, ending) => {
+  const workflow = readFileSync(new URL('../../.github/workflows/release.yml', import.meta.url), 'utf8');
+  const [command] = /npm publish .*/.exec(workflow)!;
+  const env = { ...process.env, GITHUB_REF_NAME: tag };
+  expect(execFileSync('bash', ['-ec', `echo ${command}`], { env, encoding: 'utf8' })).toMatch(
+    new RegExp(`${ending}\n$`),
+  );
+});
