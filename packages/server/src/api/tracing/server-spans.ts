@@ -49,10 +49,13 @@ export async function serverSpans(
     const span = tracer.startSpan(`${service}/${method.name}`, { kind: SpanKind.SERVER }, parentOf(context));
     if (!span.isRecording()) return undefined;
     const { path } = request as { path?: string };
+    const isGrpc = headerOf(context, 'content-type').startsWith('application/grpc');
     span.setAttributes({
-      'rpc.system': headerOf(context, 'content-type').startsWith('application/grpc') ? 'grpc' : 'connect_rpc',
-      'rpc.service': service,
+      'rpc.system.name': isGrpc ? 'grpc' : 'connectrpc',
       'rpc.method': method.name,
+      // OpenTelemetry has deprecated the next two, but queries written for release 0.2 use them.
+      'rpc.system': isGrpc ? 'grpc' : 'connect_rpc',
+      'rpc.service': service,
       'zkl.cluster.id': clusterId,
       'zkl.server.id': serverId,
       'zkl.path': paths === true && path !== undefined ? shownPath(path) : undefined,
