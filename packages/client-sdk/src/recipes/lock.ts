@@ -73,28 +73,30 @@ export class Lock {
    */
   async acquire(options: AcquireOptions = {}): Promise<Holding> {
     checkCallOptions('acquire', options, []);
-    if (this.#options.reentrant !== true) return this.#acquire(options);
-    const again = this.#enter();
-    if (again !== undefined) return again;
-    const holding = await this.#acquire(options);
-    // If two calls start before the lock is held, each gets its own queue entry. The second gets
-    // here only after the first has released or lost the lock, so overwriting `#held` is safe.
-    this.#held = { holding, count: 0 };
-    return this.#enter() ?? holding;
+    return this.#enter() ?? this.#remember((await untilFirst(this.#session, this.#terms, options)).hold());
   }
 
   /** Acquires the lock if it is free. Otherwise resolves with undefined, without waiting. */
   async tryAcquire(): Promise<Holding | undefined> {
-    const again = this.#options.reentrant === true ? this.#enter() : undefined;
+    const again = this.#enter();
     if (again !== undefined) return again;
     const contender = await Contender.join(this.#session, this.#terms, undefined);
     let holding: Holding | undefined;
     try {
-      if (await contender.isFree()) holding = contender.hold();
+      if (await contender.isFree()) holding = this.#remember(contender.hold());
     } finally {
       if (holding === undefined) await contender.leave();
     }
     return holding;
+  }
+
+  /** Records a new holding if the lock is re-entrant. Returns the handle for the caller. */
+  #remember(holding: Holding): Holding {
+    if (this.#options.reentrant !== true) return holding;
+    // If two calls start before the lock is held, each gets its own queue entry. The second gets
+    // here only after the first has released or lost the lock, so overwriting `#held` is safe.
+    this.#held = { holding, count: 0 };
+    return this.#enter() ?? holding;
   }
 
   /**
@@ -121,10 +123,6 @@ export class Lock {
       release: () => (released ??= release()),
       [Symbol.asyncDispose]: () => (released ??= release()),
     };
-  }
-
-  async #acquire(options: AcquireOptions): Promise<Holding> {
-    return (await untilFirst(this.#session, this.#terms, options)).hold();
   }
 
   get #terms(): QueueTerms {
