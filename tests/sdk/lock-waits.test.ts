@@ -1,6 +1,10 @@
 /** Waits that can never succeed: a holder that asks for its own lock again, and timeouts. */
 import type { Client, Session } from '@zkl/client-sdk';
-import { Lock } from '@zkl/client-sdk/recipes/lock';
+import { DoubleBarrier } from '@zkl/client-sdk/recipes/double-barrier';
+import { Lock, type AcquireOptions } from '@zkl/client-sdk/recipes/lock';
+import { MultiLock } from '@zkl/client-sdk/recipes/multi-lock';
+import { Queue } from '@zkl/client-sdk/recipes/queue';
+import { withLock } from '@zkl/client-sdk/recipes/with-lock';
 import { startTestCluster, type TestCluster } from '@zkl/testing';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { PATIENCE_MS } from '../support/until.js';
@@ -25,4 +29,17 @@ it('a re-entrant lock that tryAcquire took can be acquired again', async () => {
   expect(await new Lock(session, '/tried').tryAcquire()).toBeUndefined();
   await third.release();
   expect(await new Lock(session, '/tried').tryAcquire()).toBeDefined();
+});
+
+it.each<[string, (path: string, options: AcquireOptions) => Promise<unknown>]>([
+  ['Lock', (path, options) => new Lock(session, path).acquire(options)],
+  ['withLock', (path, options) => withLock(client, path, () => undefined, options)],
+  ['MultiLock', (path, options) => new MultiLock(session, [path]).acquire(options)],
+  ['Queue', (path, options) => new Queue(session, path).take(options)],
+  ['DoubleBarrier', (path, options) => new DoubleBarrier(session, path, 2).enter(options)],
+])('the timeout of %s names the path', async (name, wait) => {
+  await new Lock(session, `/${name}`).acquire();
+  const error = await wait(`/${name}`, { timeoutMs: 1 }).catch((thrown: unknown) => thrown);
+  expect(error).toBeInstanceOf(DOMException);
+  expect(error).toMatchObject({ name: 'TimeoutError', message: `Timed out after 1 ms while waiting for /${name}` });
 });

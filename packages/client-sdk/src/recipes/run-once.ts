@@ -70,10 +70,10 @@ export async function runOnce<T>(
   checkName('key', key);
   checkName('slot', typeof slot === 'number' && Number.isFinite(slot) ? String(slot) : slot);
   const done = `${path}/${key}/done/${slot}`;
-  using limit = limitOf('runOnce', acquire);
+  const terms = { folder: `${path}/${key}/running-${slot}`, prefix: 'lock-' };
+  using limit = limitOf('runOnce', terms.folder, acquire);
   const { signal } = limit;
   if (await isDone(session, done, signal)) return { ran: false };
-  const terms = { folder: `${path}/${key}/running-${slot}`, prefix: 'lock-' };
   const first = await untilFirst(session, terms, { signal });
   await using held = first.hold();
   if (await isDone(session, done, signal)) return { ran: false };

@@ -1,7 +1,7 @@
 import { checkCallOptions } from '../calls/call-arguments.js';
 import { isZklError, makeError, type ZklError } from '../api/zkl-error.js';
 import { badArguments, show } from '../options/validate.js';
-import { joinSignals, type JoinedSignal } from '../signals/join-signals.js';
+import { JoinedSignal } from '../signals/join-signals.js';
 import { onAbort } from '../signals/on-abort.js';
 import type { Watch, WatchEvent } from '../api/watch.js';
 
@@ -45,25 +45,28 @@ export function closedError(): ZklError {
  * Combines the caller's signal and timeout into one signal. Dispose of it after the wait.
  *
  * @param call - The name of the calling method, for error messages.
+ * @param path - The path that the caller waits for, which the `TimeoutError` names.
  * @throws {@link BadArgumentsError} if an option is invalid or unknown.
  */
 export function limitOf(
   call: string,
+  path: string,
   options: { readonly signal?: AbortSignal | undefined; readonly timeoutMs?: number | undefined },
 ): JoinedSignal {
   checkCallOptions(call, options, []);
   const { signal, timeoutMs } = options;
   if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs >= 0))
     throw badArguments(`Invalid timeoutMs: ${show(timeoutMs)}`, 'Pass 0 or more milliseconds');
-  return joinSignals([signal], timeoutMs);
+  return new JoinedSignal([signal], timeoutMs, `Timed out after ${timeoutMs} ms while waiting for ${path}`);
 }
 
 /** Like `limitOf`, but allocates no signal in the common case that neither option is set. */
 export function limitIfAny(
   call: string,
+  path: string,
   options: { readonly signal?: AbortSignal | undefined; readonly timeoutMs?: number | undefined },
 ): JoinedSignal | undefined {
-  if (options.signal !== undefined || options.timeoutMs !== undefined) return limitOf(call, options);
+  if (options.signal !== undefined || options.timeoutMs !== undefined) return limitOf(call, path, options);
   checkCallOptions(call, options, []);
   return undefined;
 }

@@ -135,7 +135,7 @@ export async function withLock<T>(
 }
 
 async function acquire(shared: SharedSession, path: string, options: AcquireOptions): Promise<Contender> {
-  using limit = limitOf('withLock', options);
+  using limit = limitOf('withLock', path, options);
   const { signal } = limit;
   for (;;) {
     const session = await untilAborted(shared.open(), signal);

@@ -39,14 +39,23 @@ export class JoinedSignal implements Disposable {
   readonly #controller = new AbortController();
   readonly #leave: (() => void)[] = [];
 
-  /** See {@link joinSignals}. */
-  constructor(signals: Iterable<AbortSignal | undefined>, timeoutMs = Number.POSITIVE_INFINITY) {
+  /**
+   * See {@link joinSignals}.
+   *
+   * @param timeoutMessage - The message of the `TimeoutError`.
+   */
+  constructor(
+    signals: Iterable<AbortSignal | undefined>,
+    timeoutMs = Number.POSITIVE_INFINITY,
+    timeoutMessage = 'The operation was aborted due to timeout',
+  ) {
     for (const signal of signals) {
       if (signal === undefined) continue;
       this.#leave.push(onAbort(signal, () => this.#abort(signal.reason)));
       if (this.signal.aborted) return;
     }
-    if (timeoutMs < Number.POSITIVE_INFINITY) this.#leave.push(after(timeoutMs, () => this.#abort(timeoutReason())));
+    if (timeoutMs < Number.POSITIVE_INFINITY)
+      this.#leave.push(after(timeoutMs, () => this.#abort(new DOMException(timeoutMessage, 'TimeoutError'))));
   }
 
   get signal(): AbortSignal {
@@ -69,10 +78,6 @@ export class JoinedSignal implements Disposable {
     this.release();
     this.#controller.abort(reason);
   }
-}
-
-function timeoutReason(): DOMException {
-  return new DOMException('The operation was aborted due to timeout', 'TimeoutError');
 }
 
 /** Like `setTimeout`, but for a delay of any length. Returns a function that cancels it. */
