@@ -26,8 +26,9 @@ export interface Holding extends AsyncDisposable {
   /**
    * Aborted when ownership is lost or may be lost: it was released, the session expired on the
    * client, or another client deleted the znode. In the first two cases the signal is aborted
-   * before another client can become the holder. Read this property again after every `await` or
-   * long computation: reading it checks the session's expiry against the clock.
+   * before another client can become the holder, unless the session has `endsWithConnection` and
+   * its connection was cut. Read this property again after every `await` or long computation:
+   * reading it checks the session's expiry against the clock.
    */
   readonly signal: AbortSignal;
   /**

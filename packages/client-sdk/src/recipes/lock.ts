@@ -14,7 +14,9 @@
  *
  * Not guaranteed: that a holder stops in time if it does not check its `signal`, for example after
  * a long pause of its process. Resources that the holder writes to should check the fencing token
- * (see `fencing.ts`). The lock is lost when its session expires or is closed.
+ * (see `fencing.ts`). The lock is lost when its session expires or is closed. If another client
+ * deletes the holder's znode, or a proxy cuts the connection of a session with
+ * `endsWithConnection`, the next holder can start before the `signal` is aborted.
  */
 import { checkCallOptions } from '../calls/call-arguments.js';
 import { onlyKnown } from '../options/validate.js';
