@@ -1,3 +1,3 @@
 export { TestClusterError, type TestClusterErrorCode } from './errors.js';
-export { startTestCluster, type TestCluster, type TestClusterOptions } from './test-cluster.js';
-export type { TestServer, TestServerState } from './test-server.js';
+export { startTestCluster, TestCluster, type TestClusterOptions } from './test-cluster.js';
+export { TestServer, type TestServerState } from './test-server.js';

@@ -12,7 +12,7 @@ export type { ServerOptions } from '../options/resolve-options.js';
 export type { OtherListener } from '../api/port/one-port.js';
 export type { ServerStatus } from '../api/services/cluster-service.js';
 export type { ServerDependencies } from '../server-dependencies.js';
-export type { ZklServer } from '../zkl-server.js';
+export { ZklServer };
 
 /**
  * Like `createServer`, but with a replaceable clock, disk and network. `@zkl/testing` is built on
