@@ -9,6 +9,7 @@ import { createClient, type Client, type NodeClientOptions, type TlsOptions } fr
 import type { ServerId } from '@zkl/consensus';
 import type { CreateServerOptions } from '@zkl/server';
 import { TestClusterError } from './errors.js';
+import { warnOfFakeTimers } from './fake-timers.js';
 import { CLIENTS, MemoryNetwork } from './memory-network.js';
 import { makeTestCertificates, type TestCertificates } from './test-certificates.js';
 import { TestServer } from './test-server.js';
@@ -92,6 +93,7 @@ export class TestCluster implements AsyncDisposable {
   readonly servers: readonly TestServer[];
   readonly #network = new MemoryNetwork();
   readonly #clients = new Set<Client>();
+  readonly #stopWarning = warnOfFakeTimers();
   readonly #timeoutMs: number;
   readonly #certificates: TestCertificates | undefined;
 
@@ -252,6 +254,7 @@ export class TestCluster implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    this.#stopWarning();
     this.heal();
     for (const server of this.servers) if (server.state === 'paused') server.resume();
     await Promise.all([...this.#clients].map((client) => client.close()));
