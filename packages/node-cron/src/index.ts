@@ -7,6 +7,8 @@
  *
  * Not guaranteed: that each firing completes. If the chosen machine dies, that firing is lost, and
  * the next one runs elsewhere. For work that must be done, use `runOnce` from @zkl/client-sdk.
+ * Runs of different firings can overlap, because node-cron's `noOverlap` applies to one process
+ * only. To prevent that, take a lock in the job.
  */
 import type { Client } from '@zkl/client-sdk';
 import { claim } from '@zkl/client-sdk/recipes/claim';

@@ -6,7 +6,8 @@
  * of different machines are never compared.
  *
  * Not guaranteed: that the job completes. If the job fails or its machine dies, no other machine
- * runs it until the next scheduled time. For work that must be done, use `run-once`.
+ * runs it until the next scheduled time. For work that must be done, use `run-once`. A run that
+ * takes longer than `quietMs` can overlap the next one; to prevent that, take a lock in the job.
  */
 import { TTL_MS_MAX } from '@zkl/wire';
 import type { Calls } from '../api/calls.js';
