@@ -3,17 +3,21 @@ import { onlyOne, type OnlyOneOptions } from '@zkl/client-sdk/recipes/only-one';
 import { clientOf } from './client.js';
 import { wrapMethod, type AnyMethod } from './wrap-method.js';
 
+/** The metadata key under which `@Interval` of `@nestjs/schedule` stores its period. */
+const INTERVAL = 'SCHEDULE_INTERVAL_OPTIONS';
+
 /**
- * Runs a `@Cron` or `@Interval` method on only one of the instances that call it at about the same
- * time. On the other instances the call resolves with undefined.
+ * Runs a `@Cron` or `@Interval` method on only one instance each time it is due. On the other
+ * instances the call resolves with undefined.
  *
  * If the method fails or its instance dies, no other instance runs the job until the next scheduled
  * time. If the cluster does not respond in time, the call rejects with a {@link ZklError} and the
  * method does not run.
  *
  * @param name - The name of the job, without a slash.
- * @param options - `quietMs`: how long other runs are skipped after a run has started. Use about
- *   half the interval between runs.
+ * @param options - `quietMs`: how long other runs are skipped after a run has started. With
+ *   `@Cron`, use about half the time between runs. With `@Interval` it is raised to 90 % of the
+ *   interval, because each instance counts from its own start and so calls at a different time.
  *
  * @example
  * ```ts
@@ -29,10 +33,14 @@ import { wrapMethod, type AnyMethod } from './wrap-method.js';
  * ```
  */
 export function OnlyOne(name: string, options: OnlyOneOptions): MethodDecorator {
-  return wrapMethod((method, called) => {
-    const jobOf = (client: Client): AnyMethod => onlyOne(client, name, options, method);
+  return wrapMethod((method, called, decorated) => {
     // Validate the options now, so that mistakes are reported when the class is defined.
-    jobOf({} as Client);
+    onlyOne({} as Client, name, options, method);
+    const jobOf = (client: Client): AnyMethod => {
+      const interval = Reflect.getMetadata(INTERVAL, decorated()) as { readonly timeout?: number } | undefined;
+      const quietMs = Math.max(options.quietMs, Math.floor(0.9 * (interval?.timeout ?? 0)));
+      return onlyOne(client, name, { ...options, quietMs }, method);
+    };
     const jobs = new WeakMap<Client, AnyMethod>();
     return function (this: unknown, ...args) {
       const client = clientOf(this, called);

@@ -19,8 +19,9 @@ import { createClaim } from './create-claim.js';
 export interface OnlyOneOptions {
   /**
    * How long other runs are skipped after a run has started, in milliseconds. It must be longer
-   * than the clock skew between the machines, and shorter than the interval between runs. Half the
-   * interval is a good choice.
+   * than the clock skew between the machines, and shorter than the interval between runs. With a
+   * cron schedule, use half the interval. With `setInterval`, use 90 % of it, because each machine
+   * counts from its own start and so calls at a different time.
    */
   readonly quietMs: number;
   /** The parent znode of the jobs' claims. Default: `/only-one`. */
@@ -50,7 +51,7 @@ export interface OnlyOneOptions {
  *
  * const client = createClient('zkl://127.0.0.1:7001');
  * const run = () => fetch('https://example.org/backup');
- * const backup = onlyOne(client, 'backup', { quietMs: 30_000 }, run);
+ * const backup = onlyOne(client, 'backup', { quietMs: 54_000 }, run);
  * setInterval(() => backup().catch(console.error), 60_000);
  * ```
  */
@@ -69,7 +70,7 @@ export function onlyOne<This, A extends unknown[], T>(
   if (typeof options !== 'object' || options === null || options.quietMs === undefined)
     throw badArguments(
       `The job ${show(name)} has no quietMs`,
-      'Pass a duration in milliseconds, such as half the time between runs',
+      'Pass a duration in milliseconds, such as half the period of a cron schedule, or 90 % of a setInterval',
     );
   onlyKnown('onlyOne', options, ['quietMs', 'path', 'timeoutMs']);
   if (typeof fn !== 'function')
