@@ -1,11 +1,11 @@
 /** The decorators at their edges: nested calls, provider scopes, and application shutdown. */
-import { Injectable, Module, type INestApplicationContext, type Provider } from '@nestjs/common';
+import { Injectable, Logger, Module, Scope, type INestApplicationContext, type Provider } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { Interval } from '@nestjs/schedule';
 import type { Client } from '@zkl/client-sdk';
 import { startTestCluster, type TestCluster } from '@zkl/testing';
-import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
-import { OnlyOne, ZklModule } from './index.js';
+import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
+import { OnlyOne, WhileLeading, ZklModule } from './index.js';
 
 let cluster: TestCluster;
 let client: Client;
@@ -47,4 +47,39 @@ it('@OnlyOne skips runs for most of an @Interval, in either order of the decorat
     expect(create).toHaveBeenLastCalledWith(`/only-one/${name}`, null, expect.objectContaining({ ttlMs }));
   }
   await app.close();
+});
+
+describe('@WhileLeading', () => {
+  it('is aborted before its provider is destroyed', async () => {
+    const events: string[] = [];
+    @Injectable()
+    class Mailer {
+      @WhileLeading('destroyed')
+      send(signal: AbortSignal): void {
+        events.push('started');
+        signal.addEventListener('abort', () => events.push('aborted'));
+      }
+
+      onModuleDestroy(): void {
+        events.push(`destroyed ${this.constructor.name}`);
+      }
+    }
+    const app = await start(Mailer);
+    await expect.poll(() => events).toEqual(['started']);
+    await app.close();
+    expect(events).toEqual(['started', 'aborted', 'destroyed Mailer']);
+  });
+
+  it.each(['REQUEST', 'TRANSIENT'] as const)('is ignored with a warning in scope %s', async (scope) => {
+    @Injectable({ scope: Scope[scope] })
+    class Scoped {
+      @WhileLeading('scoped')
+      send(): void {}
+    }
+    const warn = vi.spyOn(Logger.prototype, 'warn');
+    const session = vi.spyOn(client, 'session');
+    await (await start(Scoped)).close();
+    expect(warn).toHaveBeenCalledWith(expect.stringContaining('@WhileLeading is ignored, because Scoped'));
+    expect(session).not.toHaveBeenCalled();
+  });
 });

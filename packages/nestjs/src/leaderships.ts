@@ -22,6 +22,7 @@ export class Leaderships implements OnApplicationBootstrap, OnModuleDestroy {
   readonly #logger = new Logger('ZklModule');
   readonly #stop = new AbortController();
   readonly #led: Promise<void>[] = [];
+  #stopped: Promise<void> | undefined;
 
   constructor(client: Client, discovery: DiscoveryService) {
     this.#client = client;
@@ -29,19 +30,47 @@ export class Leaderships implements OnApplicationBootstrap, OnModuleDestroy {
   }
 
   onApplicationBootstrap(): void {
-    const scanner = new MetadataScanner();
     const wrappers = [...this.#discovery.getProviders(), ...this.#discovery.getControllers()];
-    for (const instance of new Set(wrappers.map((wrapper) => wrapper.instance as unknown))) {
+    const instances = new Set<object>();
+    for (const wrapper of wrappers) {
+      const instance = wrapper.instance as unknown;
       if (typeof instance !== 'object' || instance === null) continue;
-      for (const key of scanner.getAllMethodNames(Object.getPrototypeOf(instance) as object)) {
-        const method = (instance as Readonly<Record<string, AnyMethod>>)[key]!;
-        const name = Reflect.getMetadata(LEADERSHIP, method) as string | undefined;
-        if (name !== undefined) this.#led.push(this.#lead(name, (signal) => method.call(instance, signal)));
+      const names = electionsOf(instance).map(({ name }) => name);
+      if (names.length === 0) continue;
+      // In any other scope, `instance` is a placeholder whose constructor has not run.
+      if (wrapper.isDependencyTreeStatic() && !wrapper.isTransient) instances.add(instance);
+      else
+        this.#logger.warn(
+          `${names.join(', ')}: @WhileLeading is ignored, because ${String(wrapper.name)} is request-scoped or transient. Move the method to a singleton provider`,
+        );
+    }
+    for (const instance of instances) {
+      this.#stopWith(instance);
+      for (const { name, method } of electionsOf(instance)) {
+        this.#led.push(this.#lead(name, (signal) => method.call(instance, signal)));
       }
     }
   }
 
-  async onModuleDestroy(): Promise<void> {
+  onModuleDestroy(): Promise<void> {
+    return (this.#stopped ??= this.#stopAll());
+  }
+
+  /**
+   * Stops the elections when Nest destroys this provider. Our own hook would be too late, because
+   * Nest destroys global modules last. The provider's hook runs right after the abort, since the
+   * method may need it to finish.
+   */
+  #stopWith(instance: Partial<OnModuleDestroy>): void {
+    const own = instance.onModuleDestroy?.bind(instance);
+    Reflect.defineProperty(instance, 'onModuleDestroy', {
+      value: () => Promise.all([this.onModuleDestroy(), own?.()]),
+      configurable: true,
+      writable: true,
+    });
+  }
+
+  async #stopAll(): Promise<void> {
     this.#stop.abort();
     const late = delay(STOP_MS, 'late' as const, { ref: false });
     if ((await Promise.race([Promise.all(this.#led), late])) === 'late') {
@@ -73,6 +102,7 @@ export class Leaderships implements OnApplicationBootstrap, OnModuleDestroy {
       onAbort(signal, () => controller.abort(signal.reason)),
     );
     try {
+      controller.signal.throwIfAborted();
       await run(controller.signal);
       await new Promise<void>((resolve) => void leave.push(onAbort(controller.signal, resolve)));
     } catch (error) {
@@ -82,4 +112,13 @@ export class Leaderships implements OnApplicationBootstrap, OnModuleDestroy {
       for (const each of leave) each();
     }
   }
+}
+
+/** The `@WhileLeading` methods of an object, with the names of their elections. */
+function electionsOf(instance: object): { readonly name: string; readonly method: AnyMethod }[] {
+  return new MetadataScanner().getAllMethodNames(Object.getPrototypeOf(instance) as object).flatMap((key) => {
+    const method = Reflect.get(instance, key) as AnyMethod;
+    const name = Reflect.getMetadata(LEADERSHIP, method) as string | undefined;
+    return name === undefined ? [] : [{ name, method }];
+  });
 }

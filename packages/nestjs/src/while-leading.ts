@@ -11,6 +11,9 @@ export const LEADERSHIP = 'zkl:leadership';
  * An instance stays the leader until its session expires or it shuts down, even after the method
  * has returned. If the method throws, another instance takes over.
  *
+ * At shutdown the signal is aborted before the provider's `onModuleDestroy` is called. The provider
+ * must be a singleton: in request or transient scope, the decorator is ignored with a warning.
+ *
  * @param name - The name of the election, which is stored at `/leaders/<name>`.
  *
  * @example
