@@ -5,7 +5,9 @@ import { Interval } from '@nestjs/schedule';
 import type { Client } from '@zkl/client-sdk';
 import { startTestCluster, type TestCluster } from '@zkl/testing';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import { OnlyOne, WhileLeading, ZklModule } from './index.js';
+import { currentLock, Locked, OnlyOne, WhileLeading, ZKL_CLIENT, ZklModule } from './index.js';
+import { LockedCalls } from './locked-calls.js';
+import { Shutdown } from './shutdown.js';
 
 let cluster: TestCluster;
 let client: Client;
@@ -81,5 +83,99 @@ describe('@WhileLeading', () => {
     await (await start(Scoped)).close();
     expect(warn).toHaveBeenCalledWith(expect.stringContaining('@WhileLeading is ignored, because Scoped'));
     expect(session).not.toHaveBeenCalled();
+  });
+});
+
+describe('@Locked', () => {
+  @Injectable()
+  class Guarded {
+    @Locked((name: string) => name)
+    async run<T>(_name: string, work: () => T): Promise<Awaited<T>> {
+      return await work();
+    }
+  }
+  const token = (): bigint => currentLock()!.token;
+  const entriesOf = async (name: string): Promise<number> => (await client.exists(`/locks/${name}`))?.numChildren ?? 0;
+
+  /** A method body that runs until `finish` is called. */
+  function blocked() {
+    let finish!: () => void;
+    let onStart!: (signal: AbortSignal) => void;
+    const finished = new Promise<void>((resolve) => (finish = resolve));
+    const started = new Promise<AbortSignal>((resolve) => (onStart = resolve));
+    const work = (): Promise<void> => {
+      onStart(currentLock()!.signal);
+      return finished;
+    };
+    return { work, started, finish };
+  }
+
+  it('is re-entered by a nested call, also through another lock, but not after it has returned', async () => {
+    const guarded = (await start(Guarded)).get(Guarded);
+    const timer = blocked();
+    const { outer, inner, later } = await guarded.run('a', async () => ({
+      outer: token(),
+      inner: await guarded.run('b', () => guarded.run('a', token)),
+      later: timer.work().then(() => guarded.run('a', token)),
+    }));
+    timer.finish();
+    expect(inner).toBe(outer);
+    expect(await later).toBeGreaterThan(outer);
+  });
+
+  it('runs nested calls one at a time, and keeps the lock for those that were not awaited', async () => {
+    const guarded = (await start(Guarded)).get(Guarded);
+    const [first, second] = [blocked(), vi.fn()];
+    const outer = guarded.run('c', () => {
+      void guarded.run('c', first.work);
+      void guarded.run('c', second);
+    });
+    const signal = await first.started;
+    expect([await entriesOf('c'), signal.aborted, second.mock.calls.length]).toEqual([1, false, 0]);
+    first.finish();
+    await outer;
+    expect([await entriesOf('c'), signal.aborted, second.mock.calls.length]).toEqual([0, true, 1]);
+  });
+
+  it('works with a client that is provided without the module', async () => {
+    @Module({ providers: [Guarded, { provide: ZKL_CLIENT, useValue: client }] })
+    class Bare {}
+    const app = await NestFactory.createApplicationContext(Bare, { logger: false, abortOnError: false });
+    expect(await app.get(Guarded).run('d', token)).toBeGreaterThan(0n);
+  });
+
+  it('lets a running call finish at shutdown, and rejects a waiting one', async () => {
+    const app = await start(Guarded);
+    const guarded = app.get(Guarded);
+    const { work, started, finish } = blocked();
+    const running = guarded.run('e', () => work().then(() => guarded.run('f', () => 'done')));
+    await started;
+    const waiting = guarded.run('e', token);
+    // Keep the grace period from passing on a busy machine.
+    vi.spyOn(app.get(LockedCalls), 'abort').mockReturnValue();
+    const closing = app.close();
+    await expect(waiting).rejects.toMatchObject({ code: 'CLIENT_CLOSED' });
+    finish();
+    expect(await running).toBe('done');
+    await closing;
+  });
+
+  it('aborts a call that outlasts shutdown, and closes the client only after it has returned', async () => {
+    const [calls, close] = [new LockedCalls(), vi.fn(() => Promise.resolve())];
+    const { work, started, finish } = blocked();
+    const running = calls.run(client, '/locks/g', work, {});
+    const signal = await started;
+    // Only the two waits of the shutdown are shortened, each of which passes `false` to its
+    // callback.
+    const real = setTimeout;
+    const shortened = (callback: (value: unknown) => void, ms: number, value: unknown) =>
+      real(callback, value === false ? 0 : ms, value);
+    vi.spyOn(globalThis, 'setTimeout').mockImplementation(shortened as typeof setTimeout);
+    vi.spyOn(Logger.prototype, 'warn').mockReturnValue();
+    await new Shutdown(calls, { close }).onApplicationShutdown();
+    expect([signal.aborted, await entriesOf('g'), close.mock.calls.length]).toEqual([true, 1, 0]);
+    finish();
+    await expect(running).rejects.toMatchObject({ code: 'LOCK_LOST' });
+    await expect.poll(() => close).toHaveBeenCalledOnce();
   });
 });

@@ -1,14 +1,20 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
-import { withLock, type AcquireOptions, type Held } from '@zkl/client-sdk/recipes/with-lock';
+import { Inject, Optional } from '@nestjs/common';
+import type { AcquireOptions } from '@zkl/client-sdk/recipes/with-lock';
 import { clientOf } from './client.js';
+import { LockedCalls } from './locked-calls.js';
 import { wrapMethod } from './wrap-method.js';
 
-const held = new AsyncLocalStorage<Held>();
+/** The property in which Nest injects the application's {@link LockedCalls}. */
+const calls = Symbol('the locked calls of @zkl/nestjs');
 
 /**
  * Runs the method under a distributed lock, so only one call runs at a time across all instances.
  * Other calls wait in order of arrival. If the lock is lost during a call, the call rejects with
- * `LOCK_LOST` after the method has finished; use {@link currentLock} to stop early.
+ * `LOCK_LOST` after the method has finished; use `currentLock` to stop early.
+ *
+ * The lock is re-entrant: a call that starts in the async context of a running call with the same
+ * name shares its lock. Such nested calls run one at a time, without a timeout, and the outer call
+ * settles and releases the lock only after they have finished.
  *
  * @param name - The name of the lock, which is stored at `/locks/<name>`. Pass a function of the
  *   method's arguments to use a separate lock per entity.
@@ -33,20 +39,21 @@ export function Locked<A extends never[]>(
   name: string | ((...args: A) => string),
   options: Pick<AcquireOptions, 'timeoutMs'> = {},
 ): MethodDecorator {
-  return wrapMethod(
+  const decorate = wrapMethod(
     (method, called) =>
-      async function (this: unknown, ...args) {
+      async function (this: { readonly [calls]?: LockedCalls }, ...args) {
         const lock = typeof name === 'function' ? name(...(args as A)) : name;
-        const path = `/locks/${encodeURIComponent(lock)}`;
-        return withLock(clientOf(this, called), path, (own) => held.run(own, () => method.apply(this, args)), options);
+        const client = clientOf(this, called);
+        // A test may provide `ZKL_CLIENT` without the module, and then has no shutdown to track.
+        const locked = this[calls] ?? new LockedCalls();
+        return locked.run(client, `/locks/${encodeURIComponent(lock)}`, () => method.apply(this, args), options);
       },
   );
-}
-
-/**
- * Returns the lock that the enclosing {@link Locked} method holds: its fencing `token`, and a
- * `signal` that is aborted if the lock is lost. Undefined outside such a method.
- */
-export function currentLock(): Held | undefined {
-  return held.getStore();
+  return (prototype, key, descriptor) => {
+    decorate(prototype, key, descriptor);
+    if (calls in prototype) return;
+    Object.defineProperty(prototype, calls, { value: undefined, writable: true });
+    Inject(LockedCalls)(prototype, calls);
+    Optional()(prototype, calls);
+  };
 }

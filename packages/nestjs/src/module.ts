@@ -1,23 +1,12 @@
-import { Global, Module, type OnApplicationShutdown } from '@nestjs/common';
+import { Global, Module } from '@nestjs/common';
 import { DiscoveryModule, DiscoveryService } from '@nestjs/core';
 import { createClient, type Client } from '@zkl/client-sdk';
 import { ZKL_CLIENT } from './client.js';
 import { ClusterHealth } from './health.js';
 import { Leaderships } from './leaderships.js';
+import { LockedCalls } from './locked-calls.js';
 import { configurable, type ZklModuleOptions } from './options.js';
-
-/** Closes the client at shutdown, if the module created it. */
-class OwnClient implements OnApplicationShutdown {
-  readonly #client: Client | undefined;
-
-  constructor(client: Client | undefined) {
-    this.#client = client;
-  }
-
-  async onApplicationShutdown(): Promise<void> {
-    await this.#client?.close();
-  }
-}
+import { Shutdown } from './shutdown.js';
 
 /**
  * Provides a zkl client to the whole application. Import it once, in the root module.
@@ -42,10 +31,12 @@ Module({
       inject: [options],
       useFactory: (given: ZklModuleOptions) => ('client' in given ? given.client : createClient(given)),
     },
+    LockedCalls,
     {
-      provide: OwnClient,
-      inject: [options, ZKL_CLIENT],
-      useFactory: (given: ZklModuleOptions, client: Client) => new OwnClient('client' in given ? undefined : client),
+      provide: Shutdown,
+      inject: [options, ZKL_CLIENT, LockedCalls],
+      useFactory: (given: ZklModuleOptions, client: Client, calls: LockedCalls) =>
+        new Shutdown(calls, 'client' in given ? undefined : client),
     },
     {
       provide: Leaderships,
@@ -54,6 +45,6 @@ Module({
     },
     { provide: ClusterHealth, inject: [ZKL_CLIENT], useFactory: (client: Client) => new ClusterHealth(client) },
   ],
-  exports: [ZKL_CLIENT, ClusterHealth],
+  exports: [ZKL_CLIENT, ClusterHealth, LockedCalls],
 })(ZklModule);
 Global()(ZklModule);
