@@ -1,4 +1,5 @@
 import pino from 'pino';
+import { escapeControls } from './escape-controls.js';
 import { prettyStream } from './pretty-stream.js';
 
 /**
@@ -65,6 +66,9 @@ export function createProcessLogger(options: { level: LogLevel; format: LogForma
     base: null,
     timestamp: pino.stdTimeFunctions.isoTime,
     serializers: { error: pino.stdSerializers.err },
+    // JSON leaves some of these characters unescaped, such as U+009B, which starts an ANSI
+    // sequence.
+    hooks: { streamWrite: (line) => `${escapeControls(line.trimEnd())}\n` },
   };
   const destination = pino.destination({ dest: 1, sync: false, maxLength: LOG_BUFFERED_BYTES_MAX });
   // Ignore write errors such as EPIPE: the server keeps serving if the reader of its log exits.

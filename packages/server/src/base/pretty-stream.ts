@@ -1,4 +1,5 @@
 import pino from 'pino';
+import { escapeControls } from './escape-controls.js';
 
 /** The shape of the lines that the process logger writes. */
 interface LogLine {
@@ -21,7 +22,10 @@ export function prettyStream(write: (line: string) => void, terminal: boolean): 
   return { write: (line) => write(prettyLine(line, colours)) };
 }
 
-/** Formats one JSON log line for humans. A line that is not JSON is returned unchanged. */
+/**
+ * Formats one JSON log line for humans. Only a stack trace takes further lines, and they are all
+ * indented. A line that is not JSON is returned unchanged.
+ */
 export function prettyLine(line: string, colours: boolean): string {
   let parsed: LogLine;
   try {
@@ -37,12 +41,13 @@ export function prettyLine(line: string, colours: boolean): string {
   const words = [
     time.slice(11, 23),
     colour === undefined ? label : `\u001b[${colour}m${label}\u001b[0m`,
-    event ?? '',
-    msg ?? '',
-    ...facts,
-    error?.message ?? '',
+    ...[event ?? '', msg ?? '', ...facts, error?.message ?? ''].map(escapeControls),
   ];
-  const stack = error?.stack === undefined ? '' : `\n${error.stack}`;
+  const stack =
+    error?.stack
+      ?.split('\n')
+      .map((part) => `\n  ${escapeControls(part)}`)
+      .join('') ?? '';
   return `${words.filter((word) => word !== '').join(' ')}${stack}\n`;
 }
 
