@@ -29,8 +29,10 @@ export interface BackupServiceDependencies extends Pick<BackupOrigin, 'node'> {
 export function backupService({ unary, backups, node }: BackupServiceDependencies): ServiceImpl<typeof BackupService> {
   const refusal = (failure: Failure): Error => toConnectError(failure, unary.leaderId);
   const admit = (context: HandlerContext, line: Requirement, history: Uint8Array): void => {
-    const failure = permitOf(context)?.check(line) ?? unary.closedTo(history);
+    const permit = permitOf(context);
+    const failure = permit?.check(line) ?? unary.closedTo(history);
     if (failure !== undefined) throw refusal(failure);
+    permit?.auditRead(line);
   };
   // Do a linearizable read first, so that a partitioned server cannot serve stale data as a current
   // backup.

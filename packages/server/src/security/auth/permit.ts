@@ -127,6 +127,11 @@ export class Permit {
     for (const line of auditEntriesOf(operation, outcome)) this.#issuer.audit.changed({ ...this.#who(), ...line });
   }
 
+  /** Audits an authorized call that copies the cluster's data. */
+  auditRead({ method, path }: Requirement): void {
+    this.#issuer.audit.read({ ...this.#who(), method, path });
+  }
+
   /**
    * Authenticates all later calls with this bearer token. If a renewal is rejected, the previous
    * token stays in effect.
