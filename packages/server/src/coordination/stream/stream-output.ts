@@ -39,7 +39,7 @@ export interface WelcomeTimes {
 
 /**
  * The transport's side of a client stream, which sends the stream's messages to the client. Its
- * methods must not call back into the stream synchronously.
+ * methods must not call back into the stream synchronously, except that `step` may close it.
  */
 export interface StreamPort {
   /** Backpressure: while false, the stream produces no output until `SessionStream.onWritable`. */
@@ -214,14 +214,16 @@ export class StreamOutput implements WatchSink {
     const writer = this.#replies;
     if (this.#events.length === 0 && this.#replyBytes === 0 && this.#pong === 0) return;
     const replies = writer === undefined ? NO_BYTES : writer.bytes.subarray(0, writer.length);
-    this.#port.step({ events: this.#events, replies, pong: this.#pong, leader: this.#leader });
+    const step = { events: this.#events, replies, pong: this.#pong, leader: this.#leader };
+    // Empty the queue first: if the port closes the stream inside `step`, `end` flushes again.
     this.#replies = undefined;
-    if (writer !== undefined) releaseWriter(writer);
     this.#events = [];
     this.#eventBytes = 0;
     this.#lastProgress = undefined;
     this.#pong = 0;
     this.#leader = undefined;
+    this.#port.step(step);
+    if (writer !== undefined) releaseWriter(writer);
     if (!this.#wasFull) return;
     this.#wasFull = false;
     this.#callbacks.onDrained();
