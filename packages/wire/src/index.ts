@@ -169,6 +169,7 @@ export type {
 } from './operations.js';
 export { nameHash, nameHashStep, PathScanner, type Name } from './path-scanner.js';
 export { isValidPath } from './paths.js';
+export { checkKeyPair, pemBlocks, pemText, readCertificates, readPrivateKey } from './pem.js';
 export type {
   ChildrenReply,
   CountReply,

@@ -6,15 +6,18 @@ import { decodeText } from './decode-text.js';
 /** Size limit of a certificate, key or policy file. Real ones are far smaller. */
 const FILE_BYTES_MAX = 4 * 1024 * 1024;
 
+/** Converts the bytes of a file to text, or throws an error that says why it cannot. */
+export type Decode = (bytes: Uint8Array) => string;
+
 /**
  * Reads the text file `file`, which was configured by the option named `option`.
  *
  * @throws {@link ServerError} `CONFIGURATION`, naming the option, the file and the cause.
  */
-export function readTextFileSync(option: string, file: string): string {
+export function readTextFileSync(option: string, file: string, decode: Decode = decodeText): string {
   try {
     checkFile(statSync(file));
-    return decodeText(readFileSync(file));
+    return decode(readFileSync(file));
   } catch (error) {
     throw unreadable(option, file, error);
   }
@@ -23,10 +26,10 @@ export function readTextFileSync(option: string, file: string): string {
 /**
  * Like `readTextFileSync`, but asynchronous, so that a slow disk does not block a running server.
  */
-export async function readTextFile(option: string, file: string): Promise<string> {
+export async function readTextFile(option: string, file: string, decode: Decode = decodeText): Promise<string> {
   try {
     checkFile(await stat(file));
-    return decodeText(await readFile(file));
+    return decode(await readFile(file));
   } catch (error) {
     throw unreadable(option, file, error);
   }

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { ServerError } from './server-error.js';
 import type { Logger } from './logger.js';
-import { readTextFile, readTextFileSync } from './read-text-file.js';
+import { readTextFile, readTextFileSync, type Decode } from './read-text-file.js';
 
 /** Interval at which the files are checked for changes. */
 const RELOAD_MS = 10_000;
@@ -22,11 +22,13 @@ export interface FileGroup<Files extends ByOption, Value> {
   /** The name of the group in log events and metrics, such as `tls`. */
   readonly what: string;
   readonly files: Files;
+  /** Default: `decodeText`. */
+  readonly decode?: Decode;
   /** Parses the contents of the files. Throws an error that names the file and the problem. */
   readonly parse: (texts: Files) => Value;
   /**
-   * Used instead of `parse` on a reload, for files so large that parsing must yield to the event
-   * loop.
+   * Used instead of `parse` on a reload, for asynchronous checks, and for files so large that
+   * parsing must yield to the event loop.
    */
   readonly parseAsync?: (texts: Files) => Promise<Value>;
   /** Called after a reload has replaced the value. Not called for the initial value. */
@@ -49,6 +51,7 @@ export interface ReloadState {
 interface Entry {
   readonly what: string;
   readonly files: ByOption;
+  readonly decode: Decode | undefined;
   readonly take: (texts: ByOption) => Promise<void>;
   /** The file contents from which the current value was parsed. */
   texts: ByOption;
@@ -84,8 +87,10 @@ export class WatchedFiles {
    * @throws {@link ServerError} `CONFIGURATION` if the files are unreadable or invalid.
    */
   watch<Files extends ByOption, Value>(group: FileGroup<Files, Value>): Watched<Value> {
-    const { what, files, parse, parseAsync = parse, onChange } = group;
-    const texts = Object.fromEntries(named(files).map(([option, file]) => [option, readTextFileSync(option, file)]));
+    const { what, files, decode, parse, parseAsync = parse, onChange } = group;
+    const texts = Object.fromEntries(
+      named(files).map(([option, file]) => [option, readTextFileSync(option, file, decode)]),
+    );
     const watched = { value: parseAtStart(() => parse(texts as Files)), stop: () => void this.#entries.delete(entry) };
     const take = async (newTexts: ByOption): Promise<void> => {
       const value = await parseAsync(newTexts as Files);
@@ -94,7 +99,7 @@ export class WatchedFiles {
       watched.value = value;
       onChange?.(watched.value, before);
     };
-    const entry: Entry = { what, files, take, texts, failure: undefined };
+    const entry: Entry = { what, files, decode, take, texts, failure: undefined };
     this.#entries.add(entry);
     this.#timer ??= setInterval(() => void this.reload(), this.#everyMs).unref();
     return watched;
@@ -134,11 +139,11 @@ export class WatchedFiles {
   }
 }
 
-async function readSettled({ files, texts: inForce }: Entry): Promise<ByOption> {
+async function readSettled({ files, decode, texts: inForce }: Entry): Promise<ByOption> {
   let before = inForce;
   for (let tries = 0; tries < SETTLE_TRIES_MAX; tries++) {
     const texts: Record<string, string> = {};
-    for (const [option, file] of named(files)) texts[option] = await readTextFile(option, file);
+    for (const [option, file] of named(files)) texts[option] = await readTextFile(option, file, decode);
     if (isDeepStrictEqual(texts, before)) return texts;
     before = texts;
     await sleep(SETTLE_MS);

@@ -1,6 +1,8 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { createSecureContext, type ConnectionOptions, type SecureContext } from 'node:tls';
+import { checkKeyPair, pemBlocks, pemText, readCertificates, readPrivateKey } from '@zkl/wire';
 import { takeFromQuery } from '../../options/connection-string.js';
 import { withoutService } from '../../cluster/service-name.js';
 import { badArguments, onlyKnown, show } from '../../options/validate.js';
@@ -66,11 +68,13 @@ export class ClientTls {
   }
 
   #read(): SecureContext {
-    const [ca, cert, key] = (['caFile', 'certFile', 'keyFile'] as const).map((name) => read(name, this.#options[name]));
+    const [ca = '', cert = '', key = ''] = (['caFile', 'certFile', 'keyFile'] as const).map((name) =>
+      read(name, this.#options[name]),
+    );
     const content = [ca, cert, key].join('\n');
     if (this.#context?.content === content) return this.#context.context;
     try {
-      const context = createSecureContext({ ...(ca && { ca }), ...(cert && { cert }), ...(key && { key }) });
+      const context = contextOf(this.#options, ca, cert, key);
       this.#context = { content, context };
       return context;
     } catch (error) {
@@ -107,17 +111,23 @@ export function toClientTls(given: unknown): ClientTls | undefined {
 function read(name: string, file: string | undefined): string {
   if (file === undefined) return '';
   try {
-    // PEM is ASCII, so dropping byte order marks and zero bytes makes UTF-16 files readable too.
-    const text = readFileSync(file, 'latin1').replaceAll(/[^\n -~]/g, '');
-    // Node.js treats an empty file as no file, and would fall back to its default CAs.
-    const kind = name === 'keyFile' ? 'PRIVATE KEY' : 'CERTIFICATE';
-    const instead = text.includes('-----END ') ? ' (are certificate and key swapped?)' : '';
-    if (!new RegExp(`-----END [A-Z0-9 ]*${kind}-----`).test(text))
-      throw new Error(`${file} contains no PEM-encoded ${kind}${instead}`);
-    return text;
+    return pemText(readFileSync(file));
   } catch (error) {
     throw badArguments(`tls.${name} cannot be read: ${(error as Error).message}`, 'Pass the path of a PEM file');
   }
+}
+
+function contextOf({ caFile, certFile, keyFile }: TlsOptions, ca: string, cert: string, key: string): SecureContext {
+  // `pemBlocks` rejects an empty file, for which Node.js would fall back to its default CAs.
+  const trusted = caFile === undefined ? {} : { ca: pemBlocks(ca, 'certificate', caFile) };
+  if (certFile === undefined || keyFile === undefined) return createSecureContext(trusted);
+  const certificates = readCertificates(cert, certFile, X509Certificate);
+  checkKeyPair(certificates, readPrivateKey(key, keyFile, createPrivateKey), certFile, keyFile);
+  return createSecureContext({
+    ...trusted,
+    cert: pemBlocks(cert, 'certificate', certFile).join(''),
+    key: pemBlocks(key, 'private key', keyFile).join(''),
+  });
 }
 
 /**

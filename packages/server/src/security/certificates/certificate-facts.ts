@@ -1,4 +1,5 @@
 import { X509Certificate } from 'node:crypto';
+import { readCertificates } from '@zkl/wire';
 
 /** The identity and the expiry time stated in a certificate. */
 export interface CertificateFacts {
@@ -51,15 +52,5 @@ export function hasUse(certificate: X509Certificate, use: keyof typeof KEY_USAGE
  * Node.js would silently skip a corrupt CA and trust fewer CAs than configured.
  */
 export function certificatesIn(text: string, file: string): [X509Certificate, ...X509Certificate[]] {
-  const blocks = text.split(/(?=-----BEGIN )/).filter((block) => /^-----BEGIN (?:\w+ )?CERTIFICATE-/.test(block));
-  const [first, ...rest] = blocks.map((block, at) => {
-    try {
-      return new X509Certificate(block);
-    } catch (cause) {
-      throw new Error(`certificate ${at + 1} of ${file} is corrupt or truncated`, { cause });
-    }
-  });
-  const instead = text.includes('PRIVATE KEY-') ? ', but a key: are the files swapped?' : ' (BEGIN CERTIFICATE)';
-  if (first === undefined) throw new Error(`${file} contains no PEM-encoded certificate${instead}`);
-  return [first, ...rest];
+  return readCertificates(text, file, X509Certificate);
 }

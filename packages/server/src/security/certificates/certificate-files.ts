@@ -2,6 +2,7 @@ import { createPrivateKey, randomBytes, type X509Certificate } from 'node:crypto
 import { existsSync } from 'node:fs';
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
+import { pemText, readPrivateKey } from '@zkl/wire';
 import { readTextFile } from '../../base/read-text-file.js';
 import { altNameOf } from './alt-names.js';
 import { CertificateError } from './certificate-error.js';
@@ -105,7 +106,7 @@ function filesOf({ folder, fileName }: { folder: string; fileName: string }): Ce
 }
 
 async function readCertificates(file: string): Promise<X509Certificate[]> {
-  return certificatesIn(await readTextFile('certificate', file), file);
+  return certificatesIn(await readTextFile('certificate', file, pemText), file);
 }
 
 /**
@@ -114,11 +115,10 @@ async function readCertificates(file: string): Promise<X509Certificate[]> {
  */
 async function readPair(files: CertificateFiles): Promise<{ certificate: X509Certificate; key: string }> {
   const certificates = await readCertificates(files.certFile);
-  const key = await readTextFile('key', files.keyFile);
-  const privateKey = createPrivateKey({ key, passphrase: '' });
+  const privateKey = readPrivateKey(await readTextFile('key', files.keyFile, pemText), files.keyFile, createPrivateKey);
   const certificate = certificates.find((candidate) => candidate.checkPrivateKey(privateKey));
   if (certificate === undefined) throw new Error(`${files.keyFile} is not the key of ${files.certFile}`);
-  return { certificate, key };
+  return { certificate, key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString() };
 }
 
 async function readAuthority(files: CertificateFiles): Promise<Pems> {

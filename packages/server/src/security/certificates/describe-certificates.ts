@@ -1,3 +1,4 @@
+import { pemText } from '@zkl/wire';
 import { readTextFile } from '../../base/read-text-file.js';
 import { CertificateError } from './certificate-error.js';
 import { certificatesIn, factsOf, hasUse } from './certificate-facts.js';
@@ -22,7 +23,7 @@ export interface CertificateDescription {
  */
 export async function describeCertificates(file: string): Promise<CertificateDescription[]> {
   try {
-    return certificatesIn(await readTextFile('certificate', file), file).map((certificate) => {
+    return certificatesIn(await readTextFile('certificate', file, pemText), file).map((certificate) => {
       const { names, addresses, expiresAtMs } = factsOf(certificate);
       const uses = (['server', 'client'] as const).filter((use) => hasUse(certificate, use));
       return {

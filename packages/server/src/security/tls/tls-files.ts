@@ -1,5 +1,6 @@
-import { createPrivateKey, type KeyObject } from 'node:crypto';
+import { createPrivateKey } from 'node:crypto';
 import { createSecureContext, type SecureContext } from 'node:tls';
+import { checkKeyPair, pemBlocks, pemText, readPrivateKey } from '@zkl/wire';
 import { certificatesIn, factsOf } from '../certificates/certificate-facts.js';
 import type { Watched, WatchedFiles } from '../../base/watched-files.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
@@ -35,6 +36,7 @@ export function watchTlsFiles(
   return files.watch({
     what: 'tls',
     files: { 'tls.certFile': options.certFile, 'tls.keyFile': options.keyFile, 'tls.caFile': options.caFile },
+    decode: pemText,
     parse: ({ 'tls.certFile': cert = '', 'tls.keyFile': key = '', 'tls.caFile': ca }) => {
       const material = materialOf({ cert, key, ca }, options);
       // On a reload, reject a new certificate that is outside its validity period. At startup
@@ -48,16 +50,22 @@ export function watchTlsFiles(
   });
 }
 
-function materialOf(pems: TlsMaterial['pems'], options: ServerOptions['tls']): TlsMaterial {
+function materialOf(texts: TlsMaterial['pems'], options: ServerOptions['tls']): TlsMaterial {
   const certFile = `tls.certFile ${options.certFile ?? ''}`;
-  const [own] = certificatesIn(pems.cert, certFile);
-  const authorities = pems.ca === undefined ? [] : certificatesIn(pems.ca, `tls.caFile ${options.caFile ?? ''}`);
+  const caFile = `tls.caFile ${options.caFile ?? ''}`;
+  const presented = certificatesIn(texts.cert, certFile);
+  const [own] = presented;
+  const authorities = texts.ca === undefined ? [] : certificatesIn(texts.ca, caFile);
   const ends = authorities.map((authority) => factsOf(authority).expiresAtMs);
   const { expiresAtMs } = factsOf(own);
   const isValid = Date.parse(own.validFrom) <= Date.now() && Date.now() < expiresAtMs;
   const keyFile = `tls.keyFile ${options.keyFile ?? ''}`;
-  if (!own.checkPrivateKey(keyOf(pems.key, keyFile)))
-    throw new Error(`the key in ${keyFile} does not match ${certFile}`);
+  checkKeyPair(presented, readPrivateKey(texts.key, keyFile, createPrivateKey), certFile, keyFile);
+  const pems = {
+    cert: pemBlocks(texts.cert, 'certificate', certFile).join(''),
+    key: pemBlocks(texts.key, 'private key', keyFile).join(''),
+    ca: texts.ca && pemBlocks(texts.ca, 'certificate', caFile).join(''),
+  };
   return {
     pems,
     context: contextOf(pems, certFile),
@@ -68,17 +76,6 @@ function materialOf(pems: TlsMaterial['pems'], options: ServerOptions['tls']): T
       ? undefined
       : `${certFile} is not valid now: it is valid from ${own.validFrom} to ${own.validTo}`,
   };
-}
-
-function keyOf(key: string, file: string): KeyObject {
-  try {
-    return createPrivateKey({ key, passphrase: '' });
-  } catch (cause) {
-    const why = key.includes('ENCRYPTED')
-      ? 'has a passphrase: remove it with `openssl pkey`'
-      : 'contains no PEM-encoded private key';
-    throw new Error(`${file} ${why}`, { cause });
-  }
 }
 
 function contextOf(pems: TlsMaterial['pems'], file: string): SecureContext {
