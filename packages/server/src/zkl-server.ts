@@ -70,8 +70,7 @@ export class ZklServer implements AsyncDisposable {
       reloads: () => files.states,
       tls: () => ({
         mode: options.tls.mode,
-        expiresAtMs: this.#tls?.material.expiresAtMs,
-        authorityExpiresAtMs: this.#tls?.material.authorityExpiresAtMs,
+        ...(this.#tls?.expiry ?? { expiresAtMs: undefined, authorityExpiresAtMs: undefined }),
         clearText: this.#port?.clearText() ?? { clients: 0, from: [], total: 0 },
       }),
       ownAddress: () => this.address,
@@ -101,6 +100,7 @@ export class ZklServer implements AsyncDisposable {
       const openStore = () => openStoreOf(dependencies, options, bound);
       const complete = options.tls.mode === 'auto' ? await withAutoCertificates(options, openStore) : options;
       const server = new ZklServer(complete, bound, dependencies, files);
+      await server.#tls?.checkAtStart();
       server.#run = await server.#compose();
       await server.#start();
       return server;

@@ -29,7 +29,7 @@ function expiryNotes({ serverId, security }: Server): Note[] {
   const end = new Date(security?.certificateExpiresAtMs || NaN);
   const leftMs = end.getTime() - Date.now();
   if (Number.isNaN(leftMs) || leftMs >= EXPIRY_WARNING_MS) return [];
-  const text = `server ${serverId}: its certificate ${leftMs > 0 ? 'expires' : 'expired'} at ${end.toISOString()}: renew it`;
+  const text = `server ${serverId}: its certificate ${leftMs > 0 ? 'expires' : 'expired'} at ${end.toISOString()}: renew it, or the CA in its chain that expires then`;
   return [[text, leftMs > 0 ? 'warn' : 'bad']];
 }
 

@@ -66,6 +66,6 @@ export interface SecurityStatus extends Pick<Identity, 'policyDigest' | 'policyE
    * previous content.
    */
   readonly reloadsFailed: readonly string[];
-  /** When the server's certificate expires, in milliseconds since 1970; 0 if it has none. */
+  /** When the server's certificate chain expires, in milliseconds since 1970; 0 if it has none. */
   readonly certificateExpiresAtMs: number;
 }

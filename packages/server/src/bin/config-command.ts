@@ -26,13 +26,12 @@ export function addConfigCommands(program: Command): void {
     });
   addOptionFlags(config.command('check'))
     .description('validate the options; if they are invalid, print the problems and exit with 2')
-    .action((_flags: unknown, command: Command) => {
+    .action(async (_flags: unknown, command: Command) => {
       const { options } = loadOptionsAndWarn(command);
       // Load the certificates, secrets and policy as a server does at startup, to find errors in
       // them too.
       const files = new WatchedFiles(silentLogger);
-      const warning = checkTls(options, files);
-      if (warning !== undefined) printWarning(warning);
+      for (const warning of await checkTls(options, files)) printWarning(warning);
       if (options.peerSecretFile !== undefined) watchSecrets(options.peerSecretFile, files);
       const logger: Logger = { ...silentLogger, warn: (_fields, message) => printWarning(message) };
       new AccessControl(options, logger, files).stop();

@@ -5,7 +5,7 @@ import type { TlsStatus } from '../security/tls/tls-status.js';
 export function addTlsMetrics(registry: Registry, status: () => TlsStatus | undefined): void {
   new Gauge({
     name: 'zkl_certificate_expiry_timestamp_seconds',
-    help: 'Unix time at which the certificate of this server expires (of="server"), and at which the first CA in tls.caFile to expire does (of="authority").',
+    help: 'Unix time at which the first certificate in the chain of this server expires (of="server"), and at which the first CA in tls.caFile that is in use does (of="authority").',
     labelNames: ['of'],
     registers: [registry],
     collect() {

@@ -9,6 +9,8 @@ export interface CertificateFacts {
   readonly addresses: readonly string[];
   /** Used only in messages, never for authentication. */
   readonly commonName: string | undefined;
+  /** The distinguished name of the issuer. Used only for metrics. */
+  readonly issuer: string;
   /** When the certificate expires, in milliseconds since 1970. */
   readonly expiresAtMs: number;
 }
@@ -28,6 +30,7 @@ export function factsOf(certificate: X509Certificate): CertificateFacts {
     names: valuesOf('DNS', 'URI'),
     addresses: valuesOf('IP Address'),
     commonName: /^CN=(.*)$/m.exec(certificate.subject)?.[1],
+    issuer: certificate.issuer,
     expiresAtMs: Date.parse(certificate.validTo),
   };
 }

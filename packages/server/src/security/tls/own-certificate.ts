@@ -1,25 +1,106 @@
-import { certificatesIn, hasUse } from '../certificates/certificate-facts.js';
+import { isRoot, isValidNow } from '../certificates/certificate-chain.js';
+import { hasUse } from '../certificates/certificate-facts.js';
 import { checkName } from '../certificates/check-name.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
+import { selfHandshake, type HandshakeOutcome } from './self-handshake.js';
 import type { TlsMaterial } from './tls-files.js';
 
+/** Something that is wrong with the TLS files of a server. */
+export interface TlsProblem {
+  readonly message: string;
+  /** Whether `config check` fails. Otherwise it warns. */
+  readonly failsCheck: boolean;
+  /** Whether the server refuses to start, or to reload the files. Otherwise it logs the message. */
+  readonly isRefused: boolean;
+}
+
+const NO_ROOT =
+  'tls.caFile contains no root CA, and an intermediate CA alone verifies nothing: add the self-signed root certificate';
+
 /**
- * Returns why peers with the same options would reject this server's certificate, or undefined.
- * Established peer connections would hide such an error until the next restart. This is only for
- * diagnostics: OpenSSL does the real verification.
+ * Tests the files with a real handshake. Established peer connections would hide an error until the
+ * next restart.
+ *
+ * Most problems are only logged, because peers and clients may trust other CAs than this server
+ * does, and because a refused reload would keep trusting a CA that the operator has removed.
+ *
+ * @param before - On a reload, the material that is in effect.
  */
-export function whyPeersWouldReject(
-  { pems }: TlsMaterial,
+export async function findTlsProblems(
+  material: TlsMaterial,
+  options: ServerOptions,
+  before?: TlsMaterial,
+): Promise<TlsProblem[]> {
+  const certificates = options.tls.clientCertificates === 'required' ? 'required' : 'none';
+  const outcome = await selfHandshake(material, { role: 'server', certificates });
+  return [
+    validityProblem(material, options, outcome, before),
+    handshakeProblem(material, options, outcome, before !== undefined),
+  ].filter((problem) => problem !== undefined);
+}
+
+function validityProblem(
+  { chain, presented, pems }: TlsMaterial,
+  { tls }: ServerOptions,
+  { distrust }: HandshakeOutcome,
+  before: TlsMaterial | undefined,
+): TlsProblem | undefined {
+  const at = chain.findIndex((link) => !isValidNow(link));
+  const link = chain[at];
+  if (link === undefined) return undefined;
+  // Clients may have a newer copy of a CA that the server does not present. If the root is unknown,
+  // a CA above the direct issuer may be a cross-certificate that clients do not need.
+  const isPresented = !isRoot(link) && presented.some(({ subject }) => subject === link.subject);
+  const isCertain = at === 0 || (distrust !== undefined && isPresented && (at === 1 || chain.some(isRoot)));
+  const which = at === 0 ? '' : `the CA ${JSON.stringify(link.subject)} in the chain of `;
+  return {
+    message:
+      `${which}tls.certFile ${tls.certFile ?? ''} is not valid now: it is valid from ${link.validFrom} to ${link.validTo}, ` +
+      `so clients and peers ${isCertain ? 'will' : 'may'} reject it`,
+    failsCheck: isCertain,
+    // At startup there is no alternative, and the machine's clock may not be set yet.
+    isRefused: isCertain && before !== undefined && before.pems.cert !== pems.cert,
+  };
+}
+
+function handshakeProblem(
+  material: TlsMaterial,
   { tls, members, serverId }: ServerOptions,
-): string | undefined {
-  if (members.size === 1 || tls.peers === 'off') return undefined;
-  const chain = certificatesIn(pems.cert, 'tls.certFile');
-  const [own] = chain;
-  const authorities = pems.ca === undefined ? undefined : certificatesIn(pems.ca, 'tls.caFile');
-  const isSigned = authorities?.some(({ publicKey }) => chain.some((link) => link.verify(publicKey)));
-  if (isSigned === false) return 'its certificate is not signed by any CA in tls.caFile';
-  if (!hasUse(own, 'server')) return 'its certificate lacks the extended key usage serverAuth';
-  if (tls.clientCertificates === 'required' && !hasUse(own, 'client'))
-    return 'its certificate lacks the extended key usage clientAuth';
-  return checkName(members.get(serverId)?.host ?? '', own)?.message;
+  outcome: HandshakeOutcome,
+  isReload: boolean,
+): TlsProblem | undefined {
+  const failure = outcome.failure && `a TLS handshake with its certificate and key fails (${outcome.failure})`;
+  const noRoot = outcome.distrust && whyNoRoot(material, isReload);
+  const [own] = material.chain;
+  const noUse = hasUse(own, 'server') ? undefined : 'its certificate lacks the extended key usage serverAuth';
+  if (members.size === 1 || tls.peers === 'off') {
+    const reason = failure ?? noUse ?? (tls.clientCertificates === 'none' ? undefined : noRoot);
+    if (reason === undefined) return undefined;
+    return { message: `TLS connections with clients may fail: ${reason}`, failsCheck: false, isRefused: false };
+  }
+  const reason =
+    failure ?? noRoot ?? noUse ?? whyRejected(outcome) ?? checkName(members.get(serverId)?.host ?? '', own)?.message;
+  if (reason === undefined) return undefined;
+  const isRequired = tls.peers === 'required';
+  return {
+    message: `new TLS connections with peers will fail: ${reason}`,
+    failsCheck: isRequired,
+    isRefused: isRequired && (failure ?? noRoot) !== undefined,
+  };
+}
+
+/** Returns why `tls.caFile` cannot verify any certificate at all, or undefined. */
+function whyNoRoot({ trusted, pems }: TlsMaterial, isClockSet: boolean): string | undefined {
+  // OpenSSL also ends a chain at a certificate that has explicit trust settings.
+  if (pems.ca === undefined || pems.ca.includes('BEGIN TRUSTED')) return undefined;
+  const roots = trusted.filter(isRoot);
+  if (roots.length === 0) return NO_ROOT;
+  return isClockSet && !roots.some(isValidNow) ? 'no root CA in tls.caFile is valid now' : undefined;
+}
+
+function whyRejected({ distrust, refusal }: HandshakeOutcome): string | undefined {
+  if (distrust === undefined) return refusal;
+  return /^UNABLE_TO_|SELF_SIGNED|SIGNATURE/.test(distrust)
+    ? `its certificate is not signed by any CA in tls.caFile, or a CA of its chain is missing (${distrust})`
+    : `its certificate chain is not accepted (${distrust})`;
 }

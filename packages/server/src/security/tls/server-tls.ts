@@ -8,11 +8,14 @@
 import type { Socket } from 'node:net';
 import type { Watched, WatchedFiles } from '../../base/watched-files.js';
 import type { Logger } from '../../base/logger.js';
+import { ServerError } from '../../base/server-error.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
+import { firstExpiryMs } from '../certificates/certificate-chain.js';
 import { CertifiedClients } from './certified-clients.js';
-import { whyPeersWouldReject } from './own-certificate.js';
+import { findTlsProblems } from './own-certificate.js';
+import { securityOf } from './socket-security.js';
 import { TlsAcceptor, type TlsAcceptRules, type HandshakeResult } from './tls-acceptor.js';
-import { watchTlsFiles, type TlsMaterial } from './tls-files.js';
+import { authorityExpiryMs, tlsFiles, type TlsMaterial } from './tls-files.js';
 
 /**
  * Within this interval, each reason for a TLS failure is logged once, up to `REASONS_MAX` reasons.
@@ -27,11 +30,13 @@ type RemoteRole = TlsAcceptRules['role'];
  * acceptor, so their handshakes never queue behind those of clients.
  */
 export class ServerTls {
-  readonly #options: ServerOptions['tls'];
+  readonly #options: ServerOptions;
   readonly #logger: Logger;
   readonly #material: Watched<TlsMaterial>;
   readonly #acceptors: Readonly<Record<RemoteRole, TlsAcceptor>>;
   readonly #certified = new CertifiedClients(() => this.material.authorities);
+  /** The names of the CAs in `tls.caFile` that have issued the certificate of a client. */
+  readonly #clientIssuers = new Set<string>();
   readonly #logged = new Set<string>();
   #loggedSinceMs = 0;
 
@@ -41,11 +46,19 @@ export class ServerTls {
    */
   constructor(server: ServerOptions, logger: Logger, files: WatchedFiles) {
     const options = server.tls;
-    this.#options = options;
+    this.#options = server;
     this.#logger = logger;
-    this.#material = watchTlsFiles(options, files, (renewed) => {
-      for (const acceptor of Object.values(this.#acceptors)) acceptor.renew(renewed);
-      this.#warnIfPeersWouldReject(server);
+    const group = tlsFiles(options);
+    this.#material = files.watch({
+      ...group,
+      parseAsync: async (texts) => {
+        const renewed = group.parse(texts);
+        await this.#check(renewed, this.material);
+        return renewed;
+      },
+      onChange: (renewed) => {
+        for (const acceptor of Object.values(this.#acceptors)) acceptor.renew(renewed);
+      },
     });
     const { material } = this;
     const certificates = options.clientCertificates;
@@ -56,9 +69,6 @@ export class ServerTls {
         certificates: certificates === 'required' ? 'required' : 'none',
       }),
     };
-    this.#warnIfPeersWouldReject(server);
-    if (material.validityError !== undefined)
-      logger.error({ event: 'certificate_invalid' }, `${material.validityError}: clients and peers will reject it`);
   }
 
   /** The certificates and key currently in use. */
@@ -66,9 +76,29 @@ export class ServerTls {
     return this.#material.value;
   }
 
+  /**
+   * When the first certificate in the server's chain expires, and when the first CA in `tls.caFile`
+   * that is in use does, in ms since 1970.
+   */
+  get expiry(): { readonly expiresAtMs: number; readonly authorityExpiresAtMs: number | undefined } {
+    return {
+      expiresAtMs: firstExpiryMs(this.material.chain),
+      authorityExpiresAtMs: authorityExpiryMs(this.material, this.#clientIssuers),
+    };
+  }
+
+  /**
+   * Tests the files that the constructor has loaded, and logs their problems.
+   *
+   * @throws {@link ServerError} `CONFIGURATION` if the server cannot join a cluster with them.
+   */
+  checkAtStart(): Promise<void> {
+    return this.#check(this.material);
+  }
+
   /** Whether plaintext connections from clients, or from peers, are rejected. */
   isRequiredOf(role: RemoteRole): boolean {
-    return role === 'server' ? this.#options.peers === 'required' : this.#options.mode !== 'optional';
+    return role === 'server' ? this.#options.tls.peers === 'required' : this.#options.tls.mode !== 'optional';
   }
 
   /**
@@ -79,19 +109,24 @@ export class ServerTls {
     const address = socket.remoteAddress ?? '';
     this.#acceptors[role].accept(socket, head, (result) => {
       if (result.refusal !== undefined) this.#logFailure(result.refusal, address);
-      if (result.secure !== undefined && role === 'client')
+      if (result.secure !== undefined && role === 'client') {
         this.#certified.add(result.secure, result.material.authorities);
+        this.#noteIssuer(securityOf(result.secure).certificate?.issuer);
+      }
       done(result);
     });
   }
 
-  #warnIfPeersWouldReject(server: ServerOptions): void {
-    const reason = whyPeersWouldReject(this.material, server);
-    if (reason === undefined) return;
-    this.#logger.error(
-      { event: 'certificate_invalid' },
-      `peers will reject new TLS connections with this server: ${reason}`,
-    );
+  async #check(material: TlsMaterial, before?: TlsMaterial): Promise<void> {
+    const problems = await findTlsProblems(material, this.#options, before);
+    const refused = problems.find(({ isRefused }) => isRefused);
+    if (refused !== undefined) throw new ServerError('CONFIGURATION', refused.message);
+    for (const { message } of problems) this.#logger.error({ event: 'certificate_invalid' }, message);
+  }
+
+  #noteIssuer(issuer: string | undefined): void {
+    if (issuer === undefined || this.#clientIssuers.has(issuer)) return;
+    if (this.material.trusted.some(({ subject }) => subject === issuer)) this.#clientIssuers.add(issuer);
   }
 
   #logFailure(reason: string, address: string): void {

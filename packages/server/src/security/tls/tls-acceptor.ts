@@ -144,7 +144,7 @@ const ENDED =
  * Builds the TLS options for both startup and renewal, because `setSecureContext` resets every
  * omitted option to the Node.js default.
  */
-function optionsOf({ pems }: TlsMaterial, { role, certificates }: TlsAcceptRules): TlsOptions {
+export function optionsOf({ pems }: TlsMaterial, { role, certificates }: TlsAcceptRules): TlsOptions {
   return {
     ...pems,
     // Peer authentication is bound to the connection with exported keying material, which only TLS
@@ -165,7 +165,7 @@ function optionsOf({ pems }: TlsMaterial, { role, certificates }: TlsAcceptRules
  * Returns why the remote side must be rejected. If it is accepted, records its certificate for
  * `securityOf` and returns undefined.
  */
-function verifyRemote(secure: TLSSocket, { role, certificates }: TlsAcceptRules): string | undefined {
+export function verifyRemote(secure: TLSSocket, { role, certificates }: TlsAcceptRules): string | undefined {
   const certificate = certificates === 'none' ? undefined : secure.getPeerX509Certificate();
   if (certificate === undefined) {
     if (certificates === 'required')

@@ -1,8 +1,9 @@
-import { createPrivateKey } from 'node:crypto';
+import { createPrivateKey, type X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { checkKeyPair, pemBlocks, pemText, readPrivateKey } from '@zkl/wire';
-import { certificatesIn, factsOf } from '../certificates/certificate-facts.js';
-import type { Watched, WatchedFiles } from '../../base/watched-files.js';
+import { chainOf, firstExpiryMs, isValidNow, type Chain } from '../certificates/certificate-chain.js';
+import { certificatesIn } from '../certificates/certificate-facts.js';
+import type { FileGroup } from '../../base/watched-files.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 
 /** The server's certificate, key and trusted CAs, as loaded from their files. */
@@ -12,53 +13,54 @@ export interface TlsMaterial {
   readonly context: SecureContext;
   /** The fingerprints of the certificates in `tls.caFile`. */
   readonly authorities: ReadonlySet<string>;
-  /**
-   * When the server's certificate expires, and when the first of its CAs does, in ms since 1970.
-   */
-  readonly expiresAtMs: number;
-  readonly authorityExpiresAtMs: number | undefined;
-  /** An error message if the certificate was expired or not yet valid when it was loaded. */
-  readonly validityError: string | undefined;
+  /** The certificates in `tls.certFile`, and those in `tls.caFile`. */
+  readonly presented: Chain;
+  readonly trusted: readonly X509Certificate[];
+  /** The server's certificate, and the CAs from both files on which it depends. */
+  readonly chain: Chain;
 }
 
+type TlsTexts = Readonly<Record<`tls.${'cert' | 'key' | 'ca'}File`, string | undefined>>;
+
 /**
- * Loads the certificate, key and CA files, and reloads them together whenever one changes.
- *
- * @throws {@link ServerError} `CONFIGURATION` if a file is unreadable, or the key does not match
- *   the certificate.
+ * The certificate, key and CA files, for `WatchedFiles`. Parsing fails if a file is malformed, or
+ * the key does not match the certificate.
  */
-export function watchTlsFiles(
-  options: ServerOptions['tls'],
-  files: WatchedFiles,
-  onChange: (material: TlsMaterial, before: TlsMaterial) => void,
-): Watched<TlsMaterial> {
-  let currentCert: string | undefined;
-  return files.watch({
+export function tlsFiles(options: ServerOptions['tls']): FileGroup<TlsTexts, TlsMaterial> {
+  return {
     what: 'tls',
     files: { 'tls.certFile': options.certFile, 'tls.keyFile': options.keyFile, 'tls.caFile': options.caFile },
     decode: pemText,
-    parse: ({ 'tls.certFile': cert = '', 'tls.keyFile': key = '', 'tls.caFile': ca }) => {
-      const material = materialOf({ cert, key, ca }, options);
-      // On a reload, reject a new certificate that is outside its validity period. At startup
-      // accept it: there is no alternative, and the machine's clock may not be set yet.
-      if (material.validityError !== undefined && (currentCert ?? cert) !== cert)
-        throw new Error(material.validityError);
-      currentCert = cert;
-      return material;
-    },
-    onChange,
+    parse: ({ 'tls.certFile': cert = '', 'tls.keyFile': key = '', 'tls.caFile': ca }) =>
+      materialOf({ cert, key, ca }, options),
+  };
+}
+
+/**
+ * When the first CA in `tls.caFile` that is in use expires, in ms since 1970. A CA is in use if the
+ * server's certificate depends on it, or if its name is among `clientIssuers`. If no CA is known to
+ * be in use, all valid ones count.
+ */
+export function authorityExpiryMs(
+  { chain, trusted }: TlsMaterial,
+  clientIssuers: ReadonlySet<string>,
+): number | undefined {
+  const ofClients = [...clientIssuers].flatMap((name) => {
+    const [latest] = trusted
+      .filter(({ subject }) => subject === name)
+      .sort((a, b) => firstExpiryMs([b]) - firstExpiryMs([a]));
+    return latest === undefined ? [] : chainOf([latest], trusted);
   });
+  const inUse = [...trusted.filter(({ raw }) => chain.some((link) => link.raw.equals(raw))), ...ofClients];
+  const counted = [inUse, trusted.filter(isValidNow), trusted].find((list) => list.length > 0);
+  return counted && firstExpiryMs(counted);
 }
 
 function materialOf(texts: TlsMaterial['pems'], options: ServerOptions['tls']): TlsMaterial {
   const certFile = `tls.certFile ${options.certFile ?? ''}`;
   const caFile = `tls.caFile ${options.caFile ?? ''}`;
   const presented = certificatesIn(texts.cert, certFile);
-  const [own] = presented;
-  const authorities = texts.ca === undefined ? [] : certificatesIn(texts.ca, caFile);
-  const ends = authorities.map((authority) => factsOf(authority).expiresAtMs);
-  const { expiresAtMs } = factsOf(own);
-  const isValid = Date.parse(own.validFrom) <= Date.now() && Date.now() < expiresAtMs;
+  const trusted = texts.ca === undefined ? [] : certificatesIn(texts.ca, caFile);
   const keyFile = `tls.keyFile ${options.keyFile ?? ''}`;
   checkKeyPair(presented, readPrivateKey(texts.key, keyFile, createPrivateKey), certFile, keyFile);
   const pems = {
@@ -69,12 +71,10 @@ function materialOf(texts: TlsMaterial['pems'], options: ServerOptions['tls']): 
   return {
     pems,
     context: contextOf(pems, certFile),
-    authorities: new Set(authorities.map(({ fingerprint256 }) => fingerprint256)),
-    expiresAtMs,
-    authorityExpiresAtMs: ends.length === 0 ? undefined : Math.min(...ends),
-    validityError: isValid
-      ? undefined
-      : `${certFile} is not valid now: it is valid from ${own.validFrom} to ${own.validTo}`,
+    authorities: new Set(trusted.map(({ fingerprint256 }) => fingerprint256)),
+    presented,
+    trusted,
+    chain: chainOf(presented, trusted),
   };
 }
 

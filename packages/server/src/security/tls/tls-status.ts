@@ -14,8 +14,8 @@ export interface ClearText {
 export interface TlsStatus {
   readonly mode: string;
   /**
-   * When the server's certificate expires, and when the first CA in `tls.caFile` does, in ms since
-   * 1970.
+   * When the first certificate in the server's chain expires, and when the first CA in `tls.caFile`
+   * that is in use does, in ms since 1970.
    */
   readonly expiresAtMs: number | undefined;
   readonly authorityExpiresAtMs: number | undefined;
