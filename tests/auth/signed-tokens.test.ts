@@ -120,3 +120,16 @@ it('ends what a key has signed when the key is taken out, and nothing else', asy
   await guarded.ops.set({ path: '/top/app' });
   await until('the event', () => kept.paths.length > 0);
 });
+
+it('withdraws a key whatever else the new set contains', async () => {
+  const callersWith = async (...keys: object[]): Promise<string[]> => {
+    await writeFile(jwksFile, JSON.stringify({ keys }));
+    await guarded.server.reload();
+    const ask = (key: typeof first) => createClient(AuthService, guarded.withToken(jwt({}, key))).whoAmI({});
+    return (await Promise.all([first, second].map(ask))).map(({ caller }) => caller);
+  };
+  const unknown = { kty: 'AKP', alg: 'ML-DSA-44' };
+  const next = { ...second.publicKey.export({ format: 'jwk' }), key_ops: ['sign', 'verify'] };
+  expect(await callersWith(unknown, next)).toEqual(['', 'app']);
+  expect(await callersWith(unknown)).toEqual(['', '']);
+});

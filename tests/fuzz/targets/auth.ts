@@ -45,7 +45,7 @@ const CLAIMS = [{ alg: 'EdDSA' }, { iss: 'i', aud: 'a', sub: 'job', exp: 2 ** 40
   .join('.');
 const JWT = `${CLAIMS}.${sign(null, Buffer.from(CLAIMS), key).toString('base64url')}`;
 const signed = new SignedTokens('i', 'a');
-signed.setKeys(parseKeySet(KEY_SET, 'keys'));
+signed.setKeys(parseKeySet(KEY_SET, 'keys').keys);
 
 const policyFile: FuzzTarget = {
   name: 'server-policy',
@@ -72,7 +72,7 @@ const keySet: FuzzTarget = {
   valid: fc.constant(bytesOfText(KEY_SET)),
   run: (input) => {
     try {
-      return `${parseKeySet(textOf(input), 'keys').length} keys`;
+      return `${parseKeySet(textOf(input), 'keys').keys.length} keys`;
     } catch (error) {
       return codeOf(error, ServerError);
     }

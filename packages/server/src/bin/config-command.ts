@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { stringify } from 'yaml';
 import { AccessControl } from '../security/auth/access-control.js';
+import { checkKeySet } from '../security/auth/key-set.js';
 import { WatchedFiles } from '../base/watched-files.js';
 import { silentLogger, type Logger } from '../base/logger.js';
 import { printableOptions } from '../options/resolve-options.js';
@@ -33,6 +34,7 @@ export function addConfigCommands(program: Command): void {
       const files = new WatchedFiles(silentLogger);
       for (const warning of await checkTls(options, files)) printWarning(warning);
       if (options.peerSecretFile !== undefined) watchSecrets(options.peerSecretFile, files);
+      if (options.auth.jwksFile !== undefined) checkKeySet(options.auth.jwksFile);
       const logger: Logger = { ...silentLogger, warn: (_fields, message) => printWarning(message) };
       new AccessControl(options, logger, files).stop();
       console.log('the options are valid');

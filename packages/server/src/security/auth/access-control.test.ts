@@ -9,7 +9,7 @@ import { silentLogger, type LogFields, type Logger } from '../../base/logger.js'
 import type { ServerOptionsInput } from '../../options/define-options.js';
 import { resolveOptions } from '../../options/resolve-options.js';
 import { AccessControl } from './access-control.js';
-import { parseKeySet } from './key-set.js';
+import { checkKeySet, parseKeySet } from './key-set.js';
 import { NEEDS } from './needs.js';
 
 /** The token of `ops` is "foo". */
@@ -121,12 +121,32 @@ it('holds a permit only while somebody listens to it', () => {
   expect(sizes).toEqual([1, 0]);
 });
 
-it('takes no private, shared, weak or broken key', () => {
+it('skips private, shared, weak, broken and unsuitable keys', () => {
   const { publicKey, privateKey } = generateKeyPairSync('rsa', { modulusLength: 1024 });
-  const parse = (key: unknown) => () => parseKeySet(JSON.stringify({ keys: [key] }), 'keys.json');
-  expect(parse(privateKey.export({ format: 'jwk' }))).toThrow('public keys only');
-  expect(parse({ kty: 'oct', k: 'AA' })).toThrow('public keys only');
-  expect(parse(publicKey.export({ format: 'jwk' }))).toThrow('fewer than 2048 bits');
-  expect(parse({ kty: 'EC' })).toThrow('not an RSA, EC or OKP public key');
-  expect(parse(null)).toThrow('expected JSON');
+  const good = generateKeyPairSync('ed25519').publicKey.export({ format: 'jwk' });
+  const parse = (...keys: unknown[]) => parseKeySet(JSON.stringify({ keys }), 'keys.json');
+  for (const [key, why] of [
+    [privateKey.export({ format: 'jwk' }), 'public keys only'],
+    [{ kty: 'oct', k: 'AA' }, 'public keys only'],
+    [publicKey.export({ format: 'jwk' }), 'fewer than 2048 bits'],
+    [{ kty: 'EC' }, 'not a public key of the kinds'],
+    [null, 'not a public key of the kinds'],
+    [{ ...good, crv: 'X25519' }, 'not a public key of the kinds'],
+    [{ ...good, alg: 'ES256' }, '"alg"'],
+    [{ ...good, use: 'x509-svid' }, '"use"'],
+    [{ ...good, key_ops: ['encrypt'] }, '"key_ops"'],
+  ] as const) {
+    const { keys, warning } = parse(key, good);
+    expect(keys).toEqual(parse(good).keys);
+    expect(warning).toMatch(new RegExp(`skipped key 1, .*${why}`));
+  }
+  expect(parse(good, { ...good, use: 'enc' }).warning).toBeUndefined();
+  expect(() => parseKeySet('[]', 'keys.json')).toThrow('expected JSON');
+});
+
+it.each([[[]], [[{ use: 'enc' }]]])('fails the check of the keys %j, which verify nothing', (keys) => {
+  const folder = mkdtempSync(join(tmpdir(), 'zkl-keys-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  writeFileSync(join(folder, 'keys.json'), JSON.stringify({ keys }));
+  expect(() => checkKeySet(join(folder, 'keys.json'))).toThrow('no key is usable');
 });

@@ -13,7 +13,7 @@ import type { ServerOptions } from '../../options/resolve-options.js';
 import { securityOf } from '../tls/socket-security.js';
 import { ANYONE } from './caller.js';
 import type { Origin, Trust } from './identify.js';
-import { parseKeySet } from './key-set.js';
+import { parseKeySet, type KeySet } from './key-set.js';
 import { parsePolicy, parsePolicyAsync } from './parse-policy.js';
 import { Permit, type PermitIssuer } from './permit.js';
 import { Policy } from './policy.js';
@@ -129,16 +129,20 @@ export class AccessControl implements PermitIssuer {
     const { jwksFile: file, jwtIssuer, jwtAudience } = this.#options.auth;
     if (file === undefined || jwtIssuer === undefined || jwtAudience === undefined) return undefined;
     const signed = new SignedTokens(jwtIssuer, jwtAudience);
+    const take = ({ keys, warning }: KeySet): void => {
+      signed.setKeys(keys);
+      if (warning !== undefined) this.#logger.warn({ event: 'jwks_keys_unusable' }, warning);
+    };
     const { value } = files.watch({
       what: 'jwks',
       files: { 'auth.jwksFile': file },
       parse: (texts) => parseKeySet(texts['auth.jwksFile'], file),
-      onChange: (keys) => {
-        signed.setKeys(keys);
+      onChange: (keySet) => {
+        take(keySet);
         this.#change({ ...this.#trust }, 'ReloadKeys', file);
       },
     });
-    signed.setKeys(value);
+    take(value);
     return signed;
   }
 

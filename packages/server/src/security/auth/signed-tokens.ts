@@ -1,28 +1,11 @@
 import type { JWTVerifyGetKey } from 'jose';
 import { FairQueue } from './fair-queue.js';
-import type { SigningKey } from './key-set.js';
+import { ALGORITHMS, type SigningKey } from './key-set.js';
 import type { PresentedToken } from './tokens.js';
 
 /** The allowed clock skew between the JWT issuer and this server. */
 export const CLOCK_TOLERANCE_MS = 30_000;
 
-/**
- * Only asymmetric algorithms. `none` has no signature, and with HMAC an attacker could use the
- * public key as the signing secret.
- */
-const ALGORITHMS = [
-  'RS256',
-  'RS384',
-  'RS512',
-  'PS256',
-  'PS384',
-  'PS512',
-  'ES256',
-  'ES384',
-  'ES512',
-  'EdDSA',
-  'Ed25519',
-];
 const CACHED_MAX = 10_000;
 
 export const EXPIRED = 'The JWT has expired: get a new one.';
