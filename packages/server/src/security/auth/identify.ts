@@ -2,7 +2,7 @@ import type { SocketSecurity } from '../tls/socket-security.js';
 import { isLoopback } from '../../options/members.js';
 import { ANYONE, type Caller } from './caller.js';
 import type { Policy } from './policy.js';
-import { CLOCK_TOLERANCE_MS, NO_KEY, EXPIRED, type SignedTokens } from './signed-tokens.js';
+import { CLOCK_TOLERANCE_MS, NO_KEY, EXPIRED, quoteClaim, type SignedTokens } from './signed-tokens.js';
 import type { PresentedToken } from './tokens.js';
 
 /**
@@ -71,6 +71,6 @@ function byToken({ policy, signed }: Trust, { encrypted, address = '' }: Origin,
   if (signed?.hasKey(token.key) !== true) return { problem: NO_KEY };
   const name = owners.subject.get(token.subject);
   return name === undefined
-    ? { problem: 'The subject (sub) of the JWT matches no caller in the policy.' }
+    ? { problem: `The subject (sub) of the JWT matches no caller in the policy: it is ${quoteClaim(token.subject)}.` }
     : { name, untilMs };
 }

@@ -12,11 +12,12 @@ export const EXPIRED = 'The JWT has expired: get a new one.';
 export const NO_KEY = 'The JWT is not signed by any key in auth.jwksFile.';
 const BUSY = 'The server has too many JWT signatures to verify: try again in a moment.';
 
-const CLAIM_PROBLEMS: Readonly<Record<string, string>> = {
-  iss: 'The issuer (iss) of the JWT does not match auth.jwtIssuer.',
-  aud: 'The audience (aud) of the JWT does not match auth.jwtAudience.',
-  nbf: 'The JWT is not valid yet: compare the clocks of the issuer and the server.',
-};
+const NOT_YET_VALID = 'The JWT is not valid yet: compare the clocks of the issuer and the server.';
+const COMPARED_CLAIMS = new Map([
+  ['iss', { name: 'issuer (iss)', option: 'auth.jwtIssuer' }],
+  ['aud', { name: 'audience (aud)', option: 'auth.jwtAudience' }],
+]);
+const CLAIM_CHARS_MAX = 256;
 const CLAIMS_MISSING = 'A JWT must have a subject (sub) and an expiration time (exp).';
 
 /** Verifies JSON Web Tokens, and caches the valid ones. */
@@ -80,7 +81,7 @@ export class SignedTokens {
       try {
         const { sub, exp, iat = 0 } = (await jwtVerify(text, imported, options)).payload;
         if (typeof sub !== 'string' || exp === undefined) return refused(CLAIMS_MISSING);
-        if (iat * 1000 > Date.now() + CLOCK_TOLERANCE_MS) return refused(problemOf({ claim: 'nbf' }));
+        if (iat * 1000 > Date.now() + CLOCK_TOLERANCE_MS) return refused(NOT_YET_VALID);
         return { by: 'jwt', subject: sub, expiresAtMs: exp * 1000, key: key.fingerprint };
       } catch (error) {
         const isOtherKey =
@@ -96,11 +97,33 @@ function refused(problem: string): PresentedToken {
   return { by: 'jwt', problem };
 }
 
-/** Maps an error from jose to a fixed message, because jose's messages may quote the token. */
+/**
+ * Quotes a claim for a message, as JSON of limited length in printable ASCII. Use it only for a
+ * token whose signature is valid, so that a stranger cannot put text into the log.
+ */
+export function quoteClaim(value: unknown): string {
+  const text = JSON.stringify(value).replaceAll(
+    /[^ -~]/g,
+    (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+  return text.length > CLAIM_CHARS_MAX ? `${text.slice(0, CLAIM_CHARS_MAX)}...` : text;
+}
+
+/**
+ * Maps an error from jose to a message, because jose's own messages may quote the token. jose
+ * checks the claims only after it has verified the signature.
+ */
 function problemOf(error: unknown): string {
-  const { code, claim } = error as { code?: string; claim?: string };
+  const { code, claim = '', payload } = error as { code?: string; claim?: string; payload?: Record<string, unknown> };
   if (code === 'ERR_JWT_EXPIRED') return EXPIRED;
   if (code === 'ERR_JOSE_ALG_NOT_ALLOWED') return `The token must be signed with one of ${ALGORITHMS.join(', ')}.`;
-  if (claim !== undefined) return CLAIM_PROBLEMS[claim] ?? CLAIMS_MISSING;
+  const compared = COMPARED_CLAIMS.get(claim);
+  if (compared !== undefined) {
+    const value = payload?.[claim];
+    return value === undefined
+      ? `The JWT has no ${compared.name}, but needs one that matches ${compared.option}.`
+      : `The ${compared.name} of the JWT does not match ${compared.option}: it is ${quoteClaim(value)}.`;
+  }
+  if (claim !== '') return claim === 'nbf' ? NOT_YET_VALID : CLAIMS_MISSING;
   return 'The bearer token matches no caller in the policy, and is not a well-formed JWT.';
 }
