@@ -1,11 +1,13 @@
 /** What can be told of the files in deploy/ by reading them. */
+import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { loadOptions } from '@zkl/server';
 import ts from 'typescript';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { find, parseManifests, type Manifest } from './manifests.js';
-import { blocksOf, imageSettings, readSource, ROOT } from './support.js';
+import { blocksOf, imageSettings, readSource, ROOT, run } from './support.js';
 
 const MANIFESTS = ['cluster/servers', 'cluster/backup', 'restore/job'].map((name) => `deploy/kubernetes/${name}.yaml`);
 const objects = MANIFESTS.map(readSource).flatMap(parseManifests);
@@ -44,6 +46,22 @@ it('service, budget, members and image fit the StatefulSet', () => {
   const members = containers[0]!.env!.find(({ name }) => name === 'ZKL_MEMBERS')!.value!;
   expect(members.split(',')).toHaveLength(replicas!);
   expect(`${securityContext?.runAsUser}:${securityContext?.fsGroup}`).toBe(imageSettings().user);
+});
+
+/** The servers' objects after the documented commands that rename a cluster. */
+async function renamedObjects(): Promise<Manifest[]> {
+  await using cleanup = new Cleanup();
+  const cwd = await temporaryDirectory(cleanup);
+  cpSync(join(ROOT, 'deploy/kubernetes'), join(cwd, 'deploy/kubernetes'), { recursive: true });
+  await run(['bash', '-ec', blocksOf('deploy', 'Use another name')[0]!], { cwd });
+  return parseManifests(readFileSync(join(cwd, MANIFESTS[0]!), 'utf8'));
+}
+
+it('the certificate and the Service fit zkls+srv://, also under another name', async () => {
+  const [, name] = /zkls\+srv:\/\/([\w.]+)/.exec(readSource('docs/operating/deploy.md'))!;
+  expect(blocksOf('deploy', 'Start the cluster')[0]!.split(' ')).toContain(name);
+  for (const manifests of [objects, await renamedObjects()])
+    expect(find(manifests, 'Service')?.spec?.ports).toContainEqual({ name: 'zkl', port: 7001 });
 });
 
 it.each([...MANIFESTS, 'deploy/image/Dockerfile', 'deploy/systemd/backup.env', 'docs/operating/deploy.md'])(

@@ -78,7 +78,7 @@ describe.skipIf(!succeeds('command -v kubectl') || !canRunPods())('pods (need ku
     symlinkSync(process.env['CLI_PROGRAM_UNDER_TEST']!, join(programs, 'bin/zkl'));
     symlinkSync(process.env['ZKL_SERVER_PROGRAM']!, join(programs, 'bin/zkl-server'));
     const [makeSecrets = ''] = blocksOf('deploy', 'Start the cluster')[0]!.split('\n');
-    await run(['sh', '-c', `programs/bin/${makeSecrets.replace('zkl.coordination', `coord.${namespace.name}`)}`], {
+    await run(['sh', '-c', `programs/bin/${makeSecrets.replaceAll('zkl.coordination', `coord.${namespace.name}`)}`], {
       cwd: folder,
     });
     cpSync(join(ROOT, 'deploy/kubernetes'), copyOf('.'), { recursive: true });

@@ -64,7 +64,7 @@ it.each([
     'nobody knows the name',
     Object.assign(new Error('querySrv ENOTFOUND'), { code: 'ENOTFOUND' }),
     [],
-    'DNS has no SRV records',
+    'DNS has no SRV records for _zkl._tcp.crew.test (search domains do not apply',
   ],
   ['there is no such service', null, [{ name: '', port: 0, priority: 0, weight: 0 }], 'DNS has no SRV records'],
   ['DNS does not answer', Object.assign(new Error('timeout'), { code: 'ETIMEOUT' }), [], 'The DNS lookup of'],

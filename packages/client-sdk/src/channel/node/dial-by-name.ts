@@ -59,6 +59,8 @@ function withTurn(addresses: readonly LookupAddress[], turns: Turns): LookupAddr
 
 function notFound(host: string, error: NodeJS.ErrnoException | null): Error {
   const isMissing = error === null || error.code === 'ENOTFOUND' || error.code === 'ENODATA';
-  const what = isMissing ? `DNS has no SRV records for ${host}` : `The DNS lookup of ${host} failed: ${error.message}`;
+  const what = isMissing
+    ? `DNS has no SRV records for ${host} (search domains do not apply, so give the full name)`
+    : `The DNS lookup of ${host} failed: ${error.message}`;
   return new Error(what, { cause: error ?? undefined });
 }
