@@ -64,6 +64,14 @@ it('the certificate and the Service fit zkls+srv://, also under another name', a
     expect(find(manifests, 'Service')?.spec?.ports).toContainEqual({ name: 'zkl', port: 7001 });
 });
 
+it('a second cluster in a namespace has another id, and the first keeps the id of its volumes', async () => {
+  const ids = [objects, await renamedObjects()].map((manifests) => {
+    const { env } = find(manifests, 'StatefulSet')!.spec!.template.spec!.containers[0]!;
+    return env!.find(({ name }) => name === 'ZKL_CLUSTER_ID')?.value;
+  });
+  expect(ids).toEqual(['$(NAMESPACE)', '$(NAMESPACE).coord']);
+});
+
 it.each([...MANIFESTS, 'deploy/image/Dockerfile', 'deploy/systemd/backup.env', 'docs/operating/deploy.md'])(
   'each ZKL_ variable in %s is known',
   (path) => {
