@@ -11,6 +11,8 @@ const CURES: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: "The server's certificate, or its CA certificate, has expired: renew it",
   CERT_NOT_YET_VALID: "The server's certificate is not valid yet: check the clocks of the client and the server",
   INVALID_PURPOSE: 'The server presents a client certificate: create a server certificate with `zkl cert server`',
+  UNABLE_TO_GET_ISSUER_CERT:
+    'caFile contains an intermediate CA without its root: add the self-signed root certificate',
   ERR_SSL_WRONG_VERSION_NUMBER: NO_TLS,
   ERR_SSL_PACKET_LENGTH_TOO_LONG: NO_TLS,
 };

@@ -184,5 +184,6 @@ const OTHER_AUTHORITY = 'it must be signed by a CA in the tls.caFile of the serv
 const FIXES: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: 'it has expired; renew it',
   CERT_NOT_YET_VALID: 'it is not valid yet; compare the clocks',
+  UNABLE_TO_GET_ISSUER_CERT: 'tls.caFile contains its intermediate CA, but not the root; add the root certificate',
   INVALID_PURPOSE: 'it lacks the extended key usage clientAuth',
 };
