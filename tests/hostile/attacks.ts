@@ -158,6 +158,13 @@ const requests = (path: string, body: Buffer, headers: Record<string, string> = 
     return count;
   });
 
+/** A few KB of gzip that expand to millions of these bytes, within the size limit of a message. */
+const manyParts = (path: string, contentType: string, part: string, head = '', tail = ''): Attack =>
+  requests(path, gzipSync(head + part.repeat(5_400_000 / part.length) + tail), {
+    'content-type': contentType,
+    'content-encoding': 'gzip',
+  });
+
 /** Watches and streams that are opened and never read. */
 const slowReaders: Attack = async (port, signal, scale) => {
   // WatchRequest: path "/zkl" (1), scope subtree (2), with data: the register's own node, which the bystander writes.
@@ -272,6 +279,15 @@ export const attacks: Readonly<Record<string, Attack>> = {
   'deep JSON': requests('/zkl.v1.RegisterService/Write', Buffer.from('{"value":'.repeat(100_000)), {
     'content-type': 'application/json',
   }),
+  'millions of unknown fields': manyParts('/grpc.health.v1.Health/Check', 'application/proto', 'x\0'),
+  'millions of reads': manyParts('/zkl.v1.ZnodeService/MultiRead', 'application/proto', '\n\0'),
+  'millions of reads in JSON': manyParts(
+    '/zkl.v1.ZnodeService/MultiRead',
+    'application/json',
+    '{},',
+    '{"reads":[',
+    '{}]}',
+  ),
   'slow readers': slowReaders,
   'idle connections': idle,
   'strangers at the peer door': floodOf(PEER_MAGIC, (count) =>

@@ -18,6 +18,8 @@ import { attacks } from './attacks.js';
 const ATTACK_MS = Number(process.env['ZKL_HOSTILE_SECONDS'] ?? 0.5) * 1_000;
 const SCALE = Number(process.env['ZKL_HOSTILE_SCALE'] ?? 1);
 const RSS_MIB_MAX = 1_024;
+/** The heap of a small container. A server that needs more crashes, which fails the test. */
+const HEAP_FLAG = '--max-old-space-size=256';
 /** An attack does not stop before this many calls of the other client have a response. */
 const CALLS_UNDER_ATTACK_MIN = 4;
 
@@ -32,7 +34,16 @@ beforeAll(async () => {
   const folder = await temporaryDirectory(cleanup);
   server = spawn(
     process.execPath,
-    [process.env['ZKL_SERVER_PROGRAM']!, '--port', '0', '--data-folder', `${folder}/data`, '--log-format', 'json'],
+    [
+      HEAP_FLAG,
+      process.env['ZKL_SERVER_PROGRAM']!,
+      '--port',
+      '0',
+      '--data-folder',
+      `${folder}/data`,
+      '--log-format',
+      'json',
+    ],
     { stdio: ['ignore', 'pipe', 'pipe'] },
   );
   server.stdout?.on('data', (chunk: Buffer) => (output = `${output.slice(-1_000_000)}${chunk.toString()}`));

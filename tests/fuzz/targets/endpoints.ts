@@ -242,7 +242,11 @@ function onLane(
 
 const grpc: FuzzTarget = {
   name: 'endpoint-grpc',
-  covers: ['packages/server/src/api/grpc/plain-grpc.ts', 'packages/server/src/api/grpc/grpc-body.ts'],
+  covers: [
+    'packages/server/src/api/rpc/request-limits.ts',
+    'packages/server/src/api/grpc/plain-grpc.ts',
+    'packages/server/src/api/grpc/grpc-body.ts',
+  ],
   valid: framed,
   ...{ inputBytesMax: 16_384, runs: 60, timeMsMax: ANSWER_MS, sharesProcess: true, close: closeEndpoint },
   run: async (input) => {

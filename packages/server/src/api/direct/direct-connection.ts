@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { Code, ConnectError } from '@connectrpc/connect';
+import type { ConnectError } from '@connectrpc/connect';
 import { AuthService } from '@zkl/protocol';
 import {
   CALL_GREETING,
@@ -23,9 +23,11 @@ import {
   type CallStart,
 } from '@zkl/wire';
 import type { AccessControl } from '../../security/auth/access-control.js';
+import { NEEDS } from '../../security/auth/needs.js';
 import type { Permit } from '../../security/auth/permit.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import type { PartialRequest, PartialRequests } from '../http/partial-requests.js';
+import { STRANGER_BYTES_MAX, tooLarge } from '../rpc/request-limits.js';
 import { refusalOf, type CallAnswer, type RpcCalls } from '../rpc/rpc-calls.js';
 import { frameOf } from '../grpc/grpc-body.js';
 import type { ResolvedPortLimits } from '../../options/port-limits.js';
@@ -208,7 +210,7 @@ export class DirectConnection implements StreamCarrier {
       this.#isReading = false;
     }
     if (this.#isOver) return undefined;
-    if (this.#cutter.isTooLarge) return this.#refuseTooLarge();
+    if (this.#cutter.isTooLarge) return this.#failAll(tooLarge(this.#options.readMaxBytes));
     if (this.#mustHold()) this.#socket.pause();
     else this.#socket.resume();
     return this.#await();
@@ -221,6 +223,7 @@ export class DirectConnection implements StreamCarrier {
   /**
    * Charges an incomplete frame to the memory limit and the timeout for partial requests. Both are
    * suspended while the server has paused reading, since that delay is not the client's fault.
+   * Only a caller with a grant may make the server buffer a large frame.
    */
   #await(): void {
     const { held } = this.#cutter;
@@ -229,6 +232,9 @@ export class DirectConnection implements StreamCarrier {
       this.#partialRequest = undefined;
       return;
     }
+    const isGuarded = held > STRANGER_BYTES_MAX && this.#permit?.isEnforced === true;
+    const failure = isGuarded ? this.#permit?.check(NEEDS.largeMessage) : undefined;
+    if (failure !== undefined) return this.#failAll(toConnectError(failure, 0));
     this.#partialRequest ??= this.#options.partialRequests.begin((why) =>
       this.#failAll(toConnectError(rejected(why), 0)),
     );
@@ -359,12 +365,6 @@ export class DirectConnection implements StreamCarrier {
     this.#isClogged = false;
     for (const call of [...this.#calls.values()]) if (call instanceof DirectStream) call.onWritable();
     if (wasClogged) this.#read();
-  }
-
-  #refuseTooLarge(): void {
-    const { readMaxBytes } = this.#options;
-    const why = `the message is larger than ${readMaxBytes} bytes`;
-    this.#failAll(new ConnectError(why, Code.ResourceExhausted));
   }
 
   /**

@@ -1,6 +1,7 @@
 import type { ServerHttp2Stream } from 'node:http2';
 import { Code, ConnectError } from '@connectrpc/connect';
 import { toConnectError } from '../rpc/connect-error.js';
+import { tooLarge } from '../rpc/request-limits.js';
 import type { PartialRequests } from '../http/partial-requests.js';
 import { rejected } from '../../base/failure.js';
 
@@ -78,10 +79,6 @@ export function frameOf(message: Uint8Array): Buffer {
   frame.writeUInt32BE(message.byteLength, 1);
   frame.set(message, PREFIX_BYTES);
   return frame;
-}
-
-function tooLarge(readMaxBytes: number): ConnectError {
-  return new ConnectError(`the message is larger than ${readMaxBytes} bytes`, Code.ResourceExhausted);
 }
 
 function malformed(what: string): ConnectError {

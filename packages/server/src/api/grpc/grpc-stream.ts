@@ -3,6 +3,7 @@ import { Code, ConnectError } from '@connectrpc/connect';
 import { toConnectError } from '../rpc/connect-error.js';
 import type { PartialRequest, PartialRequests } from '../http/partial-requests.js';
 import { rejected } from '../../base/failure.js';
+import { tooLarge } from '../rpc/request-limits.js';
 import type { RpcStream, RpcStreamEvents } from '../rpc/rpc-stream.js';
 import { PREFIX_BYTES } from './grpc-body.js';
 import { trailersOf } from './trailers.js';
@@ -110,11 +111,7 @@ export class GrpcStream implements RpcStream {
         return this.end(
           new ConnectError('the message is marked as compressed, but grpc-encoding is not set', Code.Internal),
         );
-      if (length > this.#readMaxBytes) {
-        return this.end(
-          new ConnectError(`the message is larger than ${this.#readMaxBytes} bytes`, Code.ResourceExhausted),
-        );
-      }
+      if (length > this.#readMaxBytes) return this.end(tooLarge(this.#readMaxBytes));
       this.#wanted = PREFIX_BYTES + length;
       if (bytes.byteLength < this.#wanted) break;
       this.#events?.onMessage(bytes.subarray(PREFIX_BYTES, this.#wanted));

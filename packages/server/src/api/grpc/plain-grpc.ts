@@ -1,21 +1,15 @@
 import { constants, type IncomingHttpHeaders, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
-import {
-  create,
-  fromBinary,
-  isMessage,
-  toBinary,
-  type DescMethodUnary,
-  type DescService,
-  type Message,
-} from '@bufbuild/protobuf';
+import { create, isMessage, toBinary, type DescMethodUnary, type DescService, type Message } from '@bufbuild/protobuf';
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from '@connectrpc/connect';
 import { parseTimeout } from '@connectrpc/connect/protocol-grpc';
 import type { AccessControl } from '../../security/auth/access-control.js';
 import type { Permit } from '../../security/auth/permit.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import type { PartialRequests } from '../http/partial-requests.js';
+import { rejected } from '../../base/failure.js';
 import type { Logger } from '../../base/logger.js';
 import { frameOf, readMessage } from './grpc-body.js';
+import { decodeRequest, requestBytesMax, STRANGER_BYTES_MAX } from '../rpc/request-limits.js';
 import { RpcCall } from '../rpc/rpc-call.js';
 import { refusalOf, type CallAnswer, type RpcCalls } from '../rpc/rpc-calls.js';
 import type { RpcStream } from '../rpc/rpc-stream.js';
@@ -111,7 +105,10 @@ export class PlainGrpc implements RpcCalls {
       return () => undefined;
     }
     const call = new RpcCall(method.desc, timeoutMs, permit);
-    this.#answer(method, message, call).then(
+    const isTooLarge = message.byteLength > requestBytesMax(path, this.#options.readMaxBytes);
+    const failure = permit?.checkBeforeBody(path) ?? (isTooLarge ? rejected('MESSAGE_TOO_LARGE') : undefined);
+    const answer = failure ? Promise.reject(toConnectError(failure, 0)) : this.#answer(method, message, call);
+    answer.then(
       (reply) => done({ kind: 'answer', message: reply }),
       (error: unknown) => done(refusalOf(error as ConnectError)),
     );
@@ -143,12 +140,13 @@ export class PlainGrpc implements RpcCalls {
   }
 
   #take(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, permit: Permit | undefined): boolean {
-    const open = this.#streams.get(headers[':path'] ?? '');
+    const path = headers[':path'] ?? '';
+    const open = this.#streams.get(path);
     if (open !== undefined && headers['grpc-timeout'] === undefined) {
       open(new GrpcStream(stream, this.#options), permit);
       return true;
     }
-    const method = this.#methods.get(headers[':path'] ?? '');
+    const method = this.#methods.get(path);
     if (method === undefined) return false;
     const timeout = parseTimeout((headers['grpc-timeout'] as string | null) ?? null, TIMEOUT_MS_MAX);
     if (timeout.error !== undefined) return false;
@@ -158,8 +156,12 @@ export class PlainGrpc implements RpcCalls {
     // Cancel on `close`, not on `aborted`, which Node.js omits once the request was sent in full.
     // After a normal response the abort is harmless, because the signal has no listeners left.
     const onClose = (): void => call.signal.abort();
-    readMessage(stream, this.#options.readMaxBytes, this.#options.partialRequests, onClose, (message, error) => {
-      if (message === undefined)
+    const failure = permit?.checkBeforeBody(path);
+    // A short body is awaited even if the call is refused, which saves resetting the stream.
+    const bytesMax = failure === undefined ? requestBytesMax(path, this.#options.readMaxBytes) : STRANGER_BYTES_MAX;
+    readMessage(stream, bytesMax, this.#options.partialRequests, onClose, (message, error) => {
+      if (failure !== undefined) fail(stream, toConnectError(failure, 0));
+      else if (message === undefined)
         fail(stream, error ?? new ConnectError('the call has no request message', Code.InvalidArgument));
       else void this.#serve(stream, method, message, call);
     });
@@ -180,7 +182,7 @@ export class PlainGrpc implements RpcCalls {
    */
   async #answer({ desc, call }: UnaryMethod, message: Uint8Array, context: RpcCall): Promise<Uint8Array> {
     try {
-      const request = decode(desc, message);
+      const request = decodeRequest(desc.input, message);
       const reply = await call(request, context as unknown as HandlerContext);
       return toBinary(desc.output, isMessage(reply) ? reply : create(desc.output, reply));
     } catch (error) {
@@ -212,17 +214,6 @@ function isPlain(headers: IncomingHttpHeaders): boolean {
     headers.origin === undefined &&
     headers.expect === undefined
   );
-}
-
-function decode(desc: DescMethodUnary, message: Uint8Array): Message {
-  try {
-    return fromBinary(desc.input, message);
-  } catch (error) {
-    throw new ConnectError(
-      `parse binary: ${error instanceof Error ? error.message : String(error)}`,
-      Code.InvalidArgument,
-    );
-  }
 }
 
 function succeed(stream: ServerHttp2Stream, message: Uint8Array): void {

@@ -2,6 +2,7 @@ import { promisify } from 'node:util';
 import { deflate, inflate } from 'node:zlib';
 import { Code, ConnectError } from '@connectrpc/connect';
 import type { Compression } from '@connectrpc/connect/protocol';
+import { tooLarge } from '../rpc/request-limits.js';
 
 const compress = promisify(deflate);
 const decompress = promisify<Uint8Array, { maxOutputLength: number }, Buffer<ArrayBuffer>>(inflate);
@@ -18,8 +19,7 @@ export const compressionDeflate: Compression = {
     try {
       return await decompress(bytes, { maxOutputLength: readMaxBytes });
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE')
-        throw new ConnectError(`the message is larger than ${readMaxBytes} bytes`, Code.ResourceExhausted);
+      if ((error as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE') throw tooLarge(readMaxBytes);
       throw new ConnectError('decompression failed', Code.InvalidArgument);
     }
   },

@@ -1,10 +1,8 @@
 import { Code } from '@connectrpc/connect';
-import { compressionBrotli, compressionGzip } from '@connectrpc/connect-node';
 import type { AccessControl } from '../../security/auth/access-control.js';
 import type { Permit } from '../../security/auth/permit.js';
 import type { Failure } from '../../base/failure.js';
 import { BrowserGuard, type BrowserGuardOptions } from './browser-guard.js';
-import { compressionDeflate } from './deflate.js';
 import type { HttpRequest, HttpResponse } from './http-types.js';
 import { discardRest, endWithAnswer } from './request-body.js';
 import { targetOf } from './request-target.js';
@@ -53,7 +51,6 @@ export function createHttpHandler(options: HttpHandlerOptions): (request: HttpRe
     partialRequests: options.partialRequests,
     readMaxBytes: options.readMaxBytes,
     writeMaxBytes: base64Bytes + PAGE_OVERHEAD_BYTES,
-    acceptCompression: [compressionGzip, compressionDeflate, compressionBrotli],
     // Accept compressed requests, but never compress responses: within a data centre the CPU time
     // costs more than the bandwidth saves.
     compressMinBytes: 0xffff_ffff,

@@ -9,8 +9,12 @@ import {
 import { universalRequestFromNodeRequest, universalResponseToNodeResponse } from '@connectrpc/connect-node';
 import type { UniversalHandler } from '@connectrpc/connect/protocol';
 import type { Permit } from '../../security/auth/permit.js';
+import { needsGrant } from '../../security/auth/needs.js';
 import { PERMIT } from '../rpc/rpc-call.js';
+import { BINARY_OPTIONS, requestBytesMax } from '../rpc/request-limits.js';
 import type { Logger } from '../../base/logger.js';
+import { checkBody, moveQueryToBody, type BodyRules } from './checked-body.js';
+import { COMPRESSIONS, Decompressor } from './decompress.js';
 import { withTypedError } from './framework-errors.js';
 import { fromGrpcWebText } from './grpc-web-text.js';
 import type { HttpRequest, HttpResponse } from './http-types.js';
@@ -24,6 +28,7 @@ export interface RpcHandlerOptions extends ConnectRouterOptions {
   readonly routes: (router: ConnectRouter) => void;
   readonly logger: Logger;
   readonly partialRequests: PartialRequests;
+  readonly readMaxBytes: number;
 }
 
 /** Serves the RPC methods through the Connect library. */
@@ -34,23 +39,37 @@ export interface RpcHandler {
 }
 
 /**
- * Serves gRPC, gRPC-Web and Connect. It differs from connect-node's own adapter in three ways:
+ * Serves gRPC, gRPC-Web and Connect. It differs from connect-node's own adapter in four ways:
  *
  * - It never throws. In connect-node's adapter an invalid `Host` header crashes the process.
+ * - It authorizes a call before it reads the body, and limits what decoding the body may cost.
  * - It logs to the server's logger.
  * - Errors that Connect raises itself, such as an undecodable or oversized message, carry a typed
  *   detail like all other errors.
  */
 export function createRpcHandler({ routes, logger, partialRequests, ...options }: RpcHandlerOptions): RpcHandler {
-  const router = createConnectRouter(options);
+  const router = createConnectRouter({
+    ...options,
+    acceptCompression: [...COMPRESSIONS],
+    binaryOptions: BINARY_OPTIONS,
+  });
   routes(router);
   const handlers = new Map(router.handlers.map((handler) => [handler.requestPath, handler]));
+  // Separate queues, so that clients without a grant cannot delay the others.
+  const forGranted = new Decompressor();
+  const forStrangers = new Decompressor();
   return {
     has: (path) => handlers.has(path),
     serve: (path, request, response, permit) => {
       const handler = handlers.get(path);
       if (handler === undefined) return;
-      serve(handler, request, response, partialRequests, permit).catch((error: unknown) =>
+      const rules: BodyRules = {
+        schema: handler.method.input,
+        bytesMax: requestBytesMax(path, options.readMaxBytes),
+        decompressor: needsGrant(path) ? forGranted : forStrangers,
+        authorize: () => permit?.checkBeforeBody(path),
+      };
+      serve(handler, request, response, partialRequests, permit, rules).catch((error: unknown) =>
         onFailed(logger, handler, error, response),
       );
     },
@@ -63,6 +82,7 @@ async function serve(
   response: HttpResponse,
   partialRequests: PartialRequests,
   permit: Permit | undefined,
+  rules: BodyRules,
 ): Promise<void> {
   // HTTP/1.0 allows a request without `Host`, but Connect needs one to build a URL. No service uses
   // it.
@@ -73,6 +93,10 @@ async function serve(
   const streams = handler.method.methodKind === 'bidi_streaming' || handler.method.methodKind === 'client_streaming';
   universal.body = limitedBody(bodyOf(request), partialRequests, streams);
   const toText = fromGrpcWebText(universal);
+  if (universal.method === 'GET' && handler.method.methodKind === 'unary' && handler.allowedMethods.includes('GET')) {
+    moveQueryToBody(universal);
+  }
+  checkBody(universal, rules);
   const answer = await withTypedError(await handler(universal));
   if (answer.status === 405) answer.header?.set('allow', handler.allowedMethods.join(', '));
   await universalResponseToNodeResponse(toText?.(answer) ?? answer, response);

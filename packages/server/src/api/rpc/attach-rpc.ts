@@ -1,4 +1,4 @@
-import { fromBinary, toBinary, type DescMessage, type MessageShape } from '@bufbuild/protobuf';
+import { toBinary, type DescMessage, type MessageShape } from '@bufbuild/protobuf';
 import type { Zxid } from '@zkl/consensus';
 import {
   AttachRequestSchema,
@@ -16,6 +16,7 @@ import type { StreamPort, StreamStep, WelcomeTimes } from '../../coordination/st
 import { operationsOf, repliesFrame } from './attach-frames.js';
 import { eventsFrame } from './events-frame.js';
 import { frameOf } from '../grpc/grpc-body.js';
+import { decodeRequest } from './request-limits.js';
 import type { RpcStream } from './rpc-stream.js';
 
 /**
@@ -156,7 +157,7 @@ const EMPTY_STEP: StreamStep = { events: [], replies: new Uint8Array(0), pong: 0
 
 function decode<Schema extends DescMessage>(schema: Schema, bytes: Uint8Array): MessageShape<Schema> | undefined {
   try {
-    return fromBinary(schema, bytes);
+    return decodeRequest(schema, bytes);
   } catch {
     return undefined;
   }

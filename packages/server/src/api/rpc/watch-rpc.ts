@@ -1,4 +1,4 @@
-import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
+import { create, toBinary } from '@bufbuild/protobuf';
 import type { Zxid } from '@zkl/consensus';
 import { WatchRequestSchema, WatchResponseSchema, type WatchBatch, type WatchRequest } from '@zkl/protocol';
 import type { ErrorCode } from '@zkl/wire';
@@ -13,6 +13,7 @@ import { eventsToProto, progressToProto, snapshotToProto } from '../../coordinat
 import type { WatchHub } from '../../coordination/watch/watch-hub.js';
 import type { SnapshotPiece, Watcher, WatchSink } from '../../coordination/watch/watcher.js';
 import { frameOf } from '../grpc/grpc-body.js';
+import { decodeRequest } from './request-limits.js';
 import type { RpcStream } from './rpc-stream.js';
 
 /**
@@ -119,7 +120,7 @@ function framed(batch: WatchBatch): Buffer {
 
 function decode(bytes: Uint8Array): WatchRequest | undefined {
   try {
-    return fromBinary(WatchRequestSchema, bytes);
+    return decodeRequest(WatchRequestSchema, bytes);
   } catch {
     return undefined;
   }

@@ -1,6 +1,6 @@
 import { formatZxid } from '@zkl/consensus';
 import { DEFAULT_LIMITS } from '@zkl/state-machine';
-import { CommandReader, decodeCommand, type Command, type ErrorCode, type Result } from '@zkl/wire';
+import { CommandReader, decodeCommand, KIND_TRANSACTION, type Command, type ErrorCode, type Result } from '@zkl/wire';
 import type { AuditEntry } from '../audit-log.js';
 import { KIND_NEEDS, UNKNOWN } from './needs.js';
 
@@ -11,8 +11,10 @@ const reader = new CommandReader();
  * Builds the audit entries of a write. A transaction gets one entry for each path that it changes.
  */
 export function auditEntriesOf(operation: Uint8Array, outcome: Result | ErrorCode): Omit<AuditEntry, 'caller'>[] {
-  const decoded = decodeCommand(operation);
   reader.read(operation, 0, operation.length);
+  // The state machine rejects a transaction with too many steps, and decoding millions is costly.
+  const steps = reader.kind === KIND_TRANSACTION ? Math.max(reader.listCount, reader.thenCount, reader.elseCount) : 0;
+  const decoded = steps > DEFAULT_LIMITS.transactionOperationsMax ? undefined : decodeCommand(operation);
   const { method, path } = KIND_NEEDS.get(reader.kind) ?? UNKNOWN;
   const result = typeof outcome === 'string' ? undefined : outcome;
   const code = typeof outcome === 'string' ? outcome : codeOf(outcome);
@@ -31,8 +33,7 @@ function codeOf(result: Result): string {
 function pathsOf(command: Command, result: Result | undefined): string[] {
   if (result?.kind === 'created') return [result.path];
   if (command.kind !== 'transaction') return 'path' in command ? [command.path] : [];
-  // The transaction was rejected as a whole, possibly for having too many steps, so do not list
-  // their paths.
+  // The transaction was rejected as a whole, so do not list the paths of its steps.
   if (result?.kind === 'error') return [];
   const steps = result?.kind === 'transaction' ? command[result.branch] : [...command.then, ...command.else];
   const paths = new Set(steps.filter(({ kind }) => CHANGING.has(kind)).map(({ path }) => path));

@@ -35,10 +35,9 @@ export const METHOD_NEEDS: ReadonlyMap<string, Need> = new Map([
   ...methods('zkl.v1.HistoryService', 'any grant', 'GetHistory'),
   ...methods('zkl.v1.RegisterService', 'any grant', 'Read', 'Write', 'Guess'),
   ...methods('zkl.v1.WatchService', 'any grant', 'Watch'),
-  ...methods('zkl.v1.SessionService', 'any grant', 'Open'),
-  // The session's secret authorizes these calls. They need no grant, so that an error in the policy
-  // does not expire sessions and release their locks.
-  ...methods('zkl.v1.SessionService', 'no wrong credentials', 'KeepAlive', 'Close', 'Attach', 'Exchange'),
+  ...methods('zkl.v1.SessionService', 'any grant', 'Open', 'Attach', 'Exchange'),
+  // These also need the session's secret. A heartbeat needs more: see `Permit.checkHeartbeat`.
+  ...methods('zkl.v1.SessionService', 'no wrong credentials', 'KeepAlive', 'Close'),
   ...methods('zkl.v1.ClusterService', 'any grant', 'ListMembers', 'GetLimits'),
   ...methods('zkl.v1.ClusterService', 'observe', 'Status', 'GetLevel'),
   ...methods('zkl.v1.ClusterService', 'operate', 'PlanLevel', 'SetLimits'),
@@ -49,6 +48,12 @@ export const METHOD_NEEDS: ReadonlyMap<string, Need> = new Map([
   ...methods('grpc.reflection.v1alpha.ServerReflection', 'any grant', 'ServerReflectionInfo'),
   ['/metrics', 'observe'],
 ]);
+
+/** False for a method that any client can call, whatever the policy says. */
+export function needsGrant(path: string): boolean {
+  const need = METHOD_NEEDS.get(path);
+  return need !== 'nothing' && need !== 'no wrong credentials';
+}
 
 /**
  * Requirements of commands and transaction steps. A create also needs `read` if it has `ifAbsent`,
@@ -114,6 +119,7 @@ export const NEEDS = {
   backup: { method: 'Backup', rights: READ, path: '/' },
   readLog: { method: 'ReadLog', rights: READ, path: '/' },
   comparison: { method: 'Transact', rights: READ },
+  largeMessage: { method: 'LargeMessage', need: 'any grant' },
   streamWithoutSession: { method: 'Attach', need: 'any grant' },
   /**
    * A write for a session that has expired or closed. Its secret cannot be verified, and the write

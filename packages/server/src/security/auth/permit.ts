@@ -100,6 +100,14 @@ export class Permit {
     return need === 'nothing' ? undefined : this.check({ method: path.slice(path.lastIndexOf('/') + 1), need });
   }
 
+  /**
+   * Authorizes an RPC before its body is read. `checkMethod` runs again when the call is served, so
+   * this leaves it to report what a policy with `enforce: false` would reject.
+   */
+  checkBeforeBody(path: string): Failure | undefined {
+    return this.isEnforced ? this.checkMethod(path) : undefined;
+  }
+
   /** Checks a requirement from `needs.ts` at `path`. An undefined requirement is denied. */
   check(line: Requirement | undefined, path?: string): Failure | undefined {
     // The policy may have changed while the request was queued. A permit with listeners is already

@@ -1,0 +1,60 @@
+// What a server reads of a request before and after it has authorized the caller.
+import { gzipSync } from 'node:zlib';
+import { createClient } from '@connectrpc/connect';
+import { grpcHealthV1, ZnodeService } from '@zkl/protocol';
+import { encodeCallStart, FRAME_MESSAGE } from '@zkl/wire';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { pathOf } from '../edge/raw-client.js';
+import { Cleanup } from '../support/cleanup.js';
+import { until } from '../support/until.js';
+import { frameTransport } from './frame-transport.js';
+import { codeOf, startGuarded, tokenOf, WAYS, type Guarded } from './support.js';
+
+const cleanup = new Cleanup();
+let guarded: Guarded;
+beforeAll(async () => void (guarded = await startGuarded(cleanup)));
+afterAll(() => cleanup[Symbol.asyncDispose]());
+
+const steps = Array.from({ length: 70_000 }, () => ({}));
+
+describe.each(WAYS)('by %s', (way) => {
+  it('limits the methods that need no grant to a few KiB', async () => {
+    const health = createClient(grpcHealthV1.Health, guarded.as('ops', way));
+    expect(await codeOf(health.check({ service: 'x'.repeat(17_000) }))).toBe('MESSAGE_TOO_LARGE');
+  });
+
+  it('authorizes first, and then counts the elements', async () => {
+    const transact = (name: string) =>
+      codeOf(createClient(ZnodeService, guarded.as(name, way)).transact({ then: steps }));
+    expect([await transact('anyone'), await transact('reader')]).toEqual(['NO_AUTH', 'MESSAGE_TOO_LARGE']);
+  });
+});
+
+it('checks a compressed message in a body, an envelope or a query string', async () => {
+  const message = gzipSync(Buffer.alloc(200_000, Buffer.of(0x0a, 0)));
+  const envelope = Buffer.concat([Buffer.of(1, 0, 0, message.length >> 8, message.length & 0xff), message]);
+  const requests: [query: string, headers: Record<string, string>, body?: Buffer<ArrayBuffer>][] = [
+    ['', { 'content-type': 'application/proto', 'content-encoding': 'gzip' }, Buffer.from(message)],
+    ['', { 'content-type': 'application/grpc-web', 'grpc-encoding': 'gzip' }, envelope],
+    [`?encoding=proto&compression=gzip&base64=1&message=${message.toString('base64url')}`, {}],
+  ];
+  const callers = { NO_AUTH: {}, MESSAGE_TOO_LARGE: { authorization: `Bearer ${tokenOf('reader')}` } };
+  for (const [query, headers, body] of requests) {
+    for (const [code, credentials] of Object.entries(callers)) {
+      const url = `${guarded.baseUrl}${pathOf(ZnodeService.method.multiRead)}${query}`;
+      const response = await fetch(url, {
+        headers: { ...headers, ...credentials },
+        ...(body && { method: 'POST', body }),
+      });
+      expect(await response.text()).toContain(`${code}: `);
+    }
+  }
+});
+
+it('does not wait for the rest of a large frame from a client without a grant', async () => {
+  const { raw } = frameTransport(cleanup, guarded.server.address.port);
+  const start = encodeCallStart({ id: 1, timeoutMs: undefined, path: pathOf(ZnodeService.method.set) });
+  raw.say(start, Buffer.of(FRAME_MESSAGE, 0, 0x10, 0, 0), Buffer.alloc(20_000));
+  await until('the end of the connection', () => raw.closed);
+  expect(raw.ends[0]?.refusal?.message).toMatch(/^NO_AUTH/);
+});
