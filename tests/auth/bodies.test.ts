@@ -1,14 +1,15 @@
 // What a server reads of a request before and after it has authorized the caller.
 import { gzipSync } from 'node:zlib';
 import { createClient } from '@connectrpc/connect';
-import { grpcHealthV1, ZnodeService } from '@zkl/protocol';
-import { encodeCallStart, FRAME_MESSAGE } from '@zkl/wire';
+import { grpcHealthV1, SessionService, ZnodeService } from '@zkl/protocol';
+import { CLASS_SYNC, encodeCallStart, FRAME_MESSAGE } from '@zkl/wire';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { pathOf } from '../edge/raw-client.js';
+import { StreamClient } from '../edge/stream-client.js';
 import { Cleanup } from '../support/cleanup.js';
 import { until } from '../support/until.js';
 import { frameTransport } from './frame-transport.js';
-import { codeOf, startGuarded, tokenOf, WAYS, type Guarded } from './support.js';
+import { codeOf, exchange, startGuarded, tokenOf, WAYS, type Guarded } from './support.js';
 
 const cleanup = new Cleanup();
 let guarded: Guarded;
@@ -28,6 +29,31 @@ describe.each(WAYS)('by %s', (way) => {
       codeOf(createClient(ZnodeService, guarded.as(name, way)).transact({ then: steps }));
     expect([await transact('anyone'), await transact('reader')]).toEqual(['NO_AUTH', 'MESSAGE_TOO_LARGE']);
   });
+
+  it('executes nothing of a message with too many operations', async () => {
+    const request = { hello: { layout: 1 }, operations: Buffer.alloc(140_000, Buffer.of(1, CLASS_SYNC)) };
+    const ends = [];
+    for await (const { replies, goodbye } of createClient(SessionService, guarded.as('reader', way)).exchange(request))
+      ends.push(goodbye?.code ?? replies.length);
+    expect(ends).toEqual([0, 'MESSAGE_TOO_LARGE']);
+  });
+});
+
+it('charges the memory of queued operations to the limit on requests in flight', async () => {
+  const stream = await StreamClient.open(guarded.as('reader'));
+  const atLeast = { epoch: 1_000, counter: 1 };
+  const waiting = { kind: 'read', query: { kind: 'get', path: '/' }, linearizable: false, atLeast } as const;
+  stream.operate(...Array.from({ length: 1_000 }, () => waiting));
+  const bytesInFlight = async () => Number(/^zkl_request_bytes_in_flight\S* (\d+)/m.exec(await guarded.metrics())?.[1]);
+  expect(await until('the operations to be queued', async () => (await bytesInFlight()) || undefined)).toBeGreaterThan(
+    500_000,
+  );
+  stream.kill();
+  await exchange(
+    guarded.as('reader'),
+    Array.from({ length: 1_000 }, () => ({ kind: 'sync' })),
+  );
+  await until('the bytes to be released', async () => (await bytesInFlight()) === 0);
 });
 
 it('checks a compressed message in a body, an envelope or a query string', async () => {

@@ -165,6 +165,12 @@ const manyParts = (path: string, contentType: string, part: string, head = '', t
     'content-encoding': 'gzip',
   });
 
+/** An ExchangeRequest: a hello (1), and 5,400,000 bytes of operations (2), each a sync. */
+const SYNCS = Buffer.concat([
+  Buffer.of(0x0a, 2, 0x20, 1, 0x12, 0xc0, 0xcb, 0xc9, 2),
+  Buffer.alloc(5_400_000, '\x01\x04'),
+]);
+
 /** Watches and streams that are opened and never read. */
 const slowReaders: Attack = async (port, signal, scale) => {
   // WatchRequest: path "/zkl" (1), scope subtree (2), with data: the register's own node, which the bystander writes.
@@ -288,6 +294,9 @@ export const attacks: Readonly<Record<string, Attack>> = {
     '{"reads":[',
     '{}]}',
   ),
+  'millions of operations': requests('/zkl.v1.SessionService/Exchange', h2.message(gzipSync(SYNCS), 1), {
+    'grpc-encoding': 'gzip',
+  }),
   'slow readers': slowReaders,
   'idle connections': idle,
   'strangers at the peer door': floodOf(PEER_MAGIC, (count) =>

@@ -46,6 +46,13 @@ export class Admission {
     return true;
   }
 
+  /**
+   * Charges more bytes to an admitted request, even beyond the limit. `leave` must include them.
+   */
+  grow(bytes: number): void {
+    this.#bytes += bytes;
+  }
+
   leave(bytes: number): void {
     this.#requests -= 1;
     this.#bytes -= bytes;

@@ -1,3 +1,6 @@
+import { OperationReader } from '@zkl/wire';
+import { rejected, type Failure } from '../../base/failure.js';
+
 /**
  * Buffer limits of one client stream. A single message, reply or event batch is always accepted,
  * even if it exceeds the limit on its own.
@@ -10,6 +13,34 @@ export interface StreamLimits {
   readonly replyBytesMax: number;
   /** Limit on unsent watch events. Beyond it, watches catch up later from the change history. */
   readonly eventBytesMax: number;
+}
+
+/**
+ * Maximum number of operations in one client message, unless `watchesPerStreamMax` is higher. An
+ * operation takes at least two bytes, so the SDK's batches of 128 KiB stay below it.
+ */
+const MESSAGE_OPERATIONS_MAX = 65_536;
+
+const reader = new OperationReader();
+
+/** Rejects a message with too many operations, which are counted without allocating anything. */
+export function operationsFailure(bytes: Uint8Array, watchesMax: number): Failure | undefined {
+  // A browser sends all its watches and a sync in one message.
+  const max = Math.max(MESSAGE_OPERATIONS_MAX, watchesMax + 1);
+  if (bytes.byteLength <= 2 * max) return undefined;
+  reader.reset(bytes);
+  for (let count = 0; count <= max; count++) if (!reader.next()) return undefined;
+  return rejected('MESSAGE_TOO_LARGE', {
+    message: `The message has more than ${max} operations, and none was executed. Send fewer at a time.`,
+  });
+}
+
+/**
+ * The memory that the queued operations of a message take in addition to its bytes. The first 16
+ * are covered by the limit on the number of requests in flight.
+ */
+export function queuedBytes(operations: number): number {
+  return Math.max(0, operations - 16) * 512;
 }
 
 /** The production limits. Simulations use smaller ones, so that little data reaches them. */

@@ -8,6 +8,7 @@ it('knows when an id went to another caller between two attempts of a write', ()
     const write = new StreamWrite(asCaller(Uint8Array.of(), Uint8Array.of(0x82)), true, true, {
       bytes: 0,
       arrivedAtMs: 0,
+      queuedBytes: 0,
       left: 1,
     });
     return Object.assign(write, { result, mayBeApplied }).hasLostWriteId;

@@ -10,6 +10,8 @@ export interface OperationsTicket {
   readonly bytes: number;
   readonly arrivedAtMs: number;
   left: number;
+  /** The memory of its queued operations, which counts against the server's limit too. */
+  queuedBytes: number;
 }
 
 /** The state of one write on a client stream, from its arrival until its reply. */

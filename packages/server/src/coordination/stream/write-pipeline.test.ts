@@ -55,7 +55,12 @@ function setUp() {
   );
   pipelines.push(pipeline);
   const write = (number: number, { hasWriteId = true, ordered = true } = {}): StreamWrite => {
-    const made = new StreamWrite(new Uint8Array([number]), hasWriteId, ordered, { bytes: 1, arrivedAtMs: 0, left: 1 });
+    const made = new StreamWrite(new Uint8Array([number]), hasWriteId, ordered, {
+      bytes: 1,
+      arrivedAtMs: 0,
+      queuedBytes: 0,
+      left: 1,
+    });
     pipeline.submit(made);
     return made;
   };
