@@ -138,13 +138,13 @@ describe.each(WAYS)('by %s', (way) => {
     }
   });
 
-  it('keeps and closes a session by its secret, and lets no ended one open the log', async () => {
+  it('closes a session by its secret alone, and lets no ended one open the log', async () => {
     const { ref: session } = await openSession(createClient(SessionService, guarded.as('app', way)), 60_000);
     const sessions = createClient(SessionService, guarded.as('idle', way));
     expect(await codeOf(sessions.keepAlive({ session: { ...session, secret: new Uint8Array(16) } }))).toBe(
       'AUTH_FAILED',
     );
-    await sessions.keepAlive({ session });
+    expect(await codeOf(sessions.keepAlive({ session }))).toBe('NO_AUTH');
     await sessions.close({ session });
     const again = sessions.close({ session, writeId: { clientId: 'x'.repeat(22), requestId: 1n } });
     expect(await detailOf(again)).toMatchObject({ code: 'SESSION_EXPIRED', zxid: 0n });

@@ -11,7 +11,9 @@ it('frees a lock whose holder and waiter had no grant for a moment', async () =>
   await using cleanup = new Cleanup();
   const { baseUrl, setPolicy } = await startGuarded(cleanup);
   await using client = createClient({ endpoints: [baseUrl], credentials: { token: tokenOf('app') } });
-  const [holder, waiter] = await Promise.all([client.session(), client.session()]);
+  // The timeout is long, so that no heartbeat falls into that moment and suspends a session.
+  const options = { timeoutMs: 120_000 };
+  const [holder, waiter] = await Promise.all([client.session(options), client.session(options)]);
   const held = await new Lock(holder, PATH).acquire();
   const waiting = new Lock(waiter, PATH).acquire().catch((error: unknown) => error);
   await until('the waiter to queue', async () => (await client.exists(PATH))?.numChildren === 2);

@@ -70,6 +70,7 @@ it('ends no session by a change of the policy, not even one that ends with its c
   const withoutSession = await StreamClient.open(transport);
   await guarded.setPolicy(POLICY.replace(APP_GRANT, ''));
   expect(await goodbyeOf(withoutSession)).toBe('NO_AUTH');
+  await guarded.setPolicy(POLICY);
   const ping = stream.ping();
   await until('a pong', () => stream.pong === ping);
   await guarded.setPolicy(NEW_TOKEN);

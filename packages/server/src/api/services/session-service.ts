@@ -11,6 +11,8 @@ import { SECRET_HASH_BYTES, type Command } from '@zkl/wire';
 import { badArguments, rejected, type Failure } from '../../base/failure.js';
 import { grantedTimeoutMs, type SessionTimeouts } from '../../coordination/session/granted-timeout.js';
 import type { SessionToucher } from '../../coordination/session/session-toucher.js';
+import type { Permit } from '../../security/auth/permit.js';
+import { permitOf } from '../rpc/rpc-call.js';
 import type { UnaryRequests } from './unary-requests.js';
 import { zxidToBigint } from '../../base/zxid-codec.js';
 
@@ -28,12 +30,12 @@ export function sessionService(
   const { unary, timeouts, toucher } = dependencies;
   return {
     open: (request, context) =>
-      unary.write(context, openCommand(timeouts, request), request.writeId, (result, header) =>
+      unary.write(context, openCommand(timeouts, request, permitOf(context)), request.writeId, (result, header) =>
         result.kind === 'sessionOpened'
           ? create(OpenResponseSchema, {
               header,
               sessionId: zxidToBigint(result.session),
-              timeoutMs: result.timeoutMs,
+              timeoutMs: permitOf(context)?.reportedTimeoutMs(result.timeoutMs) ?? result.timeoutMs,
             })
           : undefined,
       ),
@@ -58,9 +60,13 @@ export function sessionService(
   };
 }
 
-function openCommand(timeouts: SessionTimeouts, { timeoutMs, secretHash }: OpenRequest): Command | Failure {
+function openCommand(
+  timeouts: SessionTimeouts,
+  { timeoutMs, secretHash }: OpenRequest,
+  permit: Permit | undefined,
+): Command | Failure {
   if (secretHash.byteLength !== SECRET_HASH_BYTES) {
     return badArguments(`secret_hash must have ${SECRET_HASH_BYTES} bytes: the SHA-256 hash of the session secret.`);
   }
-  return { kind: 'sessionOpen', timeoutMs: grantedTimeoutMs(timeoutMs, timeouts), secretHash };
+  return { kind: 'sessionOpen', timeoutMs: grantedTimeoutMs(timeoutMs, timeouts, permit), secretHash };
 }

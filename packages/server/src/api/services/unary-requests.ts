@@ -171,9 +171,9 @@ export class UnaryRequests {
   }
 
   /**
-   * Serves a call that needs a verified session but writes nothing to the log, such as KeepAlive.
-   * `act` is called once the secret is verified. It must call `done` when it has finished, and
-   * returns a function that cancels it.
+   * Serves a heartbeat, which needs a verified session but writes nothing to the log. `act` is
+   * called once the secret and the caller's right are verified. It must call `done` when it has
+   * finished, and returns a function that cancels it.
    */
   withSession<T>(
     context: HandlerContext,
@@ -191,6 +191,7 @@ export class UnaryRequests {
       const credentials = credentialsOf(session);
       if (!isSession(credentials.session)) return end(NO_SESSION);
       const deadlineMs = this.#deadline(context);
+      const permit = permitOf(context);
       return this.#admitted<T>(READ_BYTES, end, (settle) => {
         let timer: NodeJS.Timeout | undefined;
         let cancelPending: (() => void) | undefined;
@@ -201,8 +202,11 @@ export class UnaryRequests {
         const stop = this.#dependencies.access.check(credentials, deadlineMs, (verdict) => {
           if (verdict.kind === 'refused') return settle(verdict.failure);
           if (verdict.kind === 'gone') return settle(rejected('SESSION_EXPIRED'));
+          const refusal = permit?.checkHeartbeat(context.method.name, verdict.timeoutMs);
+          if (refusal !== undefined) return settle(refusal);
+          const timeoutMs = permit?.reportedTimeoutMs(verdict.timeoutMs) ?? verdict.timeoutMs;
           timer = setTimeout(late, Math.max(1, deadlineMs - performance.now()));
-          cancelPending = act(credentials.session, verdict.timeoutMs, (failure, reply) => {
+          cancelPending = act(credentials.session, timeoutMs, (failure, reply) => {
             clearTimeout(timer);
             settle(failure, reply?.(this.header(this.#dependencies.state.appliedZxid)));
           });

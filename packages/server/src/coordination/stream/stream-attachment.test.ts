@@ -22,6 +22,7 @@ it('a session does not end with the connection of somebody who does not know its
       quorumReachable: () => true,
     } as unknown as AttachmentDependencies,
     { onAttached: () => undefined, onPong: () => undefined, onFailed: () => undefined },
+    undefined,
   );
   attachment.begin({
     credentials: { session: { epoch: 1, counter: 1 }, secret: new Uint8Array(32) },

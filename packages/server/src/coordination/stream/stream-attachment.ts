@@ -1,5 +1,6 @@
 import { compareZxid, ZXID_ZERO, type Zxid } from '@zkl/consensus';
 import { rejected, type Failure } from '../../base/failure.js';
+import type { Permit } from '../../security/auth/permit.js';
 import type { AccessVerdict, SessionAccess, SessionCredentials } from '../session/session-access.js';
 import { touchBatchDelayMs, type SessionToucher, type TouchOutcome } from '../session/session-toucher.js';
 
@@ -64,7 +65,9 @@ const TOUCH_FAILURES: Readonly<Record<Exclude<TouchOutcome, 'alive'>, Failure>> 
 export class StreamAttachment {
   readonly #dependencies: AttachmentDependencies;
   readonly #events: AttachmentEvents;
+  readonly #permit: Permit | undefined;
   #hello: StreamHello | undefined;
+  /** The session's stored timeout, or 0 until the secret is verified. */
   #timeoutMs = 0;
   #cancel: () => void = () => undefined;
   #timer: NodeJS.Timeout | undefined;
@@ -74,7 +77,8 @@ export class StreamAttachment {
   /** True while a heartbeat awaits the leader's confirmation. Newer pings wait until it has it. */
   #touching = false;
 
-  constructor(dependencies: AttachmentDependencies, events: AttachmentEvents) {
+  constructor(dependencies: AttachmentDependencies, events: AttachmentEvents, permit: Permit | undefined) {
+    this.#permit = permit;
     this.#dependencies = dependencies;
     this.#events = events;
   }
@@ -141,6 +145,8 @@ export class StreamAttachment {
     if (this.#state !== 'attaching') return;
     if (verdict.kind === 'refused') return this.#fail(verdict.failure);
     if (verdict.kind === 'gone') return this.#fail(rejected('SESSION_EXPIRED'));
+    const refusal = this.#permit?.checkHeartbeat('Attach', verdict.timeoutMs);
+    if (refusal !== undefined) return this.#fail(refusal);
     this.#timeoutMs = verdict.timeoutMs;
     this.#within(TOUCH_WAIT_MS, () => rejected('NO_LEADER'));
     this.#cancel = this.#dependencies.toucher.touch({ session, attachment: this.attachment }, 0, (outcome) => {
@@ -154,7 +160,7 @@ export class StreamAttachment {
   #attached(timeoutMs: number): void {
     clearTimeout(this.#timer);
     this.#state = 'attached';
-    this.#events.onAttached(timeoutMs);
+    this.#events.onAttached(this.#permit?.reportedTimeoutMs(timeoutMs) ?? timeoutMs);
     if (this.#ping > 0) this.#keepAlive();
   }
 
@@ -162,6 +168,8 @@ export class StreamAttachment {
     const { session } = this;
     if (session === undefined) return this.#events.onPong(this.#ping);
     if (this.#touching) return undefined;
+    const refusal = this.#permit?.checkHeartbeat('KeepAlive', this.#timeoutMs);
+    if (refusal !== undefined) return this.#fail(refusal);
     this.#touching = true;
     const covered = this.#ping;
     const touch = { session, attachment: this.attachment };

@@ -1,5 +1,5 @@
 import type { Zxid } from '@zkl/consensus';
-import { decodeResult, KIND_AS, type ErrorCode, type Result } from '@zkl/wire';
+import { decodeResult, KIND_AS, KIND_MASK, KIND_SESSION_OPEN, tagOf, type ErrorCode, type Result } from '@zkl/wire';
 import type { Permit } from '../../security/auth/permit.js';
 
 /**
@@ -55,6 +55,14 @@ export class StreamWrite {
   get hasLostWriteId(): boolean {
     const result = this.mayBeApplied && this.operation[0] === KIND_AS ? this.#decoded() : undefined;
     return result?.kind === 'error' && result.code === 'CLIENT_FORGOTTEN';
+  }
+
+  /** Returns the result to send. That of a new session has the timeout that clients are told. */
+  resultFor(permit: Permit | undefined): Result | Uint8Array | undefined {
+    if (permit === undefined || (tagOf(this.operation) & KIND_MASK) !== KIND_SESSION_OPEN) return this.result;
+    const result = this.#decoded();
+    if (result?.kind !== 'sessionOpened') return this.result;
+    return { ...result, timeoutMs: permit.reportedTimeoutMs(result.timeoutMs) };
   }
 
   #decoded(): Result | undefined {

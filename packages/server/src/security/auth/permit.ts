@@ -7,6 +7,7 @@ import { identify, type Identity, type Origin, type Trust } from './identify.js'
 import { missingRight, missingRightForCommand, type MissingRight } from './missing-rights.js';
 import { KIND_NEEDS, METHOD_NEEDS, UNKNOWN, type Requirement } from './needs.js';
 import type { Refusals } from './refusals.js';
+import { hasMark, withMark, withoutMark } from './session-mark.js';
 import { CLOCK_TOLERANCE_MS } from './signed-tokens.js';
 import type { PresentedToken } from './tokens.js';
 
@@ -127,6 +128,25 @@ export class Permit {
     if (failure !== undefined || !reader.hasWriteId) return failure;
     const isLong = reader.clientChars >= CLIENT_ID_CHARS_MIN;
     return isLong ? undefined : this.#refuse('BAD_ARGUMENTS', methodOf(reader), SHORT_ID);
+  }
+
+  /**
+   * Authorizes a heartbeat. Only a caller who may open a session may keep one alive, and `anyone`
+   * may not keep one that a named caller opened. A revoked caller's locks are thus released even
+   * though it still knows the session's secret.
+   */
+  checkHeartbeat(method: string, storedTimeoutMs: number): Failure | undefined {
+    return this.check({ method, need: hasMark(storedTimeoutMs) ? 'a name and write somewhere' : 'write somewhere' });
+  }
+
+  /** Returns the timeout to store for a session that this client opens: see `session-mark.ts`. */
+  storedTimeoutMs(grantedMs: number): number {
+    return this.#issuer.hasPolicy ? withMark(grantedMs, this.#identity.caller.name !== ANYONE) : grantedMs;
+  }
+
+  /** Returns the session timeout to report to the client. */
+  reportedTimeoutMs(storedMs: number): number {
+    return this.#issuer.hasPolicy ? withoutMark(storedMs) : storedMs;
   }
 
   /** Audits an authorized write, with its result or with the error code that it failed with. */
