@@ -1,9 +1,11 @@
 // Audit lines of calls that are neither writes nor refused by the policy.
 import { createClient } from '@connectrpc/connect';
-import { BackupService } from '@zkl/protocol';
+import { BackupService, SessionService } from '@zkl/protocol';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { openSession, StreamClient } from '../edge/stream-client.js';
 import { Cleanup } from '../support/cleanup.js';
-import { startGuarded, type Guarded } from './support.js';
+import { until } from '../support/until.js';
+import { codeOf, startGuarded, type Guarded } from './support.js';
 
 const cleanup = new Cleanup();
 let guarded: Guarded;
@@ -19,4 +21,18 @@ it('records who copies the data', async () => {
     { ...who, method: 'Backup' },
     { ...who, method: 'ReadLog' },
   ]);
+});
+
+it('records a wrong session secret in a heartbeat, a write and a hello', async () => {
+  const { ref } = await openSession(createClient(SessionService, guarded.as('app')), 60_000);
+  const session = { ...ref, secret: Buffer.from('guess') };
+  const sessions = createClient(SessionService, guarded.as('other'));
+  await codeOf(sessions.keepAlive({ session }));
+  await codeOf(sessions.close({ session }));
+  const stream = new StreamClient(guarded.as('other'), { session, attachment: 1n });
+  await until('a goodbye', () => stream.goodbye);
+  const line = { caller: 'other', from: '127.0.0.1', code: 'AUTH_FAILED', session: `0x${ref.sessionId.toString(16)}` };
+  expect(guarded.events('audit').filter(({ message }) => message === 'refused')).toMatchObject(
+    ['KeepAlive', 'Close', 'Attach'].map((method) => ({ ...line, method })),
+  );
 });

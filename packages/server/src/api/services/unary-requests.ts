@@ -33,7 +33,7 @@ import {
   type WriteRequest,
 } from '../../coordination/request/write-path.js';
 import { permitOf } from '../rpc/rpc-call.js';
-import type { SessionAccess, SessionCredentials } from '../../coordination/session/session-access.js';
+import type { SessionAccess, SessionCall, SessionCredentials } from '../../coordination/session/session-access.js';
 import { readWriteId } from './write-id.js';
 import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
 
@@ -137,7 +137,7 @@ export class UnaryRequests {
         const giveUp =
           credentials === undefined
             ? submitWrite(this.#dependencies, request, onReply)
-            : this.#submitFor(credentials, request, permit, onReply);
+            : this.#submitFor(credentials, request, { method: context.method.name, permit }, onReply);
         if (permit === undefined) return giveUp;
         return (why) => {
           // Audit a cancelled write too. Otherwise a caller could avoid the audit log by not
@@ -153,20 +153,25 @@ export class UnaryRequests {
   #submitFor(
     credentials: SessionCredentials,
     request: WriteRequest,
-    permit: Permit | undefined,
+    call: SessionCall,
     done: (reply: WriteReply) => void,
   ): GiveUp {
     const { access } = this.#dependencies;
     let giveUp: GiveUp | undefined;
-    const mayBeRetry = (): boolean => request.hasWriteId && permit?.check(NEEDS.writeOfEndedSession) === undefined;
-    const stop = access.check(credentials, request.deadlineMs, (verdict) => {
-      if (verdict.kind === 'refused') done({ kind: 'failure', failure: verdict.failure });
-      // Submit a write with a write id even if its session has expired: it may be a retry of one
-      // that was applied earlier, and only the state machine has that result. This is safe without
-      // the secret, because an expired session cannot be used for anything.
-      else if (verdict.kind === 'granted' || mayBeRetry()) giveUp = submitWrite(this.#dependencies, request, done);
-      else done({ kind: 'failure', failure: rejected('SESSION_EXPIRED') });
-    });
+    const mayBeRetry = (): boolean => request.hasWriteId && call.permit?.check(NEEDS.writeOfEndedSession) === undefined;
+    const stop = access.check(
+      credentials,
+      request.deadlineMs,
+      (verdict) => {
+        if (verdict.kind === 'refused') done({ kind: 'failure', failure: verdict.failure });
+        // Submit a write with a write id even if its session has expired: it may be a retry of one
+        // that was applied earlier, and only the state machine has that result. This is safe
+        // without the secret, because an expired session cannot be used for anything.
+        else if (verdict.kind === 'granted' || mayBeRetry()) giveUp = submitWrite(this.#dependencies, request, done);
+        else done({ kind: 'failure', failure: rejected('SESSION_EXPIRED') });
+      },
+      call,
+    );
     return (why) => (giveUp ?? stop)(why);
   }
 
@@ -199,19 +204,24 @@ export class UnaryRequests {
           cancelPending?.();
           settle(rejected(this.#dependencies.quorumReachable() ? 'NO_LEADER' : 'NO_QUORUM'));
         };
-        const stop = this.#dependencies.access.check(credentials, deadlineMs, (verdict) => {
-          if (verdict.kind === 'refused') return settle(verdict.failure);
-          if (verdict.kind === 'gone') return settle(rejected('SESSION_EXPIRED'));
-          const refusal = permit?.checkHeartbeat(context.method.name, verdict.timeoutMs);
-          if (refusal !== undefined) return settle(refusal);
-          const timeoutMs = permit?.reportedTimeoutMs(verdict.timeoutMs) ?? verdict.timeoutMs;
-          timer = setTimeout(late, Math.max(1, deadlineMs - performance.now()));
-          cancelPending = act(credentials.session, timeoutMs, (failure, reply) => {
-            clearTimeout(timer);
-            settle(failure, reply?.(this.header(this.#dependencies.state.appliedZxid)));
-          });
-          return undefined;
-        });
+        const stop = this.#dependencies.access.check(
+          credentials,
+          deadlineMs,
+          (verdict) => {
+            if (verdict.kind === 'refused') return settle(verdict.failure);
+            if (verdict.kind === 'gone') return settle(rejected('SESSION_EXPIRED'));
+            const refusal = permit?.checkHeartbeat(context.method.name, verdict.timeoutMs);
+            if (refusal !== undefined) return settle(refusal);
+            const timeoutMs = permit?.reportedTimeoutMs(verdict.timeoutMs) ?? verdict.timeoutMs;
+            timer = setTimeout(late, Math.max(1, deadlineMs - performance.now()));
+            cancelPending = act(credentials.session, timeoutMs, (failure, reply) => {
+              clearTimeout(timer);
+              settle(failure, reply?.(this.header(this.#dependencies.state.appliedZxid)));
+            });
+            return undefined;
+          },
+          { method: context.method.name, permit },
+        );
         return (why) => {
           if (cancelPending === undefined) return stop(why);
           clearTimeout(timer);

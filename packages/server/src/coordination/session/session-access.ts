@@ -1,6 +1,7 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { Zxid } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
+import type { Permit } from '../../security/auth/permit.js';
 import type { GiveUp } from '../request/deadline.js';
 import { rejected, type Failure } from '../../base/failure.js';
 
@@ -8,6 +9,12 @@ import { rejected, type Failure } from '../../base/failure.js';
 export interface SessionCredentials {
   readonly session: Zxid;
   readonly secret: Uint8Array;
+}
+
+/** The call that presents a session's secret, for the audit log. */
+export interface SessionCall {
+  readonly method: string;
+  readonly permit: Permit | undefined;
 }
 
 /** The server components needed to verify a session's secret. */
@@ -41,7 +48,12 @@ export class SessionAccess {
    * Calls `done` once, possibly synchronously, and at the latest at `deadlineMs` on the
    * `performance.now()` clock. The returned function stops the wait.
    */
-  check(credentials: SessionCredentials, deadlineMs: number, done: (verdict: AccessVerdict) => void): GiveUp {
+  check(
+    credentials: SessionCredentials,
+    deadlineMs: number,
+    done: (verdict: AccessVerdict) => void,
+    call: SessionCall,
+  ): GiveUp {
     let settled = false;
     const settle = (verdict: AccessVerdict): void => {
       if (settled) return;
@@ -51,7 +63,7 @@ export class SessionAccess {
     };
     const late = (): void => settle({ kind: 'refused', failure: rejected('NOT_SYNCED') });
     let timer: NodeJS.Timeout | undefined;
-    const stop = this.#dependencies.whenApplied(credentials.session, () => settle(this.#verdict(credentials)));
+    const stop = this.#dependencies.whenApplied(credentials.session, () => settle(this.#verdict(credentials, call)));
     if (!settled) timer = setTimeout(late, Math.max(0, deadlineMs - performance.now()));
     return (why) => {
       stop();
@@ -61,12 +73,13 @@ export class SessionAccess {
     };
   }
 
-  #verdict({ session, secret }: SessionCredentials): AccessVerdict {
+  #verdict({ session, secret }: SessionCredentials, { method, permit }: SessionCall): AccessVerdict {
     const entry = this.#dependencies.table.session(session);
     if (entry === undefined) return { kind: 'gone' };
     const hash = createHash('sha256').update(secret).digest();
     // Compare in constant time, so that the response time reveals nothing about the secret.
     if (timingSafeEqual(hash, entry.secretHash)) return { kind: 'granted', timeoutMs: entry.timeoutMs };
+    permit?.auditWrongSecret(method, session);
     return {
       kind: 'refused',
       failure: rejected('AUTH_FAILED', {

@@ -133,8 +133,11 @@ export class StreamAttachment {
     const credentials = this.#hello?.credentials;
     if (credentials === undefined) return this.#attached(0);
     clearTimeout(this.#timer);
-    const giveUp = this.#dependencies.access.check(credentials, performance.now() + APPLY_WAIT_MS, (verdict) =>
-      this.#onVerdict(credentials, verdict),
+    const giveUp = this.#dependencies.access.check(
+      credentials,
+      performance.now() + APPLY_WAIT_MS,
+      (verdict) => this.#onVerdict(credentials, verdict),
+      { method: 'Attach', permit: this.#permit },
     );
     // `check` may have called back synchronously. Then `#cancel` already belongs to the heartbeat.
     if (this.#timeoutMs === 0) this.#cancel = () => giveUp('cancelled');

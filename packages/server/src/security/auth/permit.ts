@@ -1,3 +1,4 @@
+import { formatZxid, type Zxid } from '@zkl/consensus';
 import { TIMER_MS_MAX, type CommandReader, type ErrorCode, type Result } from '@zkl/wire';
 import type { AuditEntry, AuditLog } from '../audit-log.js';
 import { rejected, shownPath, type Failure } from '../../base/failure.js';
@@ -153,6 +154,11 @@ export class Permit {
   auditWrite(operation: Uint8Array, outcome: Result | ErrorCode): void {
     if (!this.auditsWrites) return;
     for (const line of auditEntriesOf(operation, outcome)) this.#issuer.audit.changed({ ...this.#who(), ...line });
+  }
+
+  /** Audits a call that presented a wrong secret for a session. */
+  auditWrongSecret(method: string, session: Zxid): void {
+    this.#issuer.audit.refused({ ...this.#who(), method, code: 'AUTH_FAILED', session: formatZxid(session) });
   }
 
   /** Audits an authorized call that copies the cluster's data. */
