@@ -6,7 +6,7 @@ import { MultiLock } from '@zkl/client-sdk/recipes/multi-lock';
 import { Queue } from '@zkl/client-sdk/recipes/queue';
 import { withLock } from '@zkl/client-sdk/recipes/with-lock';
 import { startTestCluster, type TestCluster } from '@zkl/testing';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { PATIENCE_MS } from '../support/until.js';
 
 let cluster: TestCluster;
@@ -42,4 +42,40 @@ it.each<[string, (path: string, options: AcquireOptions) => Promise<unknown>]>([
   const error = await wait(`/${name}`, { timeoutMs: 1 }).catch((thrown: unknown) => thrown);
   expect(error).toBeInstanceOf(DOMException);
   expect(error).toMatchObject({ name: 'TimeoutError', message: `Timed out after 1 ms while waiting for /${name}` });
+});
+
+describe('withLock inside withLock', () => {
+  const work = (): string => 'ran';
+
+  it('fails at once for the same lock, also through another lock', async () => {
+    const nested = withLock(client, '/outer', () =>
+      withLock(client, '/between', () => withLock(client, '/outer', work)),
+    );
+    await expect(nested).rejects.toMatchObject({
+      code: 'BAD_ARGUMENTS',
+      path: '/outer',
+      message: expect.stringContaining('would wait for itself') as string,
+    });
+    expect(await withLock(client, '/outer', work)).toBe('ran');
+  });
+
+  it('waits if it has a timeout or another client, or starts after the release', async () => {
+    let onReleased!: () => void;
+    const released = new Promise<void>((resolve) => (onReleased = resolve));
+    // The enclosing lock keeps the async context enabled after the inner one is released.
+    await withLock(client, '/enclosing', async () => {
+      const later = await withLock(client, '/again', async () => {
+        await expect(withLock(client, '/again', work, { timeoutMs: 1 })).rejects.toMatchObject({
+          name: 'TimeoutError',
+        });
+        return [
+          withLock(client, '/again', work, { timeoutMs: Infinity }),
+          withLock(cluster.client(), '/again', work),
+          released.then(() => withLock(client, '/again', work)),
+        ];
+      });
+      onReleased();
+      expect(await Promise.all(later)).toEqual(['ran', 'ran', 'ran']);
+    });
+  });
 });

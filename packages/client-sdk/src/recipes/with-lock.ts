@@ -13,6 +13,7 @@ import type { Client } from '../api/client.js';
 import { badArguments, flag, show } from '../options/validate.js';
 import type { Session } from '../api/session.js';
 import { lostError, untilFirst, type Contender } from './contender.js';
+import { insideLock, isInsideLock } from './enclosing-locks.js';
 import type { AcquireOptions, Holding } from './holding.js';
 import { isPassing, openPatiently, pause } from './lasting.js';
 import { limitOf, untilAborted } from './until-aborted.js';
@@ -103,7 +104,8 @@ function sharedSessionOf(client: Pick<Client, 'session'>, endsWithConnection: bo
  * @throws {@link ZklError} `LOCK_LOST` after the function has finished, if the lock was lost
  *   meanwhile; its `cause` is the function's error, or else the reason for the loss. Otherwise any
  *   error of the function. If the wait is aborted: the signal's reason, or a `DOMException` named
- *   `TimeoutError`.
+ *   `TimeoutError`. In Node.js, `BAD_ARGUMENTS` if the call has no `timeoutMs` and is made inside a
+ *   function that holds the same lock through the same client: the lock is not re-entrant.
  *
  * @example
  * ```ts
@@ -123,12 +125,18 @@ export async function withLock<T>(
 ): Promise<T> {
   if (typeof fn !== 'function')
     throw badArguments(`Invalid callback: ${show(fn)}`, 'Pass a function after the path of the lock', path);
+  if (options.timeoutMs === undefined && isInsideLock(client, path))
+    throw badArguments(
+      `withLock was called for ${path} inside a function that holds this lock, and would wait for itself`,
+      'Call the inner function directly, or pass timeoutMs if the outer function does not await this call',
+      path,
+    );
   const shared = sharedSessionOf(client, flag('endsWithConnection', endsWithConnection, false));
   const leave = shared.join();
   try {
     const place = await acquire(shared, path, options);
     await using held = place.hold();
-    return await run(path, fn, held);
+    return await insideLock({ client, path, held }, () => run(path, fn, held));
   } finally {
     leave();
   }

@@ -8,13 +8,14 @@ import type { AddressInfo } from 'node:net';
 import { TestCluster } from '../testing/test-cluster.js';
 import { createClient, isZklError } from './index.js';
 
-function bundle(entry: string, format: 'esm' | 'iife' = 'esm') {
+function bundle(entry: string, format: 'esm' | 'iife' = 'esm', target = 'esnext') {
   return build({
     entryPoints: [fileURLToPath(new URL(entry, import.meta.url))],
     bundle: true,
     write: false,
     metafile: true,
     format,
+    target,
     globalName: 'zkl',
     platform: 'browser',
     conditions: ['@zkl/source'],
@@ -68,6 +69,13 @@ describe('the entry for browsers', () => {
       context,
     );
     expect(code).toBe('CONNECTION_LOSS');
+  });
+
+  it('can be combined with withLock, which uses Node.js only where it is available', async () => {
+    const { outputFiles } = await bundle('../recipes/with-lock.ts', 'iife', 'es2022');
+    expect(runInNewContext(`${outputFiles[0]!.text} typeof zkl.withLock`, { TextDecoder, TextEncoder })).toBe(
+      'function',
+    );
   });
 
   it('is needed: that for Node.js is refused by a bundler', async () => {
