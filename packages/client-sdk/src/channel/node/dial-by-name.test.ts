@@ -1,3 +1,4 @@
+import { createSocket } from 'node:dgram';
 import dns from 'node:dns';
 import { once } from 'node:events';
 import { createServer, Socket, type AddressInfo, type Server } from 'node:net';
@@ -11,7 +12,7 @@ type OnSrv = (error: NodeJS.ErrnoException | null, records: dns.SrvRecord[]) => 
 /** Puts an answer in place of DNS. */
 function answerSrv(error: NodeJS.ErrnoException | null, records: dns.SrvRecord[] = []): void {
   const answer = (_name: string, done: OnSrv): void => queueMicrotask(() => done(error, records));
-  vi.spyOn(dns, 'resolveSrv').mockImplementation(answer);
+  vi.spyOn(dns.Resolver.prototype, 'resolveSrv').mockImplementation(answer);
 }
 
 const dial = dialByName(() => new Socket());
@@ -73,4 +74,17 @@ it.each([
   const [broken] = (await once(dial(service), 'error').catch((thrown: unknown) => [thrown])) as [Error];
   expect(broken.message).toContain(reason);
   expect(broken.message).toContain('_zkl._tcp.crew.test');
+});
+
+it('cancels an unanswered SRV query when the connection is closed', async () => {
+  const silent = createSocket('udp4').bind(0, '127.0.0.1').unref();
+  await once(silent, 'listening');
+  vi.spyOn(dns, 'getServers').mockReturnValue([`127.0.0.1:${silent.address().port}`]);
+  const cancel = vi.spyOn(dns.Resolver.prototype, 'cancel');
+  const resolveSrv = vi.spyOn(dns.Resolver.prototype, 'resolveSrv');
+  const connection = dial(service);
+  await once(silent, 'message');
+  await once(connection.destroy(), 'close');
+  expect(cancel.mock.contexts).toContain(resolveSrv.mock.contexts[0]);
+  silent.close();
 });

@@ -32,8 +32,7 @@ export function dialByName(makeSocket: () => Socket): (...to: Parameters<Dial>) 
     if (!isServiceName(host)) return socket.connect({ host, port, lookup: lookupInTurn });
     // Make the socket buffer writes during the SRV lookup, as it does during a host lookup.
     (socket as { connecting: boolean }).connecting = true;
-    // Call it through the module object, because `dns.setServers` replaces the function.
-    dns.resolveSrv(host, (error, records) => {
+    resolverFor(socket).resolveSrv(host, (error, records) => {
       if (socket.destroyed) return;
       const server = error ? undefined : turnsOf(host).next(records, performance.now());
       // The target "." means that the service is not available.
@@ -43,6 +42,20 @@ export function dialByName(makeSocket: () => Socket): (...to: Parameters<Dial>) 
     });
     return socket;
   };
+}
+
+/**
+ * Creates a resolver whose queries are cancelled when the socket closes. A pending query keeps the
+ * process alive, and the queries of the default resolver cannot be cancelled.
+ */
+function resolverFor(socket: Socket): dns.Resolver {
+  const resolver = new dns.Resolver();
+  // Call it through the module object, because `dns.setServers` replaces the function.
+  const servers = dns.getServers();
+  // Copy only an application's own list: `getServers` omits the zone of a link-local address.
+  if (servers.join() !== resolver.getServers().join()) resolver.setServers(servers);
+  socket.once('close', () => resolver.cancel());
+  return resolver;
 }
 
 /**
