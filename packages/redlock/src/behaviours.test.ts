@@ -153,6 +153,50 @@ describe.each([
       await (await redlock.acquire(['handed on'], 10_000)).release();
     });
 
+    it('keeps the value when the holder or another process extends a lock', async () => {
+      const [holder, worker] = [side.make(once), side.make(once)];
+      const lock = await holder.acquire(['same value'], 60_000);
+      const { resources, value, expiration } = lock;
+      const copy = (): ours.Lock => new side.names.Lock(worker, resources, value, [], expiration);
+      expect((await copy().extend(70_000)).value).toBe(value);
+      expect((await lock.extend(80_000)).value).toBe(value);
+      await copy().release();
+      const next = await (await holder.acquire(resources, 60_000)).extend(70_000);
+      await expect(copy().extend(70_000)).rejects.toBeInstanceOf(side.names.ExecutionError);
+      await expect(copy().release()).rejects.toBeInstanceOf(side.names.ExecutionError);
+      await next.release();
+    });
+
+    it('takes and extends locks of any duration', async () => {
+      const redlock = side.make(once);
+      const month = 30 * 86_400_000;
+      const lock = await redlock.acquire(['century'], 1_200 * month);
+      await (await lock.extend(month)).release();
+    });
+
+    it('takes resources of any name', async () => {
+      const redlock = side.make(once);
+      const long = 'é'.repeat(5_000);
+      const lock = await redlock.acquire([`${long}1`, 'half of a pair \ud83d'], 60_000);
+      await (await redlock.acquire([`${long}2`], 60_000)).release();
+      await expect(redlock.acquire([`${long}1`], 60_000)).rejects.toBeInstanceOf(side.names.ExecutionError);
+      await lock.release();
+    });
+
+    it.each([
+      ['many', 400, 1],
+      ['wide', 80, 4_000],
+    ])('takes more resources than fit into a transaction, or none of them: %s', async (name, count, length) => {
+      const redlock = side.make(once);
+      const resources = Array.from({ length: count }, (_, index) => `${name}${1_000 + index}`.padEnd(length, '.'));
+      const last = await redlock.acquire(resources.slice(-1), 60_000);
+      await expect(redlock.acquire(resources, 60_000)).rejects.toBeInstanceOf(side.names.ExecutionError);
+      await last.release();
+      const all = await (await redlock.acquire(resources, 60_000)).extend(70_000);
+      await expect(redlock.acquire(resources.slice(0, 1), 60_000)).rejects.toBeInstanceOf(side.names.ExecutionError);
+      await all.release();
+    });
+
     it('keeps a lock while a function runs, and gives back what that returns', async () => {
       const redlock = side.make({ ...once, automaticExtensionThreshold: 2_500 });
       const value = await redlock.using(['using'], 3_000, async (signal) => {
@@ -189,7 +233,9 @@ describe.each([
       const redlock = side.makeV4({ retryCount: 1, retryDelay: 10, retryJitter: 5 });
       const lock = await redlock.lock('v4', 10_000);
       expect(lock.resource).toEqual(['v4']);
+      const { value } = lock;
       expect(await lock.extend(60_000)).toBe(lock);
+      expect(lock.value).toBe(value);
       expect(lock.expiration).toBeGreaterThan(Date.now() + 20_000);
       await expect(redlock.acquire('v4', 1_000)).rejects.toMatchObject({
         name: 'LockError',

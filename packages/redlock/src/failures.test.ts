@@ -91,6 +91,15 @@ it('without a majority of the servers it says so, and a function loses its lock 
   expect(error).toBeInstanceOf(Error);
 });
 
+it('`using` keeps a lock that lasts longer than a timer can', async () => {
+  const error = await new Redlock(cluster.client()).using(['month'], 30 * 86_400_000, async (signal) => {
+    // A timer with too long a delay fires after 1 ms, and so before this one.
+    await new Promise((resolve) => setTimeout(resolve, 2));
+    return signal.error;
+  });
+  expect(error).toBeUndefined();
+});
+
 it('is refused without a list of resources', async () => {
   await expect(new Redlock(cluster.client()).acquire('abc' as never, 1_000)).rejects.toThrow(
     'an array, such as ["abc"]',

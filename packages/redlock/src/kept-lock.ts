@@ -1,3 +1,4 @@
+import { joinSignals, onAbort } from '@zkl/client-sdk/signals';
 import { ExecutionError, ResourceLockedError } from './errors.js';
 import type { Lock } from './lock.js';
 
@@ -13,9 +14,9 @@ export class KeptLock {
   readonly #duration: number;
   readonly #leadMs: number;
   #lock: Lock;
-  #next: NodeJS.Timeout | undefined;
-  /** Fires when the lock expires. A timer depends on neither the cluster nor the wall clock. */
-  #end: NodeJS.Timeout | undefined;
+  #cancelNext: (() => void) | undefined;
+  /** Cancels the expiry timer. A timer depends on neither the cluster nor the wall clock. */
+  #cancelEnd: (() => void) | undefined;
   #extending: Promise<void> | undefined;
   #isReleased = false;
 
@@ -44,11 +45,11 @@ export class KeptLock {
     this.#stop();
     this.#lock = lock;
     const leftMs = lock.expiration - Date.now();
-    this.#end = setTimeout(
+    this.#cancelEnd = later(
       () => this.#lose(new ExecutionError('The lock has expired before it could be extended.', [])),
       leftMs,
     );
-    this.#next = setTimeout(() => this.#startExtending(), leftMs - this.#leadMs);
+    this.#cancelNext = later(() => this.#startExtending(), leftMs - this.#leadMs);
   }
 
   #startExtending(): void {
@@ -62,7 +63,7 @@ export class KeptLock {
       if (this.signal.aborted || this.#isReleased) return;
       if ((error as Error).cause instanceof ResourceLockedError || this.#lock.expiration <= Date.now())
         this.#lose(error as Error);
-      else this.#next = setTimeout(() => this.#startExtending(), PAUSE_MS);
+      else this.#cancelNext = later(() => this.#startExtending(), PAUSE_MS);
     }
   }
 
@@ -74,7 +75,17 @@ export class KeptLock {
   }
 
   #stop(): void {
-    clearTimeout(this.#next);
-    clearTimeout(this.#end);
+    this.#cancelNext?.();
+    this.#cancelEnd?.();
   }
+}
+
+/**
+ * Like `setTimeout`, which fires immediately if its delay exceeds 24.8 days, but for any delay.
+ * Returns a function that cancels it.
+ */
+function later(callback: () => void, delayMs: number): () => void {
+  const timeout = joinSignals([], delayMs);
+  onAbort(timeout.signal, callback);
+  return () => timeout.release();
 }

@@ -1,24 +1,22 @@
 /**
  * Time-limited leases on named resources: the equivalent of a Redis lock's keys, stored as znodes.
  *
- * Guarantees: all resources of a lease are acquired in one transaction, or none is. No other client
- * gets one of them until the duration has passed since it was acquired or extended, even if the
- * holder is disconnected. The fencing token increases from each holder of a resource to the next.
+ * Guarantees: all resources of a lease are acquired, or none is. No other client gets one of them
+ * until the duration has passed since it was acquired or extended, even if the holder is
+ * disconnected. The fencing token increases from each holder of a resource to the next, and stays
+ * the same when any process extends the lease.
  *
  * Each znode has a TTL, and its data starts with that duration. The cluster normally deletes the
  * znode within a second of its expiry, but may take minutes after its servers were restarted.
  * Waiters therefore also time the lease from when they first saw it, and delete it when it is
  * overdue.
  */
-import { randomUUID } from 'node:crypto';
-import { isZklError, type Client, type Transaction } from '@zkl/client-sdk';
+import { isZklError, type CallOptions, type Client, type GetResult, type Transaction } from '@zkl/client-sdk';
 import { joinSignals } from '@zkl/client-sdk/signals';
+import { batchesOf, dataOf, FOLDER, parseData, pathOf, ttlOf } from './lease-znodes.js';
 
-/**
- * The parent znode of all leases. It is persistent, so that acquiring a lease is a single write.
- */
-const FOLDER = '/redlock';
-const PREFIX = `${FOLDER}/lock-`;
+/** The longest deadline that the client accepts for a call, in milliseconds. */
+const TIMEOUT_MS_MAX = 3_600_000;
 /** The maximum number of resources for which a waiter remembers when it first saw them held. */
 const SEEN_MAX = 10_000;
 
@@ -27,8 +25,6 @@ export interface Lease {
   readonly resources: readonly string[];
   /** The fencing token: the zxid of the write that acquired the resources. */
   readonly token: bigint;
-  /** The duration, which restarts at each extension. Undefined if another process acquired it. */
-  readonly durationMs: number | undefined;
 }
 
 /** A lease that was just acquired or extended. */
@@ -41,6 +37,16 @@ export interface FreshLease extends Lease {
 export class Taken extends Error {
   override readonly name = 'Taken';
 }
+
+/** A znode that belongs to a lease. */
+interface OwnZnode {
+  readonly path: string;
+  readonly czxid: bigint;
+  readonly ttlMs: number;
+}
+
+/** The result of an attempt: the zxid of its write, or a path that another client holds. */
+type Attempt = { readonly token: bigint; readonly taken: string | undefined };
 
 type LeaseClient = Pick<Client, 'create' | 'get' | 'transaction' | 'watch'>;
 
@@ -61,14 +67,16 @@ export class Leases {
    * @throws {@link Taken} if they did not become free within `waitMs`; {@link ZklError}
    */
   async take(resources: readonly string[], durationMs: number, waitMs: number): Promise<FreshLease> {
-    const paths = pathsOf(resources);
+    const batches = batchesOf(resources);
     const endsAt = performance.now() + waitMs;
     for (;;) {
       const since = Date.now();
-      const { token, taken } = await this.#tryTake(paths, durationMs);
-      if (taken === undefined) return { resources, token, durationMs, since };
+      const { token, taken } = await this.#tryTake(batches, ttlOf(durationMs));
+      if (taken === undefined) return { resources, token, since };
       const leftMs = endsAt - performance.now();
-      if (leftMs <= 0) throw new Taken(`Another client holds the lock on "${nameOf(taken)}".`);
+      if (leftMs <= 0) {
+        throw new Taken(`Another client holds the lock on "${resources.find((name) => pathOf(name) === taken)}".`);
+      }
       await this.#untilFree(taken, leftMs);
     }
   }
@@ -76,23 +84,24 @@ export class Leases {
   /**
    * Restarts the duration of a lease.
    *
-   * @param withinMs - The deadline of the request to the cluster.
+   * @param withinMs - The deadline of the requests to the cluster.
    * @throws {@link Taken} if the lease is no longer held; {@link ZklError}
    */
-  async extend(lease: Lease, durationMs: number, withinMs: number): Promise<FreshLease> {
+  async extend({ resources, token }: Lease, durationMs: number, withinMs: number): Promise<FreshLease> {
     const since = Date.now();
-    const { resources, token } = lease;
-    const transaction = this.#client.transaction();
-    for (const path of pathsOf(resources)) transaction.when(path, { czxid: token });
-    const data = dataOf(durationMs);
-    for (const path of pathsOf(resources)) {
-      // A znode's TTL cannot be changed, so a different duration requires recreating the znode.
-      if (durationMs === lease.durationMs) transaction.set(path, data);
-      else transaction.delete(path).create(path, data, { mode: 'ttl', ttlMs: durationMs });
+    const endsAt = performance.now() + Math.min(withinMs, TIMEOUT_MS_MAX);
+    const call = (): CallOptions => ({ timeoutMs: Math.max(1, Math.floor(endsAt - performance.now())) });
+    for (const paths of batchesOf(resources)) {
+      // Repeat if another process that knows the token recreates a znode after our read.
+      for (let isExtended = false; !isExtended;) {
+        const znodes = await Promise.all(paths.map((path) => this.#findOwn(path, token, call())));
+        if (!znodes.every((znode) => znode !== undefined)) {
+          throw new Taken(`The lock on "${resources.join('", "')}" is no longer held.`);
+        }
+        isExtended = await this.#renew(znodes, token, ttlOf(durationMs), call());
+      }
     }
-    const { branch, zxid } = await transaction.commit({ timeoutMs: Math.max(1, Math.floor(withinMs)) });
-    if (branch === 'else') throw new Taken(`The lock on "${resources.join('", "')}" is no longer held.`);
-    return { resources, token: durationMs === lease.durationMs ? token : zxid, durationMs, since };
+    return { resources, token, since };
   }
 
   /**
@@ -100,17 +109,77 @@ export class Leases {
    *
    * @returns The number of resources that were released.
    */
-  async release({ resources, token }: Pick<Lease, 'resources' | 'token'>): Promise<number> {
-    const released = pathsOf(resources).map((path) => this.#remove(path, { czxid: token }));
-    return (await Promise.all(released)).filter((isReleased) => isReleased).length;
+  async release({ resources, token }: Lease): Promise<number> {
+    let count = 0;
+    for (const paths of batchesOf(resources)) {
+      const released = await Promise.all(paths.map((path) => this.#releaseOne(path, token)));
+      count += released.filter((isReleased) => isReleased).length;
+    }
+    return count;
   }
 
-  /** Makes one attempt to acquire. On failure, `taken` is a path that another client holds. */
-  async #tryTake(paths: readonly string[], durationMs: number): Promise<{ token: bigint; taken: string | undefined }> {
-    const data = dataOf(durationMs);
+  async #releaseOne(path: string, token: bigint): Promise<boolean> {
+    // The token is usually the znode's czxid, so most releases need no read.
+    for (let czxid: bigint | undefined = token; czxid !== undefined;) {
+      if (await this.#remove(path, { czxid })) return true;
+      czxid = (await this.#findOwn(path, token))?.czxid;
+    }
+    return false;
+  }
+
+  /** Restarts the TTL of the znodes. Returns false if one was deleted since it was read. */
+  async #renew(znodes: readonly OwnZnode[], token: bigint, ttlMs: number, call: CallOptions): Promise<boolean> {
+    const data = dataOf(ttlMs, token);
+    const transaction = this.#client.transaction();
+    for (const { path, czxid, ttlMs: oldTtlMs } of znodes) {
+      transaction.when(path, { czxid });
+      // A znode's TTL cannot be changed, so a different duration requires recreating the znode.
+      if (ttlMs === oldTtlMs) transaction.set(path, data);
+      else transaction.delete(path).create(path, data, { mode: 'ttl', ttlMs });
+    }
+    return (await transaction.commit(call)).branch === 'then';
+  }
+
+  /**
+   * Makes one attempt to acquire all batches. If it fails, it deletes the znodes that it created.
+   */
+  async #tryTake(batches: readonly (readonly string[])[], ttlMs: number): Promise<Attempt> {
+    const data = dataOf(ttlMs);
+    const created: (readonly string[])[] = [];
+    const undo = async (value: string): Promise<void> => {
+      for (const paths of created) await Promise.all(paths.map((path) => this.#remove(path, { value })));
+    };
+    let attempt: Attempt = { token: 0n, taken: undefined };
+    let tokenData: string | undefined;
+    try {
+      for (const paths of batches) {
+        attempt = await this.#create(paths, data, ttlMs);
+        if (attempt.taken !== undefined) {
+          await undo(data);
+          return attempt;
+        }
+        created.push(paths);
+      }
+      // Only the last batch's zxid is sure to exceed the tokens of all earlier holders, so it is
+      // the token, and the other batches store it.
+      for (const paths of batches.slice(0, -1)) {
+        tokenData ??= dataOf(ttlMs, attempt.token);
+        const transaction = this.#client.transaction();
+        for (const path of paths) transaction.when(path, { value: data }).set(path, tokenData);
+        if ((await transaction.commit()).branch === 'else') throw new Taken('The lock expired while it was acquired.');
+      }
+      return attempt;
+    } catch (error) {
+      for (const value of [data, tokenData]) if (value !== undefined) undo(value).catch(() => undefined);
+      throw error;
+    }
+  }
+
+  /** Creates the znodes of one batch in one transaction, unless one of them exists. */
+  async #create(paths: readonly string[], data: string, ttlMs: number): Promise<Attempt> {
     const transaction = this.#client.transaction();
     for (const path of paths) transaction.when(path, { exists: false });
-    for (const path of paths) transaction.create(path, data, { mode: 'ttl', ttlMs: durationMs });
+    for (const path of paths) transaction.create(path, data, { mode: 'ttl', ttlMs });
     transaction.otherwise();
     for (const path of paths) transaction.exists(path);
     try {
@@ -121,7 +190,7 @@ export class Leases {
     } catch (error) {
       if (isZklError(error, 'NO_NODE')) {
         await this.#client.create(FOLDER, null, { ifAbsent: true });
-        return this.#tryTake(paths, durationMs);
+        return this.#create(paths, data, ttlMs);
       }
       if (isZklError(error) && error.outcome === 'unknown') {
         for (const path of paths) this.#remove(path, { value: data }).catch(() => undefined);
@@ -130,17 +199,30 @@ export class Leases {
     }
   }
 
-  /** Waits until the resource is released, its lease is overdue, or `waitMs` has passed. */
-  async #untilFree(path: string, waitMs: number): Promise<void> {
-    let node;
+  /** Reads a znode. Undefined if it is missing, or belongs to a lease with another token. */
+  async #findOwn(path: string, token: bigint, call?: CallOptions): Promise<OwnZnode | undefined> {
+    const node = await this.#read(path, call);
+    if (node === undefined) return undefined;
+    const { czxid } = node.stat;
+    const stored = parseData(node.text(), czxid);
+    return stored.token === token ? { path, czxid, ttlMs: stored.ttlMs } : undefined;
+  }
+
+  async #read(path: string, call?: CallOptions): Promise<GetResult | undefined> {
     try {
-      node = await this.#client.get(path);
+      return await this.#client.get(path, call);
     } catch (error) {
-      if (isZklError(error, 'NO_NODE')) return;
+      if (isZklError(error, 'NO_NODE')) return undefined;
       throw error;
     }
-    const { mzxid } = node.stat;
-    const overMs = this.#seenSince(path, mzxid) + Number.parseInt(node.text(), 10) - performance.now();
+  }
+
+  /** Waits until the resource is released, its lease is overdue, or `waitMs` has passed. */
+  async #untilFree(path: string, waitMs: number): Promise<void> {
+    const node = await this.#read(path);
+    if (node === undefined) return;
+    const { czxid, mzxid } = node.stat;
+    const overMs = this.#seenSince(path, mzxid) + parseData(node.text(), czxid).ttlMs - performance.now();
     if (overMs <= 0) {
       await this.#remove(path, { mzxid });
       return;
@@ -163,21 +245,4 @@ export class Leases {
   async #remove(path: string, condition: Parameters<Transaction['when']>[1]): Promise<boolean> {
     return (await this.#client.transaction().when(path, condition).delete(path).commit()).branch === 'then';
   }
-}
-
-/** The data of a lease's znodes: the duration, and a UUID that identifies this attempt. */
-function dataOf(durationMs: number): string {
-  return `${durationMs} ${randomUUID()}`;
-}
-
-/**
- * The znode paths of the resources, without duplicates. Names are escaped, so they may contain
- * slashes.
- */
-function pathsOf(resources: readonly string[]): string[] {
-  return [...new Set(resources)].map((name) => PREFIX + encodeURIComponent(name));
-}
-
-function nameOf(path: string): string {
-  return decodeURIComponent(path.slice(PREFIX.length));
 }

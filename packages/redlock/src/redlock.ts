@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import type { Client } from '@zkl/client-sdk';
 import { ExecutionError, ResourceLockedError, type ExecutionResult } from './errors.js';
 import { KeptLock, type RedlockAbortSignal } from './kept-lock.js';
-import { Leases, Taken, type FreshLease, type Lease } from './leases.js';
+import { Leases, Taken, type FreshLease } from './leases.js';
 import { Lock } from './lock.js';
 import { oneClient } from './one-client.js';
 import { DEFAULTS, driftOf, waitMsOf, withSettings, type Settings } from './settings.js';
@@ -42,8 +42,6 @@ export class Redlock extends EventEmitter {
   readonly settings: Settings;
   readonly #client: Client;
   readonly #leases: Leases;
-  /** The leases of the locks that this instance created. */
-  readonly #leaseOf = new WeakMap<Lock, Lease>();
 
   /** @param clients - One zkl client, alone or in an array. It connects to all servers. */
   constructor(clients: Client | Iterable<Client>, settings: Partial<Settings> = {}) {
@@ -105,11 +103,7 @@ export class Redlock extends EventEmitter {
     checkDuration(duration);
     const leftMs = existing.expiration - Date.now();
     if (leftMs < 0) throw new ExecutionError('Cannot extend an already-expired lock.', []);
-    const lease = this.#leaseOf.get(existing) ?? {
-      resources: existing.resources,
-      token: tokenOf(existing),
-      durationMs: undefined,
-    };
+    const lease = { resources: existing.resources, token: tokenOf(existing) };
     const extended = await this.#execute(() => this.#leases.extend(lease, duration, leftMs));
     existing.expiration = 0;
     return this.#lockOf(extended, duration - driftOf(duration, withSettings(this.settings, settings)));
@@ -155,9 +149,7 @@ export class Redlock extends EventEmitter {
 
   #lockOf({ value, attempts }: Executed<FreshLease>, durationMs: number): Lock {
     const { resources, token, since } = value;
-    const lock = new Lock(this, [...resources], String(token), attempts, since + durationMs);
-    this.#leaseOf.set(lock, value);
-    return lock;
+    return new Lock(this, [...resources], String(token), attempts, since + durationMs);
   }
 
   /** Runs an operation on the cluster, and reports its result in redlock's format. */

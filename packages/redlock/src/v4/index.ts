@@ -82,8 +82,6 @@ export class Redlock extends EventEmitter {
   readonly servers: readonly Client[];
   readonly #settings: Settings;
   readonly #leases: Leases;
-  /** The current duration of each lock. */
-  readonly #durationOf = new WeakMap<Lock, number>();
 
   /** @param clients - One zkl client, alone or in an array. It connects to all servers. */
   constructor(clients: Client | Iterable<Client>, options: Options = {}) {
@@ -176,7 +174,7 @@ export class Redlock extends EventEmitter {
     if (leftMs < 0) {
       throw new LockError(`Cannot extend lock on resource "${name}" because the lock has already expired.`, 0);
     }
-    const held = { resources: lock.resource, token: BigInt(lock.value ?? 0), durationMs: this.#durationOf.get(lock) };
+    const held = { resources: lock.resource, token: BigInt(lock.value ?? 0) };
     const failure = `Unable to extend the lock on resource "${name}".`;
     this.#note(lock, await this.#ask(failure, () => this.#leases.extend(held, ttl, leftMs)), ttl);
     return lock;
@@ -185,7 +183,6 @@ export class Redlock extends EventEmitter {
   #note(lock: Lock, { token, since }: FreshLease, ttl: number): void {
     lock.value = String(token);
     lock.expiration = since + ttl - driftOf(ttl, this.#settings);
-    this.#durationOf.set(lock, ttl);
   }
 
   async #ask<T>(failure: string, run: () => Promise<T>): Promise<T> {
