@@ -47,6 +47,11 @@ it('gives all packages the version, and names the commits since the last release
   expect(git('status', '--porcelain')).toBe('');
 });
 
+it('takes a prerelease of the version that the packages have before it is released', () => {
+  release(root, '0.2.0-rc.1', today);
+  expect(git('tag', '--points-at', 'HEAD')).toBe('v0.2.0-rc.1\n');
+});
+
 it('changes nothing if the version or the work tree is not right', () => {
   release(root, '0.3.0', today);
   const before = git('rev-parse', 'HEAD');

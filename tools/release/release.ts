@@ -24,7 +24,9 @@ export function release(root: string, version: string, date: Date): number {
   const tags = git('tag', '--list', 'v*', '--sort=-creatordate', '--merged').split('\n').filter(Boolean);
 
   if (valid(version) !== version) throw new Error(`"${version}" is no version: give one such as 0.3.0.`);
-  if (lt(version, old)) throw new Error(`${version} is older than ${old}, which the packages have.`);
+  // The packages may already have the next version, whose prereleases sort before it.
+  const last = valid(tags[0] ?? '');
+  if (last !== null && lt(version, last)) throw new Error(`${version} is older than ${last}, the last release.`);
   if (tags.includes(tag)) throw new Error(`There is a tag ${tag} already: give a newer version.`);
   if (git('status', '--porcelain')) throw new Error('There are changes that are not committed: commit them first.');
 
