@@ -1,8 +1,22 @@
 import type { Block } from './block.js';
 import { endOf, weightOf } from './block.js';
+import type { BlockWindow } from './block-window.js';
 import type { Standing } from './messages.js';
 import type { ServerId } from './server-id.js';
 import { compareZxid, ZXID_ZERO, type Zxid } from './zxid.js';
+
+/** A peer's replication progress, as the leader sees it. */
+export interface PeerProgress {
+  readonly id: ServerId;
+  readonly synced: boolean;
+  /**
+   * Whether the peer counts toward quorums if it is a voter. False for a recovering member, until
+   * the other servers have committed a write that was proposed after it joined.
+   */
+  readonly counts: boolean;
+  readonly durable: Zxid;
+  readonly lagBytes: number;
+}
 
 /**
  * What a leader knows of one learner's attempt.
@@ -57,8 +71,18 @@ export class LearnerProgress {
     this.lastHeard = now;
   }
 
+  /** Whether its acks count toward quorums, provided that the member list has it as a voter. */
+  get counts(): boolean {
+    return this.synced && !this.guest;
+  }
+
   get inflightBytes(): number {
     return this.#inflightBytes;
+  }
+
+  report(window: BlockWindow): PeerProgress {
+    const { id, synced, counts, durable } = this;
+    return { id, synced, counts, durable, lagBytes: window.bytesAfter(durable) };
   }
 
   onSent(blocks: readonly Block[]): void {

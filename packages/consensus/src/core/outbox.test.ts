@@ -23,7 +23,15 @@ describe('Outbox', () => {
     const outbox = new Outbox();
     expect(outbox.takePersist()).toBeUndefined();
     expect(outbox.takeSend()).toEqual([]);
-    expect(outbox.takeLists()).toEqual({ assigned: [], refused: [], reads: [], readHistory: [], sendSnapshot: [] });
+    expect(outbox.takeLists()).toEqual({
+      assigned: [],
+      refused: [],
+      changes: [],
+      transfers: [],
+      reads: [],
+      readHistory: [],
+      sendSnapshot: [],
+    });
   });
 
   it('keeps what is to be released with the batch that has to be durable first', () => {

@@ -22,6 +22,8 @@ export class Outbox {
 
   assigned: List<'assigned'> = [];
   refused: List<'refused'> = [];
+  changes: List<'changes'> = [];
+  transfers: List<'transfers'> = [];
   reads: List<'reads'> = [];
   readHistory: List<'readHistory'> = [];
   sendSnapshot: List<'sendSnapshot'> = [];
@@ -107,17 +109,24 @@ export class Outbox {
     return batch;
   }
 
-  takeLists(): Pick<Ready, 'assigned' | 'refused' | 'reads' | 'readHistory' | 'sendSnapshot'> {
-    const { assigned, refused, reads, readHistory, sendSnapshot } = this;
+  takeLists(): Pick<
+    Ready,
+    'assigned' | 'refused' | 'changes' | 'transfers' | 'reads' | 'readHistory' | 'sendSnapshot'
+  > {
+    const { assigned, refused, changes, transfers, reads, readHistory, sendSnapshot } = this;
     // Most turns ask for nothing of this: they share one empty list.
     if (assigned.length > 0) this.assigned = [];
     if (refused.length > 0) this.refused = [];
+    if (changes.length > 0) this.changes = [];
+    if (transfers.length > 0) this.transfers = [];
     if (reads.length > 0) this.reads = [];
     if (readHistory.length > 0) this.readHistory = [];
     if (sendSnapshot.length > 0) this.sendSnapshot = [];
     return {
       assigned: assigned.length > 0 ? assigned : NONE,
       refused: refused.length > 0 ? refused : NONE,
+      changes: changes.length > 0 ? changes : NONE,
+      transfers: transfers.length > 0 ? transfers : NONE,
       reads: reads.length > 0 ? reads : NONE,
       readHistory: readHistory.length > 0 ? readHistory : NONE,
       sendSnapshot: sendSnapshot.length > 0 ? sendSnapshot : NONE,

@@ -1,4 +1,4 @@
-import type { PeerProgress } from '../core/consensus-core.js';
+import type { PeerProgress } from '../core/learner-progress.js';
 import type { Role } from '../core/core-io.js';
 import type { Standing } from '../core/messages.js';
 import type { ServerId } from '../core/server-id.js';
