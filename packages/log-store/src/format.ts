@@ -6,10 +6,12 @@
 /** The format that new folders begin with, and that segments and snapshots have. */
 export const FORMAT_VERSION = 1;
 /**
- * The latest format that a folder's `meta` may tell. It rises by `raiseFormat` alone, when the
- * owner is about to store what earlier releases would misread: they refuse the folder then.
+ * The latest format that a folder's `meta` may tell. It is raised before anything is stored that
+ * earlier releases would misread, so that they refuse the directory.
  */
-export const FORMAT_MAX = 3;
+export const FORMAT_MAX = 4;
+/** The format of a data directory that may contain member lists. Release 0.2 refuses it. */
+export const FORMAT_OF_MEMBERS = 4;
 
 /** Magic numbers: four letters each, read as a little-endian uint32. */
 export const RECORD_MAGIC = 0x524c_4b5a; // ZKLR

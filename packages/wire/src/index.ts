@@ -123,7 +123,7 @@ export {
   VALUE_BYTES_LIMIT_MAX,
 } from './limits.js';
 export { asCaller, tagOf } from './as-caller.js';
-export { LEVEL_MAX, LEVEL_OF_CALLERS, LEVEL_WITHOUT_POLICY, LEVEL_RELEASES, levelOfKind } from './levels.js';
+export { LEVEL_MAX, LEVEL_OF_CALLERS, LEVEL_OF_MEMBERS, LEVEL_WITHOUT_POLICY, LEVEL_RELEASES, levelOfKind } from './levels.js';
 export { appendEncodedWrite, appendOperation, appendWrite } from './operation-codec.js';
 export {
   CLASS_CANCEL_WATCH,

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { encodeCommand } from './command-codec.js';
 import { KIND_AS, KIND_MASK } from './command-reader.js';
 import type { Command } from './commands.js';
-import { LEVEL_MAX, levelOfKind } from './levels.js';
+import { LEVEL_OF_CALLERS, levelOfKind } from './levels.js';
 
 const id = new Uint8Array(16);
 const session = { epoch: 1, counter: 1 };
@@ -35,7 +35,7 @@ it('knows the level of every command that this release writes', () => {
   });
   const later = levels.filter(([, level]) => level !== 0);
   expect(later).toEqual([['setLimits', 1]]);
-  expect(levelOfKind(KIND_AS)).toBe(LEVEL_MAX);
+  expect(levelOfKind(KIND_AS)).toBe(LEVEL_OF_CALLERS);
 });
 
 it('knows no level of kinds that a later release may bring', () => {

@@ -11,11 +11,19 @@ import { KIND_NAME_HISTORY, KIND_PLAN_LEVEL, KIND_RAISE_LEVEL, KIND_SET_LIMITS }
  * - Level 1 (0.2.0): limits and the cluster UUID as part of the state, setLimits, and snapshot
  *   format 4.
  * - Level 2 (0.2.0): the `as` prefix, and the caller of each client id as part of the state.
+ * - Level 3 (0.3.0): members blocks in the log, and the member list in snapshots. It adds no
+ *   command.
  */
-export const LEVEL_RELEASES: readonly string[] = ['0.1.0', '0.2.0', '0.2.0'];
+export const LEVEL_RELEASES: readonly string[] = ['0.1.0', '0.2.0', '0.2.0', '0.3.0'];
 
 /** From this feature level on, a client id belongs to the caller that used it first. */
 export const LEVEL_OF_CALLERS = 2;
+
+/**
+ * From this feature level on, the members of a cluster may change. Earlier releases would ignore a
+ * member list in the log, and count quorums by their configured members.
+ */
+export const LEVEL_OF_MEMBERS = 3;
 
 /**
  * The highest feature level that a cluster without an enforced access policy needs, and moves to.
