@@ -11,6 +11,7 @@ import { EntryCache } from './entry-cache.js';
 import { EpochMarks } from './epoch-marks.js';
 import { diskError, invariant, isDiskFull, LogStoreError } from './errors.js';
 import { FolderFormat } from './folder-format.js';
+import { FORMAT_OF_MEMBERS } from './format.js';
 import { HardStateFile } from './hard-state-file.js';
 import { LogMap } from './log-map.js';
 import { readFromDisk } from './log-reader.js';
@@ -41,12 +42,17 @@ interface Parts {
  * Durability: `write` resolves once everything in it is durable. Appending blocks takes exactly one
  * write to a file opened with O_DSYNC.
  *
+ * Member lists: the store raises its format before it stores the first one. A joining server
+ * receives a list before it has applied the cluster's feature level, and release 0.2 would misread
+ * that list.
+ *
  * Errors: a `write` that needs a new segment on a full disk rejects with DISK_FULL before anything
  * is written, and may be retried. Truncations and hard state updates still succeed then. Every
  * other disk error is DISK_FAILED, after which the store accepts no more writes: it is unknown what
  * reached the disk, and a retry could report success for data that was lost.
  */
 export class FileLogStore implements LogStore {
+  readonly storesMemberLists: boolean = true;
   readonly #settings: StoreSettings;
   readonly #map: LogMap;
   readonly #cache: EntryCache;
@@ -112,7 +118,7 @@ export class FileLogStore implements LogStore {
     this.#parts = { writer, hardState, shelf, damage };
     this.#segments = recovery.segments.filter((segment) => segment !== writer.active);
     this.#segments.push(writer.active);
-    await this.#settle(this.#parts, recovery);
+    await this.#settle(this.#parts, recovery, survey.salvaged);
     for (const notice of recovery.notices) onNotice(notice);
     const unreadable = await this.#notes.open();
     if (unreadable !== undefined) onNotice(unreadable);
@@ -125,11 +131,9 @@ export class FileLogStore implements LogStore {
    * broken frame, resets the log end that the hard state records if it is invalid, and removes
    * obsolete files.
    */
-  async #settle({ writer, hardState }: Parts, recovery: Recovery): Promise<void> {
+  async #settle({ writer, hardState }: Parts, recovery: Recovery, salvaged: readonly Block[]): Promise<void> {
     const { disk, folder } = this.#settings;
-    const [first] = recovery.salvaged;
-    if (first !== undefined && follows(first, this.#map.last))
-      await this.#append(writer, await writer.plan(recovery.salvaged, undefined));
+    if (salvaged.length > 0) await this.#append(writer, await writer.plan(salvaged, undefined));
     if (recovery.markIsVoid) await hardState.write(recovery.hardState, writer.position);
     for (const name of recovery.obsolete) {
       await disk.remove(`${folder}/${name}`);
@@ -148,6 +152,7 @@ export class FileLogStore implements LogStore {
       snapshotZxid,
       committedZxid: minZxid(committed, this.#map.last),
       damage: recovery.damage,
+      memberLists: survey.memberLists,
     };
   }
 
@@ -159,6 +164,8 @@ export class FileLogStore implements LogStore {
     try {
       const truncateTo = await this.#checkTruncation(write.truncateTo);
       this.#checkChain(write.blocks, truncateTo ?? this.#map.last);
+      const hasMembers = write.blocks.some(({ members }) => members !== undefined);
+      if (hasMembers && this.format < FORMAT_OF_MEMBERS) await this.raiseFormat(FORMAT_OF_MEMBERS);
       let plan = this.#plan(parts.writer, write.blocks, truncateTo);
       if (plan instanceof Promise) plan = await plan;
       await this.#fatal('writing the log', () => this.#commit(parts, plan, write, truncateTo));
@@ -347,10 +354,12 @@ export class FileLogStore implements LogStore {
     };
     try {
       const pending = await this.#noted(parts.shelf.write(zxid, chunks, () => undefined, end));
-      await parts.shelf.verify(pending).catch(async (error: unknown) => {
+      try {
+        if ((await parts.shelf.verify(pending)) !== undefined) await this.raiseFormat(FORMAT_OF_MEMBERS);
+      } catch (error) {
         await parts.shelf.discard(pending);
         throw error;
-      });
+      }
       await this.#files.run(() =>
         this.#fatal('installing a snapshot', () => this.#replaceBy(parts, pending, fresh as SegmentFile)),
       );

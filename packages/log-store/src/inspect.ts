@@ -1,4 +1,4 @@
-import type { Block, HardState, Zxid } from '@zkl/consensus';
+import type { Block, HardState, LoggedMemberList, Zxid } from '@zkl/consensus';
 import { readDamage } from './damage-file.js';
 import type { Disk } from './disk.js';
 import { diskError, LogStoreError } from './errors.js';
@@ -65,6 +65,8 @@ export interface FolderInspection {
   readonly firstZxid: Zxid;
   readonly lastZxid: Zxid;
   readonly committedZxid: Zxid;
+  /** The last committed member list and all later ones, oldest first. Undefined if there is none. */
+  readonly memberLists?: readonly LoggedMemberList[] | undefined;
   /** Damage that an earlier start recorded, and that has not been repaired yet. */
   readonly notedDamage: string | undefined;
   /** The problems found by this inspection. Each may mean that acknowledged data was lost. */
@@ -123,6 +125,7 @@ async function inspect(disk: Disk, folder: string, options: InspectOptions): Pro
     firstZxid: survey.log.started ? map.base : start,
     lastZxid: survey.log.started ? map.last : start,
     committedZxid: survey.log.committed,
+    memberLists: survey.memberLists,
     notedDamage: await readDamage(disk, folder),
     faults: [...identity.faults, ...survey.faults],
     temporary: survey.temporary,

@@ -1,4 +1,4 @@
-import { takeRoomBefore, type Block } from '@zkl/consensus';
+import { decodeMemberList, encodeMemberList, takeRoomBefore, type Block, type MemberList } from '@zkl/consensus';
 import { checksum, viewOf } from './bytes.js';
 import { LogStoreError } from './errors.js';
 import { RECORD_HEADER_BYTES, RECORD_MAGIC } from './format.js';
@@ -9,12 +9,17 @@ import { RECORD_HEADER_BYTES, RECORD_MAGIC } from './format.js';
  *   0 magic       4 crc of all that follows   8 payload length   12 epoch
  *   16 leader     20 first counter            24 count           28 previous epoch    32 previous
  * counter
- *   36 committed epoch   40 committed counter   44 zero   48 time (float64)   56 payload
+ *   36 committed epoch   40 committed counter   44 kind   48 time (float64)   56 payload
+ *
+ * The payload of a members block is its member list. The decoded block has that list in `members`
+ * and an empty `payload`, so every reader of writes sees an empty block.
  *
  * The link to the block before it is a property of the block, so a record proves its place in the
  * history wherever it stands.
  */
 
+const KIND_WRITES = 0;
+const KIND_MEMBERS = 1;
 const UINT32_MAX = 0xffff_ffff;
 const LEADER_MAX = 65_535;
 /** What a Date holds: 100 million days from 1970. */
@@ -32,7 +37,7 @@ export interface DecodedRecord {
 
 /** Encodes a block as a record. Prefer `recordOf`, which caches the result. */
 export function encodeRecord(block: Block): Uint8Array {
-  const payload = block.payload;
+  const payload = block.members === undefined ? block.payload : encodeMemberList(block.members);
   const inPlace = takeRoomBefore(payload, RECORD_HEADER_BYTES);
   const record = inPlace ?? new Uint8Array(RECORD_HEADER_BYTES + payload.byteLength);
   const view = viewOf(record);
@@ -46,6 +51,7 @@ export function encodeRecord(block: Block): Uint8Array {
   view.setUint32(32, block.prevCounter, true);
   view.setUint32(36, block.committedEpoch, true);
   view.setUint32(40, block.committedCounter, true);
+  view.setUint32(44, block.members === undefined ? KIND_WRITES : KIND_MEMBERS, true);
   view.setFloat64(48, block.timeMs, true);
   if (inPlace === undefined) record.set(payload, RECORD_HEADER_BYTES);
   view.setUint32(4, checksum(record, 8, record.byteLength), true);
@@ -82,6 +88,9 @@ export function decodeRecord(bytes: Uint8Array, offset = 0): DecodedRecord {
   if (end > bytes.byteLength) throw invalid('it is cut short');
   const view = new DataView(bytes.buffer, bytes.byteOffset + offset, RECORD_HEADER_BYTES);
   if (view.getUint32(4, true) !== checksum(bytes, offset + 8, end)) throw invalid('its checksum is wrong');
+  const kind = view.getUint32(44, true);
+  if (kind !== KIND_WRITES && kind !== KIND_MEMBERS) throw invalid(`it has the unknown kind ${kind}`);
+  const start = offset + RECORD_HEADER_BYTES;
   const block: Block = {
     epoch: view.getUint32(12, true),
     leader: view.getUint32(16, true),
@@ -92,12 +101,21 @@ export function decodeRecord(bytes: Uint8Array, offset = 0): DecodedRecord {
     committedEpoch: view.getUint32(36, true),
     committedCounter: view.getUint32(40, true),
     timeMs: view.getFloat64(48, true),
-    payload: bytes.subarray(offset + RECORD_HEADER_BYTES, end),
+    payload: bytes.subarray(start, kind === KIND_MEMBERS ? start : end),
     record: bytes.subarray(offset, end),
   };
   const fault = rangeFault(block);
   if (fault !== undefined) throw invalid(fault);
-  return { block, end };
+  if (kind === KIND_WRITES) return { block, end };
+  return { block: { ...block, members: membersIn(bytes.subarray(start, end)) }, end };
+}
+
+function membersIn(payload: Uint8Array): MemberList {
+  try {
+    return decodeMemberList(payload);
+  } catch (error) {
+    throw invalid((error as Error).message);
+  }
 }
 
 /** Checksums do not stop a peer that lies: a record from a socket must also make sense. */

@@ -1,4 +1,4 @@
-import type { Block, Zxid } from '@zkl/consensus';
+import type { Zxid } from '@zkl/consensus';
 import { copyAside, emptyDamagedFolder, moveAside, writeDamage } from './damage-file.js';
 import type { Disk } from './disk.js';
 import { LogStoreError } from './errors.js';
@@ -21,11 +21,6 @@ export interface Recovery {
   readonly active: SegmentFile | undefined;
   readonly ready: SegmentFile[];
   readonly nextSequence: number;
-  /**
-   * Whole blocks of an interrupted or damaged group: to be appended again, since the frame they
-   * stood in had to go.
-   */
-  readonly salvaged: readonly Block[];
   /** To be removed once the log goes on in a later segment. */
   readonly obsolete: readonly string[];
   /** The mark in the hard state must be written anew: what it points to was set aside. */
@@ -63,7 +58,6 @@ export async function recoverFolder(disk: Disk, folder: string, survey: Survey, 
     hardState,
     damage,
     ...arrange(usable, survey),
-    salvaged: joins.outcome === 'kept' ? salvageable(survey) : [],
     obsolete: [
       ...survey.voidSegments,
       ...(joins.outcome === 'obsolete' ? kept.filter((segment) => segment.frames > 0).map(({ name }) => name) : []),
@@ -203,12 +197,6 @@ function joinWithSnapshot(
   if (compareZxid(map.last, start) >= 0) return { outcome: 'kept' };
   map.reset(start);
   return { outcome: 'obsolete' };
-}
-
-/** Whole blocks at the beginning of the first frame that is not whole. */
-export function salvageable(survey: Survey): readonly Block[] {
-  const source = survey.log.fault?.blocks ?? (survey.log.torn?.tail.kind === 'torn' ? survey.log.torn.tail.blocks : []);
-  return source;
 }
 
 /**

@@ -1,6 +1,6 @@
 import { readdir, rm, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import type { HardState, Zxid } from '@zkl/consensus';
+import { encodeSnapshotPrefix, type HardState, type LoggedMemberList, type Zxid } from '@zkl/consensus';
 import { checkIdentity, reach, refuseForeign } from './data-folder.js';
 import { LogStoreError } from './errors.js';
 import { FileLogStore } from './file-log-store.js';
@@ -18,7 +18,10 @@ const EARLIER_DATA = /^(?:before-restore|set-aside)-\d+$/;
 /** The contents of a restored data directory: one snapshot, followed by an empty log. */
 export interface RestoredData {
   readonly zxid: Zxid;
+  /** The state machine's bytes. */
   readonly chunks: Iterable<Uint8Array>;
+  /** The snapshot's member list. Its zxid must not be after `zxid`, and may have the counter 0. */
+  readonly memberList?: LoggedMemberList | undefined;
   readonly hardState: HardState;
   readonly notes: Readonly<Record<string, string | undefined>>;
   readonly format: number;
@@ -73,19 +76,20 @@ export class RestoreTarget {
   }
 
   /** Durably writes the new data next to the old data, and reads it back to verify it. */
-  async prepare({ zxid, chunks, hardState, notes, format, segmentBytes }: RestoredData): Promise<void> {
+  async prepare({ zxid, chunks, memberList, hardState, notes, format, segmentBytes }: RestoredData): Promise<void> {
     await this.#discard();
     const folder = join(this.folder, RESTORE_FOLDER);
     const store = new FileLogStore({ folder, segmentBytes });
     try {
       await store.open();
-      await store.installSnapshot(zxid, oneByOne(chunks));
-      await store.note(notes);
+      await store.installSnapshot(zxid, snapshotOf(memberList, chunks));
+      // Until `meta` exists, the store keeps a raised format among the notes.
+      await store.note({ ...notes, format: undefined });
       await store.write({ blocks: [], hardState });
     } finally {
       await store.close();
     }
-    await writeIdentity(this.#disk, folder, this.#identity, format);
+    await writeIdentity(this.#disk, folder, this.#identity, Math.max(format, store.format));
   }
 
   /**
@@ -139,6 +143,10 @@ async function checkOwner(folder: string, identity: FolderIdentity): Promise<voi
 }
 
 /** Nothing is read ahead: the bytes of a chunk are good only until the next is asked for. */
-async function* oneByOne(chunks: Iterable<Uint8Array>): AsyncIterable<Uint8Array> {
+async function* snapshotOf(
+  memberList: LoggedMemberList | undefined,
+  chunks: Iterable<Uint8Array>,
+): AsyncIterable<Uint8Array> {
+  if (memberList !== undefined) yield encodeSnapshotPrefix(memberList);
   for (const chunk of chunks) yield await Promise.resolve(chunk);
 }

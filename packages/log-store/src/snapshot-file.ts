@@ -1,4 +1,11 @@
-import type { SnapshotReader, Zxid } from '@zkl/consensus';
+import {
+  MemberListError,
+  splitSnapshot,
+  type LoggedMemberList,
+  type SnapshotReader,
+  type StateSnapshot,
+  type Zxid,
+} from '@zkl/consensus';
 import type { Disk, DiskFile } from './disk.js';
 import { LogStoreError, systemCodeOf } from './errors.js';
 import {
@@ -71,11 +78,29 @@ export async function openSnapshotFile(disk: Disk, info: SnapshotInfo): Promise<
   return { zxid: info.zxid, sizeBytes: info.stateBytes, chunks: blocksOf(file, info, close), close };
 }
 
-/** Reads the whole snapshot. @throws LogStoreError SNAPSHOT_DAMAGED. */
-export async function verifySnapshot(disk: Disk, info: SnapshotInfo): Promise<void> {
+/**
+ * Opens a snapshot, with its member list separated from the state.
+ * @throws LogStoreError SNAPSHOT_DAMAGED.
+ */
+export async function openSnapshotState(disk: Disk, info: SnapshotInfo): Promise<StateSnapshot> {
   const reader = await openSnapshotFile(disk, info);
   try {
+    return await splitSnapshot(reader);
+  } catch (error) {
+    await reader.close();
+    throw error instanceof MemberListError ? damaged(info.path, error.message, error) : error;
+  }
+}
+
+/**
+ * Reads the whole snapshot, and returns its member list, if it has one.
+ * @throws LogStoreError SNAPSHOT_DAMAGED.
+ */
+export async function verifySnapshot(disk: Disk, info: SnapshotInfo): Promise<LoggedMemberList | undefined> {
+  const reader = await openSnapshotState(disk, info);
+  try {
     for await (const _ of reader.chunks);
+    return reader.memberList;
   } finally {
     await reader.close();
   }

@@ -1,4 +1,4 @@
-import type { Zxid } from '@zkl/consensus';
+import type { LoggedMemberList, Zxid } from '@zkl/consensus';
 import type { Disk } from './disk.js';
 import { diskError } from './errors.js';
 import { snapshotName, TEMPORARY_SUFFIX } from './format.js';
@@ -94,8 +94,11 @@ export class SnapshotShelf {
     return { ...written, ...footer, path: `${this.#folder}/${snapshotName(header.zxid)}` };
   }
 
-  /** Reads a pending snapshot back. @throws LogStoreError SNAPSHOT_DAMAGED. */
-  verify(pending: PendingSnapshot): Promise<void> {
+  /**
+   * Reads a pending snapshot back, and returns its member list, if it has one.
+   * @throws LogStoreError SNAPSHOT_DAMAGED.
+   */
+  verify(pending: PendingSnapshot): Promise<LoggedMemberList | undefined> {
     return verifySnapshot(this.#disk, { ...pending.info, path: pending.temporary });
   }
 

@@ -1,4 +1,4 @@
-import type { Block, HardState, SnapshotReader, Zxid } from '@zkl/consensus';
+import type { Block, HardState, LoggedMemberList, StateSnapshot, Zxid } from '@zkl/consensus';
 import type { Disk } from './disk.js';
 import { invariant, LogStoreError } from './errors.js';
 import { type FolderIdentity, readIdentity } from './identity.js';
@@ -6,9 +6,8 @@ import { LogMap } from './log-map.js';
 import { readFromDisk } from './log-reader.js';
 import { nodeDisk } from './node-disk.js';
 import { Notes } from './notes-file.js';
-import { salvageable } from './recovery.js';
-import { openSnapshotFile } from './snapshot-file.js';
-import { surveyFolder } from './survey.js';
+import { openSnapshotState } from './snapshot-file.js';
+import { salvageable, surveyFolder } from './survey.js';
 import { compareZxid, endOf, follows, maxZxid, ZXID_ZERO } from './zxid.js';
 
 const READ_BYTES = 4 * 1024 * 1024;
@@ -27,8 +26,10 @@ export interface StoppedFolder {
   readonly committedZxid: Zxid;
   /** The problems found. Each may mean that acknowledged data was lost. */
   readonly damage: readonly string[];
-  /** Newest first. */
-  readonly snapshots: readonly { readonly zxid: Zxid; open(): Promise<SnapshotReader> }[];
+  /** The last committed member list and all later ones, oldest first. Empty if there is none. */
+  readonly memberLists: readonly LoggedMemberList[];
+  /** Newest first. `open` separates a snapshot's member list from its state. */
+  readonly snapshots: readonly { readonly zxid: Zxid; open(): Promise<StateSnapshot> }[];
   /**
    * Iterates over the readable blocks after a snapshot's zxid, or after zero. Yields nothing if the
    * log starts later.
@@ -50,7 +51,7 @@ export async function readStoppedFolder(folder: string, disk: Disk = nodeDisk())
   const { log, snapshots, badSnapshots, notedDamage, faults } = survey;
   const hardState = survey.hardState?.newest;
   const newest = snapshots[0]?.zxid ?? ZXID_ZERO;
-  const salvaged = salvageable(survey);
+  const salvaged = salvageable(log);
   const zxids = [newest, ...badSnapshots.map(({ zxid }) => zxid), ...salvaged.slice(-1)];
   return {
     identity,
@@ -60,7 +61,8 @@ export async function readStoppedFolder(folder: string, disk: Disk = nodeDisk())
     firstZxid: log.started ? map.base : newest,
     committedZxid: maxZxid(log.committed, newest),
     damage: notedDamage === undefined ? faults : [notedDamage, ...faults],
-    snapshots: snapshots.map((info) => ({ zxid: info.zxid, open: () => openSnapshotFile(disk, info) })),
+    memberLists: survey.memberLists ?? [],
+    snapshots: snapshots.map((info) => ({ zxid: info.zxid, open: () => openSnapshotState(disk, info) })),
     async *blocksAfter(zxid) {
       let last = zxid;
       while (compareZxid(last, map.base) >= 0 && compareZxid(last, map.last) < 0) {

@@ -1,4 +1,4 @@
-import type { Zxid } from '@zkl/consensus';
+import { StoredMemberLists, type Block, type LoggedMemberList, type Zxid } from '@zkl/consensus';
 import { readDamage } from './damage-file.js';
 import type { Disk } from './disk.js';
 import { LogStoreError, systemCodeOf } from './errors.js';
@@ -8,7 +8,7 @@ import type { LogMap } from './log-map.js';
 import { endsBefore, type LogScan, type ScanListener, scanLog } from './log-scan.js';
 import { comparePosition } from './segment-file.js';
 import { readSnapshotInfo, type SnapshotInfo, verifySnapshot } from './snapshot-file.js';
-import { compareZxid, formatZxid, ZXID_ZERO } from './zxid.js';
+import { compareZxid, follows, formatZxid, maxZxid, ZXID_ZERO } from './zxid.js';
 
 /** A snapshot's file that is not whole. */
 export interface BadSnapshot {
@@ -42,6 +42,10 @@ export interface Survey {
    * True when log and snapshots do not join: the log begins after anything that the snapshots hold.
    */
   readonly unreachable: boolean;
+  /** The intact blocks of a torn or damaged frame that continue the log. A start appends them. */
+  readonly salvaged: readonly Block[];
+  /** The member lists that a start recovers: see `RecoveredLog.memberLists`. */
+  readonly memberLists: readonly LoggedMemberList[] | undefined;
 }
 
 /** Surveys the folder; fills `map` with the log's history. */
@@ -58,18 +62,23 @@ export async function surveyFolder(disk: Disk, folder: string, map: LogMap, list
     0,
     ...found.whole.filter((info) => info.origin === 'installed').map((info) => info.position.sequence),
   );
+  const lists = new StoredMemberLists();
   const log = await scanLog(
     disk,
     folder,
     numbered.filter(({ sequence }) => sequence >= cut),
     map,
-    listener,
+    collecting(lists, listener),
   );
   const { stale, valid } = splitStale(found.whole, log, cut);
   const checked = await verifyNewest(disk, valid);
   const snapshots = { whole: checked.snapshots, bad: [...found.bad, ...checked.bad] };
   const newest = snapshots.whole[0]?.zxid;
   const unreachable = log.started && compareZxid(map.base, newest ?? ZXID_ZERO) > 0;
+  const start = newest ?? ZXID_ZERO;
+  const salvaged = unreachable ? [] : continuation(log, map, start);
+  if (unreachable) lists.truncate(start);
+  for (const block of salvaged) lists.push(block);
   return {
     isNew,
     temporary: names.filter((name) => name.endsWith(TEMPORARY_SUFFIX)),
@@ -82,7 +91,37 @@ export async function surveyFolder(disk: Disk, folder: string, map: LogMap, list
     notedDamage,
     faults: isNew ? [] : faultsOf(hardState, log, map, newest, snapshots.bad, unreachable),
     unreachable,
+    salvaged,
+    memberLists: lists.recovered(
+      newest && { zxid: newest, memberList: checked.memberList },
+      maxZxid(log.committed, start),
+    ),
   };
+}
+
+function collecting(lists: StoredMemberLists, listener: ScanListener): ScanListener {
+  return {
+    onBlock: (block) => {
+      lists.push(block);
+      listener.onBlock(block);
+    },
+    onTruncate: (to) => {
+      lists.truncate(to);
+      listener.onTruncate(to);
+    },
+  };
+}
+
+/** Whole blocks at the beginning of the first frame that is not whole. */
+export function salvageable({ fault, torn }: LogScan): readonly Block[] {
+  return fault?.blocks ?? (torn?.tail.kind === 'torn' ? torn.tail.blocks : []);
+}
+
+/** The salvageable blocks, if the log reaches the snapshot at `start` and they directly follow it. */
+function continuation(log: LogScan, map: LogMap, start: Zxid): readonly Block[] {
+  const blocks = salvageable(log);
+  const last = log.started ? map.last : start;
+  return blocks.length > 0 && compareZxid(last, start) >= 0 && follows(blocks[0]!, last) ? blocks : [];
 }
 
 function numberedSegments(names: readonly string[]): { name: string; sequence: number }[] {
@@ -142,12 +181,12 @@ function splitStale(
 async function verifyNewest(
   disk: Disk,
   valid: readonly SnapshotInfo[],
-): Promise<{ snapshots: SnapshotInfo[]; bad: BadSnapshot[] }> {
+): Promise<{ snapshots: SnapshotInfo[]; bad: BadSnapshot[]; memberList?: LoggedMemberList | undefined }> {
   const bad: BadSnapshot[] = [];
   for (const [at, info] of valid.entries()) {
     try {
-      await verifySnapshot(disk, info);
-      return { snapshots: valid.slice(at), bad };
+      const memberList = await verifySnapshot(disk, info);
+      return { snapshots: valid.slice(at), bad, memberList };
     } catch (error) {
       bad.push({ name: info.path.slice(info.path.lastIndexOf('/') + 1), zxid: info.zxid, reason: damageReason(error) });
     }

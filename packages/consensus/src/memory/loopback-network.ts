@@ -4,7 +4,9 @@ import type { PeerEvents, PeerTransport, SnapshotReader } from '../node/ports.js
 
 /**
  * Connects servers within one process, without sockets, for tests. Messages arrive in order, in a
- * later event loop iteration. Each pair of servers can be disconnected and reconnected.
+ * later event loop iteration. Each pair of servers can be disconnected and reconnected. A server
+ * with any id may start at any time, and is connected to all running ones, whatever their member
+ * lists say.
  */
 export class LoopbackNetwork {
   readonly #ends = new Map<ServerId, LoopbackTransport>();

@@ -1,10 +1,16 @@
 import { endOf, endsAfter, type Block } from '../core/block.js';
 import { compareZxid, maxZxid, sameZxid, ZXID_ZERO, type Zxid } from '../core/zxid.js';
 import type { HardState, LogRead, LogStore, LogWrite, RecoveredLog, SnapshotReader } from '../node/ports.js';
+import { splitSnapshot, type StateSnapshot } from '../node/snapshot-prefix.js';
+import { StoredMemberLists } from '../node/stored-member-lists.js';
 
 export interface MemoryLogStoreOptions {
   /** The bytes of log to keep before the newest snapshot. Default 1 MiB. */
   readonly retainBytes?: number;
+}
+
+interface StoredSnapshot extends Pick<StateSnapshot, 'zxid' | 'memberList'> {
+  readonly bytes: Uint8Array;
 }
 
 /**
@@ -12,11 +18,12 @@ export interface MemoryLogStoreOptions {
  * server can be restarted on the same instance.
  */
 export class MemoryLogStore implements LogStore {
+  readonly storesMemberLists: boolean = true;
   readonly #retainBytes: number;
   #blocks: Block[] = [];
   #first: Zxid = ZXID_ZERO;
   #hardState: HardState = { acceptedEpoch: 0, currentEpoch: 0 };
-  #snapshot: { zxid: Zxid; bytes: Uint8Array } | undefined;
+  #snapshot: StoredSnapshot | undefined;
   #bytesSinceSnapshot = 0;
 
   constructor(options: MemoryLogStoreOptions = {}) {
@@ -37,6 +44,8 @@ export class MemoryLogStore implements LogStore {
     for (const { committedEpoch: epoch, committedCounter: counter } of this.#blocks) {
       committedZxid = maxZxid(committedZxid, { epoch, counter });
     }
+    const lists = new StoredMemberLists();
+    for (const block of this.#blocks) lists.push(block);
     return Promise.resolve({
       hardState: this.#hardState,
       lastZxid: this.#last,
@@ -44,6 +53,7 @@ export class MemoryLogStore implements LogStore {
       snapshotZxid: this.#snapshot?.zxid,
       committedZxid,
       damage: undefined,
+      memberLists: lists.recovered(this.#snapshot, committedZxid),
     });
   }
 
@@ -77,25 +87,17 @@ export class MemoryLogStore implements LogStore {
 
   async saveSnapshot(zxid: Zxid, chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Promise<void> {
     const since = this.#bytesSinceSnapshot;
-    this.#snapshot = { zxid, bytes: await collect(chunks) };
+    this.#snapshot = await collectSnapshot(zxid, chunks);
     this.#bytesSinceSnapshot -= since;
     this.#purge(zxid);
   }
 
   openSnapshot(): Promise<SnapshotReader | undefined> {
-    const snapshot = this.#snapshot;
-    if (snapshot === undefined) return Promise.resolve(undefined);
-    return Promise.resolve({
-      zxid: snapshot.zxid,
-      sizeBytes: snapshot.bytes.byteLength,
-      chunks: slices(snapshot.bytes),
-      close: () => Promise.resolve(),
-    });
+    return Promise.resolve(this.#snapshot && readerOf(this.#snapshot));
   }
 
   async installSnapshot(zxid: Zxid, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const bytes = await collect(chunks);
-    this.#snapshot = { zxid, bytes };
+    this.#snapshot = await collectSnapshot(zxid, chunks);
     this.#blocks = [];
     this.#first = zxid;
     this.#bytesSinceSnapshot = 0;
@@ -123,6 +125,19 @@ export class MemoryLogStore implements LogStore {
     this.#first = endOf(this.#blocks[index - 1]!);
     this.#blocks = this.#blocks.slice(index);
   }
+}
+
+async function collectSnapshot(
+  zxid: Zxid,
+  chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
+): Promise<StoredSnapshot> {
+  const bytes = await collect(chunks);
+  const { memberList } = await splitSnapshot(readerOf({ zxid, bytes }));
+  return { zxid, bytes, memberList };
+}
+
+function readerOf({ zxid, bytes }: StoredSnapshot): SnapshotReader {
+  return { zxid, sizeBytes: bytes.byteLength, chunks: slices(bytes), close: () => Promise.resolve() };
 }
 
 async function collect(chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Promise<Uint8Array> {

@@ -1,8 +1,10 @@
 import { assert } from '../core/assert.js';
 import { endOf, endsAfter, type Block } from '../core/block.js';
 import type { HistoryResult } from '../core/core-io.js';
+import type { LoggedMemberList } from '../core/member-list.js';
 import { compareZxid, formatZxid, minZxid, sameZxid, ZXID_ZERO, type Zxid } from '../core/zxid.js';
 import type { Clock, LogStore, StateMachine } from './ports.js';
+import { splitSnapshot } from './snapshot-prefix.js';
 import { asError } from './as-error.js';
 
 /** Bytes that are fetched at a time, and the time after which the event loop gets its turn. */
@@ -40,6 +42,7 @@ export class Applier<R> {
   readonly #options: ApplierOptions<R>;
   #applied: Zxid = ZXID_ZERO;
   #committed: Zxid = ZXID_ZERO;
+  #memberList: LoggedMemberList | undefined;
   #busy = false;
   #stopped = false;
   #isRunDue = false;
@@ -50,6 +53,11 @@ export class Applier<R> {
 
   get applied(): Zxid {
     return this.#applied;
+  }
+
+  /** The member list as of `applied`. */
+  get memberList(): LoggedMemberList | undefined {
+    return this.#memberList;
   }
 
   /** Whether something is committed and not applied. */
@@ -72,8 +80,10 @@ export class Applier<R> {
     if (reader === undefined) return;
     try {
       if (compareZxid(reader.zxid, this.#applied) <= 0) return;
-      await this.#options.stateMachine.restore(reader.chunks);
+      const { memberList, chunks } = await splitSnapshot(reader);
+      await this.#options.stateMachine.restore(chunks);
       this.#applied = reader.zxid;
+      this.#memberList = memberList;
       this.#options.onRestored(reader.sizeBytes);
     } finally {
       await reader.close();
@@ -168,6 +178,7 @@ export class Applier<R> {
       const wanted = this.#options.resultsWanted(block);
       const results = this.#options.stateMachine.apply(block, wanted);
       this.#applied = endOf(block);
+      if (block.members !== undefined) this.#memberList = { zxid: this.#applied, list: block.members };
       if (wanted) this.#options.onResults(block, results);
     }
     if (compareZxid(this.#applied, before) > 0) this.#options.onApplied(this.#applied);

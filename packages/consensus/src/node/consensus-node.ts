@@ -5,7 +5,8 @@
 // This file is over 400 lines because it is the one place where the core, the log, the state
 // machine and the transport meet. Queues, persisting, applying and snapshots have their own files.
 import { ConsensusCore } from '../core/consensus-core.js';
-import type { Input, PersistBatch, Ready, RefusalReason } from '../core/core-io.js';
+import type { Input, MemberChange, PersistBatch, Ready, RefusalReason } from '../core/core-io.js';
+import type { LoggedMemberList } from '../core/member-list.js';
 import type { Remembered } from '../core/remembered.js';
 import type { ServerId } from '../core/server-id.js';
 import { compareZxid, maxZxid, ZXID_ZERO, type Zxid } from '../core/zxid.js';
@@ -13,6 +14,8 @@ import { AppliedWaiters } from './applied-waiters.js';
 import { Applier } from './applier.js';
 import { copySourceOf, type CopySource } from './copy-source.js';
 import { InputQueue } from './input-queue.js';
+import { MembershipError, type MembershipErrorCode } from './membership-error.js';
+import { MembershipRequests } from './membership-requests.js';
 import {
   DEFAULT_LIMITS,
   DEFAULT_TIMING,
@@ -25,7 +28,7 @@ import { joinOperations } from './payload.js';
 import { Pacer } from './pacer.js';
 import { PendingWrites, type Done } from './pending-writes.js';
 import { Persister, releasedBy } from './persister.js';
-import { isSameAnnouncement, type Announcement, type NodeStatus } from './node-status.js';
+import { isSameAnnouncement, isSameList, membersStatusOf, type Announcement, type NodeStatus } from './node-status.js';
 import type { LogRead, PeerEvents, RecoveredLog } from './ports.js';
 import { ReadQueue, type ReadDone } from './read-queue.js';
 import { SnapshotReceiver } from './snapshot-receiver.js';
@@ -57,6 +60,7 @@ export class ConsensusNode<R> {
   readonly #listeners = new Set<(status: NodeStatus) => void>();
   readonly #writes = new WriteQueue<R>();
   readonly #reads = new ReadQueue();
+  readonly #requests = new MembershipRequests((zxid, done) => this.whenApplied(zxid, done));
   #core: ConsensusCore | undefined;
   #recovered: RecoveredLog | undefined;
   #lifecycle: Lifecycle = 'new';
@@ -117,6 +121,7 @@ export class ConsensusNode<R> {
       everyBytes: this.#limits.snapshotEveryBytes,
       pacer: this.#pacer,
       applied: () => this.#applier.applied,
+      memberList: () => this.#applier.memberList,
       durable: () => this.#core?.durable ?? ZXID_ZERO,
       isSynchronising: (learner, attempt) => this.#core?.isSynchronising(learner, attempt) === true,
       onProgress: (peer, attempt) => this.#input({ kind: 'snapshotProgress', peer, attempt }),
@@ -136,7 +141,8 @@ export class ConsensusNode<R> {
         this.#frozen = true;
       },
       onProgress: (peer, attempt) => this.#input({ kind: 'snapshotProgress', peer, attempt }),
-      onInstalled: (attempt, zxid) => this.#onInstalled(attempt, zxid),
+      onMemberList: () => this.#requireMemberListSupport(),
+      onInstalled: (attempt, zxid, memberList) => this.#onInstalled(attempt, zxid, memberList),
       onFailed: (error) => this.#onInstallFailed(error),
     });
   }
@@ -158,6 +164,7 @@ export class ConsensusNode<R> {
       {
         id: this.#options.id,
         voters: this.#options.voters,
+        joinsExisting: this.#options.joinsExisting,
         ticks: ticksOf(this.#timing),
         random: this.#options.random,
         windowBytes: this.#limits.windowBytes,
@@ -173,6 +180,7 @@ export class ConsensusNode<R> {
         lastZxid: recovered.lastZxid,
         committed: maxZxid(recovered.snapshotZxid ?? ZXID_ZERO, recovered.committedZxid),
         damaged: this.#recovered.damage !== undefined,
+        memberLists: recovered.memberLists,
       },
     );
     await transport.start(this.#peerEvents());
@@ -229,6 +237,47 @@ export class ConsensusNode<R> {
     }
     this.#reads.push(done);
     this.#schedule();
+  }
+
+  /**
+   * Changes the members. Only the leader accepts it, and one change at a time; writes continue
+   * meanwhile. Resolves with the zxid of the final member list, once that is committed and applied
+   * on this server. A leader that is not a voter in that list then transfers leadership.
+   *
+   * Every server must support member lists first: see `LogStore.storesMemberLists`.
+   *
+   * @throws MembershipError, whose `outcome` says whether the change may still take effect.
+   */
+  async changeMembers(change: MemberChange): Promise<Zxid> {
+    const unsupported = this.#options.logStore.storesMemberLists === true ? undefined : 'unsupportedStore';
+    const refusal = unsupported ?? this.#requestRefusal() ?? (this.#diskFull ? 'diskFull' : undefined);
+    if (refusal !== undefined) throw new MembershipError('membership change', refusal);
+    this.#schedule();
+    return this.#requests.change(change);
+  }
+
+  /**
+   * Transfers leadership to the voter `to` or, by default, to the most up-to-date other voter. Only
+   * the leader accepts it. Pending writes are completed first, and new ones are rejected with
+   * `leaving` meanwhile, so they are safe to retry. Resolves with the id of the new leader, which
+   * serves a few round trips later. Servers of release 0.2 do not understand a transfer.
+   *
+   * @throws MembershipError, whose `outcome` says whether the successor may still take over.
+   */
+  async transferLeadership(to?: ServerId): Promise<ServerId> {
+    const refusal = this.#requestRefusal();
+    if (refusal !== undefined) throw new MembershipError('leadership transfer', refusal);
+    this.#schedule();
+    return this.#requests.transfer(to);
+  }
+
+  /**
+   * The time since this leader last received a message from a peer, connected or not, or else since
+   * it was elected. Undefined in other roles.
+   */
+  silentMs(peer: ServerId): number | undefined {
+    const ticks = this.#core?.silentTicks(peer);
+    return ticks === undefined ? undefined : ticks * this.#timing.tickMs;
   }
 
   /**
@@ -325,12 +374,17 @@ export class ConsensusNode<R> {
       standing: core?.standing ?? 'fresh',
       writesRefused: this.#diskFull ? 'the disk is full' : undefined,
       snapshotsRefused: this.#snapshots.isWithoutRoom ? 'the disk is full' : undefined,
+      members: membersStatusOf(
+        core === undefined ? this.#recovered?.memberLists?.at(-1) : core.memberList,
+        core?.committed ?? this.#recovered?.committedZxid ?? ZXID_ZERO,
+      ),
+      appliedMembers: this.#applier.memberList,
     };
   }
 
   /**
-   * Calls `listener` whenever the role, serving state, epoch, leader, voting status or disk-full
-   * state changes. Returns a function that removes the listener.
+   * Calls `listener` whenever the role, serving state, epoch, leader, voting status, disk-full
+   * state, `members` or `appliedMembers` changes. Returns a function that removes the listener.
    */
   onStatus(listener: (status: NodeStatus) => void): () => void {
     this.#listeners.add(listener);
@@ -343,6 +397,21 @@ export class ConsensusNode<R> {
     const { pendingBytesMax, pendingWritesMax } = this.#limits;
     if (this.#pending.bytes + this.#writes.bytes + bytes > pendingBytesMax) return 'overloaded';
     return this.#pending.count + this.#writes.count >= pendingWritesMax ? 'overloaded' : undefined;
+  }
+
+  #requestRefusal(): MembershipErrorCode | undefined {
+    if (this.#lifecycle !== 'running' && this.#lifecycle !== 'new') return 'leaving';
+    return this.#core === undefined ? 'noQuorum' : undefined;
+  }
+
+  /** A server that forgot its member list at a restart would count quorums by the wrong voters. */
+  #requireMemberListSupport(): void {
+    if (this.#options.logStore.storesMemberLists === true) return;
+    const error = new Error(
+      "The cluster's members have changed, but this server's log store cannot store member lists: use one that sets storesMemberLists.",
+    );
+    this.#fail(error);
+    throw error;
   }
 
   #peerEvents(): PeerEvents {
@@ -400,6 +469,7 @@ export class ConsensusNode<R> {
       core.step({ kind: 'tick' });
     }
     this.#proposeAll(core);
+    for (let input = this.#requests.next(); input !== undefined; input = this.#requests.next()) core.step(input);
     const ticket = this.#reads.takeTicket();
     if (ticket !== undefined) core.step({ kind: 'read', ticket });
   }
@@ -426,6 +496,7 @@ export class ConsensusNode<R> {
   }
 
   #handOut(ready: Ready): void {
+    if (this.#core!.memberList !== undefined) this.#requireMemberListSupport();
     if (ready.status?.serving === true) this.#servesFrom = this.#core!.committed;
     for (const { to, message } of ready.send) this.#options.transport.send(to, message);
     if (ready.persist !== undefined) this.#persister.add(ready.persist);
@@ -435,6 +506,7 @@ export class ConsensusNode<R> {
     // Handle a role change after this turn's commits, so that committed writes get their results
     // instead of the outcome `unknown`.
     if (ready.status !== undefined) this.#onRoleChanged();
+    this.#requests.settle(ready);
     for (const { ticket, zxid } of ready.reads) this.#serveRead(ticket, zxid);
     for (const request of ready.readHistory) this.#readHistory(request);
     for (const { to, attempt } of ready.sendSnapshot) this.#snapshots.send(to, attempt);
@@ -473,7 +545,7 @@ export class ConsensusNode<R> {
 
   #onRoleChanged(): void {
     if (this.#core!.status.role === 'leading' && this.#core!.status.serving) return;
-    this.#pending.abandon();
+    this.#pending.abandon(this.#core!.committed);
     this.#snapshots.abortSending();
   }
 
@@ -513,13 +585,18 @@ export class ConsensusNode<R> {
     this.#waiters.onApplied(applied);
     // Schedule a turn, because status changes such as `caughtUp` are announced only at the end of
     // one.
-    if (this.#announced?.serving === true && !this.#announced.caughtUp) this.#schedule();
+    const announced = this.#announced;
+    if (announced === undefined) return;
+    const isCatchingUp = announced.serving && !announced.caughtUp;
+    if (isCatchingUp || !isSameList(announced.appliedMembers, this.#applier.memberList)) this.#schedule();
   }
 
-  #onInstalled(attempt: number, zxid: Zxid): void {
+  #onInstalled(attempt: number, zxid: Zxid, memberList: LoggedMemberList | undefined): void {
     this.#frozen = false;
+    // The snapshot replaces the blocks whose results these writes are waiting for.
+    this.#pending.abandon();
     this.#snapshots.newest = zxid;
-    this.#inputs.push({ kind: 'snapshotInstalled', attempt, zxid });
+    this.#inputs.push({ kind: 'snapshotInstalled', attempt, zxid, memberList });
     this.#turn();
   }
 
@@ -564,6 +641,7 @@ export class ConsensusNode<R> {
     this.#pending.abandon();
     this.#writes.refuseAll();
     this.#reads.endAll('leaving');
+    this.#requests.endAll();
     this.#announce();
   }
 

@@ -2,13 +2,17 @@ import { endsAfter, type Block } from '../core/block.js';
 import type { ConsensusCore } from '../core/consensus-core.js';
 import { minZxid, sameZxid, type Zxid } from '../core/zxid.js';
 import type { Pacer } from './pacer.js';
-import type { LogStore, SnapshotReader } from './ports.js';
+import type { LogStore } from './ports.js';
+import { splitSnapshot, type StateSnapshot } from './snapshot-prefix.js';
 import type { Snapshots } from './snapshots.js';
 
 /** Read access to the committed data of a running node, for backups. */
 export interface CopySource {
-  /** Opens the newest snapshot. It stays readable even if newer snapshots replace it. */
-  openSnapshot(): Promise<SnapshotReader | undefined>;
+  /**
+   * Opens the newest snapshot, with its member list separated from the state. It stays readable
+   * even if newer snapshots replace it.
+   */
+  openSnapshot(): Promise<StateSnapshot | undefined>;
   /**
    * Takes a snapshot now. `onCut` is called while the state equals the snapshot's. If the disk is
    * full, it resolves without a snapshot.
@@ -30,7 +34,15 @@ export function copySourceOf(
   pacer: Pick<Pacer, 'pay'>,
 ): CopySource {
   return {
-    openSnapshot: () => logStore.openSnapshot(),
+    openSnapshot: async () => {
+      const reader = await logStore.openSnapshot();
+      try {
+        return reader && (await splitSnapshot(reader));
+      } catch (error) {
+        await reader?.close();
+        throw error;
+      }
+    },
     takeSnapshot: (onCut) => snapshots.takeNow(onCut),
     pace: (bytes) => pacer.pay(bytes),
     read: async (after, applied, maxBytes) => {

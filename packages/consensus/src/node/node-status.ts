@@ -1,8 +1,18 @@
 import type { PeerProgress } from '../core/learner-progress.js';
 import type { Role } from '../core/core-io.js';
+import type { LoggedMemberList } from '../core/member-list.js';
 import type { Standing } from '../core/messages.js';
 import type { ServerId } from '../core/server-id.js';
-import type { Zxid } from '../core/zxid.js';
+import { compareZxid, sameZxid, type Zxid } from '../core/zxid.js';
+
+/** The member list in effect on a server, which is the latest one in its log. */
+export interface MembersStatus extends LoggedMemberList {
+  /**
+   * False while the list may still be truncated. After a restart, a committed list may be reported
+   * as uncommitted until the server has found a leader.
+   */
+  readonly isCommitted: boolean;
+}
 
 /** The status of a consensus node at one moment. */
 export interface NodeStatus {
@@ -30,7 +40,14 @@ export interface NodeStatus {
   readonly standing: Standing;
   /** Why part of the log is unreadable. Set until a leader has repaired it. */
   readonly damage: string | undefined;
-  /** The progress of each peer. Empty unless this node is the leader. */
+  /** Undefined until the log has a member list. The configured voters apply until then. */
+  readonly members?: MembersStatus | undefined;
+  /** The member list as of `applied`. It is committed, so it is never taken back. */
+  readonly appliedMembers?: LoggedMemberList | undefined;
+  /**
+   * The progress of each server that follows this one, whether or not it is a member. Empty unless
+   * this node is the leader.
+   */
   readonly peers: readonly PeerProgress[];
   readonly snapshotZxid: Zxid | undefined;
   /** The total size of the log and the snapshots on disk, in bytes. */
@@ -49,7 +66,16 @@ export interface NodeStatus {
 /** What listeners are told of. */
 export type Announcement = Pick<
   NodeStatus,
-  'role' | 'serving' | 'caughtUp' | 'epoch' | 'leader' | 'standing' | 'writesRefused' | 'snapshotsRefused'
+  | 'role'
+  | 'serving'
+  | 'caughtUp'
+  | 'epoch'
+  | 'leader'
+  | 'standing'
+  | 'writesRefused'
+  | 'snapshotsRefused'
+  | 'members'
+  | 'appliedMembers'
 >;
 
 /** Whether nothing changed that listeners are told of. Asked in every turn. */
@@ -62,6 +88,18 @@ export function isSameAnnouncement(one: Announcement, other: Announcement): bool
     one.leader === other.leader &&
     one.standing === other.standing &&
     one.writesRefused === other.writesRefused &&
-    one.snapshotsRefused === other.snapshotsRefused
+    one.snapshotsRefused === other.snapshotsRefused &&
+    isSameList(one.members, other.members) &&
+    one.members?.isCommitted === other.members?.isCommitted &&
+    isSameList(one.appliedMembers, other.appliedMembers)
   );
+}
+
+export function membersStatusOf(latest: LoggedMemberList | undefined, committed: Zxid): MembersStatus | undefined {
+  return latest && { zxid: latest.zxid, list: latest.list, isCommitted: compareZxid(latest.zxid, committed) <= 0 };
+}
+
+/** A zxid identifies its block, and so the list in it. */
+export function isSameList(one: LoggedMemberList | undefined, other: LoggedMemberList | undefined): boolean {
+  return one === undefined || other === undefined ? one === other : sameZxid(one.zxid, other.zxid);
 }

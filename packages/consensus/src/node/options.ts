@@ -78,8 +78,17 @@ export const DEFAULT_LIMITS: NodeLimits = {
 
 export interface NodeOptions<R> {
   readonly id: ServerId;
-  /** The ids of all voters, including this server. */
+  /**
+   * The ids of the initial members, including this server. They are the voters until the log has a
+   * member list. Empty for a server that joins an existing cluster: it follows any leader that it
+   * is connected to, and learns the members from the log.
+   */
   readonly voters: readonly ServerId[];
+  /**
+   * If true, this server never helps to bootstrap a cluster. Implied if `voters` is empty. Default:
+   * false.
+   */
+  readonly joinsExisting?: boolean | undefined;
   readonly logStore: LogStore;
   readonly transport: PeerTransport;
   readonly stateMachine: StateMachine<R>;

@@ -1,5 +1,6 @@
 import type { Block } from '../core/block.js';
 import type { RefusalReason } from '../core/core-io.js';
+import { compareZxid, ZXID_ZERO, type Zxid } from '../core/zxid.js';
 
 /** The outcome of a proposed write. */
 export type ProposalOutcome<R> =
@@ -77,10 +78,15 @@ export class PendingWrites<R> {
     this.#finish(batch, (index) => ({ kind: 'applied', result: results[index]! }));
   }
 
-  /** The role ended: what was in the log may be committed by the next leader, or cut off. */
-  abandon(): void {
-    const batches = [...this.#assigned, ...this.#proposed.values()];
-    this.#assigned = [];
+  /**
+   * Ends the writes after `committed` with the outcome `unknown`, because the next leader may
+   * commit or truncate them. The earlier ones still get their results when they are applied.
+   */
+  abandon(committed: Zxid = ZXID_ZERO): void {
+    const kept = this.#assigned.findLastIndex(
+      ({ epoch, firstCounter }) => compareZxid({ epoch, counter: firstCounter }, committed) <= 0,
+    );
+    const batches = [...this.#assigned.splice(kept + 1), ...this.#proposed.values()];
     this.#proposed.clear();
     for (const batch of batches) this.#finish(batch, () => ({ kind: 'unknown' }));
   }

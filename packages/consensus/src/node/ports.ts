@@ -1,4 +1,5 @@
 import type { Block } from '../core/block.js';
+import type { LoggedMemberList } from '../core/member-list.js';
 import type { Message } from '../core/messages.js';
 import type { ServerId } from '../core/server-id.js';
 import type { Zxid } from '../core/zxid.js';
@@ -45,6 +46,12 @@ export interface RecoveredLog {
    * called with `repaired: true`. Installing a snapshot does not clear it.
    */
   readonly damage: string | undefined;
+  /**
+   * The last member list at or before `committedZxid`, and all later ones up to `lastZxid`, oldest
+   * first. Undefined if there is none. They come from the newest snapshot (`splitSnapshot`) and the
+   * members blocks after it; `StoredMemberLists` selects them.
+   */
+  readonly memberLists?: readonly LoggedMemberList[] | undefined;
 }
 
 /**
@@ -128,6 +135,12 @@ export interface LogStore {
    */
   installSnapshot(zxid: Zxid, chunks: AsyncIterable<Uint8Array>): Promise<void>;
   /**
+   * True if the store preserves `Block.members` and reports `RecoveredLog.memberLists`. Any other
+   * store works only in a cluster whose members never change: its node rejects `changeMembers`, and
+   * fails if it receives a member list.
+   */
+  readonly storesMemberLists?: boolean;
+  /**
    * The marks of the newest epochs whose first block is in this log, newest last. A missing mark
    * proves nothing, because servers purge their logs at different points.
    */
@@ -191,6 +204,10 @@ export interface PeerEvents {
 /**
  * Carries messages between servers. While a connection lasts, messages arrive in order and at most
  * once. Without a connection they are dropped.
+ *
+ * The set of peers may change at any time, and need not match the node's member list: the node
+ * accepts events for any id, and may send to an id that the transport does not know. A transport
+ * that drops a connected peer must call `onPeerLost`.
  */
 export interface PeerTransport {
   start(events: PeerEvents): Promise<void>;
@@ -216,14 +233,16 @@ export interface StateMachine<R> {
    * Applies a committed block and returns one result per write, in order. Blocks arrive in order
    * and without gaps. Invalid input must produce an error result, never an exception. If
    * `resultsWanted` is false, as for most blocks on a follower, the return value is ignored and may
-   * be empty, but the state must change in the same way.
+   * be empty, but the state must change in the same way. A block with an empty payload, such as a
+   * members block, has no writes.
    */
   apply(block: Block, resultsWanted: boolean): readonly R[];
   /**
    * Starts a consistent snapshot of the state at the time of the call. Each step of the iterator
    * should take about a millisecond, and blocks may be applied between steps. A chunk's bytes need
    * to stay valid only until the next step. At most one snapshot runs at a time; the iterator's
-   * `return` abandons it.
+   * `return` abandons it. The bytes must not start with the text "zkl member list", which marks the
+   * member list that the node stores in front of them.
    */
   snapshot(): IterableIterator<Uint8Array>;
   /** Replaces the whole state with a snapshot. A failure is fatal for the server. */

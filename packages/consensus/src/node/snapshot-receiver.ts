@@ -1,6 +1,8 @@
+import type { LoggedMemberList } from '../core/member-list.js';
 import type { ServerId } from '../core/server-id.js';
 import type { Zxid } from '../core/zxid.js';
 import type { LogStore } from './ports.js';
+import { observePrefix } from './snapshot-prefix.js';
 import { telling } from './snapshots.js';
 
 export interface SnapshotReceiverOptions {
@@ -16,7 +18,9 @@ export interface SnapshotReceiverOptions {
    */
   readonly freeze: () => void;
   readonly onProgress: (from: ServerId, attempt: number) => void;
-  readonly onInstalled: (attempt: number, zxid: Zxid) => void;
+  /** The snapshot has a member list. Throws if it must not be installed for that reason. */
+  readonly onMemberList: () => void;
+  readonly onInstalled: (attempt: number, zxid: Zxid, memberList: LoggedMemberList | undefined) => void;
   readonly onFailed: (error: unknown) => void;
 }
 
@@ -60,13 +64,18 @@ export class SnapshotReceiver {
     let frozen = false;
     try {
       await this.#options.holdWrites();
+      let memberList: LoggedMemberList | undefined;
       const told = telling(chunks, () => this.#options.onProgress(from, attempt));
+      const observed = observePrefix(zxid, told, (found) => {
+        memberList = found;
+        if (found !== undefined) this.#options.onMemberList();
+      });
       const whole = (): void => {
         frozen = true;
         this.#options.freeze();
       };
-      await this.#options.logStore.installSnapshot(zxid, cancellable(told, cancelled, whole));
-      this.#options.onInstalled(attempt, zxid);
+      await this.#options.logStore.installSnapshot(zxid, cancellable(observed, cancelled, whole));
+      this.#options.onInstalled(attempt, zxid, memberList);
     } catch (error) {
       if (frozen) this.#options.onFailed(error);
       throw error;

@@ -1,8 +1,10 @@
+import type { LoggedMemberList } from '../core/member-list.js';
 import type { ServerId } from '../core/server-id.js';
 import { compareZxid, ZXID_ZERO, type Zxid } from '../core/zxid.js';
 import { isDiskFull } from './persister.js';
 import type { Pacer } from './pacer.js';
 import type { Clock, LogStore, PeerTransport, SnapshotReader, StateMachine } from './ports.js';
+import { encodeSnapshotPrefix } from './snapshot-prefix.js';
 import { asError } from './as-error.js';
 
 /**
@@ -37,6 +39,8 @@ export interface SnapshotsOptions {
   readonly everyBytes: number;
   readonly pacer: Pacer;
   readonly applied: () => Zxid;
+  /** The member list as of `applied`. */
+  readonly memberList: () => LoggedMemberList | undefined;
   /** Up to here the log is on disk. */
   readonly durable: () => Zxid;
   /** Whether that learner is still being synchronised in that attempt. */
@@ -196,13 +200,14 @@ export class Snapshots {
     const zxid = this.#options.applied();
     if (compareZxid(zxid, this.#newest ?? ZXID_ZERO) <= 0) return;
     this.#earlyShare = undefined;
+    const memberList = this.#options.memberList();
     const chunks = this.#options.stateMachine.snapshot();
     let savedBytes = 0;
     const told = (bytes: number): void => {
       savedBytes += bytes;
     };
     try {
-      await this.#options.logStore.saveSnapshot(zxid, this.#untilDurable(zxid, chunks, told));
+      await this.#options.logStore.saveSnapshot(zxid, this.#untilDurable(zxid, memberList, chunks, told));
       this.#newest = zxid;
       this.#newestBytes = savedBytes;
       this.#setRoom(undefined);
@@ -226,10 +231,12 @@ export class Snapshots {
    */
   async *#untilDurable(
     zxid: Zxid,
+    memberList: LoggedMemberList | undefined,
     chunks: IterableIterator<Uint8Array>,
     tell: (bytes: number) => void,
   ): AsyncIterable<Uint8Array> {
     const { clock, pacer } = this.#options;
+    if (memberList !== undefined) yield encodeSnapshotPrefix(memberList);
     for (;;) {
       if (this.#abandon) throw new Abandoned();
       const beganMs = clock.monotonicMs();

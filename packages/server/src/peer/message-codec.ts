@@ -57,7 +57,9 @@ function encodeFields(writer: FrameWriter, message: Exclude<Message, { kind: 'ap
     writer.u8(STANDINGS.indexOf(message.standing));
     return;
   }
-  writer.open(FRAME[message.kind], FIELD_BYTES[message.kind]);
+  // Release 0.2 rejects a `leaving` frame with a successor, so the field is omitted if it is unset.
+  const successor = message.kind === 'leaving' ? message.successor : undefined;
+  writer.open(FRAME[message.kind], FIELD_BYTES[message.kind] + (successor === undefined ? 0 : 2));
   writer.u53(message.attempt);
   switch (message.kind) {
     case 'followerInfo':
@@ -105,6 +107,8 @@ function encodeFields(writer: FrameWriter, message: Exclude<Message, { kind: 'ap
       zxid(writer, message.zxid);
       break;
     case 'leaving':
+      if (successor !== undefined) writer.u16(successor);
+      break;
     case 'refuse':
       break;
   }
@@ -193,7 +197,7 @@ function decodeFields(cursor: FrameCursor): Message | undefined {
     case FRAME.readReply:
       return { kind: 'readReply', attempt: cursor.u53(), request: cursor.u53(), zxid: readZxid(cursor) };
     case FRAME.leaving:
-      return { kind: 'leaving', attempt: cursor.u53() };
+      return decodeLeaving(cursor);
     case FRAME.refuse:
       return { kind: 'refuse', attempt: cursor.u53() };
     default:
@@ -206,6 +210,14 @@ function decodeNotification(cursor: FrameCursor): Message {
   const round = cursor.u53();
   const vote = { leader: cursor.u16(), epoch: cursor.u32(), zxid: readZxid(cursor) };
   return { kind: 'notification', state, round, vote, standing: cursor.choice(STANDINGS) };
+}
+
+function decodeLeaving(cursor: FrameCursor): Message {
+  const attempt = cursor.u53();
+  if (cursor.remaining === 0) return { kind: 'leaving', attempt };
+  const successor = cursor.u16();
+  if (successor === 0) throw cursor.fault('the successor is not a server id');
+  return { kind: 'leaving', attempt, successor };
 }
 
 function decodeAppend(cursor: FrameCursor): Message {

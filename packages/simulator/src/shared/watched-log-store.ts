@@ -65,6 +65,10 @@ export class WatchedLogStore implements LogStore {
     this.#events.onInstalled(zxid);
   }
 
+  get storesMemberLists(): boolean {
+    return this.#store.storesMemberLists;
+  }
+
   get epochMarks(): readonly EpochMark[] {
     return this.#store.epochMarks;
   }
