@@ -8,6 +8,8 @@ export const Role = { UNSPECIFIED: 0, LOOKING: 1, FOLLOWING: 2, LEADING: 3 } as 
 export type Role = full.Role;
 export const LevelPlan = { UNSPECIFIED: 0, WAIT: 1, NOW: 2, HOLD: 3 } as const;
 export type LevelPlan = full.LevelPlan;
+export const MemberRole = { UNSPECIFIED: 0, VOTER: 1, OBSERVER: 2 } as const;
+export type MemberRole = full.MemberRole;
 export const Consistency = { UNSPECIFIED: 0, LINEARIZABLE: 1, LOCAL: 2 } as const;
 export type Consistency = full.Consistency;
 export const Outcome = { UNSPECIFIED: 0, REJECTED: 1, UNKNOWN: 2 } as const;
@@ -18,7 +20,7 @@ export const ResetReason = { UNSPECIFIED: 0, REQUESTED: 1, HISTORY_GONE: 2, TOO_
 export type ResetReason = full.ResetReason;
 
 const registry = /*@__PURE__*/ describeOutline({
-  enums: { Role, LevelPlan, Consistency, Outcome, ChangeType, ResetReason },
+  enums: { Role, LevelPlan, MemberRole, Consistency, Outcome, ChangeType, ResetReason },
   messages: {
     AuthenticateRequest: {
       token: [1,9],
@@ -81,6 +83,22 @@ const registry = /*@__PURE__*/ describeOutline({
       serverId: [5,13],
       history: [6,12],
       parentHistory: [7,12],
+      membersZxid: [8,4],
+      changing: [9,8],
+      failuresTolerated: [10,13,"optional"],
+    },
+    RemoveMembersRequest: {
+      serverIds: [1,13,"repeated"],
+    },
+    RemoveMembersResponse: {
+      header: [1,"ResponseHeader"],
+    },
+    TransferLeadershipRequest: {
+      serverId: [1,13],
+    },
+    TransferLeadershipResponse: {
+      header: [1,"ResponseHeader"],
+      leaderId: [2,13],
     },
     GetLevelRequest: {
     },
@@ -194,6 +212,11 @@ const registry = /*@__PURE__*/ describeOutline({
     Member: {
       serverId: [1,13],
       address: [2,9],
+      role: [3,"MemberRole"],
+      wantsVote: [4,8],
+      connected: [5,8],
+      health: [6,"MemberHealth"],
+      mayBootstrap: [7,8],
     },
     ResponseHeader: {
       zxid: [1,4],
@@ -201,6 +224,7 @@ const registry = /*@__PURE__*/ describeOutline({
       leaderId: [3,13],
       epoch: [4,13],
       history: [5,12],
+      membersZxid: [6,4],
     },
     Level: {
       level: [1,13],
@@ -275,6 +299,12 @@ const registry = /*@__PURE__*/ describeOutline({
       leaderId: [1,13],
       epoch: [2,13],
       history: [3,12],
+      membersZxid: [4,4],
+    },
+    MemberHealth: {
+      counts: [1,8],
+      lagBytes: [2,4],
+      silentMs: [3,4],
     },
     LevelMember: {
       serverId: [1,13],
@@ -323,6 +353,8 @@ const registry = /*@__PURE__*/ describeOutline({
     ClusterService: {
       Status: ["StatusRequest","StatusResponse",false,false],
       ListMembers: ["ListMembersRequest","ListMembersResponse",false,false],
+      RemoveMembers: ["RemoveMembersRequest","RemoveMembersResponse",false,false],
+      TransferLeadership: ["TransferLeadershipRequest","TransferLeadershipResponse",false,false],
       GetLevel: ["GetLevelRequest","GetLevelResponse",false,false],
       PlanLevel: ["PlanLevelRequest","PlanLevelResponse",false,false],
       GetLimits: ["GetLimitsRequest","GetLimitsResponse",false,false],
@@ -357,6 +389,14 @@ export type ListMembersRequest = full.ListMembersRequest;
 export const ListMembersRequestSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ListMembersRequest") as typeof full.ListMembersRequestSchema;
 export type ListMembersResponse = full.ListMembersResponse;
 export const ListMembersResponseSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ListMembersResponse") as typeof full.ListMembersResponseSchema;
+export type RemoveMembersRequest = full.RemoveMembersRequest;
+export const RemoveMembersRequestSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.RemoveMembersRequest") as typeof full.RemoveMembersRequestSchema;
+export type RemoveMembersResponse = full.RemoveMembersResponse;
+export const RemoveMembersResponseSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.RemoveMembersResponse") as typeof full.RemoveMembersResponseSchema;
+export type TransferLeadershipRequest = full.TransferLeadershipRequest;
+export const TransferLeadershipRequestSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.TransferLeadershipRequest") as typeof full.TransferLeadershipRequestSchema;
+export type TransferLeadershipResponse = full.TransferLeadershipResponse;
+export const TransferLeadershipResponseSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.TransferLeadershipResponse") as typeof full.TransferLeadershipResponseSchema;
 export type GetLevelRequest = full.GetLevelRequest;
 export const GetLevelRequestSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.GetLevelRequest") as typeof full.GetLevelRequestSchema;
 export type GetLevelResponse = full.GetLevelResponse;
@@ -429,6 +469,8 @@ export type ErrorDetail = full.ErrorDetail;
 export const ErrorDetailSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ErrorDetail") as typeof full.ErrorDetailSchema;
 export type AttachLeader = full.AttachLeader;
 export const AttachLeaderSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.AttachLeader") as typeof full.AttachLeaderSchema;
+export type MemberHealth = full.MemberHealth;
+export const MemberHealthSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.MemberHealth") as typeof full.MemberHealthSchema;
 export type LevelMember = full.LevelMember;
 export const LevelMemberSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.LevelMember") as typeof full.LevelMemberSchema;
 export type Stat = full.Stat;

@@ -75,6 +75,8 @@ describe('loadOptions', () => {
     const samples: Record<string, string> = {
       members: '1=127.0.0.1:7001',
       peerSecret: '0123456789abcdef',
+      join: '127.0.0.1:7002,127.0.0.1:7003',
+      advertise: 'db4.example:7001',
       host: '::1',
       'tls.peers': 'off',
       'tls.clientCertificates': 'none',
@@ -88,7 +90,7 @@ describe('loadOptions', () => {
       // Those for signed tokens go only with all others of their group.
       const given = option.key.startsWith('auth.jw')
         ? describeOptions().filter(({ key }) => key.startsWith('auth.'))
-        : [option];
+        : describeOptions().filter(({ key }) => key === option.key || (option.key === 'join' && key === 'peerSecret'));
       const fromFlag = loadOptions({ ...none, flags: new Map(given.map(({ key }) => [key, sample])) });
       const environment = Object.fromEntries(given.map((one) => [one.environment, sample]));
       const fromVariable = loadOptions({ ...none, environment });

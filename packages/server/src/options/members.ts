@@ -94,6 +94,12 @@ export function formatAddress(address: MemberAddress): string {
   return address.host.includes(':') ? `[${address.host}]:${address.port}` : `${address.host}:${address.port}`;
 }
 
+/** The id of the member at `address`, if there is one. Host names are not case-sensitive. */
+export function memberAt(members: Members, address: MemberAddress): ServerId | undefined {
+  const wanted = formatAddress(address).toLowerCase();
+  return [...members].find(([, other]) => formatAddress(other).toLowerCase() === wanted)?.[0];
+}
+
 /** True for names and addresses that only this machine can reach. */
 export function isLoopback(host: string): boolean {
   return host === 'localhost' || host === '::1' || /^127(?:\.\d{1,3}){3}$/.test(host);

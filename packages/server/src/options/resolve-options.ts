@@ -4,7 +4,8 @@ import type { z } from 'zod';
 import { checkAliases, mergeAliases } from './aliases.js';
 import { optionsSchema, type OrHostname, type ParsedOptions, type ServerOptionsInput } from './define-options.js';
 import { describeOptions } from './describe-options.js';
-import { formatAddress, isLoopback, type Members } from './members.js';
+import { isWildcard } from './member-options.js';
+import { formatAddress, isLoopback, memberAt, type MemberAddress, type Members } from './members.js';
 import { OptionError, type OptionProblem } from './option-error.js';
 import { ownMember } from './own-member.js';
 import { settleTls, tlsContradiction, type TlsOptions } from './tls-options.js';
@@ -12,14 +13,23 @@ import { settleTls, tlsContradiction, type TlsOptions } from './tls-options.js';
 /** The validated options that a server runs with, with all defaults filled in. */
 export interface ServerOptions extends Omit<
   ParsedOptions,
-  'serverId' | 'members' | 'dataDir' | 'host' | 'port' | 'peerSecret' | 'tls'
+  'serverId' | 'members' | 'join' | 'dataDir' | 'host' | 'port' | 'peerSecret' | 'tls'
 > {
+  /** 0 for a joining server, until it has read its id from its data directory or from the leader. */
   readonly serverId: ServerId;
+  /** The initial members. Empty if only `join` is given. */
   readonly members: Members;
+  readonly join: readonly MemberAddress[];
   readonly host: string;
   readonly port: number;
   readonly peerSecret: string | undefined;
   readonly tls: TlsOptions;
+  /** Where peers and clients reach this server. */
+  readonly ownAddress: MemberAddress;
+  /** Whether `members` lists this server. */
+  readonly isInitial: boolean;
+  /** Whether the options are secure and complete enough for peers that `members` does not list. */
+  readonly acceptsNewMembers: boolean;
 }
 
 /** The source of each option's value (a flag, a variable or a file path), by option key. */
@@ -39,28 +49,48 @@ export function resolveOptions(
   const result = optionsSchema.safeParse(input);
   if (!result.success) throw new OptionError(result.error.issues.flatMap((issue) => problemsOf(issue, input, origins)));
   checkAliases(input, origins);
-  const options = settle({ ...mergeAliases(result.data), serverId: serverIdOf(result.data, origins) });
+  const serverId = serverIdOf(result.data, input.serverId !== undefined, origins);
+  const options = settle({ ...mergeAliases(result.data), serverId });
   const problems = contradictions(options, origins);
   if (problems.length > 0) throw new OptionError(problems);
-  return options;
+  return isJoining(options) ? { ...options, initialClusterState: 'existing' } : options;
 }
 
-function serverIdOf({ serverId, members }: ParsedOptions, origins: OptionOrigins): ServerId {
+/** Returns the options of a joining server that has obtained its id. */
+export function withServerId(options: ServerOptions, serverId: ServerId): ServerOptions {
+  return { ...options, serverId, isInitial: options.members.has(serverId) };
+}
+
+function serverIdOf(parsed: ParsedOptions, isGiven: boolean, origins: OptionOrigins): ServerId {
+  const { serverId, members, advertise, join = [] } = parsed;
   const found = serverId === 'hostname' ? ownMember(members, hostname()) : serverId;
-  if (typeof found === 'number') return found;
+  if (isGiven && typeof found === 'number') return found;
+  // The default id would make a joining server a second server 1, or a cluster of its own.
+  if (advertise !== undefined && members !== undefined) return memberAt(members, advertise) ?? 0;
+  if (typeof found === 'number') return join.length > 0 ? 0 : found;
   const key = 'serverId';
   throw new OptionError([{ key, value: showValue(serverId), ...found, allowed: undefined, origin: origins.get(key) }]);
 }
 
 function settle(parsed: ParsedOptions & { readonly serverId: ServerId }): ServerOptions {
-  const own = parsed.members?.get(parsed.serverId);
+  const { serverId, peerSecret, join = [] } = parsed;
+  const own = parsed.advertise ?? parsed.members?.get(serverId);
   const given = parsed.host ?? own?.host ?? DEFAULT_HOST;
   // Replace `*` with a real address here. The host is later added to the allowed host names, where
   // `*` would allow every name.
   const [host, advertised] = given === '*' ? ['::', '0.0.0.0'] : [given, given];
   const port = parsed.port ?? own?.port ?? DEFAULT_PORT;
-  const members: Members = parsed.members ?? new Map([[parsed.serverId, { host: advertised, port }]]);
-  return { ...parsed, members, host, port, peerSecret: parsed.peerSecret, tls: settleTls(parsed.tls) };
+  const ownAddress = own ?? { host: advertised, port };
+  const members: Members = parsed.members ?? new Map(join.length > 0 ? [] : [[serverId, ownAddress]]);
+  const tls = settleTls(parsed.tls);
+  const hasSecret = (peerSecret ?? parsed.peerSecretFile) !== undefined;
+  const acceptsNewMembers = hasSecret && port !== 0 && ownAddress.port !== 0 && tlsContradiction(tls, 2) === undefined;
+  const isInitial = members.has(serverId);
+  return { ...parsed, members, join, host, port, peerSecret, tls, ownAddress, isInitial, acceptsNewMembers };
+}
+
+function isJoining({ join, isInitial }: ServerOptions): boolean {
+  return join.length > 0 || !isInitial;
 }
 
 function problemsOf(issue: z.core.$ZodIssue, input: unknown, origins: OptionOrigins): OptionProblem[] {
@@ -99,13 +129,7 @@ type Rule = (options: ServerOptions) => { readonly key: string; readonly problem
 
 /** Validation rules that involve more than one option. */
 const RULES: readonly Rule[] = [
-  ({ members, serverId }) =>
-    members.has(serverId)
-      ? undefined
-      : {
-          key: 'serverId',
-          problem: `server ${serverId} is not in members, which lists ${[...members.keys()].join(', ')}`,
-        },
+  joinContradiction,
   ({ members, port }) =>
     members.size > 1 && (port === 0 || [...members.values()].some((member) => member.port === 0))
       ? {
@@ -122,7 +146,7 @@ const RULES: readonly Rule[] = [
           problem: `members with non-loopback addresses (${offLoopback(options).join(', ')}) need a peer secret, the same on every server; ${options.requirePolicy ? 'insecurePeers is not enough with requirePolicy, because anyone who impersonates a server bypasses the policy' : 'or set insecurePeers: true'}`,
         }
       : undefined,
-  ({ tls, members }) => tlsContradiction(tls, members.size),
+  (options) => tlsContradiction(options.tls, isJoining(options) ? 2 : options.members.size),
   ({ peerSecret, peerSecretFile }) =>
     peerSecret !== undefined && peerSecretFile !== undefined
       ? { key: 'peerSecretFile', problem: 'peerSecret is also set: use only one of the two' }
@@ -160,6 +184,24 @@ const RULES: readonly Rule[] = [
   atLeast('limits.requestBytesInFlightMax', 'limits.valueBytesMax', 2),
 ];
 
+function joinContradiction(options: ServerOptions): ReturnType<Rule> {
+  const { serverId, members, ownAddress } = options;
+  if (!isJoining(options)) return undefined;
+  if (options.join.length === 0 && options.advertise === undefined) {
+    const problem = `server ${serverId} is not in members, which lists ${[...members.keys()].join(', ')}`;
+    return { key: 'serverId', problem };
+  }
+  const subject = options.join.length > 0 ? 'a server that joins' : 'a server that is not in members joins, so it';
+  const broken = (key: string, need: string): ReturnType<Rule> => ({ key, problem: `${subject} ${need}` });
+  if ((options.peerSecret ?? options.peerSecretFile) === undefined)
+    return broken('peerSecret', "needs the cluster's peer secret, even on loopback or with insecurePeers");
+  if (options.port === 0) return broken('port', 'needs a fixed port, because its peers must know the port');
+  if (isWildcard(ownAddress.host)) return broken('advertise', 'needs an address that its peers can connect to');
+  return options.initialClusterState === 'always'
+    ? broken('initialClusterState', 'must not bootstrap a cluster: remove this option')
+    : undefined;
+}
+
 type NumericKey = `timing.${keyof ServerOptions['timing']}` | `limits.${keyof ServerOptions['limits']}`;
 
 /** The rule that the option `key` is at least `factor` times the option `other`. */
@@ -181,8 +223,8 @@ function contradictions(options: ServerOptions, origins: OptionOrigins): OptionP
 }
 
 /**
- * Whether other machines can open peer connections. A single-server cluster accepts none, whatever
- * address it listens on.
+ * Whether other machines can open peer connections. A single-server cluster without a secret accepts
+ * none, whatever address it listens on.
  */
 function reachableFromElsewhere(options: ServerOptions): boolean {
   return options.members.size > 1 && offLoopback(options).length > 0;
@@ -198,6 +240,16 @@ function offLoopback({ members, host, port }: ServerOptions): string[] {
  * secret masked.
  */
 export function printableOptions(options: ServerOptions): Readonly<Record<string, unknown>> {
-  const members = Object.fromEntries([...options.members].map(([id, address]) => [id, formatAddress(address)]));
-  return { ...options, members, peerSecret: options.peerSecret === undefined ? undefined : '(secret)' };
+  const { serverId, members, join, advertise, peerSecret } = options;
+  const printable: Record<string, unknown> = {
+    ...options,
+    serverId: serverId === 0 ? undefined : serverId,
+    members:
+      members.size === 0 ? undefined : Object.fromEntries([...members].map(([id, at]) => [id, formatAddress(at)])),
+    join: join.map(formatAddress),
+    advertise: advertise && formatAddress(advertise),
+    peerSecret: peerSecret === undefined ? undefined : '(secret)',
+  };
+  for (const derived of ['ownAddress', 'isInitial', 'acceptsNewMembers']) delete printable[derived];
+  return printable;
 }

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { Membership } from './membership.js';
+import { logList, memberListOf } from './test-member-lists.js';
 
 const membersOf = (...ids: number[]) => new Map(ids.map((id) => [id, { host: 'localhost', port: 7_000 + id }]));
 
@@ -18,6 +19,6 @@ it('answers from the new list by the time it notifies a listener', () => {
   const membership = new Membership(2, membersOf(1, 2, 3));
   const seen: unknown[] = [];
   membership.onChange(() => seen.push([membership.peers, membership.isQuorum((id) => id <= 2)]));
-  membership.update(membersOf(10, 4, 3, 2, 1));
+  logList(membership, memberListOf([[1, 2, 3, 4, 10]]));
   expect(seen).toEqual([[[1, 3, 4, 10], false]]);
 });

@@ -1,28 +1,65 @@
-import type { ServerId } from '@zkl/consensus';
-import type { Members } from '../options/members.js';
+import { compareZxid, Quorums, type LoggedMemberList, type MemberList, type ServerId, type Zxid } from '@zkl/consensus';
+import { parseAddress, type Members } from '../options/members.js';
+
+/** The latest member list in a log, which is in effect even before it is committed. */
+type LatestList = LoggedMemberList & { readonly isCommitted: boolean };
 
 /**
- * The servers of the cluster. The options give only the initial list, so a running server reads its
- * members and tests for a quorum here, at each use, and keeps no copy without `onChange`.
+ * The servers of the cluster: those of the latest member list in the log or, until the log has one,
+ * the configured ones. A running server reads its members and tests for a quorum here, at each use,
+ * and keeps no copy without `onChange`.
  */
 export class Membership {
   readonly selfId: ServerId;
+  /** The option `members`. */
+  readonly configured: Members;
+  /** The members before the first logged list. A server that joins has none. */
+  readonly #initial: Members;
+  #latest: LatestList | undefined;
+  #committed: LoggedMemberList | undefined;
   #members: Members;
+  #quorums: Quorums;
   readonly #listeners: (() => void)[] = [];
 
-  constructor(selfId: ServerId, members: Members) {
+  constructor(selfId: ServerId, configured: Members) {
     this.selfId = selfId;
-    this.#members = members;
+    this.configured = configured;
+    this.#members = this.#initial = configured.has(selfId) ? configured : new Map();
+    this.#quorums = Quorums.ofVoters(this.initialIds);
   }
 
-  /** The address of each member, this server included. */
+  /** The configured ids in ascending order, or none if this server is not among them. */
+  get initialIds(): readonly ServerId[] {
+    return [...this.#initial.keys()].sort((a, b) => a - b);
+  }
+
+  /** The zxid of the latest logged list, committed or not. */
+  get zxid(): Zxid | undefined {
+    return this.#latest?.zxid;
+  }
+
+  /** The latest logged list, committed or not. */
+  get list(): MemberList | undefined {
+    return this.#latest?.list;
+  }
+
+  /** The latest list that is known to be committed. */
+  get committed(): LoggedMemberList | undefined {
+    return this.#committed;
+  }
+
+  /** The address of each member, observers included. This server may be missing. */
   get members(): Members {
     return this.#members;
   }
 
+  get committedMembers(): Members {
+    return this.#membersOf(this.#committed);
+  }
+
   /** The ids of all members, in ascending order. */
   get ids(): readonly ServerId[] {
-    return [...this.#members.keys()].sort((a, b) => a - b);
+    return this.#quorums.ids;
   }
 
   /** The ids of all members but this server, in ascending order. */
@@ -30,20 +67,46 @@ export class Membership {
     return this.ids.filter((id) => id !== this.selfId);
   }
 
-  /** Whether the members for which `has` is true form a quorum. */
-  isQuorum(has: (id: ServerId) => boolean): boolean {
-    return hasMajority([...this.#members.keys()], has);
+  /** The ids of the voters, in ascending order. During a change, those of both sets. */
+  get voters(): readonly ServerId[] {
+    return this.ids.filter((id) => this.#quorums.isVoter(id));
   }
 
-  /** Replaces the member list, and notifies the listeners. */
-  update(members: Members): void {
-    this.#members = members;
+  /** Whether no membership change is in progress. */
+  get isSettled(): boolean {
+    return this.#latest === undefined || (this.#latest.isCommitted && !this.#quorums.isJoint);
+  }
+
+  /** Whether the latest list is the one that a restore wrote, with the restored server as sole voter. */
+  get isRestoring(): boolean {
+    return this.#latest?.zxid.counter === 0;
+  }
+
+  /** Whether the voters for which `has` is true form a quorum. Never true without a member list. */
+  isQuorum(has: (id: ServerId) => boolean): boolean {
+    return this.#quorums.isQuorum(has);
+  }
+
+  /** Adopts the latest and the applied list of the log, and notifies the listeners of a change. */
+  update(latest: LatestList | undefined, applied?: LoggedMemberList): void {
+    const known = latest?.isCommitted === true ? latest : applied;
+    const isNewer = known !== undefined && (!this.#committed || compareZxid(known.zxid, this.#committed.zxid) > 0);
+    if (!isNewer && latest?.list === this.#latest?.list && latest?.isCommitted === this.#latest?.isCommitted) return;
+    if (isNewer) this.#committed = known;
+    this.#latest = latest;
+    this.#members = this.#membersOf(latest);
+    this.#quorums = latest === undefined ? Quorums.ofVoters(this.initialIds) : Quorums.of(latest.list);
     for (const listener of this.#listeners) listener();
   }
 
-  /** Calls `listener` after each `update`. */
+  /** Calls `listener` whenever a list is appended, truncated or committed. */
   onChange(listener: () => void): void {
     this.#listeners.push(listener);
+  }
+
+  #membersOf(logged: LoggedMemberList | undefined): Members {
+    if (logged === undefined) return this.#initial;
+    return new Map(logged.list.members.map(({ id, address }) => [id, parseAddress(address)]));
   }
 }
 

@@ -1,5 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { Membership } from '../../replica/membership.js';
+import { logList, memberListOf } from '../../replica/test-member-lists.js';
 import { BrowserGuard } from './browser-guard.js';
 import type { HttpRequest, HttpResponse } from './http-types.js';
 import type { RequestTarget } from './request-target.js';
@@ -15,6 +16,6 @@ it('trusts the host names of the current members', () => {
       guard.handle(request, response, { authority } as RequestTarget, true),
     );
   expect(outcomes()).toEqual(['pass', 'done']);
-  membership.update(membersAt('b.example.org'));
+  logList(membership, { ...memberListOf([[1]]), members: [{ id: 1, address: 'b.example.org:7001', wantsVote: true }] });
   expect(outcomes()).toEqual(['done', 'pass']);
 });

@@ -47,7 +47,7 @@ export const METHOD_NEEDS: ReadonlyMap<string, Need> = new Map([
   ...methods('zkl.v1.SessionService', 'no wrong credentials', 'KeepAlive', 'Close'),
   ...methods('zkl.v1.ClusterService', 'any grant', 'ListMembers', 'GetLimits'),
   ...methods('zkl.v1.ClusterService', 'observe', 'Status', 'GetLevel'),
-  ...methods('zkl.v1.ClusterService', 'operate', 'PlanLevel', 'SetLimits'),
+  ...methods('zkl.v1.ClusterService', 'operate', 'PlanLevel', 'SetLimits', 'RemoveMembers', 'TransferLeadership'),
   ...methods('zkl.v1.BackupService', 'operate', 'Backup', 'ReadLog'),
   ...methods('zkl.v1.AuthService', 'nothing', 'Authenticate', 'WhoAmI'),
   ...methods('grpc.health.v1.Health', 'nothing', 'Check', 'List', 'Watch'),

@@ -14,7 +14,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file zkl/v1/cluster.proto.
  */
 export const file_zkl_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("ChR6a2wvdjEvY2x1c3Rlci5wcm90bxIGemtsLnYxIg8KDVN0YXR1c1JlcXVlc3Qi2AQKDlN0YXR1c1Jlc3BvbnNlEhIKCmNsdXN0ZXJfaWQYASABKAkSEQoJc2VydmVyX2lkGAIgASgNEhoKBHJvbGUYAyABKA4yDC56a2wudjEuUm9sZRIPCgdzZXJ2aW5nGAQgASgIEg0KBWVwb2NoGAUgASgNEhEKCWxlYWRlcl9pZBgGIAEoDRIYChBsYXN0X2xvZ2dlZF96eGlkGAcgASgEEhYKDmNvbW1pdHRlZF96eGlkGAggASgEEhQKDGFwcGxpZWRfenhpZBgJIAEoBBIOCgZkaWdlc3QYCiABKAkSEwoLZGlnZXN0X3p4aWQYCyABKAQSJAoHZGlnZXN0cxgMIAMoCzITLnprbC52MS5EaWdlc3RQb2ludBIhCgVwZWVycxgNIAMoCzISLnprbC52MS5QZWVyU3RhdHVzEg8KB3ZlcnNpb24YDiABKAkSEQoJdXB0aW1lX21zGA8gASgEEg4KBnpub2RlcxgQIAEoBBIVCg1zbmFwc2hvdF96eGlkGBEgASgEEhEKCWxvZ19ieXRlcxgSIAEoBBIWCg53cml0ZXNfcmVmdXNlZBgTIAEoCRIQCghzZXNzaW9ucxgUIAEoDRIZChFzZXNzaW9uc19hdHRhY2hlZBgVIAEoDRIPCgd3YXRjaGVzGBYgASgNEg8KB2hpc3RvcnkYFyABKAwSFgoOcGFyZW50X2hpc3RvcnkYGCABKAwSEwoLbm90X3NlcnZpbmcYGSABKAkSKAoIc2VjdXJpdHkYGiABKAsyFi56a2wudjEuU2VjdXJpdHlTdGF0dXMi3QEKDlNlY3VyaXR5U3RhdHVzEhUKDXBvbGljeV9kaWdlc3QYASABKAkSFwoPcG9saWN5X2VuZm9yY2VkGAIgASgIEhkKEW9wZW5fdG9fZXZlcnlib2R5GAMgASgIEhAKCHRsc19tb2RlGAQgASgJEhoKEmNsZWFyX3RleHRfY2xpZW50cxgFIAEoDRIXCg9jbGVhcl90ZXh0X2Zyb20YBiADKAkSFgoOcmVsb2Fkc19mYWlsZWQYByADKAkSIQoZY2VydGlmaWNhdGVfZXhwaXJlc19hdF9tcxgIIAEoASIrCgtEaWdlc3RQb2ludBIMCgR6eGlkGAEgASgEEg4KBmRpZ2VzdBgCIAEoCSJrCgpQZWVyU3RhdHVzEhEKCXNlcnZlcl9pZBgBIAEoDRIRCgljb25uZWN0ZWQYAiABKAgSDgoGc3luY2VkGAMgASgIEhQKDGR1cmFibGVfenhpZBgEIAEoBBIRCglsYWdfYnl0ZXMYBSABKAQiFAoSTGlzdE1lbWJlcnNSZXF1ZXN0IqgBChNMaXN0TWVtYmVyc1Jlc3BvbnNlEhIKCmNsdXN0ZXJfaWQYASABKAkSHwoHbWVtYmVycxgCIAMoCzIOLnprbC52MS5NZW1iZXISEQoJbGVhZGVyX2lkGAMgASgNEg0KBWVwb2NoGAQgASgNEhEKCXNlcnZlcl9pZBgFIAEoDRIPCgdoaXN0b3J5GAYgASgMEhYKDnBhcmVudF9oaXN0b3J5GAcgASgMIiwKBk1lbWJlchIRCglzZXJ2ZXJfaWQYASABKA0SDwoHYWRkcmVzcxgCIAEoCSKtAQoFTGV2ZWwSDQoFbGV2ZWwYASABKA0SEQoJbGV2ZWxfbWF4GAIgASgNEh8KBHBsYW4YAyABKA4yES56a2wudjEuTGV2ZWxQbGFuEiQKB21lbWJlcnMYBCADKAsyEy56a2wudjEuTGV2ZWxNZW1iZXISGAoLcmlzZXNfaW5fbXMYBSABKARIAIgBARIRCglsZWFkZXJfaWQYBiABKA1CDgoMX3Jpc2VzX2luX21zIm8KC0xldmVsTWVtYmVyEhEKCXNlcnZlcl9pZBgBIAEoDRIRCgljb25uZWN0ZWQYAiABKAgSDwoHdmVyc2lvbhgDIAEoCRIRCglsZXZlbF9tYXgYBCABKA0SFgoObGV2ZWxfcHJlcGFyZWQYBSABKA0iEQoPR2V0TGV2ZWxSZXF1ZXN0IlgKEEdldExldmVsUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEhwKBWxldmVsGAIgASgLMg0uemtsLnYxLkxldmVsIjMKEFBsYW5MZXZlbFJlcXVlc3QSHwoEcGxhbhgBIAEoDjIRLnprbC52MS5MZXZlbFBsYW4iWQoRUGxhbkxldmVsUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEhwKBWxldmVsGAIgASgLMg0uemtsLnYxLkxldmVsIj4KDUNsdXN0ZXJMaW1pdHMSFwoPdmFsdWVfYnl0ZXNfbWF4GAEgASgEEhQKDHNlc3Npb25zX21heBgCIAEoBCISChBHZXRMaW1pdHNSZXF1ZXN0ImIKEUdldExpbWl0c1Jlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIlCgZsaW1pdHMYAiABKAsyFS56a2wudjEuQ2x1c3RlckxpbWl0cyJwChBTZXRMaW1pdHNSZXF1ZXN0EhwKD3ZhbHVlX2J5dGVzX21heBgBIAEoBEgAiAEBEhkKDHNlc3Npb25zX21heBgCIAEoBEgBiAEBQhIKEF92YWx1ZV9ieXRlc19tYXhCDwoNX3Nlc3Npb25zX21heCJiChFTZXRMaW1pdHNSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISJQoGbGltaXRzGAIgASgLMhUuemtsLnYxLkNsdXN0ZXJMaW1pdHMqVAoEUm9sZRIUChBST0xFX1VOU1BFQ0lGSUVEEAASEAoMUk9MRV9MT09LSU5HEAESEgoOUk9MRV9GT0xMT1dJTkcQAhIQCgxST0xFX0xFQURJTkcQAyplCglMZXZlbFBsYW4SGgoWTEVWRUxfUExBTl9VTlNQRUNJRklFRBAAEhMKD0xFVkVMX1BMQU5fV0FJVBABEhIKDkxFVkVMX1BMQU5fTk9XEAISEwoPTEVWRUxfUExBTl9IT0xEEAMytAMKDkNsdXN0ZXJTZXJ2aWNlEjwKBlN0YXR1cxIVLnprbC52MS5TdGF0dXNSZXF1ZXN0GhYuemtsLnYxLlN0YXR1c1Jlc3BvbnNlIgOQAgESSwoLTGlzdE1lbWJlcnMSGi56a2wudjEuTGlzdE1lbWJlcnNSZXF1ZXN0GhsuemtsLnYxLkxpc3RNZW1iZXJzUmVzcG9uc2UiA5ACARJCCghHZXRMZXZlbBIXLnprbC52MS5HZXRMZXZlbFJlcXVlc3QaGC56a2wudjEuR2V0TGV2ZWxSZXNwb25zZSIDkAIBEkUKCVBsYW5MZXZlbBIYLnprbC52MS5QbGFuTGV2ZWxSZXF1ZXN0GhkuemtsLnYxLlBsYW5MZXZlbFJlc3BvbnNlIgOQAgISRQoJR2V0TGltaXRzEhguemtsLnYxLkdldExpbWl0c1JlcXVlc3QaGS56a2wudjEuR2V0TGltaXRzUmVzcG9uc2UiA5ACARJFCglTZXRMaW1pdHMSGC56a2wudjEuU2V0TGltaXRzUmVxdWVzdBoZLnprbC52MS5TZXRMaW1pdHNSZXNwb25zZSIDkAICYgZwcm90bzM", [file_zkl_v1_common]);
+  fileDesc("ChR6a2wvdjEvY2x1c3Rlci5wcm90bxIGemtsLnYxIg8KDVN0YXR1c1JlcXVlc3Qi2AQKDlN0YXR1c1Jlc3BvbnNlEhIKCmNsdXN0ZXJfaWQYASABKAkSEQoJc2VydmVyX2lkGAIgASgNEhoKBHJvbGUYAyABKA4yDC56a2wudjEuUm9sZRIPCgdzZXJ2aW5nGAQgASgIEg0KBWVwb2NoGAUgASgNEhEKCWxlYWRlcl9pZBgGIAEoDRIYChBsYXN0X2xvZ2dlZF96eGlkGAcgASgEEhYKDmNvbW1pdHRlZF96eGlkGAggASgEEhQKDGFwcGxpZWRfenhpZBgJIAEoBBIOCgZkaWdlc3QYCiABKAkSEwoLZGlnZXN0X3p4aWQYCyABKAQSJAoHZGlnZXN0cxgMIAMoCzITLnprbC52MS5EaWdlc3RQb2ludBIhCgVwZWVycxgNIAMoCzISLnprbC52MS5QZWVyU3RhdHVzEg8KB3ZlcnNpb24YDiABKAkSEQoJdXB0aW1lX21zGA8gASgEEg4KBnpub2RlcxgQIAEoBBIVCg1zbmFwc2hvdF96eGlkGBEgASgEEhEKCWxvZ19ieXRlcxgSIAEoBBIWCg53cml0ZXNfcmVmdXNlZBgTIAEoCRIQCghzZXNzaW9ucxgUIAEoDRIZChFzZXNzaW9uc19hdHRhY2hlZBgVIAEoDRIPCgd3YXRjaGVzGBYgASgNEg8KB2hpc3RvcnkYFyABKAwSFgoOcGFyZW50X2hpc3RvcnkYGCABKAwSEwoLbm90X3NlcnZpbmcYGSABKAkSKAoIc2VjdXJpdHkYGiABKAsyFi56a2wudjEuU2VjdXJpdHlTdGF0dXMi3QEKDlNlY3VyaXR5U3RhdHVzEhUKDXBvbGljeV9kaWdlc3QYASABKAkSFwoPcG9saWN5X2VuZm9yY2VkGAIgASgIEhkKEW9wZW5fdG9fZXZlcnlib2R5GAMgASgIEhAKCHRsc19tb2RlGAQgASgJEhoKEmNsZWFyX3RleHRfY2xpZW50cxgFIAEoDRIXCg9jbGVhcl90ZXh0X2Zyb20YBiADKAkSFgoOcmVsb2Fkc19mYWlsZWQYByADKAkSIQoZY2VydGlmaWNhdGVfZXhwaXJlc19hdF9tcxgIIAEoASIrCgtEaWdlc3RQb2ludBIMCgR6eGlkGAEgASgEEg4KBmRpZ2VzdBgCIAEoCSJrCgpQZWVyU3RhdHVzEhEKCXNlcnZlcl9pZBgBIAEoDRIRCgljb25uZWN0ZWQYAiABKAgSDgoGc3luY2VkGAMgASgIEhQKDGR1cmFibGVfenhpZBgEIAEoBBIRCglsYWdfYnl0ZXMYBSABKAQiFAoSTGlzdE1lbWJlcnNSZXF1ZXN0IogCChNMaXN0TWVtYmVyc1Jlc3BvbnNlEhIKCmNsdXN0ZXJfaWQYASABKAkSHwoHbWVtYmVycxgCIAMoCzIOLnprbC52MS5NZW1iZXISEQoJbGVhZGVyX2lkGAMgASgNEg0KBWVwb2NoGAQgASgNEhEKCXNlcnZlcl9pZBgFIAEoDRIPCgdoaXN0b3J5GAYgASgMEhYKDnBhcmVudF9oaXN0b3J5GAcgASgMEhQKDG1lbWJlcnNfenhpZBgIIAEoBBIQCghjaGFuZ2luZxgJIAEoCBIfChJmYWlsdXJlc190b2xlcmF0ZWQYCiABKA1IAIgBAUIVChNfZmFpbHVyZXNfdG9sZXJhdGVkIrIBCgZNZW1iZXISEQoJc2VydmVyX2lkGAEgASgNEg8KB2FkZHJlc3MYAiABKAkSIAoEcm9sZRgDIAEoDjISLnprbC52MS5NZW1iZXJSb2xlEhIKCndhbnRzX3ZvdGUYBCABKAgSEQoJY29ubmVjdGVkGAUgASgIEiQKBmhlYWx0aBgGIAEoCzIULnprbC52MS5NZW1iZXJIZWFsdGgSFQoNbWF5X2Jvb3RzdHJhcBgHIAEoCCJECgxNZW1iZXJIZWFsdGgSDgoGY291bnRzGAEgASgIEhEKCWxhZ19ieXRlcxgCIAEoBBIRCglzaWxlbnRfbXMYAyABKAQiKgoUUmVtb3ZlTWVtYmVyc1JlcXVlc3QSEgoKc2VydmVyX2lkcxgBIAMoDSI/ChVSZW1vdmVNZW1iZXJzUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyIi4KGVRyYW5zZmVyTGVhZGVyc2hpcFJlcXVlc3QSEQoJc2VydmVyX2lkGAEgASgNIlcKGlRyYW5zZmVyTGVhZGVyc2hpcFJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIRCglsZWFkZXJfaWQYAiABKA0irQEKBUxldmVsEg0KBWxldmVsGAEgASgNEhEKCWxldmVsX21heBgCIAEoDRIfCgRwbGFuGAMgASgOMhEuemtsLnYxLkxldmVsUGxhbhIkCgdtZW1iZXJzGAQgAygLMhMuemtsLnYxLkxldmVsTWVtYmVyEhgKC3Jpc2VzX2luX21zGAUgASgESACIAQESEQoJbGVhZGVyX2lkGAYgASgNQg4KDF9yaXNlc19pbl9tcyJvCgtMZXZlbE1lbWJlchIRCglzZXJ2ZXJfaWQYASABKA0SEQoJY29ubmVjdGVkGAIgASgIEg8KB3ZlcnNpb24YAyABKAkSEQoJbGV2ZWxfbWF4GAQgASgNEhYKDmxldmVsX3ByZXBhcmVkGAUgASgNIhEKD0dldExldmVsUmVxdWVzdCJYChBHZXRMZXZlbFJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIcCgVsZXZlbBgCIAEoCzINLnprbC52MS5MZXZlbCIzChBQbGFuTGV2ZWxSZXF1ZXN0Eh8KBHBsYW4YASABKA4yES56a2wudjEuTGV2ZWxQbGFuIlkKEVBsYW5MZXZlbFJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIcCgVsZXZlbBgCIAEoCzINLnprbC52MS5MZXZlbCI+Cg1DbHVzdGVyTGltaXRzEhcKD3ZhbHVlX2J5dGVzX21heBgBIAEoBBIUCgxzZXNzaW9uc19tYXgYAiABKAQiEgoQR2V0TGltaXRzUmVxdWVzdCJiChFHZXRMaW1pdHNSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISJQoGbGltaXRzGAIgASgLMhUuemtsLnYxLkNsdXN0ZXJMaW1pdHMicAoQU2V0TGltaXRzUmVxdWVzdBIcCg92YWx1ZV9ieXRlc19tYXgYASABKARIAIgBARIZCgxzZXNzaW9uc19tYXgYAiABKARIAYgBAUISChBfdmFsdWVfYnl0ZXNfbWF4Qg8KDV9zZXNzaW9uc19tYXgiYgoRU2V0TGltaXRzUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEiUKBmxpbWl0cxgCIAEoCzIVLnprbC52MS5DbHVzdGVyTGltaXRzKlQKBFJvbGUSFAoQUk9MRV9VTlNQRUNJRklFRBAAEhAKDFJPTEVfTE9PS0lORxABEhIKDlJPTEVfRk9MTE9XSU5HEAISEAoMUk9MRV9MRUFESU5HEAMqWgoKTWVtYmVyUm9sZRIbChdNRU1CRVJfUk9MRV9VTlNQRUNJRklFRBAAEhUKEU1FTUJFUl9ST0xFX1ZPVEVSEAESGAoUTUVNQkVSX1JPTEVfT0JTRVJWRVIQAiplCglMZXZlbFBsYW4SGgoWTEVWRUxfUExBTl9VTlNQRUNJRklFRBAAEhMKD0xFVkVMX1BMQU5fV0FJVBABEhIKDkxFVkVMX1BMQU5fTk9XEAISEwoPTEVWRUxfUExBTl9IT0xEEAMy5AQKDkNsdXN0ZXJTZXJ2aWNlEjwKBlN0YXR1cxIVLnprbC52MS5TdGF0dXNSZXF1ZXN0GhYuemtsLnYxLlN0YXR1c1Jlc3BvbnNlIgOQAgESSwoLTGlzdE1lbWJlcnMSGi56a2wudjEuTGlzdE1lbWJlcnNSZXF1ZXN0GhsuemtsLnYxLkxpc3RNZW1iZXJzUmVzcG9uc2UiA5ACARJRCg1SZW1vdmVNZW1iZXJzEhwuemtsLnYxLlJlbW92ZU1lbWJlcnNSZXF1ZXN0Gh0uemtsLnYxLlJlbW92ZU1lbWJlcnNSZXNwb25zZSIDkAICElsKElRyYW5zZmVyTGVhZGVyc2hpcBIhLnprbC52MS5UcmFuc2ZlckxlYWRlcnNoaXBSZXF1ZXN0GiIuemtsLnYxLlRyYW5zZmVyTGVhZGVyc2hpcFJlc3BvbnNlEkIKCEdldExldmVsEhcuemtsLnYxLkdldExldmVsUmVxdWVzdBoYLnprbC52MS5HZXRMZXZlbFJlc3BvbnNlIgOQAgESRQoJUGxhbkxldmVsEhguemtsLnYxLlBsYW5MZXZlbFJlcXVlc3QaGS56a2wudjEuUGxhbkxldmVsUmVzcG9uc2UiA5ACAhJFCglHZXRMaW1pdHMSGC56a2wudjEuR2V0TGltaXRzUmVxdWVzdBoZLnprbC52MS5HZXRMaW1pdHNSZXNwb25zZSIDkAIBEkUKCVNldExpbWl0cxIYLnprbC52MS5TZXRMaW1pdHNSZXF1ZXN0GhkuemtsLnYxLlNldExpbWl0c1Jlc3BvbnNlIgOQAgJiBnByb3RvMw", [file_zkl_v1_common]);
 
 /**
  * @generated from message zkl.v1.StatusRequest
@@ -402,6 +402,28 @@ export type ListMembersResponse = Message<"zkl.v1.ListMembersResponse"> & {
    * @generated from field: bytes parent_history = 7;
    */
   parentHistory: Uint8Array;
+
+  /**
+   * The zxid of this member list, or 0 if the members have never changed. Of two lists with the
+   * same cluster UUID, the one with the higher zxid is newer.
+   *
+   * @generated from field: uint64 members_zxid = 8;
+   */
+  membersZxid: bigint;
+
+  /**
+   * True while a membership change is in progress.
+   *
+   * @generated from field: bool changing = 9;
+   */
+  changing: boolean;
+
+  /**
+   * How many more voters can fail before the cluster loses its quorum. Only the leader reports it.
+   *
+   * @generated from field: optional uint32 failures_tolerated = 10;
+   */
+  failuresTolerated?: number | undefined;
 };
 
 /**
@@ -426,6 +448,40 @@ export type Member = Message<"zkl.v1.Member"> & {
    * @generated from field: string address = 2;
    */
   address: string;
+
+  /**
+   * @generated from field: zkl.v1.MemberRole role = 3;
+   */
+  role: MemberRole;
+
+  /**
+   * False if the member runs with the option `observer`, and so is never promoted to a voter.
+   *
+   * @generated from field: bool wants_vote = 4;
+   */
+  wantsVote: boolean;
+
+  /**
+   * True if this is the responding server, or has a connection to it.
+   *
+   * @generated from field: bool connected = 5;
+   */
+  connected: boolean;
+
+  /**
+   * Only the leader reports it.
+   *
+   * @generated from field: zkl.v1.MemberHealth health = 6;
+   */
+  health?: MemberHealth | undefined;
+
+  /**
+   * True if the members have changed, and this initial member runs without `initialClusterState:
+   * existing`. If it loses its data directory, it may bootstrap a second cluster.
+   *
+   * @generated from field: bool may_bootstrap = 7;
+   */
+  mayBootstrap: boolean;
 };
 
 /**
@@ -434,6 +490,120 @@ export type Member = Message<"zkl.v1.Member"> & {
  */
 export const MemberSchema: GenMessage<Member> = /*@__PURE__*/
   messageDesc(file_zkl_v1_cluster, 7);
+
+/**
+ * @generated from message zkl.v1.MemberHealth
+ */
+export type MemberHealth = Message<"zkl.v1.MemberHealth"> & {
+  /**
+   * True if the member is synchronized with the leader and is not recovering from a loss of data.
+   * A voter then counts toward quorums, and an observer can be promoted.
+   *
+   * @generated from field: bool counts = 1;
+   */
+  counts: boolean;
+
+  /**
+   * How far the member is behind the leader, in bytes of log.
+   *
+   * @generated from field: uint64 lag_bytes = 2;
+   */
+  lagBytes: bigint;
+
+  /**
+   * The time since the leader last received a message from the member, or since it was elected.
+   *
+   * @generated from field: uint64 silent_ms = 3;
+   */
+  silentMs: bigint;
+};
+
+/**
+ * Describes the message zkl.v1.MemberHealth.
+ * Use `create(MemberHealthSchema)` to create a new message.
+ */
+export const MemberHealthSchema: GenMessage<MemberHealth> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_cluster, 8);
+
+/**
+ * @generated from message zkl.v1.RemoveMembersRequest
+ */
+export type RemoveMembersRequest = Message<"zkl.v1.RemoveMembersRequest"> & {
+  /**
+   * 1 to 31 ids.
+   *
+   * @generated from field: repeated uint32 server_ids = 1;
+   */
+  serverIds: number[];
+};
+
+/**
+ * Describes the message zkl.v1.RemoveMembersRequest.
+ * Use `create(RemoveMembersRequestSchema)` to create a new message.
+ */
+export const RemoveMembersRequestSchema: GenMessage<RemoveMembersRequest> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_cluster, 9);
+
+/**
+ * @generated from message zkl.v1.RemoveMembersResponse
+ */
+export type RemoveMembersResponse = Message<"zkl.v1.RemoveMembersResponse"> & {
+  /**
+   * @generated from field: zkl.v1.ResponseHeader header = 1;
+   */
+  header?: ResponseHeader | undefined;
+};
+
+/**
+ * Describes the message zkl.v1.RemoveMembersResponse.
+ * Use `create(RemoveMembersResponseSchema)` to create a new message.
+ */
+export const RemoveMembersResponseSchema: GenMessage<RemoveMembersResponse> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_cluster, 10);
+
+/**
+ * @generated from message zkl.v1.TransferLeadershipRequest
+ */
+export type TransferLeadershipRequest = Message<"zkl.v1.TransferLeadershipRequest"> & {
+  /**
+   * The voter that is to lead. If it already leads, nothing happens. 0 selects the most up-to-date
+   * voter other than the leader, so each repetition transfers leadership again.
+   *
+   * @generated from field: uint32 server_id = 1;
+   */
+  serverId: number;
+};
+
+/**
+ * Describes the message zkl.v1.TransferLeadershipRequest.
+ * Use `create(TransferLeadershipRequestSchema)` to create a new message.
+ */
+export const TransferLeadershipRequestSchema: GenMessage<TransferLeadershipRequest> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_cluster, 11);
+
+/**
+ * @generated from message zkl.v1.TransferLeadershipResponse
+ */
+export type TransferLeadershipResponse = Message<"zkl.v1.TransferLeadershipResponse"> & {
+  /**
+   * @generated from field: zkl.v1.ResponseHeader header = 1;
+   */
+  header?: ResponseHeader | undefined;
+
+  /**
+   * The new leader.
+   *
+   * @generated from field: uint32 leader_id = 2;
+   */
+  leaderId: number;
+};
+
+/**
+ * Describes the message zkl.v1.TransferLeadershipResponse.
+ * Use `create(TransferLeadershipResponseSchema)` to create a new message.
+ */
+export const TransferLeadershipResponseSchema: GenMessage<TransferLeadershipResponse> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_cluster, 12);
 
 /**
  * Level describes the cluster's feature level, which determines the commands that its log may
@@ -488,7 +658,7 @@ export type Level = Message<"zkl.v1.Level"> & {
  * Use `create(LevelSchema)` to create a new message.
  */
 export const LevelSchema: GenMessage<Level> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_cluster, 8);
+  messageDesc(file_zkl_v1_cluster, 13);
 
 /**
  * @generated from message zkl.v1.LevelMember
@@ -534,7 +704,7 @@ export type LevelMember = Message<"zkl.v1.LevelMember"> & {
  * Use `create(LevelMemberSchema)` to create a new message.
  */
 export const LevelMemberSchema: GenMessage<LevelMember> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_cluster, 9);
+  messageDesc(file_zkl_v1_cluster, 14);
 
 /**
  * @generated from message zkl.v1.GetLevelRequest
@@ -547,7 +717,7 @@ export type GetLevelRequest = Message<"zkl.v1.GetLevelRequest"> & {
  * Use `create(GetLevelRequestSchema)` to create a new message.
  */
 export const GetLevelRequestSchema: GenMessage<GetLevelRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_cluster, 10);
+  messageDesc(file_zkl_v1_cluster, 15);
 
 /**
  * @generated from message zkl.v1.GetLevelResponse
@@ -569,7 +739,7 @@ export type GetLevelResponse = Message<"zkl.v1.GetLevelResponse"> & {
  * Use `create(GetLevelResponseSchema)` to create a new message.
  */
 export const GetLevelResponseSchema: GenMessage<GetLevelResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_cluster, 11);
+  messageDesc(file_zkl_v1_cluster, 16);
 
 /**
  * @generated from message zkl.v1.PlanLevelRequest
@@ -586,7 +756,7 @@ export type PlanLevelRequest = Message<"zkl.v1.PlanLevelRequest"> & {
  * Use `create(PlanLevelRequestSchema)` to create a new message.
  */
 export const PlanLevelRequestSchema: GenMessage<PlanLevelRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_cluster, 12);
+  messageDesc(file_zkl_v1_cluster, 17);
 
 /**
  * @generated from message zkl.v1.PlanLevelResponse
@@ -608,7 +778,7 @@ export type PlanLevelResponse = Message<"zkl.v1.PlanLevelResponse"> & {
  * Use `create(PlanLevelResponseSchema)` to create a new message.
  */
 export const PlanLevelResponseSchema: GenMessage<PlanLevelResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_cluster, 13);
+  messageDesc(file_zkl_v1_cluster, 18);
 
 /**
  * ClusterLimits are replicated, so they are the same on all servers.
@@ -636,7 +806,7 @@ export type ClusterLimits = Message<"zkl.v1.ClusterLimits"> & {
  * Use `create(ClusterLimitsSchema)` to create a new message.
  */
 export const ClusterLimitsSchema: GenMessage<ClusterLimits> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_cluster, 14);
+  messageDesc(file_zkl_v1_cluster, 19);
 
 /**
  * @generated from message zkl.v1.GetLimitsRequest
@@ -649,7 +819,7 @@ export type GetLimitsRequest = Message<"zkl.v1.GetLimitsRequest"> & {
  * Use `create(GetLimitsRequestSchema)` to create a new message.
  */
 export const GetLimitsRequestSchema: GenMessage<GetLimitsRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_cluster, 15);
+  messageDesc(file_zkl_v1_cluster, 20);
 
 /**
  * @generated from message zkl.v1.GetLimitsResponse
@@ -671,7 +841,7 @@ export type GetLimitsResponse = Message<"zkl.v1.GetLimitsResponse"> & {
  * Use `create(GetLimitsResponseSchema)` to create a new message.
  */
 export const GetLimitsResponseSchema: GenMessage<GetLimitsResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_cluster, 16);
+  messageDesc(file_zkl_v1_cluster, 21);
 
 /**
  * @generated from message zkl.v1.SetLimitsRequest
@@ -695,7 +865,7 @@ export type SetLimitsRequest = Message<"zkl.v1.SetLimitsRequest"> & {
  * Use `create(SetLimitsRequestSchema)` to create a new message.
  */
 export const SetLimitsRequestSchema: GenMessage<SetLimitsRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_cluster, 17);
+  messageDesc(file_zkl_v1_cluster, 22);
 
 /**
  * @generated from message zkl.v1.SetLimitsResponse
@@ -719,7 +889,7 @@ export type SetLimitsResponse = Message<"zkl.v1.SetLimitsResponse"> & {
  * Use `create(SetLimitsResponseSchema)` to create a new message.
  */
 export const SetLimitsResponseSchema: GenMessage<SetLimitsResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_cluster, 18);
+  messageDesc(file_zkl_v1_cluster, 23);
 
 /**
  * @generated from enum zkl.v1.Role
@@ -758,6 +928,41 @@ export type Role = (typeof Role)[keyof typeof Role] | UnknownEnum;
  */
 export const RoleSchema: GenEnum<Role> = /*@__PURE__*/
   enumDesc(file_zkl_v1_cluster, 0);
+
+/**
+ * @generated from enum zkl.v1.MemberRole
+ */
+export const MemberRole = {
+  /**
+   * The responding server is of release 0.2 or earlier, in which every member is a voter.
+   *
+   * @generated from enum value: MEMBER_ROLE_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED: 0,
+
+  /**
+   * @generated from enum value: MEMBER_ROLE_VOTER = 1;
+   */
+  VOTER: 1,
+
+  /**
+   * The member replicates the data and serves clients, but has no vote.
+   *
+   * @generated from enum value: MEMBER_ROLE_OBSERVER = 2;
+   */
+  OBSERVER: 2,
+} as const;
+
+/**
+ * @generated from enum zkl.v1.MemberRole
+ */
+export type MemberRole = (typeof MemberRole)[keyof typeof MemberRole] | UnknownEnum;
+
+/**
+ * Describes the enum zkl.v1.MemberRole.
+ */
+export const MemberRoleSchema: GenEnum<MemberRole> = /*@__PURE__*/
+  enumDesc(file_zkl_v1_cluster, 1);
 
 /**
  * LevelPlan selects when the cluster moves to the next feature level.
@@ -804,7 +1009,7 @@ export type LevelPlan = (typeof LevelPlan)[keyof typeof LevelPlan] | UnknownEnum
  * Describes the enum zkl.v1.LevelPlan.
  */
 export const LevelPlanSchema: GenEnum<LevelPlan> = /*@__PURE__*/
-  enumDesc(file_zkl_v1_cluster, 1);
+  enumDesc(file_zkl_v1_cluster, 2);
 
 /**
  * ClusterService reports the state of the cluster as the responding server sees it, and changes
@@ -822,12 +1027,36 @@ export const ClusterService: GenService<{
     output: typeof StatusResponseSchema;
   },
   /**
+   * Returns the committed member list. Only the leader reports the health of the members.
+   *
    * @generated from rpc zkl.v1.ClusterService.ListMembers
    */
   listMembers: {
     methodKind: "unary";
     input: typeof ListMembersRequestSchema;
     output: typeof ListMembersResponseSchema;
+  },
+  /**
+   * Removes members in one membership change, and responds once the member list without them is
+   * committed. An id that is not a member is ignored, so the call can be repeated. The servers keep
+   * running until they are stopped. Needs a quorum and feature level 3.
+   *
+   * @generated from rpc zkl.v1.ClusterService.RemoveMembers
+   */
+  removeMembers: {
+    methodKind: "unary";
+    input: typeof RemoveMembersRequestSchema;
+    output: typeof RemoveMembersResponseSchema;
+  },
+  /**
+   * Transfers leadership to another voter. Needs a quorum, and release 0.3 on all members.
+   *
+   * @generated from rpc zkl.v1.ClusterService.TransferLeadership
+   */
+  transferLeadership: {
+    methodKind: "unary";
+    input: typeof TransferLeadershipRequestSchema;
+    output: typeof TransferLeadershipResponseSchema;
   },
   /**
    * Returns the cluster's feature level, and when it will be raised.
