@@ -24,6 +24,14 @@ describe('stories', () => {
     else expect(played).toBe(text);
   });
 
+  it('a rule that a story switches off changes its outcome', () => {
+    const texts = files.map((name) => readFileSync(new URL(name, folder), 'utf8'));
+    const withRules = texts.map((text) => text.replace(/^(cluster \d+) without .*$/m, '$1'));
+    const changed = withRules.filter((text, index) => text !== texts[index]);
+    expect(changed.length).toBeGreaterThan(0);
+    expect(changed.filter((text) => runStory(text) === text)).toEqual([]);
+  });
+
   it('an outcome that differs shows', () => {
     const text = 'cluster 1\nsettle\n----\nnothing\n';
     expect(runStory(text)).not.toBe(text);
