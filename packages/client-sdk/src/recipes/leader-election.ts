@@ -7,7 +7,8 @@
  *
  * Not guaranteed: that there is always a leader. If the leader dies, the next candidate takes over
  * only after the leader's session has timed out. As with `lock`, resources that the leader writes
- * to should check the fencing token.
+ * to should check the fencing token: if a proxy cuts the connection of a session with
+ * `endsWithConnection`, the next term can start before the old leader's `signal` is aborted.
  */
 import { checkCallOptions } from '../calls/call-arguments.js';
 import type { Client } from '../api/client.js';
