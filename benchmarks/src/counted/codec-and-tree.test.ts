@@ -1,15 +1,22 @@
 import { ChangeHistory, ZnodeStateMachine } from '@zkl/state-machine';
-import { appendWrite, ByteWriter, CommandReader, encodeCommand, OperationReader, type Command } from '@zkl/wire';
+import {
+  appendClientWrite,
+  ByteWriter,
+  CommandReader,
+  encodeCommand,
+  OperationReader,
+  type ClientCommand,
+} from '@zkl/wire';
 import { expect, test } from 'vitest';
 import { allocatedBytes } from './allocated-bytes.js';
 
 const BLOCK = 64;
 const value = new Uint8Array(256).fill(122);
 const paths = Array.from({ length: 1_000 }, (_, index) => `/bench/node-${String(index).padStart(12, '0')}`);
-const sets = paths.map((path): Command => ({ kind: 'set', path, data: value, expectedVersion: -1 }));
+const sets = paths.map((path): ClientCommand => ({ kind: 'set', path, data: value, expectedVersion: -1 }));
 const clientId = 'AAAAAAAAAAAAAAAAAAAAAA';
 
-const set = (index: number): Command => sets[index % sets.length] as Command;
+const set = (index: number): ClientCommand => sets[index % sets.length] as ClientCommand;
 
 function print(what: string, bytes: number): number {
   console.log(`${what}: ${bytes.toFixed(0)} bytes allocated each`);
@@ -23,14 +30,14 @@ test('a client appends a write to its message without making anything', () => {
   const bytes = allocatedBytes((index) => {
     if (index % BLOCK === 0) writer.reset();
     writeId.requestId = index + 1;
-    appendWrite(set(index), tags, writer);
+    appendClientWrite(set(index), tags, writer);
   });
   expect(print('append a write', bytes)).toBeLessThan(1);
 });
 
 test('a server goes over the operations of a message, and reads their commands, without making anything', () => {
   const writer = new ByteWriter(1 << 20);
-  for (let index = 0; index < BLOCK; index += 1) appendWrite(set(index), {}, writer);
+  for (let index = 0; index < BLOCK; index += 1) appendClientWrite(set(index), {}, writer);
   const message = writer.bytes.slice(0, writer.length);
   const [operations, command] = [new OperationReader(), new CommandReader()];
   let read = 0;

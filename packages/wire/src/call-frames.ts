@@ -12,15 +12,17 @@ import { countCodePoints, readUtf8 } from './utf8.js';
  */
 
 /**
- * The first bytes that a client sends. The first byte cannot start HTTP, TLS or ZooKeeper's
- * protocol, so all can share one port.
+ * The first bytes that a client sends: 0x89 "ZKLCALL". The first byte cannot start HTTP, TLS or
+ * ZooKeeper's protocol, so all can share one port.
  */
-export const CALL_MAGIC: Uint8Array = new Uint8Array([0x89, 0x5a, 0x4b, 0x4c, 0x43, 0x41, 0x4c, 0x4c]); // 0x89 "ZKLCALL"
+export const CALL_MAGIC: Uint8Array = /* @__PURE__ */ new Uint8Array([0x89, 0x5a, 0x4b, 0x4c, 0x43, 0x41, 0x4c, 0x4c]);
 /**
- * The server's response to CALL_MAGIC. It differs from it, so that an echo service is not mistaken
- * for a server.
+ * The server's response to CALL_MAGIC: 0x89 "ZKLHERE". It differs from it, so that an echo service
+ * is not mistaken for a server.
  */
-export const CALL_GREETING: Uint8Array = new Uint8Array([0x89, 0x5a, 0x4b, 0x4c, 0x48, 0x45, 0x52, 0x45]); // 0x89 "ZKLHERE"
+export const CALL_GREETING: Uint8Array = /* @__PURE__ */ new Uint8Array([
+  0x89, 0x5a, 0x4b, 0x4c, 0x48, 0x45, 0x52, 0x45,
+]);
 
 /** A message of the call that the sender selected last. */
 export const FRAME_MESSAGE = 0x00;

@@ -1,6 +1,6 @@
 import { ByteWriter } from './byte-writer.js';
 import * as k from './command-reader.js';
-import type { Command, Quota, WriteId } from './commands.js';
+import type { ClientCommand, Command, Quota, WriteId } from './commands.js';
 import { CLIENT_ID_CHARS_MAX, SECRET_HASH_BYTES } from './limits.js';
 import * as r from './rule-commands.js';
 import type { SessionId } from './stat.js';
@@ -63,6 +63,38 @@ export function encodeCommand(command: Command, tags: CommandTags = {}): Uint8Ar
 
 /** Like `encodeCommand`, but appends the bytes to a writer. */
 export function writeCommand(command: Command, tags: CommandTags, writer: ByteWriter): void {
+  if (r.isRuleKind(KINDS[command.kind]) && (tags.writeId ?? tags.session) !== undefined)
+    throw new RangeError('this kind of command must not have a write id or a session');
+  writeHead(command, tags, writer);
+  switch (command.kind) {
+    case 'reap':
+      writer.varint(command.nodes.length);
+      for (const { path, czxid } of command.nodes) {
+        writer.text(path);
+        writer.zxid(checkedZxid(czxid));
+      }
+      return;
+    case 'sessionsExpire':
+      writer.varint(command.sessions.length);
+      for (const session of command.sessions) writer.zxid(checkedZxid(session));
+      return;
+    case 'raiseLevel':
+    case 'setLimits':
+    case 'planLevel':
+    case 'nameHistory':
+      return r.writeRuleCommand(command, writer);
+    default:
+      return writeClientBody(command, writer);
+  }
+}
+
+/** Like `writeCommand`, but lets a bundler omit the encoders that only servers need. */
+export function writeClientCommand(command: ClientCommand, tags: CommandTags, writer: ByteWriter): void {
+  writeHead(command, tags, writer);
+  writeClientBody(command, writer);
+}
+
+function writeHead(command: Command, tags: CommandTags, writer: ByteWriter): void {
   const { writeId, session, ordered = false } = tags;
   if (ordered && writeId === undefined) throw new RangeError('an ordered write needs a write id');
   if (session === undefined && command.kind === 'sessionClose')
@@ -71,8 +103,6 @@ export function writeCommand(command: Command, tags: CommandTags, writer: ByteWr
     (writeId === undefined ? 0 : k.HAS_WRITE_ID) |
     (session === undefined ? 0 : k.HAS_SESSION) |
     (ordered ? k.IS_ORDERED : 0);
-  if (flags !== 0 && r.isRuleKind(KINDS[command.kind]))
-    throw new RangeError('this kind of command must not have a write id or a session');
   writer.u8(KINDS[command.kind] | flags);
   if (writeId !== undefined) writeWriteId(writeId, writer);
   if (session !== undefined) {
@@ -80,7 +110,6 @@ export function writeCommand(command: Command, tags: CommandTags, writer: ByteWr
       throw new RangeError('the epoch and counter of a session id must be above zero');
     writer.zxid(checkedZxid(session));
   }
-  writeBody(command, writer);
 }
 
 const KINDS: Readonly<Record<Command['kind'], number>> = {
@@ -114,7 +143,7 @@ function writeWriteId(writeId: WriteId, writer: ByteWriter): void {
   writer.varint(writeId.answeredThrough);
 }
 
-function writeBody(command: Command, writer: ByteWriter): void {
+function writeClientBody(command: ClientCommand, writer: ByteWriter): void {
   switch (command.kind) {
     case 'create':
       writeMode(command, writer);
@@ -142,13 +171,6 @@ function writeBody(command: Command, writer: ByteWriter): void {
     case 'setQuota':
       writer.text(command.path);
       return writeQuota(command.quota, writer);
-    case 'reap':
-      writer.varint(command.nodes.length);
-      for (const { path, czxid } of command.nodes) {
-        writer.text(path);
-        writer.zxid(checkedZxid(czxid));
-      }
-      return;
     case 'sessionOpen':
       if (command.secretHash.length !== SECRET_HASH_BYTES)
         throw new RangeError('the hash of a session secret must be 32 bytes long');
@@ -156,12 +178,6 @@ function writeBody(command: Command, writer: ByteWriter): void {
       return writer.raw(command.secretHash);
     case 'sessionClose':
       return;
-    case 'sessionsExpire':
-      writer.varint(command.sessions.length);
-      for (const session of command.sessions) writer.zxid(checkedZxid(session));
-      return;
-    default:
-      return r.writeRuleCommand(command, writer);
   }
 }
 

@@ -223,20 +223,20 @@ export interface SessionsExpireCommand {
 }
 
 /** Any write that the log can contain. */
-export type Command =
+export type Command = ClientCommand | ReapCommand | SessionsExpireCommand | RuleCommand;
+
+/** The writes that a client sends on a session stream. Only servers propose the others. */
+export type ClientCommand =
   | CreateCommand
   | SetCommand
   | DeleteCommand
   | DeleteRecursiveCommand
   | TransactionCommand
   | SetQuotaCommand
-  | ReapCommand
   | RegisterWriteCommand
   | RegisterGuessCommand
   | SessionOpenCommand
-  | SessionCloseCommand
-  | SessionsExpireCommand
-  | RuleCommand;
+  | SessionCloseCommand;
 
 /** Whether a create mode appends a sequence number to the path. */
 export function isSequential(mode: CreateMode): boolean {

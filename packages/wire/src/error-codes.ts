@@ -181,4 +181,4 @@ export function errorCodeIn(edition: number, code: ErrorCode): ErrorCode {
 }
 
 /** All code names, in the order of the table. */
-export const ERROR_CODE_NAMES = Object.keys(ERROR_CODES) as readonly ErrorCode[];
+export const ERROR_CODE_NAMES = /* @__PURE__ */ Object.keys(ERROR_CODES) as readonly ErrorCode[];

@@ -64,6 +64,7 @@ export {
   CREATE_MODES,
   isSequential,
   type CheckOperation,
+  type ClientCommand,
   type Command,
   type Compare,
   type CompareOperator,
@@ -124,7 +125,7 @@ export {
 } from './limits.js';
 export { asCaller, tagOf } from './as-caller.js';
 export { LEVEL_MAX, LEVEL_OF_CALLERS, LEVEL_WITHOUT_POLICY, LEVEL_RELEASES, levelOfKind } from './levels.js';
-export { appendEncodedWrite, appendOperation, appendWrite } from './operation-codec.js';
+export { appendClientWrite, appendEncodedWrite, appendOperation, appendWrite } from './operation-codec.js';
 export {
   CLASS_CANCEL_WATCH,
   CLASS_PROGRESS,

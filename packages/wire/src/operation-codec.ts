@@ -1,6 +1,6 @@
 import type { ByteWriter } from './byte-writer.js';
-import { writeCommand, type CommandTags } from './command-codec.js';
-import type { Command } from './commands.js';
+import { writeClientCommand, writeCommand, type CommandTags } from './command-codec.js';
+import type { ClientCommand, Command } from './commands.js';
 import * as o from './operation-reader.js';
 import type { ChangeType, Query, StreamOperation, WatchOptions, WatchScope } from './operations.js';
 import { ZXID_ZERO } from './stat.js';
@@ -14,6 +14,14 @@ export function appendWrite(command: Command, tags: CommandTags, writer: ByteWri
   const start = writer.beginPart();
   writer.u8(o.CLASS_WRITE);
   writeCommand(command, tags, writer);
+  writer.endPart(start);
+}
+
+/** Like `appendWrite`, but lets a bundler omit the encoders that only servers need. */
+export function appendClientWrite(command: ClientCommand, tags: CommandTags, writer: ByteWriter): void {
+  const start = writer.beginPart();
+  writer.u8(o.CLASS_WRITE);
+  writeClientCommand(command, tags, writer);
   writer.endPart(start);
 }
 

@@ -13,7 +13,7 @@ export const SET_RESULT_WORDS = 2 + STAT_BYTES / 4;
 /** The size of the encoded result of a set, in bytes. */
 export const SET_RESULT_BYTES = 1 + 4 * SET_RESULT_WORDS;
 
-const LITTLE_ENDIAN = new Uint8Array(new Uint32Array([1]).buffer)[0] === 1;
+const LITTLE_ENDIAN = /* @__PURE__ */ (() => new Uint8Array(new Uint32Array([1]).buffer)[0] === 1)();
 
 /**
  * Writes the result of a set into `target`, starting at word `at`. It produces the same bytes as

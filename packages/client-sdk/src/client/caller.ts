@@ -1,4 +1,4 @@
-import type { Command, Query, Reply } from '@zkl/wire';
+import type { ClientCommand, Query, Reply } from '@zkl/wire';
 import { toZxid } from '../codec/zxid.js';
 import type { ZklError } from '../api/zkl-error.js';
 import type { CallOptions } from '../api/call-options.js';
@@ -98,7 +98,7 @@ export class Caller {
    * @param bytes - The size of the write's data.
    */
   write<T>(
-    command: Command,
+    command: ClientCommand,
     path: string | undefined,
     bytes: number,
     toResult: (result: Reply, origin: Origin) => T,

@@ -1,4 +1,4 @@
-import { appendOperation, appendWrite, ByteWriter, compareZxids, type SessionId } from '@zkl/wire';
+import { appendClientWrite, appendOperation, ByteWriter, compareZxids, type SessionId } from '@zkl/wire';
 import type { ZklError } from '../api/zkl-error.js';
 import type { WriteIdentity } from './write-identity.js';
 import type { Operation } from './operation.js';
@@ -77,7 +77,7 @@ export class OperationWriter {
       operation.unsettled = true;
       if (operation.requestId === 0) operation.requestId = identity.take(nowMs);
       const writeId = identity.writeId(operation.requestId);
-      appendWrite(body.command, { writeId, session, ordered: true }, this.#writer);
+      appendClientWrite(body.command, { writeId, session, ordered: true }, this.#writer);
       return;
     }
     if (body.kind === 'control') return appendOperation(body.operation, this.#writer);

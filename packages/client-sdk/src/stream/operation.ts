@@ -1,4 +1,4 @@
-import type { Command, Query, Reply, StreamOperation, Zxid } from '@zkl/wire';
+import type { ClientCommand, Query, Reply, StreamOperation, Zxid } from '@zkl/wire';
 
 /** The server that responded. */
 export interface Origin {
@@ -9,7 +9,7 @@ export interface Origin {
 
 /** The request that an operation sends on the stream. */
 export type OperationBody =
-  | { readonly kind: 'write'; readonly command: Command }
+  | { readonly kind: 'write'; readonly command: ClientCommand }
   | { readonly kind: 'read'; readonly query: Query; readonly linearizable: boolean; readonly atLeast: Zxid | undefined }
   /** Controls the stream itself. It is dropped with the stream, and never resent on another. */
   | { readonly kind: 'control'; readonly operation: StreamOperation };

@@ -1,6 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import { AttachWelcomeSchema } from '@zkl/protocol';
-import { OperationReader, type Command } from '@zkl/wire';
+import { OperationReader, type ClientCommand } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
 import type { ZklError } from '../api/zkl-error.js';
 import { CLIENT_BOUNDS } from '../options/client-bounds.js';
@@ -12,7 +12,7 @@ import { sizesOf } from './write-sizes.js';
 
 const nothing = (): void => undefined;
 
-function write(command: Command, bytes: number): Operation {
+function write(command: ClientCommand, bytes: number): Operation {
   return new Operation({ kind: 'write', command }, '/a', bytes, nothing, nothing, nothing);
 }
 

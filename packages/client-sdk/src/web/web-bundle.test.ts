@@ -35,6 +35,7 @@ describe('the entry for browsers', () => {
     expect(imports).toEqual([]);
     // The client takes its descriptors from @zkl/protocol/lean alone.
     expect(inputs.filter((input) => input.includes('/gen/zkl/'))).toEqual([]);
+    expect(outputFiles[0]!.text, 'encoders that only servers need').not.toContain('case"raiseLevel"');
     expect(gzipSync(outputFiles[0]!.contents).byteLength).toBeLessThanOrEqual(61_000);
   });
 
