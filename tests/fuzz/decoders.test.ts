@@ -17,7 +17,6 @@ const EXEMPT: Readonly<Record<string, string>> = {
   'packages/server/src/base/pretty-stream.ts': "reads the lines of the process's own logger",
   'packages/server/src/api/http/framework-errors.ts':
     "reads the body of an error that Connect has made; the endpoints' target goes through it",
-  'packages/wire/src/pem.ts': "TextDecoder, which takes any bytes, on the operator's own files",
   'packages/cli/src/cluster/server-program.ts': 'reads the manifest of an installed package',
   'packages/cli/src/output/bytes.ts': 'shows data; invalid UTF-8 is shown as such, which its test tries',
   'packages/cli/src/demo/write-load.ts': 'reads what the demo wrote',

@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { pemBlocks, pemText } from '@zkl/wire';
 import fc from 'fast-check';
 import { factsOf } from '../../../packages/server/src/security/certificates/certificate-facts.js';
 import { signCertificate } from '../../../packages/server/src/security/certificates/sign-certificate.js';
@@ -52,5 +53,26 @@ const firstRecord: FuzzTarget = {
   },
 };
 
+const pemFile: FuzzTarget = {
+  name: 'pem-file',
+  covers: ['packages/wire/src/pem.ts'],
+  valid: fc
+    .array(fc.constantFrom(blank.cert, blank.cert.trim(), blank.key, '\r\n', '  ', '[', '# '), { maxLength: 6 })
+    .map((parts) => bytesOfText(parts.join(''))),
+  run: (input) => {
+    let blocks: string[];
+    try {
+      blocks = pemBlocks(pemText(input), 'certificate', 'f');
+    } catch (error) {
+      must(/format, not PEM|corrupt or truncated|contains no PEM/.test(String(error)), String(error));
+      return 'refused';
+    }
+    // The server checks these blocks and passes them to OpenSSL, which must find the same ones.
+    const again = pemBlocks(blocks.join(''), 'certificate', 'f');
+    must(again.join('|').replaceAll(/\n+/g, '\n') === blocks.join('|').replaceAll(/\n+/g, '\n'), 'the blocks change');
+    return 'read';
+  },
+};
+
 /** What zkl itself reads of TLS; the rest is read by OpenSSL. */
-export const tlsTargets: readonly FuzzTarget[] = [names, firstRecord];
+export const tlsTargets: readonly FuzzTarget[] = [names, firstRecord, pemFile];
