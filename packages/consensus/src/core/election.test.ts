@@ -1,7 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { compareVotes, countsFor } from './election.js';
+import { CoreContext } from './core-context.js';
+import { compareVotes, countsFor, Election } from './election.js';
 import type { Vote } from './messages.js';
+import { ZXID_ZERO } from './zxid.js';
 
 const vote = fc.record({
   leader: fc.integer({ min: 0, max: 4 }),
@@ -38,4 +40,20 @@ describe('countsFor', () => {
     expect([countsFor('fresh', 0), countsFor('fresh', 5)]).toEqual([true, false]);
     expect([countsFor('damaged', 0), countsFor('damaged', 5)]).toEqual([false, false]);
   });
+});
+
+it.each([
+  ['that bootstraps', of(3, 0, 0, 0), true],
+  ['that serves', of(3, 2, 1, 5), true],
+  ['that is a recovering member, as release 0.1 elects it', of(3, 0, 1, 5), false],
+])('decides whether a fresh server follows a leader %s', (_name, leaderVote, follows) => {
+  const ticks = { heartbeat: 1, election: 8, sync: 32, settle: 2, resendMin: 1, resendMax: 8 };
+  const bytes = { windowBytes: 1_000, recentBytes: 1_000, inflightBytes: 1_000, appendBytes: 1_000 };
+  const ctx = new CoreContext(
+    { id: 2, voters: [1, 2, 3], ticks, ...bytes, random: () => 0, emptyFolderVotes: 'auto' },
+    { acceptedEpoch: 0, currentEpoch: 0, lastZxid: ZXID_ZERO, committed: ZXID_ZERO, damaged: false },
+  );
+  const message = { kind: 'notification', state: 'leading', round: 1, vote: leaderVote, standing: 'fresh' } as const;
+  new Election(ctx, 0).onNotification(3, message);
+  expect(ctx.transition).toEqual(follows ? { to: 'following', leader: 3 } : undefined);
 });
