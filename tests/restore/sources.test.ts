@@ -142,6 +142,8 @@ describe.concurrent('a restore', () => {
     await site.kill();
     const [first, second] = [await site.restore(1, site.path(1)), await site.restore(1, site.path(1))];
     expect(first).toMatchObject({ sessionsEnded: 300, parentHistory: expect.any(String) as string });
+    // A survivor's own directory does not show whether another survivor was restored before.
+    expect(first.warnings).toEqual([expect.stringContaining('--after-epoch')]);
     expect(second).toMatchObject({ sessionsEnded: 0, parentHistory: first.parentHistory });
     expect(second.oldDataFolder).toBe(site.path('1/before-restore-2'));
   });

@@ -12,6 +12,7 @@ import { findSource, type FoundSource } from './backup/restore/find-source.js';
 import { OldServers } from './backup/restore/old-servers.js';
 import { parseUntil } from './backup/restore/parse-until.js';
 import { checkRequest, checkSource, ownerWarnings, restoreError, warningsOf } from './backup/restore/restore-checks.js';
+import { restoreEpoch } from './backup/restore/restore-epoch.js';
 import type { RestoreReport, RestoreRequest } from './backup/restore/restore-types.js';
 import type { Source } from './backup/restore/source.js';
 
@@ -80,12 +81,12 @@ async function prepare(
   onProgress?.(`Read ${path} up to ${formatZxid(appliedZxid)}, written at ${new Date(timeMs).toISOString()}.`);
   if (source.isUntilIdle) onProgress?.('warning: --until has no effect, because the source has no later write.');
 
-  const { epochMax: replacedEpoch, history: replacedHistory } = await target.past();
+  const { epochMax: replacedEpoch } = await target.past();
   // A copy restored into a new directory has never had clients, so there are no sessions to wait
   // for.
   const hasClients = !copy || replacedEpoch > 0;
   const safeAtMs = stoppedAtMs + (wait && hasClients ? longestTimeoutMs(source, options) : 0);
-  const epoch = Math.max(source.epochMax, replacedEpoch, afterEpoch ?? 0) + RESTORE_EPOCHS;
+  const epoch = restoreEpoch(Math.max(source.epochMax, replacedEpoch, afterEpoch ?? 0), Date.now());
   const history = hexOf(randomId(HISTORY_ID_BYTES));
   const parent = copy ? undefined : source.history;
   await target.prepare(bootstrapRestoredData(state, { history, parent, epoch }, options));
@@ -93,11 +94,10 @@ async function prepare(
   const seconds = Math.ceil((safeAtMs - performance.now()) / 1_000);
   if (seconds > 0) onProgress?.(`Waiting ${seconds} s, until the sessions and locks of the old cluster have expired.`);
   await servers.checkUntil(safeAtMs);
-  // The new epoch must exceed that of any earlier restore from this source. A target directory that
-  // is new or has another cluster UUID holds no record of such restores, so the operator is warned.
-  const isSameHistory = path === target.folder || (replacedEpoch > 0 && replacedHistory === source.history);
+  // The new epoch must exceed that of any earlier restore. Unless the target directory records one,
+  // only the operator knows: even this server's own data may have missed a restore on another.
   const isRestoredSince = replacedEpoch >= appliedZxid.epoch + RESTORE_EPOCHS;
-  const isEpochKnown = copy || afterEpoch !== undefined || isSameHistory || isRestoredSince;
+  const isEpochKnown = copy || afterEpoch !== undefined || isRestoredSince;
   return {
     source: { kind, path, zxid: zxidToBigint(appliedZxid), timeMs, committedZxid: zxidToBigint(source.committedZxid) },
     dataFolder: target.folder,

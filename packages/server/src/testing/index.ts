@@ -12,6 +12,7 @@ export type { ServerOptions } from '../options/resolve-options.js';
 export type { OtherListener } from '../api/port/one-port.js';
 export type { ServerStatus } from '../api/services/cluster-service.js';
 export type { ServerDependencies } from '../server-dependencies.js';
+export { restoreEpoch } from '../backup/restore/restore-epoch.js';
 export { ZklServer };
 
 /**
