@@ -8,7 +8,9 @@ import { TcpPeerTransport } from './peer/tcp-peer-transport.js';
 import type { TcpPeerTransportOptions } from './peer/transport-options.js';
 import { ClusterView } from './replica/cluster-view.js';
 import { composeDigests } from './replica/digests/compose-digests.js';
+import type { DigestChecker } from './replica/digests/digest-checker.js';
 import { DigestedState } from './replica/digests/digested-state.js';
+import { Witness } from './replica/digests/witness.js';
 import { handshakeHooks } from './replica/handshake-hooks.js';
 import type { ClusterIdentity } from './replica/identity/cluster-identity.js';
 import { composeIdentity, composeUuidAssigner } from './replica/identity/compose-identity.js';
@@ -24,7 +26,7 @@ import { addressesOf, clockOf } from './server-dependencies.js';
 
 /**
  * Builds the replica layer. Nothing runs until its node is started, so the transport, the node and
- * the view can be given functions that use `identity` and `levels`, which are built on them.
+ * the view can be given functions that use the components that are built on them.
  */
 export function composeReplica(context: RunContext): Replica {
   const { options, logger, logStore, dependencies, onFatal } = context;
@@ -32,10 +34,12 @@ export function composeReplica(context: RunContext): Replica {
   const membership = new Membership(serverId, options.members);
   const { history, state } = createState(options);
   const digested = new DigestedState(state);
+  const witness = new Witness(logStore);
   const dataBytesMax = dataLimitOf(options);
   const hooks = handshakeHooks(
     () => identity,
     () => levels,
+    () => digests,
   );
   const transport = createTransport(context, membership, { hooks, dataBytesMax });
   const { blockBytesMax, pendingBytesMax, snapshotEveryBytes, snapshotBytesPerSecond } = limits;
@@ -54,6 +58,7 @@ export function composeReplica(context: RunContext): Replica {
     isRestored,
     beforeVoting: (found) => {
       levels.recall();
+      witness.recall(found);
       return identity.beforeVoting(found);
     },
     firstWrite: () => identity.firstWrite(),
@@ -69,13 +74,15 @@ export function composeReplica(context: RunContext): Replica {
   const core: ReplicaCore = { options, logger, logStore, membership, state, transport, node, levelMax };
   const identity: ClusterIdentity = composeIdentity(core, {
     delays: dependencies.bounds?.identity,
+    digests: () => digested.ring.points,
     onConflict: (reason) => view.withhold(reason),
     onFatal,
   });
   const uuidAssigner = composeUuidAssigner(core, identity, dependencies.aroundUuidAssigner);
   const levels: FeatureLevels = composeLevels(core, () => context.accessControl.status.enforced);
-  composeDigests(core, {
+  const digests: DigestChecker = composeDigests(core, {
     ring: digested.ring,
+    witness: dependencies.aroundWitness?.(witness) ?? witness,
     memory: context.stateMemory,
     onDiverged: (epoch) => view.diverge(epoch),
     resync: context.resync,

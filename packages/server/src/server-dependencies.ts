@@ -3,6 +3,7 @@ import { systemClock, type Clock, type LogStore, type StateMachine } from '@zkl/
 import { openDataFolder } from '@zkl/log-store';
 import type { Result, ZnodeStateMachine } from '@zkl/state-machine';
 import type { Telemetry } from '@zkl/wire';
+import type { DigestCheckerDependencies } from './replica/digests/digest-checker.js';
 import type { UuidAssignerDependencies } from './replica/identity/uuid-assigner.js';
 import type { RpcCalls } from './api/rpc/rpc-calls.js';
 import type { Logger } from './base/logger.js';
@@ -13,6 +14,8 @@ import type { VersionRange } from './peer/handshake-codec.js';
 import { memberLookup } from './peer/member-lookup.js';
 import type { OnePortOptions } from './api/port/one-port.js';
 import type { ServerBounds } from './coordination/server-bounds.js';
+
+type WitnessUse = DigestCheckerDependencies['witness'];
 
 /**
  * The server's environment: clock, disk and network. Production uses the defaults; tests and the
@@ -47,6 +50,8 @@ export interface ServerDependencies {
   readonly levelMax?: number | undefined;
   /** Wraps the dependencies of the `UuidAssigner`, so that the simulator can plant a bug there. */
   readonly aroundUuidAssigner?: ((known: UuidAssignerDependencies) => UuidAssignerDependencies) | undefined;
+  /** Wraps the server's `Witness`, so that the simulator can observe it or plant a bug there. */
+  readonly aroundWitness?: ((witness: WitnessUse) => WitnessUse) | undefined;
   /** Receives the dispatcher of RPCs, so that the simulator can make calls without HTTP/2. */
   readonly onCalls?: ((calls: RpcCalls) => void) | undefined;
   /**

@@ -1,4 +1,7 @@
 import type { ServerId, Zxid } from '@zkl/consensus';
+import { create } from '@bufbuild/protobuf';
+import { peerV1 } from '@zkl/protocol';
+import { zxidFromBigint, zxidToBigint } from '../base/zxid-codec.js';
 import { FRAME } from './frame.js';
 import type { FrameCursor } from './frame-cursor.js';
 import type { FrameWriter } from './frame-writer.js';
@@ -12,9 +15,9 @@ const VERDICTS = ['unknown', 'agrees', 'differs', 'undecided'] as const;
  * The result of the leader's comparison of one server's state digest with those of all members.
  *
  * - `unknown`: there is no result for this server.
- * - `agrees`: a majority of the members have the same digest as this server.
- * - `differs`: a majority of the members share a digest that is different from this server's.
- * - `undecided`: the digests differ, and none of them has a majority.
+ * - `agrees`: a quorum of witnesses has the same digest as this server, or all members have.
+ * - `differs`: a quorum of witnesses shares a digest that is different from this server's.
+ * - `undecided`: the digests differ, and none of them has a quorum of witnesses.
  */
 export type StateVerdict = (typeof VERDICTS)[number];
 
@@ -55,6 +58,15 @@ export type DigestMessage =
       readonly point: StatePoint;
       readonly agreeing: readonly ServerId[];
     };
+
+/** Converts a digest to its form in handshake info and in control messages. */
+export function statePointToMessage({ zxid, digest }: StatePoint): peerV1.StateDigest {
+  return create(peerV1.StateDigestSchema, { zxid: zxidToBigint(zxid), digest: BigInt(`0x${digest}`) });
+}
+
+export function statePointFromMessage({ zxid, digest }: peerV1.StateDigest): StatePoint {
+  return { zxid: zxidFromBigint(zxid), digest: digest.toString(16).padStart(2 * DIGEST_BYTES, '0') };
+}
 
 export function encodeDigestMessage(writer: FrameWriter, message: DigestMessage): void {
   switch (message.kind) {

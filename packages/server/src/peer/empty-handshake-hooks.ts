@@ -25,6 +25,7 @@ export const EMPTY_HANDSHAKE_HOOKS: HandshakeHooks = {
     parent: undefined,
     candidate: undefined,
     epochs: [],
+    digests: [],
     dataIncarnation: '',
     remembered: undefined,
     limits: { valueBytesMax: 0, sessionsMax: 0 },

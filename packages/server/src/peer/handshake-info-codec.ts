@@ -4,6 +4,7 @@ import { peerV1 } from '@zkl/protocol';
 import type { HandshakeInfo } from './handshake-info.js';
 import { LEVEL_PLANS } from '@zkl/wire';
 import { zxidFromBigint, zxidToBigint } from '../base/zxid-codec.js';
+import { statePointFromMessage, statePointToMessage } from './digest-codec.js';
 import { FRAME } from './frame.js';
 import type { FrameCursor } from './frame-cursor.js';
 import { FrameWriter } from './frame-writer.js';
@@ -77,6 +78,7 @@ function toMessage(own: HandshakeInfo): peerV1.About {
     parent: bytesOf(own.parent),
     candidate: bytesOf(own.candidate),
     epochs: own.epochs.map(({ epoch, leader, timeMs }) => ({ epoch, leader, timeMs: BigInt(timeMs) })),
+    digests: own.digests.map(statePointToMessage),
     life: bytesOf(own.dataIncarnation),
     ...(remembered === undefined
       ? {}
@@ -112,6 +114,7 @@ function fromMessage(about: peerV1.About): HandshakeInfo {
     parent: hexOf(about.parent),
     candidate: hexOf(about.candidate),
     epochs: about.epochs.map(({ epoch, leader, timeMs }) => ({ epoch, leader, timeMs: numberOf(timeMs) })),
+    digests: about.digests.map(statePointFromMessage),
     dataIncarnation: hexOf(about.life) ?? '',
     remembered:
       remembered === undefined

@@ -1,5 +1,6 @@
 import type { EpochMark, Remembered, ServerId, Zxid } from '@zkl/consensus';
 import type { LevelPlan } from '@zkl/wire';
+import type { StatePoint } from './digest-codec.js';
 
 /** Limits that determine whether a write succeeds, and must therefore be equal on all servers. */
 export interface SharedLimits {
@@ -49,6 +50,11 @@ export interface HandshakeInfo {
   /** A cluster UUID that a leader has proposed, but that is not known to be committed. */
   readonly candidate: string | undefined;
   readonly epochs: readonly EpochMark[];
+  /**
+   * Recent digests of the sender's state, oldest first. Empty if the sender runs release 0.2 or is
+   * prepared for feature level 1.
+   */
+  readonly digests: readonly StatePoint[];
   readonly dataIncarnation: string;
   /**
    * The epoch and zxid that the sender knows the receiver to have stored, and the incarnation of

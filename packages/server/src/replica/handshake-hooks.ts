@@ -1,5 +1,6 @@
 import type { HandshakeHooks } from '../peer/handshake.js';
 import { PeerError } from '../peer/peer-error.js';
+import type { DigestChecker } from './digests/digest-checker.js';
 import type { ClusterIdentity } from './identity/cluster-identity.js';
 import type { FeatureLevels } from './levels/feature-levels.js';
 
@@ -7,9 +8,13 @@ import type { FeatureLevels } from './levels/feature-levels.js';
  * The replica's part in the peer handshake. Two servers connect only if they belong to the same
  * cluster and their data directories are prepared for the same feature level.
  *
- * The arguments are functions because both components are built on the transport that calls them.
+ * The arguments are functions because the components are built on the transport that calls them.
  */
-export function handshakeHooks(identity: () => ClusterIdentity, levels: () => FeatureLevels): HandshakeHooks {
+export function handshakeHooks(
+  identity: () => ClusterIdentity,
+  levels: () => FeatureLevels,
+  digests: () => DigestChecker,
+): HandshakeHooks {
   return {
     localInfo: (to, isQuery) => identity().localInfo(to, isQuery),
     onPeerInfo: (from, theirs, isOutgoing) => {
@@ -22,6 +27,7 @@ export function handshakeHooks(identity: () => ClusterIdentity, levels: () => Fe
       return new PeerError('NOT_PREPARED', message);
     },
     beforeSnapshot: async (theirs) => {
+      await digests().beforeSnapshot();
       await identity().beforeSnapshot(theirs);
       if (theirs !== undefined) await levels().beforeSnapshot(theirs);
     },

@@ -1,11 +1,14 @@
+import { create } from '@bufbuild/protobuf';
+import { peerV1 } from '@zkl/protocol';
+import { statePointFromMessage, statePointToMessage } from '../../peer/digest-codec.js';
 import type { ReplicaCore } from '../replica-core.js';
 import { DigestChecker, type DigestCheckerDependencies } from './digest-checker.js';
 
 /** Connects a `DigestChecker` to the transport, whose pings drive it from then on. */
 export function composeDigests(
   { logger, membership, node, transport }: ReplicaCore,
-  dependencies: Pick<DigestCheckerDependencies, 'ring' | 'memory' | 'onDiverged' | 'resync'>,
-): void {
+  dependencies: Pick<DigestCheckerDependencies, 'ring' | 'witness' | 'memory' | 'onDiverged' | 'resync'>,
+): DigestChecker {
   const checker = new DigestChecker({
     ...dependencies,
     membership,
@@ -13,8 +16,19 @@ export function composeDigests(
     status: () => node.status,
     understands: (peer) => transport.versionOf(peer) >= 2,
     send: (to, message) => transport.sendDigest(to, message),
+    sendReport: (to, point, witness) => {
+      const value = create(peerV1.DigestReportSchema, { state: statePointToMessage(point), witness });
+      transport.sendControl(to, { case: 'digestReport', value });
+    },
+    sendConfirmed: (to, point) =>
+      transport.sendControl(to, { case: 'digestConfirmed', value: statePointToMessage(point) }),
     onDurable: (leader, epoch, durable) => node.onDurable(leader, epoch, durable),
   });
   transport.on('ping', () => checker.onPing());
   transport.on('digest', (from, message) => checker.onMessage(from, message));
+  transport.on('digestReport', (from, { state, witness }) => {
+    if (state !== undefined) checker.onReport(from, statePointFromMessage(state), witness);
+  });
+  transport.on('digestConfirmed', (from, state) => checker.onConfirmed(from, statePointFromMessage(state)));
+  return checker;
 }

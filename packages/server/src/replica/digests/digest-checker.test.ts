@@ -6,6 +6,7 @@ import { silentLogger } from '../../base/logger.js';
 import type { DigestMessage } from '../../peer/digest-codec.js';
 import { DigestRing } from './digest-ring.js';
 import { DigestChecker, type StateMemory } from './digest-checker.js';
+import { Witness } from './witness.js';
 
 const WRITES_A_BLOCK = 10;
 
@@ -22,20 +23,35 @@ class Server {
   divergedIn: number | undefined;
   readonly ring = new DigestRing();
   readonly marks: DigestChecker;
+  readonly witness = new Witness({});
+  /** Whether it neither sends nor reads the messages about witnesses, like release 0.2. */
+  isOld = false;
   state = 0;
   leader = 1;
   epoch = 1;
 
   constructor(id: ServerId, cluster: Map<ServerId, Server>) {
     this.id = id;
+    this.witness.confirm();
+    const newer = (to: ServerId): DigestChecker | undefined =>
+      this.isOld || cluster.get(to)?.isOld === true ? undefined : cluster.get(to)?.marks;
     this.marks = new DigestChecker({
       membership: new Membership(id, new Map([1, 2, 3].map((port) => [port, { host: 'localhost', port }]))),
       ring: this.ring,
+      witness: this.witness,
       memory: this.memory,
       logger: silentLogger,
       status: () => this.#status(cluster),
       understands: () => true,
-      send: (to, word) => cluster.get(to)?.marks.onMessage(id, word),
+      send: (to, word) => {
+        const receiver = cluster.get(to);
+        if (receiver?.isOld === true && word.kind === 'answer' && word.digest !== undefined) {
+          receiver.marks.onReport(id, { zxid: word.zxid, digest: word.digest }, true);
+        }
+        receiver?.marks.onMessage(id, word);
+      },
+      sendReport: (to, point, isWitness) => newer(to)?.onReport(id, point, isWitness),
+      sendConfirmed: (to, point) => newer(to)?.onConfirmed(id, point),
       onDurable: (_leader, _epoch, durable) => this.durable.push(durable),
       onDiverged: (epoch) => (this.divergedIn = epoch),
       resync: (options) => this.begun.push(options),
@@ -94,6 +110,39 @@ describe('DigestChecker', () => {
     servers[0].state += 1;
     run(5, 1);
     expect(servers.map(({ begun }) => begun.length > 0)).toEqual([true, false, false]);
+  });
+
+  it.each<[string, number[]]>([
+    ['all servers run this release', []],
+    ['the leader runs release 0.2', [0]],
+    ['the copy runs release 0.2', [2]],
+  ])('keeps the right state against a wrong leader and its copy when %s', async (_name, old) => {
+    const { servers, run } = start();
+    for (const at of old) servers[at]!.isOld = true;
+    if (!servers[2].isOld) await servers[2].marks.beforeSnapshot();
+    servers[0].state = servers[2].state = 7;
+    run(10, 1);
+    expect(servers.flatMap(({ begun }) => begun)).toEqual([]);
+    expect(servers[1].memory.verdict).toBe('undecided');
+  });
+
+  it('makes copies witnesses when all agree, so that a later fault is repaired', async () => {
+    const { servers, run } = start();
+    for (const { marks } of servers) await marks.beforeSnapshot();
+    run(3, 1);
+    expect(servers.map(({ witness }) => witness.isWitness)).toEqual([true, true, true]);
+    servers[1].state += 1;
+    run(5, 1);
+    expect(servers.map(({ begun }) => begun.length > 0)).toEqual([false, true, false]);
+  });
+
+  it('ignores the confirmation of a state that a snapshot has replaced', async () => {
+    const { servers, run } = start();
+    run(1, 1);
+    const { marks, ring, witness } = servers[1];
+    await marks.beforeSnapshot();
+    marks.onConfirmed(1, ring.points[0]!);
+    expect(witness.isWitness).toBe(false);
   });
 
   it('tells followers how far the log of their leader is durable', () => {

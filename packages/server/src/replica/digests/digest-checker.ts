@@ -2,9 +2,10 @@ import { compareZxid, formatZxid, type NodeStatus, type ServerId, type Zxid } fr
 import type { Membership } from '../membership.js';
 import type { ResyncOptions } from '../resync.js';
 import type { Logger } from '../../base/logger.js';
-import type { StateVerdict, DigestMessage } from '../../peer/digest-codec.js';
+import type { StatePoint, StateVerdict, DigestMessage } from '../../peer/digest-codec.js';
 import type { DigestRing } from './digest-ring.js';
 import { DigestComparator, type ResyncOrder, type ComparisonResult } from './digest-comparator.js';
+import type { Witness } from './witness.js';
 
 /** The leader runs one comparison step for this many peer pings, which is once a second. */
 const PINGS_PER_STEP = 2;
@@ -26,12 +27,17 @@ export interface StateMemory {
 export interface DigestCheckerDependencies {
   readonly membership: Membership;
   readonly ring: DigestRing;
+  readonly witness: Pick<Witness, 'isWitness' | 'confirm' | 'revoke'>;
   readonly memory: StateMemory;
   readonly logger: Logger;
   readonly status: () => NodeStatus;
   /** Whether a peer's protocol version supports digest messages. */
   readonly understands: (peer: ServerId) => boolean;
   readonly send: (to: ServerId, message: DigestMessage) => void;
+  /** Sends the leader a digest, and whether the state is a witness. Release 0.2 ignores it. */
+  readonly sendReport: (to: ServerId, point: StatePoint, isWitness: boolean) => void;
+  /** Notifies a follower that this digest is right. Release 0.2 ignores it. */
+  readonly sendConfirmed: (to: ServerId, point: StatePoint) => void;
   /** Reports the zxid up to which the leader's log is durable. Digest messages carry it as well. */
   readonly onDurable: (leader: ServerId, epoch: number, durable: Zxid) => void;
   /**
@@ -57,7 +63,7 @@ export class DigestChecker {
   #logged: ComparisonResult | undefined;
   /**
    * The last digest that this server reported. It is kept because the ring may have dropped it by
-   * the time the leader's resync order refers to it.
+   * the time the leader's resync order or confirmation refers to it.
    */
   #answer: { readonly zxid: Zxid; readonly digest: string | undefined } | undefined;
 
@@ -94,15 +100,38 @@ export class DigestChecker {
     else this.#onOrder(from, message);
   }
 
+  /** Called on the leader with a follower's digest. It precedes the follower's `answer`. */
+  onReport(from: ServerId, point: StatePoint, isWitness: boolean): void {
+    this.#comparator?.onAnswer(from, { ...point, isWitness });
+  }
+
+  /** Called on a follower when the leader has found a digest to be right. */
+  onConfirmed(from: ServerId, { zxid, digest }: StatePoint): void {
+    const { status, witness } = this.#dependencies;
+    if (status().leader === from && this.#answerAt(zxid) === digest) witness.confirm();
+  }
+
+  /** Must resolve before a snapshot is received. A confirmation of the old state is then ignored. */
+  beforeSnapshot(): Promise<void> {
+    this.#answer = undefined;
+    return this.#dependencies.witness.revoke();
+  }
+
+  #answerAt(zxid: Zxid): string | undefined {
+    return this.#answer !== undefined && compareZxid(this.#answer.zxid, zxid) === 0 ? this.#answer.digest : undefined;
+  }
+
   #step({ epoch, durable, peers }: NodeStatus): void {
-    const { membership, ring, send, understands } = this.#dependencies;
+    const { membership, ring, witness, send, understands } = this.#dependencies;
     if (this.#comparator === undefined || this.#comparedEpoch !== epoch)
-      this.#comparator = new DigestComparator(membership);
+      this.#comparator = new DigestComparator(membership, witness);
     this.#comparedEpoch = epoch;
     const comparator = this.#comparator;
     const synced = peers.filter((peer) => peer.synced).map((peer) => ({ ...peer, answers: understands(peer.id) }));
     const asked = synced.filter(({ answers }) => answers);
+    const before = comparator.result;
     const order = comparator.step(synced, (after) => ring.toCompare(after?.zxid));
+    if (comparator.result !== before) this.#confirm(comparator.result);
     this.#report(comparator.result);
     if (order?.to === membership.selfId) this.#resync(order);
     else if (order !== undefined) {
@@ -117,8 +146,17 @@ export class DigestChecker {
     }
   }
 
+  #confirm({ right, unconfirmed }: ComparisonResult): void {
+    const { membership, witness, sendConfirmed } = this.#dependencies;
+    if (right === undefined) return;
+    for (const id of unconfirmed) {
+      if (id === membership.selfId) witness.confirm();
+      else sendConfirmed(id, right);
+    }
+  }
+
   #onMark(from: ServerId, { epoch, point, durable, verdict }: Extract<DigestMessage, { kind: 'mark' }>): void {
-    const { ring, onDurable, onDiverged, send } = this.#dependencies;
+    const { ring, witness, onDurable, onDiverged, send, sendReport } = this.#dependencies;
     onDurable(from, epoch, durable);
     this.#setVerdict(verdict);
     if (verdict !== 'unknown') onDiverged(verdict === 'differs' ? epoch : undefined);
@@ -126,7 +164,9 @@ export class DigestChecker {
     ring.whenAt(zxid, (digest) => {
       if (this.#isSilent) return;
       this.#answer = { zxid, digest };
-      send(from, { kind: 'answer', zxid, digest });
+      if (digest !== undefined) sendReport(from, { zxid, digest }, witness.isWitness);
+      // A leader with release 0.2 reads only this message, and takes every digest for a witness's.
+      send(from, { kind: 'answer', zxid, digest: witness.isWitness ? digest : undefined });
     });
   }
 
@@ -137,8 +177,7 @@ export class DigestChecker {
   #onOrder(from: ServerId, { point, agreeing }: Extract<DigestMessage, { kind: 'resync' }>): void {
     const { membership, logger } = this.#dependencies;
     const isQuorum = membership.isQuorum((id) => id !== membership.selfId && agreeing.includes(id));
-    const isKnown = this.#answer !== undefined && compareZxid(this.#answer.zxid, point.zxid) === 0;
-    const own = isKnown ? this.#answer?.digest : undefined;
+    const own = this.#answerAt(point.zxid);
     if (isQuorum && own !== undefined && own !== point.digest) {
       this.#resync({ setAside: true, point, agreeing });
       return;
@@ -171,7 +210,7 @@ export class DigestChecker {
     } else if (verdict === 'undecided') {
       logger.error(
         { event: 'states_differ' },
-        'the servers have diverged and no state has a majority, so all of them keep serving: compare their digests with zkl status',
+        'the servers have diverged and no state has a majority, not counting states that were copied from another server. All of them keep serving: compare their digests with zkl status, and see the troubleshooting guide',
       );
     } else if (before !== 'unknown') {
       logger.info({ event: 'state_agrees' }, "this server's state matches the majority again");

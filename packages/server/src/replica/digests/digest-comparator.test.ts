@@ -15,11 +15,18 @@ class Cluster {
   readonly members: number;
   states: Record<number, string | undefined>;
   guests: readonly number[] = [];
+  /** The servers whose state is no witness. */
+  copies: readonly number[] = [];
   #counter = 0;
 
   constructor(members: number, states: Record<number, string | undefined>) {
     this.members = members;
-    this.judge = new DigestComparator(membersOf(members));
+    const isWitness = (): boolean => !this.copies.includes(1);
+    this.judge = new DigestComparator(membersOf(members), {
+      get isWitness() {
+        return isWitness();
+      },
+    });
     this.states = states;
   }
 
@@ -30,7 +37,8 @@ class Cluster {
       .filter((id) => id !== 1);
     const { point } = this.judge;
     if (point !== undefined) {
-      for (const id of ids) this.judge.onAnswer(id, { zxid: point.zxid, digest: this.states[id] });
+      for (const id of ids)
+        this.judge.onAnswer(id, { zxid: point.zxid, digest: this.states[id], isWitness: !this.copies.includes(id) });
     }
     const peers: ComparedPeer[] = ids.map((id) => ({ id, answers: true, counts: !this.guests.includes(id) }));
     this.#counter += 1;
@@ -173,20 +181,50 @@ describe('DigestComparator', () => {
     expect(cluster.told(5)).toEqual([]);
     // It was empty, and has the wrong state from the leader.
     cluster.states[3] = WRONG;
-    cluster.guests = [3];
+    cluster.guests = cluster.copies = [3];
     expect(cluster.told(5)).toEqual([]);
     cluster.guests = [];
     expect(cluster.told(50)).toEqual([]);
     expect(cluster.verdicts()).toMatchObject({ 1: 'undecided', 2: 'undecided' });
   });
 
+  it.each<[string, number, Record<number, string>, number[]]>([
+    ['of the leader', 3, { 1: WRONG, 2: RIGHT, 3: WRONG }, [3]],
+    ['that leads', 3, { 1: WRONG, 2: RIGHT, 3: WRONG }, [1]],
+    ['of an earlier leader', 3, { 1: RIGHT, 2: WRONG, 3: WRONG }, [3]],
+    ['of a copy', 5, { 1: WRONG, 2: WRONG, 3: WRONG, 4: RIGHT, 5: RIGHT }, [1, 2]],
+  ])('neither counts nor confirms a copy %s', (_name, members, states, copies) => {
+    const cluster = new Cluster(members, states);
+    cluster.copies = copies;
+    expect(cluster.told(30)).toEqual([]);
+    expect(new Set(Object.values(cluster.verdicts()))).toEqual(new Set(['undecided']));
+    expect(cluster.judge.result.unconfirmed).toEqual([]);
+  });
+
+  it.each<[string, number, Record<number, string>, number[], number[]]>([
+    ['a quorum of witnesses agrees', 5, { 1: RIGHT, 2: RIGHT, 3: RIGHT, 4: RIGHT, 5: WRONG }, [4, 5], [4]],
+    ['all members agree', 3, { 1: RIGHT, 2: RIGHT, 3: RIGHT }, [1, 2, 3], [1, 2, 3]],
+    ['no absent member could disagree', 3, { 1: RIGHT, 2: RIGHT }, [2], []],
+  ])('confirms copies only if %s', (_name, members, states, copies, confirmed) => {
+    const cluster = new Cluster(members, states);
+    cluster.copies = copies;
+    cluster.told(2);
+    expect(cluster.judge.result.unconfirmed).toEqual(confirmed);
+  });
+
+  it('repairs a copy that differs from a quorum of witnesses', () => {
+    const cluster = new Cluster(3, { 1: RIGHT, 2: RIGHT, 3: WRONG });
+    cluster.copies = [3];
+    expect(cluster.told(5)).toEqual([3]);
+  });
+
   it('goes on after a while without one that does not answer', () => {
-    const judge = new DigestComparator(membersOf(3));
+    const judge = new DigestComparator(membersOf(3), { isWitness: true });
     const peers = [2, 3].map((id) => ({ id, answers: true, counts: true }));
     const points: number[] = [];
     for (let turn = 0; turn < 25; turn += 1) {
       const { point } = judge;
-      if (point !== undefined) judge.onAnswer(2, { zxid: point.zxid, digest: RIGHT });
+      if (point !== undefined) judge.onAnswer(2, { zxid: point.zxid, digest: RIGHT, isWitness: true });
       judge.step(peers, () => ({ zxid: { epoch: 1, counter: turn }, digest: RIGHT }));
       points.push(judge.point!.zxid.counter);
     }

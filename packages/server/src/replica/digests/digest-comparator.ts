@@ -1,6 +1,7 @@
 import { compareZxid, type ServerId } from '@zkl/consensus';
 import type { StatePoint, StateVerdict } from '../../peer/digest-codec.js';
 import type { Membership } from '../membership.js';
+import type { Witness } from './witness.js';
 
 /**
  * After this many steps (seconds), a round ends without the followers that have not answered, since
@@ -27,6 +28,15 @@ export interface ComparedPeer {
   readonly counts: boolean;
 }
 
+/** A server's digest at one zxid. */
+export interface DigestAnswer {
+  readonly zxid: StatePoint['zxid'];
+  /** Undefined if the server has no digest for that zxid. */
+  readonly digest: string | undefined;
+  /** Undefined if the server does not say, like release 0.2. It is then no witness. */
+  readonly isWitness?: boolean;
+}
+
 /** The result of the leader's latest comparison of state digests. */
 export interface ComparisonResult {
   /** The verdict for each server whose digest was compared, the leader included. */
@@ -35,6 +45,10 @@ export interface ComparisonResult {
   readonly differing: readonly ServerId[];
   /** The servers that diverged again soon after a resync. They get no further order. */
   readonly divergedAgain: readonly ServerId[];
+  /** The digest that was found to be right, if any. */
+  readonly right: StatePoint | undefined;
+  /** The servers that have the right digest, and reported that they are no witnesses. */
+  readonly unconfirmed: readonly ServerId[];
 }
 
 /** An order for one server to resync, with the evidence: the majority's digest and who has it. */
@@ -49,7 +63,13 @@ export interface ResyncOrder {
   readonly agreeing: readonly ServerId[];
 }
 
-const NOTHING: ComparisonResult = { verdicts: new Map(), differing: [], divergedAgain: [] };
+const NOTHING: ComparisonResult = {
+  verdicts: new Map(),
+  differing: [],
+  divergedAgain: [],
+  right: undefined,
+  unconfirmed: [],
+};
 
 /**
  * Decides, on the leader, which replicas have diverged, from their digests at one zxid. The
@@ -58,7 +78,7 @@ const NOTHING: ComparisonResult = { verdicts: new Map(), differing: [], diverged
  *
  * A resync therefore requires a majority of all members, each with a complete log, that share one
  * digest. They form a quorum without the diverged server, and none of them is ever ordered to
- * resync.
+ * resync. Each must be a `Witness`, or one wrong state and its copy would outvote the right one.
  *
  * Only one server resyncs at a time. A new leader does not know what its predecessor ordered, so it
  * orders nothing while another member lacks a complete log or has not reported a digest. A member
@@ -67,12 +87,13 @@ const NOTHING: ComparisonResult = { verdicts: new Map(), differing: [], diverged
 export class DigestComparator {
   readonly #id: ServerId;
   readonly #membership: Membership;
+  readonly #own: Pick<Witness, 'isWitness'>;
   /**
    * The members that lack a complete log or a digest, with the step at which that was first seen.
    */
   readonly #missing = new Map<ServerId, number>();
   #hasSteppedDown = false;
-  readonly #answers = new Map<ServerId, string | undefined>();
+  readonly #answers = new Map<ServerId, DigestAnswer>();
   /**
    * The servers that differed in the previous round. A server must differ twice in a row to get an
    * order.
@@ -86,17 +107,13 @@ export class DigestComparator {
    * started.
    */
   #hasResyncStarted = false;
-  /**
-   * The servers that were recovering while no digest had a majority. They may hold a copy of the
-   * leader's state, right or wrong, so their digest is no independent confirmation of it.
-   */
-  readonly #copiedFromLeader = new Set<ServerId>();
   #point: StatePoint | undefined;
   #pointStep = 0;
   #step = 0;
   #result = NOTHING;
 
-  constructor(membership: Membership) {
+  constructor(membership: Membership, own: Pick<Witness, 'isWitness'>) {
+    this.#own = own;
     this.#id = membership.selfId;
     this.#membership = membership;
   }
@@ -111,11 +128,13 @@ export class DigestComparator {
   }
 
   /**
-   * Records a follower's digest at a zxid. The digest is undefined if the follower no longer has
-   * it.
+   * Records a follower's digest. An answer that says whether it is from a witness is not replaced
+   * by one that does not, because a follower sends both.
    */
-  onAnswer(from: ServerId, { zxid, digest }: { zxid: StatePoint['zxid']; digest: string | undefined }): void {
-    if (this.#point !== undefined && compareZxid(zxid, this.#point.zxid) === 0) this.#answers.set(from, digest);
+  onAnswer(from: ServerId, answer: DigestAnswer): void {
+    if (this.#point === undefined || compareZxid(answer.zxid, this.#point.zxid) !== 0) return;
+    if (answer.isWitness !== undefined || this.#answers.get(from)?.isWitness === undefined)
+      this.#answers.set(from, answer);
   }
 
   /**
@@ -129,7 +148,6 @@ export class DigestComparator {
     nextPoint: (after: StatePoint | undefined) => StatePoint | undefined,
   ): ResyncOrder | undefined {
     this.#step += 1;
-    for (const { id, counts } of peers) if (!counts && this.#isUndecided) this.#copiedFromLeader.add(id);
     const awaited = this.#awaited;
     if (awaited !== this.#id && !peers.some(({ id, counts }) => id === awaited && counts))
       this.#hasResyncStarted = true;
@@ -144,13 +162,9 @@ export class DigestComparator {
     return order;
   }
 
-  get #isUndecided(): boolean {
-    return this.#result.verdicts.get(this.#id) === 'undecided';
-  }
-
   #noteMissing(peers: readonly ComparedPeer[]): void {
     const isWhole = ({ id, counts, answers }: ComparedPeer): boolean =>
-      counts && (!answers || this.#answers.get(id) !== undefined);
+      counts && (!answers || this.#answers.get(id)?.digest !== undefined);
     const whole = new Set(peers.filter(isWhole).map(({ id }) => id));
     for (const id of this.#membership.ids) {
       if (id === this.#id || whole.has(id)) this.#missing.delete(id);
@@ -170,30 +184,39 @@ export class DigestComparator {
     this.#noteMissing(peers);
     const votes = new Map([[this.#id, point.digest]]);
     for (const { id, counts } of peers) {
-      const digest = this.#answers.get(id);
-      if (digest !== undefined && counts && !this.#copiedFromLeader.has(id)) votes.set(id, digest);
+      const digest = this.#answers.get(id)?.digest;
+      if (digest !== undefined && counts) votes.set(id, digest);
     }
     const digests = new Set(votes.values());
     const having = (digest: string): ServerId[] =>
       [...votes].flatMap(([id, own]) => (own === digest ? [id] : [])).sort((a, b) => a - b);
-    const right = [...digests].find((digest) => this.#membership.isQuorum((id) => votes.get(id) === digest));
+    // If all members have one digest, no other state is left, so copies need no witnesses.
+    const isRight = (digest: string): boolean =>
+      this.#membership.isQuorum((id) => votes.get(id) === digest && this.#isWitness(id) === true) ||
+      this.#membership.ids.every((id) => votes.get(id) === digest);
+    const right = [...digests].find(isRight);
     const differing = right === undefined ? [] : [...votes.keys()].filter((id) => votes.get(id) !== right);
-    if (digests.size === 1 || right !== undefined) this.#copiedFromLeader.clear();
     const verdictOf = (id: ServerId): StateVerdict => {
       if (right !== undefined) return votes.get(id) === right ? 'agrees' : 'differs';
       return digests.size === 1 ? 'unknown' : 'undecided';
     };
     const verdicts = new Map([...votes.keys()].map((id) => [id, verdictOf(id)]));
-    const confirmed = differing.filter((id) => this.#suspects.includes(id));
+    const repeated = differing.filter((id) => this.#suspects.includes(id));
     this.#suspects = differing;
     this.#expireOrders(verdicts);
-    const divergedAgain = confirmed.filter(
+    const divergedAgain = repeated.filter(
       (id) => this.#ordered.has(id) && (this.#awaited !== id || this.#hasResyncStarted),
     );
     if (divergedAgain.some((id) => id === this.#awaited)) this.#awaited = undefined;
-    this.#result = { verdicts, differing, divergedAgain };
-    if (right === undefined) return undefined;
-    return this.#order(peers, confirmed, { point: { zxid: point.zxid, digest: right }, agreeing: having(right) });
+    const rightPoint = right === undefined ? undefined : { zxid: point.zxid, digest: right };
+    const agreeing = right === undefined ? [] : having(right);
+    const unconfirmed = agreeing.filter((id) => this.#isWitness(id) === false);
+    this.#result = { verdicts, differing, divergedAgain, right: rightPoint, unconfirmed };
+    return rightPoint === undefined ? undefined : this.#order(peers, repeated, { point: rightPoint, agreeing });
+  }
+
+  #isWitness(id: ServerId): boolean | undefined {
+    return (id === this.#id ? this.#own : this.#answers.get(id))?.isWitness;
   }
 
   /**
@@ -202,13 +225,13 @@ export class DigestComparator {
    */
   #order(
     peers: readonly ComparedPeer[],
-    confirmed: readonly ServerId[],
+    repeated: readonly ServerId[],
     proof: Pick<ResyncOrder, 'point' | 'agreeing'>,
   ): ResyncOrder | undefined {
     if (this.#awaited !== undefined) return undefined;
-    const open = confirmed.filter((id) => !this.#ordered.has(id));
+    const open = repeated.filter((id) => !this.#ordered.has(id));
     const to = open.includes(this.#id) ? this.#id : open[0];
-    if (to === undefined || (confirmed.includes(this.#id) && to !== this.#id)) return undefined;
+    if (to === undefined || (repeated.includes(this.#id) && to !== this.#id)) return undefined;
     if (this.#isAnotherResyncing(peers, to)) {
       if (to !== this.#id || this.#hasSteppedDown) return undefined;
       // The leader cannot discard its data yet, but it must step down to stop serving wrong

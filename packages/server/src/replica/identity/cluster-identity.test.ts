@@ -2,13 +2,15 @@ import { Readable } from 'node:stream';
 import { joinOperations, ZXID_ZERO, type Block, type RecoveredLog } from '@zkl/consensus';
 import { MemoryLogStore } from '@zkl/consensus/memory';
 import { ZnodeStateMachine } from '@zkl/state-machine';
-import { encodeCommand } from '@zkl/wire';
-import { describe, expect, it } from 'vitest';
+import { decodeCommand, encodeCommand } from '@zkl/wire';
+import { describe, expect, it, vi } from 'vitest';
 import { silentLogger } from '../../base/logger.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
+import type { StatePoint } from '../../peer/digest-codec.js';
 import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/empty-handshake-hooks.js';
 import { Membership } from '../membership.js';
 import { ClusterIdentity } from './cluster-identity.js';
+import { levelInUuid } from './ids.js';
 import type { HandshakeInfo } from '../../peer/handshake-info.js';
 
 const members = new Map([1, 2, 3].map((id) => [id, { host: '127.0.0.1', port: 7_000 + id }]));
@@ -38,6 +40,7 @@ function identityOf(...rounds: ReadonlyMap<number, HandshakeInfo>[]) {
   const questions: number[] = [];
   const forgotten: number[] = [];
   const ended: Error[] = [];
+  const digests: StatePoint[] = [];
   const identity = new ClusterIdentity({
     options: {
       serverId: 3,
@@ -54,6 +57,7 @@ function identityOf(...rounds: ReadonlyMap<number, HandshakeInfo>[]) {
     logStore,
     membership: new Membership(3, members),
     state,
+    digests: () => digests,
     status: () => undefined,
     levelMax: 1,
     assignsUuid: () => true,
@@ -67,7 +71,7 @@ function identityOf(...rounds: ReadonlyMap<number, HandshakeInfo>[]) {
     onFatal: (reason) => void ended.push(reason),
     onConflict: () => undefined,
   });
-  return { identity, logStore, state, forgotten, ended, parted, questions };
+  return { identity, logStore, state, forgotten, ended, parted, questions, digests };
 }
 
 function info(changes: Partial<HandshakeInfo>): HandshakeInfo {
@@ -95,6 +99,44 @@ describe('a server of another cluster that dials in, because an address there is
     expect(identity.localInfo(1, false).remembered?.dataIncarnation).toBe('a');
     expect({ forgotten, ended }).toEqual({ forgotten: [], ended: [] });
   });
+});
+
+describe('a server that release 0.1 filled from a snapshot', () => {
+  const history = 'ab'.repeat(16);
+  const point = (counter: number, digit: string): StatePoint => ({ zxid: zxid(4, counter), digest: digit.repeat(16) });
+
+  it('joins a peer that has the same state, and stores its UUID', async () => {
+    const { identity, logStore, digests } = identityOf();
+    await identity.beforeVoting(WITH_DATA);
+    digests.push(point(7, 'a'), point(8, 'b'));
+    const theirs = info({ history, digests: [point(8, 'b'), point(9, 'c')] });
+    expect(identity.onPeerInfo(1, theirs, false)).toBeUndefined();
+    expect(logStore.notes.has('history')).toBe(false);
+    expect(identity.onPeerInfo(1, theirs, true)).toBeUndefined();
+    await vi.waitFor(() => expect([identity.history, logStore.notes.get('history')]).toEqual([history, history]));
+  });
+
+  it('takes neither an outdated common state nor the empty state for proof', async () => {
+    const { identity, state, digests } = identityOf();
+    await identity.beforeVoting(WITH_DATA);
+    const empty = { zxid: zxid(1, 1), digest: state.digest };
+    digests.push(empty, point(7, 'a'), point(8, 'b'));
+    for (const theirs of [[], [empty], [point(7, 'a'), point(8, 'c')]]) {
+      expect(identity.onPeerInfo(1, info({ history, digests: theirs }), true)?.code).toBe('OTHER_HISTORY');
+    }
+  });
+});
+
+it('records in a new UUID the highest feature level that all known servers support', async () => {
+  const { identity } = identityOf();
+  await identity.beforeVoting(EMPTY);
+  const level = (): number | undefined => {
+    const command = decodeCommand(identity.firstWrite()!)?.command;
+    return command?.kind === 'nameHistory' ? levelInUuid(command.id) : undefined;
+  };
+  expect(level()).toBe(1);
+  identity.onPeerInfo(1, info({ empty: true, serving: false, levelMax: 0 }), true);
+  expect(level()).toBe(0);
 });
 
 describe('what others remember of a server', () => {

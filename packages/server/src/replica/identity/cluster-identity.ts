@@ -1,5 +1,5 @@
 import { maxZxid, ZXID_ZERO, type NodeStatus, type RecoveredLog, type ServerId } from '@zkl/consensus';
-import { encodeCommand, HISTORY_ID_BYTES } from '@zkl/wire';
+import { encodeCommand } from '@zkl/wire';
 import { ServerError } from '../../base/server-error.js';
 import { formatAddress } from '../../options/members.js';
 import type { HandshakeHooks } from '../../peer/handshake.js';
@@ -11,10 +11,10 @@ import { MismatchTracker } from './mismatch-tracker.js';
 import { describeEmptyDirectories } from './empty-directories.js';
 import { checkMembers, hasData, hasLogged, isFresh, uuidInLog, uuidInSnapshot } from './recovered-log.js';
 import { BootstrapGuard } from './bootstrap-guard.js';
-import { hexOf, newDataIncarnation, randomId } from './ids.js';
+import { hexOf, newClusterUuid, newDataIncarnation } from './ids.js';
 import type { HandshakeInfo } from '../../peer/handshake-info.js';
 import { StartupCheck } from './startup-check.js';
-import { findMismatch, describeUuid, type Mismatch, type ServerInfo } from './find-mismatch.js';
+import { findMismatch, describeUuid, sharesState, type Mismatch, type ServerInfo } from './find-mismatch.js';
 import type { ClusterIdentityOptions } from './identity-options.js';
 
 /** How often to check whether another cluster still lists this server as a member. */
@@ -44,6 +44,8 @@ export class ClusterIdentity implements HandshakeHooks {
    * that incarnation of the peer's data directory.
    */
   readonly #peerIncarnations = new Map<ServerId, string>();
+  /** Every cluster starts with this digest, so it does not show that two servers share data. */
+  readonly #emptyDigest: string;
   #recovered: RecoveredLog | undefined;
   #fatalError: ServerError | undefined;
   #uuid: string | undefined;
@@ -63,6 +65,7 @@ export class ClusterIdentity implements HandshakeHooks {
       fatalError: () => this.#fatalError,
     });
     const { state } = options;
+    this.#emptyDigest = state.digest;
     const isUsed = (): boolean => state.znodeCount > 1 || state.sessionCount > 0;
     this.#conflict = new MemberListConflict({ ...own, isUsed, nowMs: () => performance.now(), delays: options.delays });
   }
@@ -75,7 +78,8 @@ export class ClusterIdentity implements HandshakeHooks {
   /** The write that a leader with an empty log proposes first. It assigns the cluster UUID. */
   firstWrite(): Uint8Array | undefined {
     if (!this.#options.assignsUuid()) return undefined;
-    return encodeCommand({ kind: 'nameHistory', id: randomId(HISTORY_ID_BYTES) });
+    const levelsMax = [this.#options, ...this.#peerInfos.values()].map(({ levelMax }) => levelMax);
+    return encodeCommand({ kind: 'nameHistory', id: newClusterUuid(Math.min(...levelsMax)) });
   }
 
   /**
@@ -175,11 +179,12 @@ export class ClusterIdentity implements HandshakeHooks {
     const known = remembered(to);
     const dataIncarnation = this.#peerIncarnations.get(to);
     const own = membership.members.get(options.serverId);
+    const levelPrepared = Math.max(rules.level, (logStore.format ?? 1) - 1);
     return {
       release: VERSION,
       level: rules.level,
       levelMax: this.#options.levelMax,
-      levelPrepared: Math.max(rules.level, (logStore.format ?? 1) - 1),
+      levelPrepared,
       levelPlan: rules.plan,
       valueBytesPossible: valueBytesPossible(options.limits),
       members: membership.ids,
@@ -194,6 +199,7 @@ export class ClusterIdentity implements HandshakeHooks {
       parent: this.#parentUuid,
       candidate: this.#candidate,
       epochs: logStore.epochMarks ?? [],
+      digests: levelPrepared > 0 ? [] : this.#options.digests().filter(({ digest }) => digest !== this.#emptyDigest),
       dataIncarnation: this.#dataIncarnation,
       remembered: known === undefined || dataIncarnation === undefined ? undefined : { ...known, dataIncarnation },
       limits: state.firstLimits,
@@ -203,11 +209,21 @@ export class ClusterIdentity implements HandshakeHooks {
   onPeerInfo(from: ServerId, theirs: HandshakeInfo, isOutgoing: boolean): PeerError | undefined {
     const refusal = this.#compare({ ...theirs, id: from }, isOutgoing);
     if (isOutgoing && theirs.logRecovered) this.#recordPeer(from, theirs, refusal === undefined);
+    if (isOutgoing && refusal === undefined) this.#adoptUuid(from, theirs);
     if (!isOutgoing && refusal?.code === 'MEMBERS_DIFFER') this.#onOtherMemberList({ ...theirs, id: from });
     if (!this.#isEmpty) return refusal;
     if (isOutgoing && this.#bootstrap.onFound({ ...theirs, id: from }, refusal === undefined))
       this.#disconnectEmptyPeers();
     return refusal ?? this.#bootstrap.refuse(theirs);
+  }
+
+  /**
+   * Takes the UUID of a peer that has the same data. A server that release 0.1 filled from a
+   * snapshot has no other way to learn it, because that snapshot does not contain it.
+   */
+  #adoptUuid(from: ServerId, theirs: HandshakeInfo): void {
+    if (this.#uuid !== undefined || theirs.history === undefined) return;
+    if (sharesState(this.localInfo(from, false), theirs)) this.#storeUuid(theirs.history, theirs.parent);
   }
 
   #onOtherMemberList(theirs: ServerInfo): void {

@@ -10,7 +10,11 @@ import { composeIdentity } from './compose-identity.js';
 function identityWith(core: Partial<Record<keyof ReplicaCore, unknown>>) {
   const base = { options: { serverId: 3 }, logger: silentLogger, logStore: {}, node: {}, levelMax: 1 };
   const all = { ...base, membership: new Membership(3, new Map()), state: new ZnodeStateMachine(), ...core };
-  return composeIdentity(all as ReplicaCore, { onFatal: () => undefined, onConflict: () => undefined });
+  return composeIdentity(all as ReplicaCore, {
+    digests: () => [],
+    onFatal: () => undefined,
+    onConflict: () => undefined,
+  });
 }
 
 it.each([

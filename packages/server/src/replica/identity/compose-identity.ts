@@ -8,7 +8,7 @@ import { UuidAssigner, type UuidAssignerDependencies } from './uuid-assigner.js'
 /** Connects a `ClusterIdentity` to the consensus node and the transport. */
 export function composeIdentity(
   { options, logger, logStore, membership, state, levelMax, node, transport }: ReplicaCore,
-  dependencies: Pick<ClusterIdentityOptions, 'delays' | 'onConflict' | 'onFatal'>,
+  dependencies: Pick<ClusterIdentityOptions, 'delays' | 'digests' | 'onConflict' | 'onFatal'>,
 ): ClusterIdentity {
   const throttle = new LogThrottle();
   const identity = new ClusterIdentity({

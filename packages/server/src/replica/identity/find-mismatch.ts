@@ -1,8 +1,8 @@
-import { compareZxid, formatZxid, ZXID_ZERO, type ServerId } from '@zkl/consensus';
+import { compareZxid, formatZxid, sameZxid, ZXID_ZERO, type ServerId } from '@zkl/consensus';
 import type { HandshakeInfo } from '../../peer/handshake-info.js';
 
 /**
- * A restore skips this many epochs, which is more than the lost end of the old log can have used.
+ * A restore skips at least this many epochs, which is more than the lost end of the old log can have used.
  * Zxids and fencing tokens therefore keep increasing.
  */
 export const RESTORE_EPOCHS = 65_536;
@@ -91,18 +91,30 @@ function compareLogs(own: ServerInfo, theirs: ServerInfo): Mismatch | undefined 
 
 /**
  * Whether a server without a cluster UUID may join a server that has one. It may if it is empty,
- * has stored that UUID as a candidate, or shares an epoch with the same start time. It also may if
- * it has committed nothing, since its log is then truncated, unless a later epoch would let it win
- * an election.
+ * has stored that UUID as a candidate, shares a recent state, or shares an epoch with the same
+ * start time. It also may if it has committed nothing, since its log is then truncated, unless a
+ * later epoch would let it win an election.
  */
 function belongsTo(withoutUuid: ServerInfo, named: ServerInfo): boolean {
-  if (withoutUuid.empty || withoutUuid.candidate === named.history) return true;
+  if (withoutUuid.empty || withoutUuid.candidate === named.history || sharesState(withoutUuid, named)) return true;
   if (compareZxid(withoutUuid.committed, ZXID_ZERO) === 0 && withoutUuid.currentEpoch <= named.currentEpoch)
     return true;
   return withoutUuid.epochs.some(({ epoch, timeMs }) => {
     const other = named.epochs.find((mark) => mark.epoch === epoch);
     return timeMs > 0 && other?.timeMs === timeMs;
   });
+}
+
+/**
+ * Whether two servers have the same digest at the newest zxid for which both have one. A digest
+ * covers the time of the last write, so two clusters differ even if they received the same writes.
+ */
+export function sharesState(own: HandshakeInfo, theirs: HandshakeInfo): boolean {
+  for (const { zxid, digest } of own.digests.toReversed()) {
+    const other = theirs.digests.find((point) => sameZxid(point.zxid, zxid));
+    if (other !== undefined) return other.digest === digest;
+  }
+  return false;
 }
 
 function forkedEpoch(own: ServerInfo, theirs: ServerInfo): number | undefined {
@@ -129,7 +141,8 @@ function otherHistory(own: ServerInfo, theirs: ServerInfo): Mismatch {
  */
 function adviceFor(own: ServerInfo, theirs: ServerInfo): string {
   const restoresOf = ({ committed }: ServerInfo): number => Math.floor(committed.epoch / RESTORE_EPOCHS);
-  if (own.empty || theirs.empty || restoresOf(own) === restoresOf(theirs)) {
+  const areSiblings = own.parent !== undefined && own.parent === theirs.parent;
+  if (own.empty || theirs.empty || areSiblings || restoresOf(own) === restoresOf(theirs)) {
     return 'the data of one of them is from another cluster. If only a minority of the servers has the data that you need, stop all servers and run "zkl-server restore" with that data. Otherwise start the server that has the wrong data with an empty data directory, and keep its old directory in case data is missing';
   }
   const [restored, old] = restoresOf(own) > restoresOf(theirs) ? [own, theirs] : [theirs, own];

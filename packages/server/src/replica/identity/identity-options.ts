@@ -3,6 +3,7 @@ import type { ZnodeStateMachine } from '@zkl/state-machine';
 import type { ServerError } from '../../base/server-error.js';
 import type { Logger } from '../../base/logger.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
+import type { StatePoint } from '../../peer/digest-codec.js';
 import type { PeerError } from '../../peer/peer-error.js';
 import type { HandshakeInfo } from '../../peer/handshake-info.js';
 import type { Membership } from '../membership.js';
@@ -15,6 +16,8 @@ export interface ClusterIdentityOptions {
   readonly logStore: LogStore;
   readonly membership: Membership;
   readonly state: ZnodeStateMachine;
+  /** Recent digests of the state, oldest first. */
+  readonly digests: () => readonly StatePoint[];
   /** The highest feature level that this release supports. */
   readonly levelMax: number;
   readonly delays?: IdentityDelays | undefined;

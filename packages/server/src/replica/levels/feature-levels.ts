@@ -24,8 +24,8 @@ export class FeatureLevels {
   /** Since when all peers have been known to support the next feature level. */
   #knownSinceMs: number | undefined;
   #leading = false;
-  /** Whether the cluster is new and skips the rollback window. Undefined until it has a UUID. */
-  #isNew: boolean | undefined;
+  /** Levels up to this one skip the rollback window. Undefined until the cluster has a UUID. */
+  #bootstrapLevel: number | undefined;
   #isOpen = false;
   #isBusy = false;
   #preparing: Promise<void> | undefined;
@@ -234,21 +234,21 @@ export class FeatureLevels {
     const { level, plan, historyId } = state.rules;
     if (!this.#leading || this.#isBusy || level >= this.goal) return;
     const hasUuid = historyId !== undefined;
-    if (hasUuid && this.#isNew === undefined) return this.#checkIsNew();
+    if (hasUuid && this.#bootstrapLevel === undefined) return this.#findBootstrapLevel();
     const own = { levelMax, prepared: this.prepared };
     const step = nextStep({ target: level + 1, plan, own, others: this.members, hasUuid, leftMs: this.#leftMs() });
     this.#take(step, level + 1);
   }
 
-  #checkIsNew(): void {
+  #findBootstrapLevel(): void {
     this.#isBusy = true;
     void this.#dependencies
-      .isNew()
-      .catch(() => false)
-      .then((isNew) => {
-        this.#isNew = isNew;
+      .bootstrapLevel()
+      .catch(() => 0)
+      .then((level) => {
+        this.#bootstrapLevel = level;
         this.#isBusy = false;
-        if (isNew !== undefined) this.#check();
+        if (level !== undefined) this.#check();
       });
   }
 
@@ -339,8 +339,8 @@ export class FeatureLevels {
   }
 
   #leftMs(): number {
-    if (this.#isNew === true) return 0;
-    const { delayMs } = this.#dependencies;
+    const { delayMs, state } = this.#dependencies;
+    if (state.rules.level < (this.#bootstrapLevel ?? 0)) return 0;
     return this.#knownSinceMs === undefined ? delayMs : Math.max(0, this.#knownSinceMs + delayMs - performance.now());
   }
 }

@@ -64,9 +64,9 @@ export interface FeatureLevelsDependencies {
   readonly readBarrier: (done: (refusal: unknown) => void) => void;
   readonly propose: (operation: Uint8Array, done: () => void) => void;
   /**
-   * Whether the cluster was bootstrapped by release 0.2 or later, and so needs no rollback window.
-   * Undefined if that is not known yet.
+   * The highest feature level that the release which bootstrapped the cluster supports. Levels up
+   * to it need no rollback window. Undefined if it is not known yet.
    */
-  readonly isNew: () => Promise<boolean | undefined>;
+  readonly bootstrapLevel: () => Promise<number | undefined>;
   readonly logger: Logger;
 }

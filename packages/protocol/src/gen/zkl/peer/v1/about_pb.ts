@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file zkl/peer/v1/about.proto.
  */
 export const file_zkl_peer_v1_about: GenFile = /*@__PURE__*/
-  fileDesc("Chd6a2wvcGVlci92MS9hYm91dC5wcm90bxILemtsLnBlZXIudjEi0AMKBUFib3V0Eg8KB3JlbGVhc2UYASABKAkSDQoFbGV2ZWwYAiABKA0SEQoJbGV2ZWxfbWF4GAMgASgNEhYKDmxldmVsX3ByZXBhcmVkGAQgASgNEg8KB21lbWJlcnMYBSADKA0SDwoHYWRkcmVzcxgGIAEoCRIMCgRhc2tzGAcgASgIEhQKDGtub3dzX2l0c2VsZhgIIAEoCBINCgVlbXB0eRgJIAEoCBIPCgdzZXJ2aW5nGAogASgIEg8KB2hpc3RvcnkYCyABKAwSDgoGcGFyZW50GAwgASgMEhEKCWNhbmRpZGF0ZRgNIAEoDBImCgZlcG9jaHMYDiADKAsyFi56a2wucGVlci52MS5FcG9jaE1hcmsSKwoKcmVtZW1iZXJlZBgPIAEoCzIXLnprbC5wZWVyLnYxLlJlbWVtYmVyZWQSIwoGbGltaXRzGBAgASgLMhMuemtsLnBlZXIudjEuTGltaXRzEhUKDWN1cnJlbnRfZXBvY2gYESABKA0SEQoJY29tbWl0dGVkGBIgASgEEgwKBGxpZmUYEyABKAwSEgoKbGV2ZWxfcGxhbhgUIAEoDRIcChR2YWx1ZV9ieXRlc19wb3NzaWJsZRgVIAEoBCI7CglFcG9jaE1hcmsSDQoFZXBvY2gYASABKA0SDgoGbGVhZGVyGAIgASgNEg8KB3RpbWVfbXMYAyABKAQiOgoKUmVtZW1iZXJlZBINCgVlcG9jaBgBIAEoDRIPCgdkdXJhYmxlGAIgASgEEgwKBGxpZmUYAyABKAwiNwoGTGltaXRzEhcKD3ZhbHVlX2J5dGVzX21heBgBIAEoBBIUCgxzZXNzaW9uc19tYXgYAiABKARiBnByb3RvMw");
+  fileDesc("Chd6a2wvcGVlci92MS9hYm91dC5wcm90bxILemtsLnBlZXIudjEi+wMKBUFib3V0Eg8KB3JlbGVhc2UYASABKAkSDQoFbGV2ZWwYAiABKA0SEQoJbGV2ZWxfbWF4GAMgASgNEhYKDmxldmVsX3ByZXBhcmVkGAQgASgNEg8KB21lbWJlcnMYBSADKA0SDwoHYWRkcmVzcxgGIAEoCRIMCgRhc2tzGAcgASgIEhQKDGtub3dzX2l0c2VsZhgIIAEoCBINCgVlbXB0eRgJIAEoCBIPCgdzZXJ2aW5nGAogASgIEg8KB2hpc3RvcnkYCyABKAwSDgoGcGFyZW50GAwgASgMEhEKCWNhbmRpZGF0ZRgNIAEoDBImCgZlcG9jaHMYDiADKAsyFi56a2wucGVlci52MS5FcG9jaE1hcmsSKwoKcmVtZW1iZXJlZBgPIAEoCzIXLnprbC5wZWVyLnYxLlJlbWVtYmVyZWQSIwoGbGltaXRzGBAgASgLMhMuemtsLnBlZXIudjEuTGltaXRzEhUKDWN1cnJlbnRfZXBvY2gYESABKA0SEQoJY29tbWl0dGVkGBIgASgEEgwKBGxpZmUYEyABKAwSEgoKbGV2ZWxfcGxhbhgUIAEoDRIcChR2YWx1ZV9ieXRlc19wb3NzaWJsZRgVIAEoBBIpCgdkaWdlc3RzGBYgAygLMhguemtsLnBlZXIudjEuU3RhdGVEaWdlc3QiKwoLU3RhdGVEaWdlc3QSDAoEenhpZBgBIAEoBBIOCgZkaWdlc3QYAiABKAYiOwoJRXBvY2hNYXJrEg0KBWVwb2NoGAEgASgNEg4KBmxlYWRlchgCIAEoDRIPCgd0aW1lX21zGAMgASgEIjoKClJlbWVtYmVyZWQSDQoFZXBvY2gYASABKA0SDwoHZHVyYWJsZRgCIAEoBBIMCgRsaWZlGAMgASgMIjcKBkxpbWl0cxIXCg92YWx1ZV9ieXRlc19tYXgYASABKAQSFAoMc2Vzc2lvbnNfbWF4GAIgASgEYgZwcm90bzM");
 
 /**
  * About is the handshake info: a server sends it to describe itself before a peer connection is
@@ -170,6 +170,14 @@ export type About = Message<"zkl.peer.v1.About"> & {
    * @generated from field: uint64 value_bytes_possible = 21;
    */
   valueBytesPossible: bigint;
+
+  /**
+   * Recent digests of the sender's state, oldest first. They show that a server without a cluster
+   * UUID has the same data. Empty once the sender is prepared for feature level 1.
+   *
+   * @generated from field: repeated zkl.peer.v1.StateDigest digests = 22;
+   */
+  digests: StateDigest[];
 };
 
 /**
@@ -178,6 +186,30 @@ export type About = Message<"zkl.peer.v1.About"> & {
  */
 export const AboutSchema: GenMessage<About> = /*@__PURE__*/
   messageDesc(file_zkl_peer_v1_about, 0);
+
+/**
+ * StateDigest is the digest of a server's state right after the block that ends at a zxid.
+ *
+ * @generated from message zkl.peer.v1.StateDigest
+ */
+export type StateDigest = Message<"zkl.peer.v1.StateDigest"> & {
+  /**
+   * @generated from field: uint64 zxid = 1;
+   */
+  zxid: bigint;
+
+  /**
+   * @generated from field: fixed64 digest = 2;
+   */
+  digest: bigint;
+};
+
+/**
+ * Describes the message zkl.peer.v1.StateDigest.
+ * Use `create(StateDigestSchema)` to create a new message.
+ */
+export const StateDigestSchema: GenMessage<StateDigest> = /*@__PURE__*/
+  messageDesc(file_zkl_peer_v1_about, 1);
 
 /**
  * EpochMark identifies the start of an epoch, so that two servers can detect that their logs
@@ -210,7 +242,7 @@ export type EpochMark = Message<"zkl.peer.v1.EpochMark"> & {
  * Use `create(EpochMarkSchema)` to create a new message.
  */
 export const EpochMarkSchema: GenMessage<EpochMark> = /*@__PURE__*/
-  messageDesc(file_zkl_peer_v1_about, 1);
+  messageDesc(file_zkl_peer_v1_about, 2);
 
 /**
  * Remembered is what a peer is known to have stored on its disk.
@@ -245,7 +277,7 @@ export type Remembered = Message<"zkl.peer.v1.Remembered"> & {
  * Use `create(RememberedSchema)` to create a new message.
  */
 export const RememberedSchema: GenMessage<Remembered> = /*@__PURE__*/
-  messageDesc(file_zkl_peer_v1_about, 2);
+  messageDesc(file_zkl_peer_v1_about, 3);
 
 /**
  * Limits determine whether a write succeeds, so they must be the same on all servers.
@@ -269,5 +301,5 @@ export type Limits = Message<"zkl.peer.v1.Limits"> & {
  * Use `create(LimitsSchema)` to create a new message.
  */
 export const LimitsSchema: GenMessage<Limits> = /*@__PURE__*/
-  messageDesc(file_zkl_peer_v1_about, 3);
+  messageDesc(file_zkl_peer_v1_about, 4);
 

@@ -6,13 +6,15 @@
 
 import type { GenFile, GenMessage } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc } from "@bufbuild/protobuf/codegenv2";
+import type { StateDigest } from "./about_pb.js";
+import { file_zkl_peer_v1_about } from "./about_pb.js";
 import type { Message } from "@bufbuild/protobuf";
 
 /**
  * Describes the file zkl/peer/v1/word.proto.
  */
 export const file_zkl_peer_v1_word: GenFile = /*@__PURE__*/
-  fileDesc("ChZ6a2wvcGVlci92MS93b3JkLnByb3RvEgt6a2wucGVlci52MSKvAQoEV29yZBIYCg5rZWVwX2NhbmRpZGF0ZRgBIAEoDEgAEhgKDmNhbmRpZGF0ZV9rZXB0GAIgASgMSAASFwoNcHJlcGFyZV9sZXZlbBgDIAEoDUgAEhgKDmxldmVsX3ByZXBhcmVkGAQgASgNSAASOAoQY29ubmVjdGlvbl9lbmRlZBgFIAEoCzIcLnprbC5wZWVyLnYxLkNvbm5lY3Rpb25FbmRlZEgAQgYKBHdoYXQiVQoPQ29ubmVjdGlvbkVuZGVkEhUKDXNlc3Npb25fZXBvY2gYASABKA0SFwoPc2Vzc2lvbl9jb3VudGVyGAIgASgNEhIKCmF0dGFjaG1lbnQYAyABKARiBnByb3RvMw");
+  fileDesc("ChZ6a2wvcGVlci92MS93b3JkLnByb3RvEgt6a2wucGVlci52MSKZAgoEV29yZBIYCg5rZWVwX2NhbmRpZGF0ZRgBIAEoDEgAEhgKDmNhbmRpZGF0ZV9rZXB0GAIgASgMSAASFwoNcHJlcGFyZV9sZXZlbBgDIAEoDUgAEhgKDmxldmVsX3ByZXBhcmVkGAQgASgNSAASOAoQY29ubmVjdGlvbl9lbmRlZBgFIAEoCzIcLnprbC5wZWVyLnYxLkNvbm5lY3Rpb25FbmRlZEgAEjIKDWRpZ2VzdF9yZXBvcnQYBiABKAsyGS56a2wucGVlci52MS5EaWdlc3RSZXBvcnRIABI0ChBkaWdlc3RfY29uZmlybWVkGAcgASgLMhguemtsLnBlZXIudjEuU3RhdGVEaWdlc3RIAEIGCgR3aGF0IkgKDERpZ2VzdFJlcG9ydBInCgVzdGF0ZRgBIAEoCzIYLnprbC5wZWVyLnYxLlN0YXRlRGlnZXN0Eg8KB3dpdG5lc3MYAiABKAgiVQoPQ29ubmVjdGlvbkVuZGVkEhUKDXNlc3Npb25fZXBvY2gYASABKA0SFwoPc2Vzc2lvbl9jb3VudGVyGAIgASgNEhIKCmF0dGFjaG1lbnQYAyABKARiBnByb3RvMw", [file_zkl_peer_v1_about]);
 
 /**
  * Word is a control message between servers (peer protocol version 2 and later). Control messages
@@ -66,6 +68,22 @@ export type Word = Message<"zkl.peer.v1.Word"> & {
      */
     value: ConnectionEnded;
     case: "connectionEnded";
+  } | {
+    /**
+     * To the leader: the sender's digest at the zxid that the leader asked for.
+     *
+     * @generated from field: zkl.peer.v1.DigestReport digest_report = 6;
+     */
+    value: DigestReport;
+    case: "digestReport";
+  } | {
+    /**
+     * From the leader: this digest is right, so a state that has it is a witness.
+     *
+     * @generated from field: zkl.peer.v1.StateDigest digest_confirmed = 7;
+     */
+    value: StateDigest;
+    case: "digestConfirmed";
   } | { case: undefined; value?: undefined };
 };
 
@@ -75,6 +93,30 @@ export type Word = Message<"zkl.peer.v1.Word"> & {
  */
 export const WordSchema: GenMessage<Word> = /*@__PURE__*/
   messageDesc(file_zkl_peer_v1_word, 0);
+
+/**
+ * @generated from message zkl.peer.v1.DigestReport
+ */
+export type DigestReport = Message<"zkl.peer.v1.DigestReport"> & {
+  /**
+   * @generated from field: zkl.peer.v1.StateDigest state = 1;
+   */
+  state?: StateDigest | undefined;
+
+  /**
+   * False if the sender's state may be an unconfirmed copy of another server's state.
+   *
+   * @generated from field: bool witness = 2;
+   */
+  witness: boolean;
+};
+
+/**
+ * Describes the message zkl.peer.v1.DigestReport.
+ * Use `create(DigestReportSchema)` to create a new message.
+ */
+export const DigestReportSchema: GenMessage<DigestReport> = /*@__PURE__*/
+  messageDesc(file_zkl_peer_v1_word, 1);
 
 /**
  * @generated from message zkl.peer.v1.ConnectionEnded
@@ -103,5 +145,5 @@ export type ConnectionEnded = Message<"zkl.peer.v1.ConnectionEnded"> & {
  * Use `create(ConnectionEndedSchema)` to create a new message.
  */
 export const ConnectionEndedSchema: GenMessage<ConnectionEnded> = /*@__PURE__*/
-  messageDesc(file_zkl_peer_v1_word, 1);
+  messageDesc(file_zkl_peer_v1_word, 2);
 

@@ -1,0 +1,52 @@
+import { ZnodeStateMachine } from '@zkl/state-machine';
+import { afterEach, expect, it, vi } from 'vitest';
+import { silentLogger } from '../../base/logger.js';
+import { FeatureLevels } from './feature-levels.js';
+
+const HOUR_MS = 3_600_000;
+
+afterEach(() => void vi.useRealTimers());
+
+it.each([
+  { bootstrapLevel: 3, atOnce: [1, 2, 3] },
+  { bootstrapLevel: 2, atOnce: [1, 2] },
+  { bootstrapLevel: 0, atOnce: [] },
+])('skips the rollback window up to level $bootstrapLevel only', async ({ bootstrapLevel, atOnce }) => {
+  vi.useFakeTimers();
+  const { rules, firstLimits } = new ZnodeStateMachine();
+  const state = { rules: { ...rules, historyId: new Uint8Array(16) }, firstLimits, recall: () => undefined };
+  const store = { format: 1, raiseFormat: async (format: number) => void (store.format = format) };
+  const raised: number[] = [];
+  const levels = new FeatureLevels({
+    membership: { selfId: 1, peers: [] },
+    levelMax: 3,
+    levelWanted: () => 3,
+    delayMs: HOUR_MS,
+    options: firstLimits,
+    limitsToRaise: () => undefined,
+    state,
+    store,
+    isConnected: () => true,
+    isOld: () => false,
+    sendPrepare: () => undefined,
+    sendPrepared: () => undefined,
+    onPrepared: () => undefined,
+    readBarrier: (done) => done(undefined),
+    propose: (_operation, done) => {
+      state.rules = { ...state.rules, level: state.rules.level + 1 };
+      raised.push(state.rules.level);
+      levels.onApplied();
+      done();
+    },
+    bootstrapLevel: async () => bootstrapLevel,
+    logger: silentLogger,
+  });
+  levels.onApplied();
+  levels.begin();
+  await vi.advanceTimersByTimeAsync(10_000);
+  expect(raised).toEqual(atOnce);
+  vi.advanceTimersByTime(HOUR_MS);
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(raised.at(-1)).toBe(Math.min(bootstrapLevel + 1, 3));
+  levels.end();
+});
