@@ -106,11 +106,10 @@ describe.concurrent('a restore', () => {
     killed.child.kill('SIGKILL');
     await killed.ended;
     await expect(site.start(1)).rejects.toThrow('was interrupted: run that restore again');
-    const { stdout } = await endOf(restore(file, '--no-wait', '--json', '--after-epoch', '100'));
+    const { stdout } = await endOf(restore(file, '--no-wait', '--json', '--after-epoch', '140000'));
     const report = JSON.parse(stdout) as { epoch: number };
     expect(report).toMatchObject({ znodes: 2, warnings: [] });
-    expect(report.epoch).toBeGreaterThanOrEqual(65_636);
-    expect(report.epoch).toBeLessThan(65_636 + 86_400);
+    expect(Math.floor(report.epoch / 65_536)).toBe(4);
     await site.serve([1]);
     expect(await site.list()).toEqual(['/saved']);
   });

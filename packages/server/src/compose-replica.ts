@@ -90,6 +90,7 @@ export function composeReplica(context: RunContext): Replica {
   // The identity comes first, because later observers read the cluster UUID.
   digested.observe(identity);
   digested.observe(levels);
+  digested.observe(digests);
 
   return {
     ...core,

@@ -39,7 +39,7 @@ export function formatCluster(rows: readonly ServerRow[], style: Style, columns?
   ].join('\n');
 }
 
-/** Each restore skips 65,536 epochs, so the upper 16 bits of a zxid count the restores. */
+/** Each restore skips at least 65,536 epochs, so it raises the upper 16 bits of a zxid. */
 function restoreNote(groups: readonly HistoryGroup[]): string[] {
   const restoresOf = ({ rows }: HistoryGroup): number =>
     Math.max(...rows.map(({ status }) => Number((status?.appliedZxid ?? 0n) >> 48n)));

@@ -32,7 +32,6 @@ class Server {
 
   constructor(id: ServerId, cluster: Map<ServerId, Server>) {
     this.id = id;
-    this.witness.confirm();
     const newer = (to: ServerId): DigestChecker | undefined =>
       this.isOld || cluster.get(to)?.isOld === true ? undefined : cluster.get(to)?.marks;
     this.marks = new DigestChecker({
@@ -73,9 +72,13 @@ class Server {
   }
 }
 
-function start(): { servers: [Server, Server, Server]; run: (turns: number, blocksATurn: number) => void } {
+function start(areWitnesses = true): {
+  servers: [Server, Server, Server];
+  run: (turns: number, blocksATurn: number) => void;
+} {
   const cluster = new Map<ServerId, Server>();
   const servers: [Server, Server, Server] = [new Server(1, cluster), new Server(2, cluster), new Server(3, cluster)];
+  if (areWitnesses) for (const { witness } of servers) witness.confirm();
   let counter = 1;
   const run = (turns: number, blocksATurn: number): void => {
     for (let turn = 0; turn < turns; turn += 1) {
@@ -124,6 +127,15 @@ describe('DigestChecker', () => {
     run(10, 1);
     expect(servers.flatMap(({ begun }) => begun)).toEqual([]);
     expect(servers[1].memory.verdict).toBe('undecided');
+  });
+
+  it('lets a leader with release 0.2 repair servers that were just upgraded', () => {
+    const { servers, run } = start(false);
+    servers[0].isOld = true;
+    servers[0].witness.confirm();
+    servers[2].state += 1;
+    run(5, 1);
+    expect(servers.map(({ begun }) => begun.length > 0)).toEqual([false, false, true]);
   });
 
   it('makes copies witnesses when all agree, so that a later fault is repaired', async () => {

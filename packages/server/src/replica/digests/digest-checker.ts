@@ -111,10 +111,15 @@ export class DigestChecker {
     if (status().leader === from && this.#answerAt(zxid) === digest) witness.confirm();
   }
 
-  /** Must resolve before a snapshot is received. A confirmation of the old state is then ignored. */
+  /** Must resolve before a snapshot is received. */
   beforeSnapshot(): Promise<void> {
-    this.#answer = undefined;
+    this.beforeRestore();
     return this.#dependencies.witness.revoke();
+  }
+
+  /** Forgets the reported digest, so that a confirmation of the old state is ignored. */
+  beforeRestore(): void {
+    this.#answer = undefined;
   }
 
   #answerAt(zxid: Zxid): string | undefined {
@@ -164,9 +169,10 @@ export class DigestChecker {
     ring.whenAt(zxid, (digest) => {
       if (this.#isSilent) return;
       this.#answer = { zxid, digest };
-      if (digest !== undefined) sendReport(from, { zxid, digest }, witness.isWitness);
-      // A leader with release 0.2 reads only this message, and takes every digest for a witness's.
-      send(from, { kind: 'answer', zxid, digest: witness.isWitness ? digest : undefined });
+      if (digest !== undefined) sendReport(from, { zxid, digest }, witness.isWitness === true);
+      // A leader with release 0.2 reads only this message and counts every digest, so it gets none
+      // from a known copy.
+      send(from, { kind: 'answer', zxid, digest: witness.isWitness === false ? undefined : digest });
     });
   }
 

@@ -216,7 +216,7 @@ export class DigestComparator {
   }
 
   #isWitness(id: ServerId): boolean | undefined {
-    return (id === this.#id ? this.#own : this.#answers.get(id))?.isWitness;
+    return id === this.#id ? this.#own.isWitness === true : this.#answers.get(id)?.isWitness;
   }
 
   /**

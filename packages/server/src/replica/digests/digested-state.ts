@@ -7,7 +7,7 @@ export interface StateObserver {
   /** True while `onApplied` needs the results of all writes. Building them costs time. */
   readonly resultsWanted?: boolean;
   /** Called after each block. `results` is empty unless the node or an observer wants them. */
-  onApplied(results: readonly Result[]): void;
+  onApplied?(results: readonly Result[]): void;
   /** Called before the state is replaced by a snapshot. */
   beforeRestore?(): void;
   afterRestore?(): void;
@@ -36,7 +36,7 @@ export class DigestedState implements StateMachine<Result> {
     const isWanted = resultsWanted || this.#observers.some((observer) => observer.resultsWanted === true);
     const results = this.#state.apply(block, isWanted);
     this.ring.onApplied(block, () => this.#state.digestLanes);
-    for (const observer of this.#observers) observer.onApplied(results);
+    for (const observer of this.#observers) observer.onApplied?.(results);
     return results;
   }
 

@@ -1,6 +1,6 @@
 import type { LogStore, RecoveredLog } from '@zkl/consensus';
 
-/** The metadata key that marks a data directory whose state is a witness. */
+/** The metadata key that says whether the state in a data directory is a witness: `yes` or `no`. */
 const WITNESS_NOTE = 'witness';
 
 /**
@@ -8,24 +8,27 @@ const WITNESS_NOTE = 'witness';
  * is. A state from another server's snapshot is not, because it repeats that server's faults. It
  * becomes one when a leader confirms its digest. A state built from the log alone is always one.
  *
- * The metadata records that a state is a witness, not that it is a copy. So a snapshot of unknown
- * origin is no witness: one from a restore or an older release, or next to unreadable metadata.
+ * A snapshot of unknown origin is no witness either: one from a restore or an older release, or one
+ * next to unreadable metadata.
  */
 export class Witness {
   readonly #store: Pick<LogStore, 'note' | 'notes'>;
-  #isWitness = false;
+  #isWitness: boolean | undefined;
 
   constructor(store: Pick<LogStore, 'note' | 'notes'>) {
     this.#store = store;
   }
 
-  get isWitness(): boolean {
+  /** Undefined if the origin of the state is unknown. */
+  get isWitness(): boolean | undefined {
     return this.#isWitness;
   }
 
   /** Called once the log is recovered, before this server takes or receives a snapshot. */
   recall({ snapshotZxid }: Pick<RecoveredLog, 'snapshotZxid'>): void {
-    if (snapshotZxid === undefined || this.#store.notes?.has(WITNESS_NOTE) === true) this.confirm();
+    const note = this.#store.notes?.get(WITNESS_NOTE);
+    if (snapshotZxid === undefined) this.confirm();
+    else if (note !== undefined) this.#isWitness = note === 'yes';
   }
 
   /** Makes the current state a witness. */
@@ -39,6 +42,6 @@ export class Witness {
   /** Must resolve before a snapshot from another server is stored. */
   async revoke(): Promise<void> {
     this.#isWitness = false;
-    await this.#store.note?.({ [WITNESS_NOTE]: undefined });
+    await this.#store.note?.({ [WITNESS_NOTE]: 'no' });
   }
 }

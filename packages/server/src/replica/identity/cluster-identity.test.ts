@@ -116,12 +116,13 @@ describe('a server that release 0.1 filled from a snapshot', () => {
     await vi.waitFor(() => expect([identity.history, logStore.notes.get('history')]).toEqual([history, history]));
   });
 
-  it('takes neither an outdated common state nor the empty state for proof', async () => {
+  it('takes no outdated or empty state for proof, nor one of an earlier epoch', async () => {
     const { identity, state, digests } = identityOf();
     await identity.beforeVoting(WITH_DATA);
-    const empty = { zxid: zxid(1, 1), digest: state.digest };
-    digests.push(empty, point(7, 'a'), point(8, 'b'));
-    for (const theirs of [[], [empty], [point(7, 'a'), point(8, 'c')]]) {
+    const empty = { zxid: zxid(4, 1), digest: state.digest };
+    const beforeFork = { zxid: zxid(3, 5), digest: 'd'.repeat(16) };
+    digests.push(beforeFork, empty, point(7, 'a'), point(8, 'b'));
+    for (const theirs of [[], [beforeFork], [empty], [point(7, 'a'), point(8, 'c')]]) {
       expect(identity.onPeerInfo(1, info({ history, digests: theirs }), true)?.code).toBe('OTHER_HISTORY');
     }
   });

@@ -1,4 +1,4 @@
-import { maxZxid, ZXID_ZERO, type NodeStatus, type RecoveredLog, type ServerId } from '@zkl/consensus';
+import { compareZxid, maxZxid, ZXID_ZERO, type NodeStatus, type RecoveredLog, type ServerId } from '@zkl/consensus';
 import { encodeCommand } from '@zkl/wire';
 import { ServerError } from '../../base/server-error.js';
 import { formatAddress } from '../../options/members.js';
@@ -299,9 +299,15 @@ export class ClusterIdentity implements HandshakeHooks {
       return undefined;
     }
     const { code, message } = difference;
-    if (this.status?.serving === true) this.#mismatches.clear(theirs.id);
+    // Until its log is replayed, a server without a UUID lacks the digests that show where it belongs.
+    const isTooEarly = code === 'OTHER_HISTORY' && this.#uuid === undefined && this.#isReplaying;
+    if (this.status?.serving === true || isTooEarly) this.#mismatches.clear(theirs.id);
     else if (isOutgoing && this.#mismatches.onDifference(difference, theirs, this.#isEmpty)) this.#exit(difference);
     return new PeerError(code, message);
+  }
+
+  get #isReplaying(): boolean {
+    return compareZxid(this.status?.applied ?? ZXID_ZERO, this.#recovered?.committedZxid ?? ZXID_ZERO) < 0;
   }
 
   #mismatchWith(theirs: ServerInfo): Mismatch | undefined {

@@ -106,13 +106,15 @@ function belongsTo(withoutUuid: ServerInfo, named: ServerInfo): boolean {
 }
 
 /**
- * Whether two servers have the same digest at the newest zxid for which both have one. A digest
- * covers the time of the last write, so two clusters differ even if they received the same writes.
+ * Whether a server without a cluster UUID has the data of `named`: both have the same digest at the
+ * newest zxid for which both have one. A digest covers the time of the last write, so two clusters
+ * differ even if they received the same writes. The zxid must be in the server's current epoch,
+ * because a copy of a directory that went on as another cluster shares the states of earlier ones.
  */
-export function sharesState(own: HandshakeInfo, theirs: HandshakeInfo): boolean {
-  for (const { zxid, digest } of own.digests.toReversed()) {
-    const other = theirs.digests.find((point) => sameZxid(point.zxid, zxid));
-    if (other !== undefined) return other.digest === digest;
+export function sharesState(withoutUuid: HandshakeInfo, named: HandshakeInfo): boolean {
+  for (const { zxid, digest } of withoutUuid.digests.toReversed()) {
+    const other = named.digests.find((point) => sameZxid(point.zxid, zxid));
+    if (other !== undefined) return other.digest === digest && zxid.epoch === withoutUuid.currentEpoch;
   }
   return false;
 }
@@ -141,8 +143,7 @@ function otherHistory(own: ServerInfo, theirs: ServerInfo): Mismatch {
  */
 function adviceFor(own: ServerInfo, theirs: ServerInfo): string {
   const restoresOf = ({ committed }: ServerInfo): number => Math.floor(committed.epoch / RESTORE_EPOCHS);
-  const areSiblings = own.parent !== undefined && own.parent === theirs.parent;
-  if (own.empty || theirs.empty || areSiblings || restoresOf(own) === restoresOf(theirs)) {
+  if (own.empty || theirs.empty || restoresOf(own) === restoresOf(theirs)) {
     return 'the data of one of them is from another cluster. If only a minority of the servers has the data that you need, stop all servers and run "zkl-server restore" with that data. Otherwise start the server that has the wrong data with an empty data directory, and keep its old directory in case data is missing';
   }
   const [restored, old] = restoresOf(own) > restoresOf(theirs) ? [own, theirs] : [theirs, own];
@@ -150,7 +151,7 @@ function adviceFor(own: ServerInfo, theirs: ServerInfo): string {
   // old ones to expire, so the restore must be repeated.
   const steps = old.serving
     ? `stop all servers, move the data directories of the other servers away, and run the restore on server ${restored.id} again`
-    : `stop server ${old.id}, move its data directory away, and start it again`;
+    : `stop server ${old.id}, move its data directory away, and start it again with initialClusterState "existing"`;
   return `server ${restored.id} has the restored data, and server ${old.id} does not. To continue the restore, ${steps}`;
 }
 
