@@ -12,6 +12,8 @@ export type { ServerOptions } from '../options/resolve-options.js';
 export type { OtherListener } from '../api/port/one-port.js';
 export type { ServerStatus } from '../api/services/cluster-service.js';
 export type { ServerDependencies } from '../server-dependencies.js';
+export { bootstrapRestoredData } from '../backup/restore/bootstrap-restored-data.js';
+export { resolveOptions };
 export { restoreEpoch } from '../backup/restore/restore-epoch.js';
 export { ZklServer };
 

@@ -1,20 +1,7 @@
-import { isZklError } from '@zkl/client-sdk';
-import type { WorldClient } from './client.js';
 import type { Events } from '../shared/run-events.js';
+import { UNCHECKED, write, type LastAct } from './last-act.js';
 import type { WorldServer } from './server.js';
 
-/** What the last act needs of the world. */
-export interface LastAct {
-  readonly servers: readonly WorldServer[];
-  makeClient(): WorldClient;
-  runFor(ms: number): Events;
-  runUntil(isDone: () => boolean, otherwise: string): Events;
-  count(what: string): void;
-  violate(property: string, message: string): void;
-}
-
-/** Their data are no longer those that everything else is held against. */
-const SLIP = { what: 'begunTwice', isEmptied: true };
 const LOOK_EVERY_MS = 20;
 const LOOKS = 150;
 
@@ -31,7 +18,7 @@ export function* beginEpochTwice(act: LastAct): Events {
   const [away, witness, leader] = act.servers as [WorldServer, WorldServer, WorldServer];
   for (const server of act.servers) {
     server.kill();
-    server.slip = SLIP;
+    server.slip = UNCHECKED;
   }
   const copy = leader.disk.device.fork();
   const first = yield* lead(act, [leader, witness], 3);
@@ -57,7 +44,9 @@ function* lead(
 ): Generator<Promise<void> | undefined, number | undefined, void> {
   for (const server of servers) server.start();
   const client = act.makeClient();
-  client.process.soon(() => void client.background('last act', () => write(client, writes)));
+  client.process.soon(
+    () => void client.background('last act', async () => void (await write(client, writes, `${writes}`))),
+  );
   yield* act.runUntil(
     () =>
       servers.every(({ status }) => {
@@ -68,15 +57,4 @@ function* lead(
   );
   client.kill();
   return servers[0]!.isLeading ? servers[0]!.status?.epoch : undefined;
-}
-
-async function write(client: WorldClient, writes: number): Promise<void> {
-  for (let made = 0; made < writes;) {
-    try {
-      await client.client.create('/again-', `${writes}`, { mode: 'persistentSequential' });
-      made++;
-    } catch (error) {
-      if (!isZklError(error)) throw error;
-    }
-  }
 }

@@ -9,6 +9,9 @@ import type { Events } from '../shared/run-events.js';
 import { CommittedLog } from '../shared/committed-log.js';
 import { lastCalls, startActors } from './actors/start-actors.js';
 import { beginEpochTwice } from './begun-twice.js';
+import { copyWrongState } from './copied-state.js';
+import type { LastAct } from './last-act.js';
+import { restoreTwice } from './restored-twice.js';
 import { plantInLeader } from './planted-leader.js';
 import { plantInBlock } from './planted-state.js';
 import { installGlobals } from './virtual-globals.js';
@@ -27,6 +30,8 @@ import { WorldSlips } from './slips.js';
 
 /** How long a client waits that may not start yet. */
 const STEP_MS = 100;
+/** With storage limits below this sum, a few dozen writes purge the log. */
+const PURGED_SOON_BYTES = 20_000;
 
 /** One run of whole servers and whole clients, faults, and checkers. */
 export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> implements WorldView {
@@ -166,21 +171,30 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
     yield* this.until(() => this.#hasCaughtUp(), 'a watch has not caught up with the end of sessions');
     this.each((checker) => checker.onHealed?.(this.#watches));
     this.rethrow();
-    if (this.#hasLastAct) yield* this.#playLastAct();
+    const act = this.#lastAct;
+    if (act !== undefined) yield* this.#playLastAct(act);
   }
 
-  /** Release 0.1 compares no epochs, and nobody does whose beginning is purged. */
-  get #hasLastAct(): boolean {
-    const { beginsTwice, logRetainedBytes, upgrades } = this.settings;
-    return beginsTwice && logRetainedBytes > 0 && !upgrades && this.servers.length === 3;
+  /** Release 0.1 notices none of what happens in a last act. */
+  get #lastAct(): ((act: LastAct) => Events) | undefined {
+    const { beginsTwice, lastAct, logRetainedBytes, segmentBytes, snapshotEveryBytes, levels, upgrades } =
+      this.settings;
+    if (upgrades || this.servers.length !== 3) return undefined;
+    // Servers compare only epochs whose beginning is not purged.
+    if (beginsTwice && logRetainedBytes > 0) return beginEpochTwice;
+    const isPurgedSoon = logRetainedBytes + segmentBytes + snapshotEveryBytes < PURGED_SOON_BYTES;
+    if (lastAct === 'copiedState' && isPurgedSoon) return copyWrongState;
+    return lastAct === 'restoredTwice' && levels ? restoreTwice : undefined;
   }
 
-  *#playLastAct(): Events {
+  *#playLastAct(play: (act: LastAct) => Events): Events {
     for (const client of this.clients) client.kill();
     // One server is always down.
     const around = { ...this.#clientSurroundings, settings: { ...this.settings, pinnedShare: 0 } };
-    yield* beginEpochTwice({
+    yield* play({
       servers: this.servers,
+      settings: this.settings,
+      random: new Random(this.settings.seed, 29),
       makeClient: () => new WorldClient(0, 0, around),
       runFor: (ms) => this.runFor(Math.ceil(ms * UNITS_PER_MS)),
       runUntil: (isDone, otherwise) => this.until(isDone, otherwise),

@@ -41,7 +41,10 @@ const SMALL: Partial<WorldSettings> = {
   upgrades: false,
   founderFails: false,
   beginsTwice: false,
+  lastAct: undefined,
 };
+/** Little happens before the last act. */
+const QUIET: Partial<WorldSettings> = { servers: 3, clients: 1, safetyMs: 500, faultEvery: 0 };
 /** One operator's mistake after the other, and few other faults. */
 const MISTAKEN: Partial<WorldSettings> = { servers: 3, slipEvery: 1_000, faultEvery: 4_000 };
 /** Clusters of release 0.1 that get an id while servers come and go, with logs that are purged soon. */
@@ -192,13 +195,18 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
   bug('id-drawn-while-one-is-away', 10, ['no-unexplained-end', 'no-unexpected-error', 'liveness'], UPGRADED),
   bug('snapshot-without-its-id', 10, ['no-unexplained-end', 'liveness'], { ...UPGRADED, upgrades: false }, 13),
   bug('id-told-before-it-is-committed', 5, ['no-unexplained-end', 'liveness'], FOUNDER_LOST),
-  bug('marks-without-time', 5, ['histories-never-mix'], {
-    servers: 3,
-    clients: 1,
-    safetyMs: 500,
-    faultEvery: 0,
-    beginsTwice: true,
-    logRetainedBytes: 1 << 20,
+  bug('marks-without-time', 5, ['histories-never-mix'], { ...QUIET, beginsTwice: true, logRetainedBytes: 1 << 20 }),
+  bug('copy-is-a-witness', 5, ['right-state-is-kept'], {
+    ...QUIET,
+    lastAct: 'copiedState',
+    segmentBytes: 4_096,
+    snapshotEveryBytes: 2_000,
+    logRetainedBytes: 0,
+  }),
+  bug('restore-ignores-the-clock', 5, ['tokens-grow-across-restores'], {
+    ...QUIET,
+    lastAct: 'restoredTwice',
+    levels: true,
   }),
   bug('client-follows-any-address', 10, ['answers-are-history', 'exactly-once', 'liveness'], {
     ...MISTAKEN,

@@ -57,6 +57,15 @@ export function plantInNaming(bugs: ReadonlySet<string>): Pick<ServerDependencie
   return { aroundUuidAssigner: (known) => ({ ...known, membership: { peers: [] }, allSpeak: () => true }) };
 }
 
+type Witness = Parameters<NonNullable<ServerDependencies['aroundWitness']>>[0];
+
+/** `copy-is-a-witness`: a server that receives a snapshot stays a witness. */
+export function plantInWitness(bugs: ReadonlySet<string>, witness: Witness): Witness {
+  return bugs.has('copy-is-a-witness')
+    ? { isWitness: true, confirm: () => undefined, revoke: async () => {} }
+    : witness;
+}
+
 const METHODS = new Map<string, DescMethod>(
   [ClusterService, ZnodeService, SessionService, WatchService].flatMap((service) =>
     service.methods.map((method): [string, DescMethod] => [`/${service.typeName}/${method.name}`, method]),

@@ -1,4 +1,5 @@
 import type { RpcCalls, ServerOptions, ZklServer } from '@zkl/server/testing';
+import type { ZnodeStateMachine } from '@zkl/state-machine';
 import { FIRST_RELEASE } from './releases.js';
 import type { CallServer } from './server-connection.js';
 import type { VirtualProcess } from './virtual-process.js';
@@ -10,6 +11,8 @@ export class ServerProcess implements CallServer {
   readonly bufferedBytesMax: number;
   rpcCalls: RpcCalls | undefined;
   server: ZklServer | undefined;
+  state: ZnodeStateMachine | undefined;
+  witness: { readonly isWitness: boolean | undefined } | undefined;
   readonly number: number;
   readonly knowsHistories: boolean;
 

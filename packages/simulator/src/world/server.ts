@@ -14,7 +14,7 @@ import { networkOf } from './server-network.js';
 import { sharedOptions, type ServerSlip } from './shared-options.js';
 import { toldLog } from './told-log.js';
 import { plantInEndpoint } from './planted-endpoint.js';
-import { comparesNothing, plantInNaming } from './planted-history.js';
+import { comparesNothing, plantInNaming, plantInWitness } from './planted-history.js';
 import { VirtualProcess } from './virtual-process.js';
 import type { WorldServerSurroundings } from './server-surroundings.js';
 
@@ -192,10 +192,10 @@ export class WorldServer {
     if (server !== undefined) this.run!.process.soon(() => void server.expireSession(id));
   }
 
-  /** From now on this run makes another state of each write than the others do. */
-  part(): void {
-    this.tell('applies writes in its own way');
-    this.#partingRun = this.run;
+  /** From now on this run makes another state of each write than the others do, or stops that. */
+  part(isParting = true): void {
+    this.tell(isParting ? 'applies writes in its own way' : 'applies writes like the others');
+    this.#partingRun = isParting ? this.run : undefined;
   }
 
   get isParting(): boolean {
@@ -257,7 +257,8 @@ export class WorldServer {
       onCalls: (rpcCalls) => {
         run.rpcCalls = plantInEndpoint(settings.plantedBugs, rpcCalls);
       },
-      aroundState: (machine, state) => this.#observe(run, machine, state),
+      aroundWitness: (witness) => (run.witness = plantInWitness(settings.plantedBugs, witness)),
+      aroundState: (machine, state) => this.#observe(run, machine, (run.state = state)),
       ...networkOf({ id: this.id, process: run.process, network, bounds: settings.bounds }, () => {
         if (this.run === run) network.listen(this.id, undefined);
       }),
@@ -325,7 +326,7 @@ export class WorldServer {
     if (this.differs) this.around.onResync(this);
     this.harmedInRun = Number.POSITIVE_INFINITY;
     this.#partingRun = undefined;
-    if (this.isForeign) this.slip = undefined;
+    if (this.isForeign && this.slip?.what !== 'lastAct') this.slip = undefined;
   }
 
   #onOpened(found: RecoveredLog): void {

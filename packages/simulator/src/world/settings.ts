@@ -113,6 +113,8 @@ export interface WorldSettings {
   readonly founderFails: boolean;
   /** Whether one of three servers begins an epoch twice in the end: see `beginEpochTwice`. */
   readonly beginsTwice: boolean;
+  /** The last act otherwise: see `copyWrongState` and `restoreTwice`. */
+  readonly lastAct: 'copiedState' | 'restoredTwice' | undefined;
   readonly plantedBugs: ReadonlySet<string>;
 }
 
@@ -183,6 +185,7 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
     levels: later.chance(0.8),
     founderFails: later.chance(0.1),
     beginsTwice: later.chance(0.1),
+    lastAct: new Random(seed, 28).pick(['copiedState', 'copiedState', 'restoredTwice', undefined, undefined] as const),
     plantedBugs: options.plantedBugs ?? new Set(),
     ...(options.mixed === true ? drawMixed(seed, options.servers) : {}),
     ...options.override,

@@ -144,6 +144,8 @@ export class WorldSlips {
     const parting = [victim, ...servers.filter((server) => server !== victim)].slice(0, servers.length < 5 ? 1 : 2);
     // One that differs again soon after is left to people.
     if (parting.some((server) => this.#mended.has(server))) return false;
+    // A copy that no leader has confirmed yet cannot outvote anybody.
+    if (!servers.every(({ run }) => run?.witness?.isWitness === true)) return false;
     faults.isHeld = true;
     for (const server of parting) {
       this.#mended.add(server);

@@ -1,0 +1,49 @@
+import type { Events } from '../shared/run-events.js';
+import { asClient, UNCHECKED, write, type LastAct } from './last-act.js';
+import type { WorldServer } from './server.js';
+
+const VALUE = 'x'.repeat(500);
+const SNAPSHOT_AFTER_MS = [200, 1_000] as const;
+/** Long enough for the two comparisons that precede a resync. */
+const COMPARED_AFTER_MS = [4_000, 6_000] as const;
+
+/**
+ * A last act in which a wrong state and its copy must not outvote the right one.
+ *
+ * 1. One server is down, and another applies one write wrongly.
+ * 2. That one takes a snapshot and purges its log. A restart drops the log from its memory too.
+ * 3. The third server returns, with its data directory or an empty one, and gets that snapshot.
+ * 4. Some servers restart. The follower with the right state must keep its data throughout.
+ */
+export function* copyWrongState(act: LastAct): Events {
+  const { servers, settings, random } = act;
+  const away = random.pick(servers);
+  // Of two servers with equal logs, the one with the higher id is elected.
+  const [right, leader] = servers.filter((server) => server !== away) as [WorldServer, WorldServer];
+  for (const server of servers) server.slip = UNCHECKED;
+  if (random.chance(0.5)) away.kill();
+  else away.loseDisk();
+  leader.part();
+  yield* asClient(act, (client) => write(client, 1, VALUE));
+  leader.part(false);
+  const bytes = 2 * (settings.segmentBytes + settings.snapshotEveryBytes + settings.logRetainedBytes);
+  yield* asClient(act, (client) => write(client, Math.ceil(bytes / VALUE.length), VALUE));
+  yield* act.runFor(random.between(...SNAPSHOT_AFTER_MS));
+  for (const server of [right, leader]) server.kill();
+  for (const server of [right, leader]) server.start();
+  yield* asClient(act, (client) => write(client, 1, VALUE));
+  away.start();
+  yield* act.runFor(random.between(...COMPARED_AFTER_MS));
+  const [wrong, copied] = [leader, away].map(({ run }) => run?.state?.digest);
+  // The right server may have been elected, or the log may have sufficed.
+  if (copied !== wrong && right.harmedInRun === undefined) return;
+  act.count('wrong state copied');
+  for (let restarts = random.below(3); restarts > 0 && right.harmedInRun === undefined; restarts--) {
+    const server = random.pick(servers);
+    server.losePower();
+    server.start();
+    yield* act.runFor(random.between(...COMPARED_AFTER_MS));
+  }
+  if (right.harmedInRun === undefined) return;
+  act.violate('right-state-is-kept', `server ${right.id} set its data aside for the state of server ${leader.id}`);
+}

@@ -1,0 +1,51 @@
+import { isZklError } from '@zkl/client-sdk';
+import type { Random } from '../shared/random.js';
+import type { Events } from '../shared/run-events.js';
+import type { WorldClient } from './client.js';
+import type { WorldServer } from './server.js';
+import type { WorldSettings } from './settings.js';
+
+/**
+ * What a last act needs of the world. A last act is a scenario for three servers that runs after
+ * all other checks, because it loses writes or leaves a wrong state behind.
+ */
+export interface LastAct {
+  readonly servers: readonly WorldServer[];
+  readonly settings: WorldSettings;
+  readonly random: Random;
+  makeClient(): WorldClient;
+  runFor(ms: number): Events;
+  runUntil(isDone: () => boolean, otherwise: string): Events;
+  count(what: string): void;
+  violate(property: string, message: string): void;
+}
+
+/** Exempts a server from the checkers that compare it with the committed log. */
+export const UNCHECKED = { what: 'lastAct', isEmptied: true };
+
+/** Creates znodes with this value until `writes` have succeeded. Resolves with the last one's zxid. */
+export async function write(client: WorldClient, writes: number, value: string): Promise<bigint> {
+  let zxid = 0n;
+  for (let made = 0; made < writes;) {
+    try {
+      zxid = (await client.client.create('/again-', value, { mode: 'persistentSequential' })).stat.czxid;
+      made++;
+    } catch (error) {
+      if (!isZklError(error)) throw error;
+    }
+  }
+  return zxid;
+}
+
+/** Runs `work` in the process of a new client, and returns its result. */
+export function* asClient<T>(
+  act: LastAct,
+  work: (client: WorldClient) => Promise<T>,
+): Generator<Promise<void> | undefined, T, void> {
+  const client = act.makeClient();
+  const results: T[] = [];
+  client.process.soon(() => void client.background('last act', async () => void results.push(await work(client))));
+  yield* act.runUntil(() => results.length > 0, 'a step of the last act does not finish');
+  client.kill();
+  return results[0]!;
+}

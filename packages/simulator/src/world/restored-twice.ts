@@ -1,0 +1,99 @@
+import { FileLogStore, MemoryDisk } from '@zkl/log-store';
+import { bootstrapRestoredData, resolveOptions, restoreEpoch } from '@zkl/server/testing';
+import type { ZnodeStateMachine } from '@zkl/state-machine';
+import type { Events } from '../shared/run-events.js';
+import { asClient, UNCHECKED, write, type LastAct } from './last-act.js';
+import type { WorldServer } from './server.js';
+import { sharedOptions } from './shared-options.js';
+
+const WEEK_MS = 7 * 86_400_000;
+/** The time between two restores. The shortest is the default wait of the first one. */
+const BETWEEN_MS = [120_000, 600_000, 3_600_000, 86_400_000] as const;
+
+/** What is left of a server that was stopped. */
+interface Survivor {
+  readonly server: WorldServer;
+  readonly state: ZnodeStateMachine;
+  readonly epoch: number;
+}
+
+/**
+ * A last act in which fencing tokens must keep increasing across two restores.
+ *
+ * 1. One server stops, the others write on, and then they stop too.
+ * 2. The cluster is restored from the first server. It serves, and elects a few leaders.
+ * 3. It is restored again from a server with the later writes, which knows nothing of step 2.
+ *
+ * The operator passes `--after-epoch` only if the runbook demands it: when the week has changed.
+ */
+export function* restoreTwice(act: LastAct): Events {
+  const { servers, random } = act;
+  const [worse, better, third] = servers as [WorldServer, WorldServer, WorldServer];
+  for (const server of servers) server.slip = UNCHECKED;
+  const first = stop(worse);
+  const tokens = [yield* asClient(act, (client) => write(client, 1, 'lost'))];
+  const second = stop(better);
+
+  const firstMs = random.below(WEEK_MS);
+  yield* restore(act, first, third, { nowMs: firstMs, afterEpoch: 0 });
+  for (let restarts = random.below(3); ; restarts--) {
+    tokens.push(yield* asClient(act, (client) => write(client, 1, 'first')));
+    if (restarts === 0) break;
+    yield* act.runUntil(() => third.status?.standing === 'voter', 'the empty server does not become a voter');
+    worse.kill();
+    worse.start();
+  }
+
+  const nowMs = firstMs + random.pick(BETWEEN_MS);
+  worse.kill();
+  yield* restore(act, second, third, { nowMs, afterEpoch: nowMs < WEEK_MS ? 0 : Number(tokens.at(-1)! >> 32n) });
+  tokens.push(yield* asClient(act, (client) => write(client, 1, 'second')));
+  act.count('restored twice');
+  if (tokens.every((token, at) => at === 0 || token > tokens[at - 1]!)) return;
+  act.violate('tokens-grow-across-restores', `the tokens were ${tokens.map((one) => one.toString(16)).join(', ')}`);
+}
+
+function stop(server: WorldServer): Survivor {
+  const state = server.run!.state!;
+  server.kill();
+  return { server, state, epoch: server.durable.hardState.acceptedEpoch };
+}
+
+/** Restores a survivor in place, and starts it together with an empty server. */
+function* restore(
+  act: LastAct,
+  { server, state, epoch: knownEpoch }: Survivor,
+  empty: WorldServer,
+  { nowMs, afterEpoch }: { readonly nowMs: number; readonly afterEpoch: number },
+): Events {
+  const { settings, random } = act;
+  empty.loseDisk();
+  const clockMs = settings.plantedBugs.has('restore-ignores-the-clock') ? 0 : nowMs;
+  const epoch = restoreEpoch(Math.max(knownEpoch, afterEpoch), clockMs);
+  const history = Array.from({ length: 32 }, () => random.below(16).toString(16)).join('');
+  const disk = new MemoryDisk();
+  yield* asClient(act, async () => {
+    const options = resolveOptions({ serverId: server.id, peerSecret: 'x'.repeat(32), ...sharedOptions(3, undefined) });
+    const data = bootstrapRestoredData(state, { history, parent: undefined, epoch }, options);
+    const { segmentBytes } = settings;
+    const store = new FileLogStore({
+      folder: 'data',
+      disk: disk.attach(),
+      segmentBytes,
+      random: () => random.below(2 ** 32),
+    });
+    await store.open();
+    await store.installSnapshot(data.zxid, oneByOne(data.chunks));
+    await store.note(data.notes);
+    await store.write({ blocks: [], hardState: data.hardState });
+    await store.raiseFormat(data.format);
+    await store.close();
+  });
+  server.disk.replace(disk);
+  server.start();
+  empty.start();
+}
+
+async function* oneByOne(chunks: Iterable<Uint8Array>): AsyncIterable<Uint8Array> {
+  for (const chunk of chunks) yield await Promise.resolve(chunk);
+}
