@@ -28,7 +28,7 @@ async function refusal(
 }
 
 const restoreFirst: unknown = expect.stringMatching(
-  /Move the data directory away.*"zkl-server restore".*Otherwise.*empty/,
+  /stop all servers.*"zkl-server restore" with this.*Otherwise move this directory away.*empty/,
 );
 
 describe('openDataFolder', () => {

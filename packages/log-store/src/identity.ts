@@ -15,8 +15,8 @@ export interface FolderIdentity {
  * which would make the server forget the writes that it has acknowledged since.
  */
 export const LOST_DIRECTORY_ADVICE =
-  'Move the data directory away. If no majority of the servers has intact data, run "zkl-server restore" with a ' +
-  'surviving data directory or a backup. Otherwise start this server with an empty directory.';
+  'If no majority of the servers has intact data, stop all servers and run "zkl-server restore" with this or another ' +
+  'surviving data directory, or with a backup. Otherwise move this directory away, and start the server with an empty one.';
 
 const META = /^zkl data folder, format (\d+)\ncluster (.+)\nserver (\d+)\ncheck ([0-9a-f]{8})\n$/;
 

@@ -355,7 +355,9 @@ export class ZklServer implements AsyncDisposable {
   /** Stops at once after an unrecoverable error, so that no further write is acknowledged. */
   #onFatal(error: unknown): void {
     const reason = toServerError(error);
-    this.#logger.fatal({ event: 'failed', code: reason.code, error }, reason.message);
+    // A stack trace would make a mistake in the configuration look like a bug.
+    const logged = reason.code === 'CONFIGURATION' ? undefined : error;
+    this.#logger.fatal({ event: 'failed', code: reason.code, error: logged }, reason.message);
     this.#ready.reject(reason);
     this.#failed.resolve(reason);
     this.stop({ graceful: false }).catch((stopError: unknown) => {

@@ -138,6 +138,7 @@ const hints: Readonly<Record<string, string>> = {
   TOO_MANY_NODES: 'Delete smaller subtrees one at a time.',
   NO_QUORUM:
     'A majority of the servers must be up. Check them with `status`, and start one with `cluster restart <id>`.',
+  NOT_SYNCED: 'Check with `status` that a quorum of the servers is serving, then try again.',
   CONNECTION_LOSS: 'Check that the servers are running (`zkl cluster status`) and that --endpoints is correct.',
   TIMEOUT: 'Check the servers with `status` and try again, or increase --timeout.',
 };

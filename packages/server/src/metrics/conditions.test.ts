@@ -90,6 +90,19 @@ it('tells who is missing when there is no quorum for long, once each time, and n
   expect(messages[0]).toMatch(/servers 2, 3/);
 });
 
+it('logs a reason once, however many peers are refused for it', () => {
+  const why = 'server 1 is empty';
+  const { conditions, messages } = watch(
+    why,
+    [2, 3].map((id) => ({ id, why })),
+  );
+  conditions.onStatus({ ...WELL, caughtUp: false });
+  vi.advanceTimersByTime(10_000);
+  expect(messages[0]).toMatch(
+    /responds; servers 2, 3 are reachable, but the peer connection fails: server 1 is empty$/,
+  );
+});
+
 it('tells why there are no votes, unless it has served already', () => {
   const { conditions, messages } = watch('server 1 is empty');
   conditions.onStatus({ ...WELL, caughtUp: false });

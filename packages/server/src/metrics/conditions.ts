@@ -153,9 +153,13 @@ export class Conditions {
     const { logger, unreachable, refusing, withoutVotes } = this.#options;
     const refused = refusing();
     const missing = unreachable().filter((id) => refused.every((other) => other.id !== id));
-    const others = refused.map(
-      ({ id, why: reason }) => `; server ${id} is reachable, but the peer connection fails: ${reason}`,
-    );
+    // Several peers are often refused for one reason, which may also be why no leader is elected.
+    const reasons = [...new Set(refused.map(({ why: reason }) => reason))];
+    const others = reasons.map((reason) => {
+      const ids = refused.filter((other) => other.why === reason).map(({ id }) => id);
+      const those = ids.length === 1 ? `server ${ids.join()} is` : `servers ${ids.join(', ')} are`;
+      return `; ${those} reachable, but the peer connection fails: ${reason}`;
+    });
     const why =
       missing.length === 0 && refused.length > 0
         ? 'every other server responds'
@@ -165,7 +169,7 @@ export class Conditions {
     const votes = this.#hasServed ? undefined : withoutVotes();
     logger.warn(
       { event: 'still_not_serving', unreachable: missing },
-      `this server has not been serving clients for ${NOT_SERVING_MS / 1_000} s; ${why}${others.join('')}${votes === undefined ? '' : `; ${votes}`}`,
+      `this server has not been serving clients for ${NOT_SERVING_MS / 1_000} s; ${why}${others.join('')}${votes === undefined || reasons.some((reason) => reason.includes(votes)) ? '' : `; ${votes}`}`,
     );
   }
 

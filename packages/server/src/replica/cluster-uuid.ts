@@ -27,14 +27,20 @@ const UUID_UNKNOWN = rejected('NOT_SYNCED', {
 /**
  * The error for a client that expects the cluster UUID `named`, or undefined if this server may
  * serve it. A client that sends no UUID is always served.
+ *
+ * @param unknown - Returns the error for a server without a UUID, if there is a better explanation.
  */
-export function uuidMismatchFailure(named: Uint8Array | undefined, { id }: ClusterUuids): Failure | undefined {
+export function uuidMismatchFailure(
+  named: Uint8Array | undefined,
+  { id }: ClusterUuids,
+  unknown?: () => Failure | undefined,
+): Failure | undefined {
   if (named === undefined || named.byteLength === 0) return undefined;
   if (named.byteLength !== HISTORY_ID_BYTES) {
     const message = `A cluster UUID has ${HISTORY_ID_BYTES} bytes, not ${named.byteLength}.`;
     return rejected('BAD_ARGUMENTS', { message });
   }
-  if (id === undefined) return UUID_UNKNOWN;
+  if (id === undefined) return unknown?.() ?? UUID_UNKNOWN;
   if (Buffer.compare(named, id) === 0) return undefined;
   const message = `The client expects cluster UUID ${hexOf(named)}, but this server has ${hexOf(id)}: it belongs to another cluster, or the cluster was restored. Check the client's server addresses.`;
   return rejected('OTHER_HISTORY', { message, history: id });

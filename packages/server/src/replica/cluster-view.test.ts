@@ -2,6 +2,15 @@ import { describe, expect, it } from 'vitest';
 import { ClusterView } from './cluster-view.js';
 
 describe('ClusterView', () => {
+  it('names the missing quorum and its cause to a client whose cluster UUID it does not know', () => {
+    const view = new ClusterView({ obstacle: () => 'server 1 has no data' });
+    view.open();
+    expect(view.otherThan(new Uint8Array(16))).toMatchObject({
+      code: 'NOT_SYNCED',
+      message: expect.stringMatching(/not part of a quorum.* Server 1 has no data\.$/) as string,
+    });
+  });
+
   it('serves nobody from data that are known to be wrong, while the leader is followed that said so', () => {
     const view = new ClusterView();
     const following = { role: 'following', serving: true, caughtUp: true, epoch: 3, leader: 1 } as const;

@@ -106,8 +106,16 @@ export class ClusterView {
    * empty.
    */
   otherThan(named: Uint8Array | undefined): Failure | undefined {
-    return uuidMismatchFailure(named, this.history());
+    return uuidMismatchFailure(named, this.history(), this.#withoutQuorum);
   }
+
+  /** A server learns the UUID from a leader, so a missing quorum is the cause to report. */
+  readonly #withoutQuorum = (): Failure | undefined => {
+    if (this.#status.serving) return undefined;
+    const why = this.obstacle ?? 'Try another server, and check that a majority of the servers is running.';
+    const message = `This server is not part of a quorum, and does not know the cluster UUID that the client expects. ${why}`;
+    return rejected('NOT_SYNCED', { message });
+  };
 
   /**
    * How much of `graceMs` a request may still wait for a leader. The time counts from when the

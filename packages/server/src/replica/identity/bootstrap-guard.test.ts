@@ -40,6 +40,13 @@ describe('servers without data begin no cluster', () => {
     expect(founding.refuse(blank(2, members, WITH_DATA))).toBeUndefined();
   });
 
+  it('with a wrong member list, and name the server that is not serving as the one to correct', () => {
+    const founding = folderOf([1, 2, 3, 4])();
+    founding.onFound(blank(2, [1, 2, 3], { ...WITH_DATA, serving: true }), false);
+    expect(founding.reason).toContain('server 2 has 1, 2, 3 and is serving: correct the option members of server 1');
+    expect(founding.reason).not.toMatch(/new data directories|restore/);
+  });
+
   it('while a member had another list when it was heard last, also after a restart', () => {
     const run = folderOf([1, 2, 3]);
     const founding = run();

@@ -54,6 +54,8 @@ export class BootstrapGuard {
   readonly #options: BootstrapGuardOptions;
   /** The last member list that each peer reported, if it differs from this server's. */
   readonly #lists = new Map<ServerId, string>();
+  /** The peers that were serving in a cluster of several when they last responded. */
+  readonly #serving = new Set<ServerId>();
   readonly #data = new Set<ServerId>();
   readonly #restored: RestoredCluster;
 
@@ -110,6 +112,9 @@ export class BootstrapGuard {
     // server.
     if (isOther && (theirs.serving || theirs.members.includes(this.#options.id))) this.#lists.set(theirs.id, list);
     else this.#lists.delete(theirs.id);
+    // A server that serves alone was probably started without its member list, and is the wrong one.
+    if (theirs.serving && theirs.members.length > 1) this.#serving.add(theirs.id);
+    else this.#serving.delete(theirs.id);
     // Only committed data blocks a bootstrap. Uncommitted data was never acknowledged and may be
     // lost.
     if (belongs && holdsIdleData(theirs)) this.#data.add(theirs.id);
@@ -142,6 +147,9 @@ export class BootstrapGuard {
     const [other] = this.#lists;
     if (other !== undefined) {
       const lists = `server ${id} has the members ${membership.ids.join(', ')}, server ${other[0]} has ${other[1].replaceAll(',', ', ')}`;
+      if (this.#serving.has(other[0])) {
+        return `${lists} and is serving: correct the option members of server ${id}, and restart it. If server ${other[0]} has the wrong list, see "Mismatched servers" in the troubleshooting guide`;
+      }
       return `${lists}: no cluster is bootstrapped until server ${other[0]} reports the same member list. If that server is gone permanently, restore a backup on one of the remaining servers, or start them with new data directories to bootstrap an empty cluster`;
     }
     if (isExisting === true && this.#data.size === 0) {

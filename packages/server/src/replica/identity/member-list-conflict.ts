@@ -96,7 +96,7 @@ export class MemberListConflict {
     if (this.#sinceMs === undefined) return undefined;
     const { id, membership } = this.#options;
     const list = this.#list.replaceAll(',', ', ');
-    return `server ${id} has the members ${membership.ids.join(', ')}, but a cluster with the members ${list} lists it as a member, so it rejects clients. Start it with that member list and an empty data directory. If it does not belong to that cluster, correct the address in that cluster's list`;
+    return `server ${id} has the members ${membership.ids.join(', ')}, but a cluster with the members ${list} lists it as a member, so it rejects clients. Start it with that member list and an empty data directory, and keep the old directory in case clients have written to it. If it does not belong to that cluster, correct the address in that cluster's list`;
   }
 
   #keep(list: string | undefined): void {
