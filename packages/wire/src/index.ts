@@ -64,6 +64,7 @@ export {
   CREATE_MODES,
   isSequential,
   type CheckOperation,
+  type ClientCommand,
   type Command,
   type Compare,
   type CompareOperator,
@@ -123,8 +124,15 @@ export {
   VALUE_BYTES_LIMIT_MAX,
 } from './limits.js';
 export { asCaller, tagOf } from './as-caller.js';
-export { LEVEL_MAX, LEVEL_OF_CALLERS, LEVEL_OF_MEMBERS, LEVEL_WITHOUT_POLICY, LEVEL_RELEASES, levelOfKind } from './levels.js';
-export { appendEncodedWrite, appendOperation, appendWrite } from './operation-codec.js';
+export {
+  LEVEL_MAX,
+  LEVEL_OF_CALLERS,
+  LEVEL_OF_MEMBERS,
+  LEVEL_WITHOUT_POLICY,
+  LEVEL_RELEASES,
+  levelOfKind,
+} from './levels.js';
+export { appendClientWrite, appendEncodedWrite, appendOperation, appendWrite } from './operation-codec.js';
 export {
   CLASS_CANCEL_WATCH,
   CLASS_PROGRESS,

@@ -1,8 +1,8 @@
-import { compareZxid, formatZxid, ZXID_ZERO, type ServerId } from '@zkl/consensus';
+import { compareZxid, formatZxid, sameZxid, ZXID_ZERO, type ServerId } from '@zkl/consensus';
 import type { HandshakeInfo } from '../../peer/handshake-info.js';
 
 /**
- * A restore skips this many epochs, which is more than the lost end of the old log can have used.
+ * A restore skips at least this many epochs, which is more than the lost end of the old log can have used.
  * Zxids and fencing tokens therefore keep increasing.
  */
 export const RESTORE_EPOCHS = 65_536;
@@ -91,18 +91,32 @@ function compareLogs(own: ServerInfo, theirs: ServerInfo): Mismatch | undefined 
 
 /**
  * Whether a server without a cluster UUID may join a server that has one. It may if it is empty,
- * has stored that UUID as a candidate, or shares an epoch with the same start time. It also may if
- * it has committed nothing, since its log is then truncated, unless a later epoch would let it win
- * an election.
+ * has stored that UUID as a candidate, shares a recent state, or shares an epoch with the same
+ * start time. It also may if it has committed nothing, since its log is then truncated, unless a
+ * later epoch would let it win an election.
  */
 function belongsTo(withoutUuid: ServerInfo, named: ServerInfo): boolean {
-  if (withoutUuid.empty || withoutUuid.candidate === named.history) return true;
+  if (withoutUuid.empty || withoutUuid.candidate === named.history || sharesState(withoutUuid, named)) return true;
   if (compareZxid(withoutUuid.committed, ZXID_ZERO) === 0 && withoutUuid.currentEpoch <= named.currentEpoch)
     return true;
   return withoutUuid.epochs.some(({ epoch, timeMs }) => {
     const other = named.epochs.find((mark) => mark.epoch === epoch);
     return timeMs > 0 && other?.timeMs === timeMs;
   });
+}
+
+/**
+ * Whether a server without a cluster UUID has the data of `named`: both have the same digest at the
+ * newest zxid for which both have one. A digest covers the time of the last write, so two clusters
+ * differ even if they received the same writes. The zxid must be in the server's current epoch,
+ * because a copy of a directory that went on as another cluster shares the states of earlier ones.
+ */
+export function sharesState(withoutUuid: HandshakeInfo, named: HandshakeInfo): boolean {
+  for (const { zxid, digest } of withoutUuid.digests.toReversed()) {
+    const other = named.digests.find((point) => sameZxid(point.zxid, zxid));
+    if (other !== undefined) return other.digest === digest && zxid.epoch === withoutUuid.currentEpoch;
+  }
+  return false;
 }
 
 function forkedEpoch(own: ServerInfo, theirs: ServerInfo): number | undefined {
@@ -137,7 +151,7 @@ function adviceFor(own: ServerInfo, theirs: ServerInfo): string {
   // old ones to expire, so the restore must be repeated.
   const steps = old.serving
     ? `stop all servers, move the data directories of the other servers away, and run the restore on server ${restored.id} again`
-    : `stop server ${old.id}, move its data directory away, and start it again`;
+    : `stop server ${old.id}, move its data directory away, and start it again with initialClusterState "existing"`;
   return `server ${restored.id} has the restored data, and server ${old.id} does not. To continue the restore, ${steps}`;
 }
 
