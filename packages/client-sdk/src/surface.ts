@@ -63,6 +63,7 @@ export type {
   LevelMember,
   LevelPlan,
   Member,
+  MemberHealth,
   PeerStatus,
   ServerInfo,
   ServerRole,

@@ -96,7 +96,10 @@ export interface ChildrenOptions extends ReadCallOptions {
   readonly startAfter?: string | undefined;
 }
 
-/** Options of {@link ClusterApi.status}. Set at most one of `endpoint` and `serverId`. */
+/**
+ * Options of {@link ClusterApi.status} and {@link ClusterApi.members}. Set at most one of
+ * `endpoint` and `serverId`.
+ */
 export interface StatusOptions extends CallOptions {
   /** Query the server at this address, which need not be one of the client's endpoints. */
   readonly endpoint?: string | undefined;

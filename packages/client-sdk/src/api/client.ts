@@ -60,8 +60,29 @@ export interface ClusterApi {
    * credentials are refused, the call still resolves, and `note` gives the reason.
    */
   whoami(options?: CallOptions): Promise<Identity>;
-  /** Resolves with the members of the cluster, as reported by one server. */
-  members(options?: CallOptions): Promise<ClusterMembers>;
+  /**
+   * Resolves with the members of the cluster, as reported by one server, which is chosen as in
+   * {@link ClusterApi.status}. Only the leader reports their health: pass its id as `serverId`.
+   */
+  members(options?: StatusOptions): Promise<ClusterMembers>;
+  /**
+   * Removes 1 to 31 members in one change, and resolves once the member list without them is
+   * committed. Ids that are not members are ignored, so the call can be repeated. Stop the servers
+   * afterwards: one that is started again rejoins. Needs the right `operate`.
+   *
+   * @throws {@link ZklError} `BAD_ARGUMENTS` if no voter would remain; `NO_QUORUM` if too few of
+   *   the remaining voters are available; `UNIMPLEMENTED` below feature level 3.
+   */
+  removeMembers(serverIds: readonly number[], options?: CallOptions): Promise<void>;
+  /**
+   * Transfers leadership to a voter (default: the most up-to-date voter other than the leader), and
+   * resolves with the id of the new leader. Writes wait meanwhile. Without `serverId`, an attempt
+   * with an unknown outcome is not repeated. Needs the right `operate`.
+   *
+   * @throws {@link ZklError} `BAD_ARGUMENTS` if the server is not a voter; `NO_QUORUM` if it is not
+   *   available; `UNIMPLEMENTED` while a member runs release 0.2 or earlier.
+   */
+  transferLeadership(serverId?: number, options?: CallOptions): Promise<number>;
   /**
    * Resolves with the cluster's feature level as reported by the leader, and with when the level
    * will be raised.

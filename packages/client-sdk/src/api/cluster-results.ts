@@ -84,12 +84,47 @@ export interface Member {
   readonly serverId: number;
   /** The `host:port` at which other servers and clients reach this server. */
   readonly address: string;
+  /** An observer replicates the data and serves clients, but has no vote. */
+  readonly role: 'voter' | 'observer';
+  /**
+   * False if the server runs with the option `observer`, and so is never promoted. Servers of
+   * release 0.2 and earlier report false here and in `connected`.
+   */
+  readonly wantsVote: boolean;
+  /** Whether this is the reporting server, or has a connection to it. */
+  readonly connected: boolean;
+  /** Undefined unless the leader reports. */
+  readonly health: MemberHealth | undefined;
+  /**
+   * The members have changed, and this initial member runs without `initialClusterState: existing`.
+   * If it loses its data directory, it may bootstrap a second cluster.
+   */
+  readonly mayBootstrap: boolean;
+}
+
+/** A member as the leader sees it. */
+export interface MemberHealth {
+  /**
+   * The member is synchronized with the leader, and is not recovering from a loss of data. A voter
+   * then counts toward quorums, and an observer can be promoted.
+   */
+  readonly counts: boolean;
+  /** How far the member is behind the leader, in bytes of log. */
+  readonly lagBytes: number;
+  /** The time since the leader last received a message from the member, or since it was elected. */
+  readonly silentMs: number;
 }
 
 /** The cluster's members, as reported by the server `serverId`. */
 export interface ClusterMembers {
   readonly clusterId: string;
   readonly members: readonly Member[];
+  /** The zxid of this member list, which is committed; 0 if the members have never changed. */
+  readonly membersZxid: bigint;
+  /** Whether a membership change is in progress. */
+  readonly changing: boolean;
+  /** How many more voters can fail without a loss of quorum. Undefined unless the leader reports. */
+  readonly failuresTolerated: number | undefined;
   /** 0 if the server knows of no leader. */
   readonly leaderId: number;
   readonly epoch: number;

@@ -1,3 +1,4 @@
+import type { DescMessage } from '@bufbuild/protobuf';
 import { AuthService, ClusterService } from '@zkl/protocol/lean';
 import { toClusterMembers, toIdentity, toServerStatus } from '../codec/cluster-codec.js';
 import { isZklError } from '../api/zkl-error.js';
@@ -6,6 +7,7 @@ import { requireServerId, requireTimeout } from '../options/resolve-options.js';
 import { badArguments, onlyKnown, show, wholeNumber } from '../options/validate.js';
 import { requireEndpoint } from '../cluster/endpoint-address.js';
 import type { Endpoint } from '../cluster/endpoint.js';
+import type { Question } from '../cluster/question.js';
 import { checkCallOptions } from './call-arguments.js';
 import type { Identity } from '../api/credentials.js';
 import type { ClusterApi } from '../api/client.js';
@@ -27,8 +29,10 @@ import type { ClusterAccess } from '../cluster/cluster-access.js';
  */
 const STATUS_ALL_TIMEOUT_MS = 2_000;
 
-const { listMembers, getLevel, planLevel, getLimits, setLimits } = ClusterService.method;
+const { listMembers, removeMembers, transferLeadership, getLevel, planLevel, getLimits, setLimits } =
+  ClusterService.method;
 const STATUS = { method: ClusterService.method.status, result: toServerStatus };
+const MEMBERS = { method: listMembers, result: toClusterMembers };
 const LEADER = { kind: 'leader' } as const;
 
 /** {@link ClusterApi} */
@@ -39,16 +43,8 @@ export class Cluster implements ClusterApi {
     this.#clusterAccess = clusterAccess;
   }
 
-  async status(options: StatusOptions = {}): Promise<ServerStatus> {
-    checkCallOptions('cluster.status', options, ['endpoint', 'serverId']);
-    const { endpoint, serverId, ...call } = options;
-    if (endpoint !== undefined && serverId !== undefined) {
-      throw badArguments('cluster.status has both endpoint and serverId', 'Pass only one of them');
-    }
-    if (endpoint !== undefined) return this.#statusAt(endpoint, call);
-    if (serverId === undefined) return this.#clusterAccess.read(STATUS, call);
-    const found = await this.#clusterAccess.find(requireServerId('serverId', serverId), call);
-    return this.#clusterAccess.ask(found, STATUS, call);
+  status(options: StatusOptions = {}): Promise<ServerStatus> {
+    return this.#askServer('cluster.status', STATUS, options);
   }
 
   async statusAll(options: CallOptions = {}): Promise<readonly ServerStatusReport[]> {
@@ -71,9 +67,29 @@ export class Cluster implements ClusterApi {
     return identity;
   }
 
-  async members(options: CallOptions = {}): Promise<ClusterMembers> {
-    checkCallOptions('cluster.members', options, []);
-    return this.#clusterAccess.read({ method: listMembers, result: toClusterMembers }, options);
+  members(options: StatusOptions = {}): Promise<ClusterMembers> {
+    return this.#askServer('cluster.members', MEMBERS, options);
+  }
+
+  async removeMembers(serverIds: readonly number[], options: CallOptions = {}): Promise<void> {
+    checkCallOptions('cluster.removeMembers', options, []);
+    if (!Array.isArray(serverIds)) throw badArguments(`Invalid server ids: ${show(serverIds)}`, 'Pass an array');
+    const asked = { serverIds: Array.from(serverIds, (id: number) => requireServerId('serverId', id)) };
+    return this.#clusterAccess.read(
+      { method: removeMembers, isNew: true, write: 'idempotent', request: () => asked, result: () => undefined },
+      options,
+    );
+  }
+
+  async transferLeadership(serverId?: number, options: CallOptions = {}): Promise<number> {
+    checkCallOptions('cluster.transferLeadership', options, []);
+    const asked = { serverId: serverId === undefined ? 0 : requireServerId('serverId', serverId) };
+    // Without a named successor, each repetition would transfer leadership once more.
+    const write = serverId === undefined ? 'once' : 'idempotent';
+    return this.#clusterAccess.read(
+      { method: transferLeadership, isNew: true, write, request: () => asked, result: (reply) => reply.leaderId },
+      options,
+    );
   }
 
   async level(options: CallOptions = {}): Promise<ClusterLevel> {
@@ -87,7 +103,10 @@ export class Cluster implements ClusterApi {
     if (!Object.hasOwn(LEVEL_PLANS, plan))
       throw badArguments(`Invalid feature level plan: ${show(plan)}`, 'Pass wait, now or hold');
     const request = () => ({ plan: LEVEL_PLANS[plan] });
-    return this.#clusterAccess.read({ method: planLevel, route: LEADER, request, result: toClusterLevel }, options);
+    return this.#clusterAccess.read(
+      { method: planLevel, route: LEADER, write: 'idempotent', request, result: toClusterLevel },
+      options,
+    );
   }
 
   async limits(options: CallOptions = {}): Promise<ClusterLimits> {
@@ -106,17 +125,33 @@ export class Cluster implements ClusterApi {
       ...(valueBytesMax !== undefined && { valueBytesMax: BigInt(valueBytesMax) }),
       ...(sessionsMax !== undefined && { sessionsMax: BigInt(sessionsMax) }),
     });
-    return this.#clusterAccess.read({ method: setLimits, route: LEADER, request, result: toClusterLimits }, options);
+    return this.#clusterAccess.read(
+      { method: setLimits, route: LEADER, write: 'idempotent', request, result: toClusterLimits },
+      options,
+    );
   }
 
-  async #statusAt(text: string, options: CallOptions): Promise<ServerStatus> {
-    const { router } = this.#clusterAccess;
-    const where = requireEndpoint(text, router.protocol);
-    const known = router.endpoints.find((endpoint) => endpoint.url === where.url);
-    if (known !== undefined) return this.#clusterAccess.ask(known, STATUS, options);
+  /** Asks the server that the options name, once, or else any server. */
+  async #askServer<I extends DescMessage, O extends DescMessage, T>(
+    name: string,
+    question: Question<I, O, T>,
+    options: StatusOptions,
+  ): Promise<T> {
+    checkCallOptions(name, options, ['endpoint', 'serverId']);
+    const { endpoint, serverId, ...call } = options;
+    const access = this.#clusterAccess;
+    if (endpoint === undefined) {
+      if (serverId === undefined) return access.read(question, call);
+      return access.ask(await access.find(requireServerId('serverId', serverId), call), question, call);
+    }
+    if (serverId !== undefined) throw badArguments(`${name} has both endpoint and serverId`, 'Pass only one of them');
+    const { router } = access;
+    const where = requireEndpoint(endpoint, router.protocol);
+    const known = router.endpoints.find(({ url }) => url === where.url);
+    if (known !== undefined) return access.ask(known, question, call);
     const stranger = router.openEndpoint(where);
     try {
-      return await this.#clusterAccess.ask(stranger, STATUS, options);
+      return await access.ask(stranger, question, call);
     } finally {
       stranger.close();
     }

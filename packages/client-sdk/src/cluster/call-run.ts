@@ -1,5 +1,5 @@
 import { create, type DescMessage, type MessageShape } from '@bufbuild/protobuf';
-import { ClusterService } from '@zkl/protocol/lean';
+import { ClusterService, Outcome } from '@zkl/protocol/lean';
 import type { Refusal, UnaryResult } from '../channel/channel.js';
 import type { ZklError } from '../api/zkl-error.js';
 import type { TokenSource } from '../credentials/token-source.js';
@@ -70,9 +70,9 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
     this.#context = context;
     this.#options = options;
     this.#attemptTimeoutMs = options.attemptTimeoutMs;
-    const { path, route } = question;
+    const { path, route, write } = question;
     const server = route?.kind === 'server' ? route.serverId : undefined;
-    this.#history = { ...historyOfRead(path), server, root: options.root };
+    this.#history = { ...historyOfRead(path), server, root: options.root, kind: write ? 'write' : 'read' };
     this.#rounds = new Rounds(options.router);
   }
 
@@ -90,8 +90,13 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
       }
       if (failure !== undefined && isTooLate(this.#context.remainingMs, this.#context.timeoutMs))
         throw this.#endError('elapsed');
+      const history = this.#history;
+      const wasUnsettled = history.unsettled;
+      history.unsettled = true;
       const result = (await this.#proofFailure(endpoint)) ?? (await this.#attempt(endpoint));
       if (result.kind === 'answer') return result.message;
+      if (hadNoEffect(result)) history.unsettled = wasUnsettled;
+      else if (this.#question.write === 'once') throw failureError(history, result, endpoint.address);
       await this.#recover(endpoint, result);
     }
   }
@@ -223,6 +228,12 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
     }
     return interruptedError(this.#history, this.#context, ended);
   }
+}
+
+function hadNoEffect(failure: Failure): boolean {
+  return failure.kind === 'lost'
+    ? !failure.sent
+    : failure.kind === 'refused' && failure.detail?.outcome === Outcome.REJECTED;
 }
 
 /**

@@ -189,7 +189,7 @@ export class ClusterAccess {
     if (!this.histories.admits(endpoint, view)) return false;
     this.#onSeen(view.zxid ?? 0n);
     this.router.learn(endpoint, view);
-    if (this.options.discover) this.#discovery.afterReply(endpoint);
+    if (this.options.discover) this.#discovery.afterReply(endpoint, view.membersZxid);
     return true;
   }
 
@@ -212,8 +212,8 @@ export class ClusterAccess {
   /** Asks any server, even if the client is pinned, because the pinned server may be down. */
   async #listMembers(context: CallContext): Promise<readonly Member[]> {
     const method = ClusterService.method.listMembers;
-    const members = await new CallRun({ method, result: (reply) => reply.members }, context, this.#runOptions()).run();
-    this.router.learnMembers(members);
-    return members;
+    const list = await new CallRun({ method, result: (reply) => reply }, context, this.#runOptions()).run();
+    this.router.learnMembers(list);
+    return list.members;
   }
 }

@@ -4,20 +4,23 @@ import type { Router } from './router.js';
 
 /** The minimum time between two requests for the member list, in milliseconds. */
 const PAUSE_MS = 250;
+/** The longest delay before such a request is repeated without a new reply, in milliseconds. */
+const RETRY_MAX_MS = 60_000;
 /** How long to wait for a server to name the leader before asking another, in milliseconds. */
 const ASK_TIMEOUT_MS = 400;
 
 /**
  * Keeps the members' addresses up to date. It fetches them after the first reply, when a reply
- * names a leader with an unknown address, and when the epoch changes. It runs in the background, so
- * it never delays or fails a call.
+ * names a leader with an unknown address or a newer member list, and when the epoch changes. It
+ * runs in the background, so it never delays or fails a call.
  */
 export class Discovery {
   readonly #router: Router;
   readonly #histories: Histories;
-  #known = false;
-  #epoch = 0;
+  /** The epoch in which the members were last fetched; -1 before the first time. */
+  #epoch = -1;
   #isListing = false;
+  #retry: ReturnType<typeof setTimeout> | undefined;
   /** The callbacks that wait for the pending {@link Discovery.askAnother}. */
   #asking: Set<() => void> | undefined;
   #nextAtMs = 0;
@@ -28,13 +31,26 @@ export class Discovery {
     this.#histories = histories;
   }
 
-  /** Fetches the members from a server that has just responded, if they are out of date. */
-  afterReply(endpoint: Endpoint): void {
+  /**
+   * Fetches the members from a server that has just responded, if they are out of date.
+   *
+   * @param membersZxid - The zxid of that server's member list.
+   */
+  afterReply(endpoint: Endpoint, membersZxid = 0n, retryMs = PAUSE_MS): void {
     const { leaderId, epoch } = this.#router;
+    const isBehind = membersZxid > this.#router.membersZxid;
     const leaderUnknown = leaderId !== 0 && this.#router.byServerId(leaderId) === undefined;
-    if (this.#known && !leaderUnknown && this.#epoch === epoch) return;
-    if (this.#closed || this.#isListing || performance.now() < this.#nextAtMs) return;
-    void this.#list(endpoint, epoch);
+    if (!leaderUnknown && this.#epoch === epoch && !isBehind) return;
+    if (this.#closed) return;
+    if (!this.#isListing && performance.now() >= this.#nextAtMs) void this.#list(endpoint, epoch);
+    if (!isBehind || retryMs > RETRY_MAX_MS) return;
+    // A stream announces a new member list only once, so an idle client cannot wait for the next
+    // reply if this request is skipped or fails.
+    clearTimeout(this.#retry);
+    this.#retry = setTimeout(() => {
+      if (this.#router.endpoints.includes(endpoint)) this.afterReply(endpoint, membersZxid, 2 * retryMs);
+    }, retryMs);
+    (this.#retry as { unref?: () => void }).unref?.();
   }
 
   /**
@@ -64,6 +80,7 @@ export class Discovery {
 
   close(): void {
     this.#closed = true;
+    clearTimeout(this.#retry);
   }
 
   async #list(endpoint: Endpoint, epoch: number): Promise<void> {
@@ -72,9 +89,8 @@ export class Discovery {
     const result = await this.#histories.ask(endpoint);
     this.#isListing = false;
     if (this.#closed || result.kind !== 'answer' || !this.#histories.admits(endpoint, result.message)) return;
-    this.#known = true;
     this.#epoch = epoch;
-    this.#router.learnMembers(result.message.members);
+    this.#router.learnMembers(result.message);
     this.#router.learn(endpoint, result.message);
     // Verify the leader's address now, so that the next stream or call can use it without delay.
     const leader = this.#router.byServerId(this.#router.leaderId);

@@ -144,6 +144,10 @@ export class Endpoint {
   resetForNewCluster(): void {
     this.succeeded();
     this.#avoidedUntilMs = 0;
+    this.forgetServerId();
+  }
+
+  forgetServerId(): void {
     this.#serverId = undefined;
     this.#shared = false;
   }

@@ -20,6 +20,11 @@ export interface Question<I extends DescMessage, O extends DescMessage, T> {
   readonly method: UnaryMethod<I, O>;
   /** Servers of earlier releases do not support the method. Default: false. */
   readonly isNew?: boolean;
+  /**
+   * The request changes the cluster, so an error must say whether it may have taken effect. With
+   * `once`, it is not sent again after an attempt that may have. Default: it changes nothing.
+   */
+  readonly write?: 'idempotent' | 'once';
   /** The path to report in errors. */
   readonly path?: string;
   /** Builds the request for an attempt. Default: an empty request. */

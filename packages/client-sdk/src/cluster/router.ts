@@ -1,3 +1,4 @@
+import type { ListMembersResponse } from '@zkl/protocol/lean';
 import type { ChannelTarget, OpenChannel } from '../channel/channel.js';
 import { parseEndpoint, type EndpointAddress } from './endpoint-address.js';
 import { Endpoint } from './endpoint.js';
@@ -18,6 +19,8 @@ export interface ClusterView {
   /** 0 if the server knows of no leader. */
   readonly leaderId: number;
   readonly epoch: number;
+  /** The zxid of the server's member list. */
+  readonly membersZxid?: bigint;
 }
 
 export interface RouterOptions extends Pick<ChannelTarget, 'messageBytesMax'> {
@@ -34,8 +37,11 @@ export class Router {
   /** The protocol for addresses without a scheme. */
   readonly protocol: 'http:' | 'https:';
   readonly #seeds: readonly Endpoint[];
-  #discovered: readonly Endpoint[] = [];
   #endpoints: readonly Endpoint[];
+  /** The endpoints, configured or discovered, that the last member list named. */
+  #listed: readonly Endpoint[] = [];
+  /** The zxid of that member list; 0 if the members have never changed. */
+  membersZxid = 0n;
   /**
    * The server for requests that any server can take. It is chosen at random, and kept while it is
    * healthy.
@@ -147,31 +153,33 @@ export class Router {
     this.#distrust(endpoint);
   }
 
-  /** Updates the discovered endpoints from a member list, and closes those no longer listed. */
-  learnMembers(members: readonly { readonly serverId: number; readonly address: string }[]): void {
-    const kept: Endpoint[] = [];
+  /**
+   * Updates the discovered endpoints from a member list, and closes those no longer listed. An
+   * older list is ignored: a lagging or removed server may name only servers that are gone.
+   */
+  learnMembers({ members, membersZxid }: Pick<ListMembersResponse, 'members' | 'membersZxid'>): void {
+    if (membersZxid < this.membersZxid) return;
+    // A server may have moved, and another may have taken over its address.
+    if (membersZxid > this.membersZxid) for (const endpoint of this.#listed) endpoint.forgetServerId();
+    this.membersZxid = membersZxid;
+    const listed: Endpoint[] = [];
     for (const member of members.slice(0, MEMBERS_MAX)) {
       const where = parseEndpoint(member.address, this.protocol);
       if (where === undefined || member.serverId === 0) continue;
-      const seed = this.#seeds.find((endpoint) => endpoint.url === where.url);
-      if (seed !== undefined) {
-        seed.learnServerId(member.serverId);
-        continue;
-      }
-      const known = this.#discovered.find((endpoint) => endpoint.url === where.url);
-      const endpoint = known ?? this.openEndpoint(where, true);
+      const endpoint = this.endpoints.find(({ url }) => url === where.url) ?? this.openEndpoint(where, true);
       endpoint.learnServerId(member.serverId);
-      if (endpoint.serverId === member.serverId) kept.push(endpoint);
+      if (endpoint.serverId === member.serverId) listed.push(endpoint);
     }
-    for (const endpoint of this.#discovered) if (!kept.includes(endpoint)) endpoint.close();
-    this.#discovered = kept;
-    this.#endpoints = [...this.#seeds, ...kept];
+    for (const endpoint of this.endpoints) if (endpoint.isTold && !listed.includes(endpoint)) endpoint.close();
+    this.#listed = listed;
+    this.#endpoints = [...this.#seeds, ...listed.filter(({ isTold }) => isTold)];
     if (this.#home !== undefined && !this.endpoints.includes(this.#home)) this.#home = undefined;
   }
 
   /** Forgets everything learned about the cluster, after a switch to a new cluster UUID. */
   resetForNewCluster(): void {
-    this.learnMembers([]);
+    this.membersZxid = 0n;
+    this.learnMembers({ members: [], membersZxid: 0n });
     this.#leaderId = 0;
     this.#epoch = 0;
     this.#home = undefined;

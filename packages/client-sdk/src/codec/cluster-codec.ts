@@ -1,4 +1,10 @@
-import { Role, type ListMembersResponse, type StatusResponse, type WhoAmIResponse } from '@zkl/protocol/lean';
+import {
+  MemberRole,
+  Role,
+  type ListMembersResponse,
+  type StatusResponse,
+  type WhoAmIResponse,
+} from '@zkl/protocol/lean';
 import type { ClusterMembers, ServerInfo, ServerRole, ServerStatus } from '../api/cluster-results.js';
 import type { Identity } from '../api/credentials.js';
 import { historyText } from '../cluster/told-history.js';
@@ -47,7 +53,14 @@ export function toServerStatus(reply: StatusResponse, address: string): ServerSt
 export function toClusterMembers(reply: ListMembersResponse): ClusterMembers {
   return {
     clusterId: reply.clusterId,
-    members: reply.members.map(({ serverId, address }) => ({ serverId, address })),
+    members: reply.members.map(({ health, ...member }) => ({
+      ...fieldsOf(member),
+      role: member.role === MemberRole.OBSERVER ? 'observer' : 'voter',
+      health: health && { counts: health.counts, lagBytes: Number(health.lagBytes), silentMs: Number(health.silentMs) },
+    })),
+    membersZxid: reply.membersZxid,
+    changing: reply.changing,
+    failuresTolerated: reply.failuresTolerated,
     leaderId: reply.leaderId,
     epoch: reply.epoch,
     serverId: reply.serverId,

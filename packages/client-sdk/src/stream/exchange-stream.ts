@@ -77,9 +77,12 @@ export class ExchangeStream implements SessionStream {
     const request = create(KeepAliveRequestSchema, { session, ...(history && { history }) });
     this.#channel.unary(SessionService.method.keepAlive, request, undefined, (result) => {
       if (this.#isOver) return;
-      if (result.kind === 'answer') this.#listener.onPong(number);
       // Do not report this as a goodbye, which would imply an outcome for the operations.
-      else this.#end(result);
+      if (result.kind !== 'answer') return this.#end(result);
+      this.#listener.onPong(number);
+      // An idle session has no other response from which to learn of new members.
+      const { header } = result.message;
+      if (header !== undefined && !this.#isOver) this.#listener.onLeader(header);
     });
   }
 

@@ -247,13 +247,13 @@ export class StreamConnection {
         this.origin = { serverId, leaderId };
         this.#dependencies.onView(endpoint, header);
       },
-      onLeader: ({ leaderId, epoch, history }) => {
+      onLeader: ({ leaderId, epoch, history, membersZxid }) => {
         const { serverId } = this.origin;
         if (!this.#dependencies.histories.admits(endpoint, { history })) {
           return this.#onOtherHistory(endpoint);
         }
         this.origin = { serverId, leaderId };
-        this.#dependencies.onView(endpoint, { serverId, leaderId, epoch });
+        this.#dependencies.onView(endpoint, { serverId, leaderId, epoch, membersZxid });
       },
       onEvents: (batches) => {
         endpoint.answered();

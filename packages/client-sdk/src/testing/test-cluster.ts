@@ -41,6 +41,12 @@ import { TestTree } from './test-tree.js';
 
 const NONE: Uint8Array = new Uint8Array(0);
 
+/** A member list: its zxid, and the address of each member by id. */
+export interface TestMemberList {
+  readonly zxid: bigint;
+  readonly members: Readonly<Record<number, string>>;
+}
+
 /** What a read asked for. */
 export interface TestRead {
   readonly linearizable: boolean;
@@ -95,6 +101,8 @@ export class TestCluster {
   leaderId = 1;
   epoch = 1;
   counter = 0;
+  /** The member list of all servers, once it has changed. Default: all servers, with zxid 0. */
+  list: TestMemberList | undefined;
   /** What the data are of; empty: the servers name none, as those of release 0.1. */
   history: Uint8Array = NONE;
   parentHistory: Uint8Array = NONE;
@@ -172,6 +180,8 @@ export class TestServer {
   #server: Server | undefined;
   #port = 0;
   requests = 0;
+  /** A member list that differs from the cluster's. */
+  list: TestMemberList | undefined;
 
   private constructor(cluster: TestCluster, id: number) {
     this.#cluster = cluster;
@@ -221,7 +231,21 @@ export class TestServer {
 
   #header() {
     const { zxid, leaderId, epoch, history } = this.#cluster;
-    return createMessage(ResponseHeaderSchema, { zxid, serverId: this.id, leaderId, epoch, history });
+    return createMessage(ResponseHeaderSchema, {
+      zxid,
+      serverId: this.id,
+      leaderId,
+      epoch,
+      history,
+      membersZxid: this.#list.zxid,
+    });
+  }
+
+  get #list(): TestMemberList {
+    const { list, servers } = this.#cluster;
+    return (
+      this.list ?? list ?? { zxid: 0n, members: Object.fromEntries(servers.map(({ id, address }) => [id, address])) }
+    );
   }
 
   async #serve<T>(method: string, body: () => T): Promise<T> {
@@ -315,10 +339,13 @@ export class TestServer {
           role: cluster.leaderId === this.id ? Role.LEADING : Role.FOLLOWING,
           serving: true,
         })),
+      removeMembers: () => this.#serve('removeMembers', () => ({ header: this.#header() })),
+      transferLeadership: () => this.#serve('transferLeadership', () => ({ header: this.#header(), leaderId: 2 })),
       listMembers: () =>
         this.#serve('listMembers', () => ({
           clusterId: 'test',
-          members: cluster.servers.map(({ id, address }) => ({ serverId: id, address })),
+          members: Object.entries(this.#list.members).map(([id, address]) => ({ serverId: Number(id), address })),
+          membersZxid: this.#list.zxid,
           leaderId: cluster.leaderId,
           epoch: cluster.epoch,
           serverId: this.id,
