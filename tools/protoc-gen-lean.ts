@@ -38,7 +38,7 @@ for (const { fields } of messages) {
   }
 }
 
-function outlineField(field: DescField): FieldOutline {
+function outlineField(field: DescField, index: number): FieldOutline {
   const named = field.message ?? field.enum;
   const isForeign = named !== undefined && named.typeName !== `zkl.v1.${named.name}`;
   if (field.fieldKind === 'map' || field.oneof !== undefined || isForeign) {
@@ -46,7 +46,8 @@ function outlineField(field: DescField): FieldOutline {
   }
   const type = named?.name ?? field.proto.type;
   if (field.fieldKind === 'list') return [field.number, type, 'repeated'];
-  return field.proto.proto3Optional ? [field.number, type, 'optional'] : [field.number, type];
+  if (field.proto.proto3Optional) return [field.number, type, 'optional'];
+  return field.number === index + 1 ? type : [field.number, type];
 }
 
 function outlineMethod({ input, output, proto }: DescMethod): MethodOutline {
@@ -79,7 +80,7 @@ const lines = [
   ...[...messages].flatMap(({ name, fields }) =>
     members(
       name,
-      fields.map((field) => [field.localName, outlineField(field)]),
+      fields.map((field, index) => [field.localName, outlineField(field, index)]),
     ),
   ),
   '  },',

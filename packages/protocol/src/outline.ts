@@ -15,8 +15,11 @@ import type {
 
 type ByName<T> = Readonly<Record<string, T>>;
 
-/** The type is the number of a scalar, or the name of a message or an enum. */
-export type FieldOutline = readonly [number: number, type: number | string, label?: 'optional' | 'repeated'];
+/** The number of a scalar, or the name of a message or an enum. */
+type FieldType = number | string;
+type FullField = readonly [number: number, type: FieldType, label?: 'optional' | 'repeated'];
+/** The type alone stands for a field without a label, whose number is its position in the message. */
+export type FieldOutline = FieldType | FullField;
 export type MethodOutline = readonly [input: string, output: string, clientStreams: boolean, serverStreams: boolean];
 
 /** Types of the package `zkl.v1`. Fields and values have the names that they have in TypeScript. */
@@ -73,7 +76,9 @@ function toMessage([name, fields]: [string, ByName<FieldOutline>], enums: Outlin
     $typeName: 'google.protobuf.DescriptorProto',
     ...PLAIN,
     name,
-    field: Object.entries(fields).map((field) => toField(field, enums)),
+    field: Object.entries(fields).map(([key, field], at) =>
+      toField(key, typeof field === 'object' ? field : [at + 1, field], enums),
+    ),
     extension: [],
     extensionRange: [],
     nestedType: [],
@@ -88,7 +93,7 @@ function toMessage([name, fields]: [string, ByName<FieldOutline>], enums: Outlin
   return message;
 }
 
-function toField([name, [number, type, label]]: [string, FieldOutline], enums: Outline['enums']): FieldDescriptorProto {
+function toField(name: string, [number, type, label]: FullField, enums: Outline['enums']): FieldDescriptorProto {
   // In a message of the library, what is not set has its default from the prototype.
   const unset = { typeName: '', extendee: '', defaultValue: '', oneofIndex: 0 };
   return Object.assign(Object.create(unset) as typeof unset, {

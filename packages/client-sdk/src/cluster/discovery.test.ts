@@ -93,14 +93,14 @@ describe('a client of a cluster whose members change', () => {
   it('completes a write that is in flight on a server when that is removed', async () => {
     cluster.list = listOf(1n, 1, 2);
     cluster.leaderId = 2;
-    const client = open();
+    const client = open({ attemptTimeoutMs: 600_000 });
     await vi.waitFor(async () => expect((await client.register.read()).serverId).toBe(2), { timeout: 20_000 });
     cluster.server(2).faults.after = () => new Promise(() => undefined);
     const written = client.register.write('a', { timeoutMs: 20_000 });
     await vi.waitFor(() => expect(cluster.writeIds).toHaveLength(1), { timeout: 20_000 });
     cluster.list = listOf(2n, 1);
     cluster.leaderId = 1;
-    await client.cluster.status({ serverId: 1 });
+    await client.cluster.members({ serverId: 1 });
     await written;
     expect(cluster.counter).toBe(1);
   });

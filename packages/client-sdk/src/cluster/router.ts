@@ -170,10 +170,12 @@ export class Router {
       endpoint.learnServerId(member.serverId);
       if (endpoint.serverId === member.serverId) listed.push(endpoint);
     }
-    for (const endpoint of this.endpoints) if (endpoint.isTold && !listed.includes(endpoint)) endpoint.close();
+    const dropped = this.endpoints.filter((endpoint) => endpoint.isTold && !listed.includes(endpoint));
     this.#listed = listed;
     this.#endpoints = [...this.#seeds, ...listed.filter(({ isTold }) => isTold)];
     if (this.#home !== undefined && !this.endpoints.includes(this.#home)) this.#home = undefined;
+    // Closing fails the requests in flight, and their retries must not choose a dropped endpoint.
+    for (const endpoint of dropped) endpoint.close();
   }
 
   /** Forgets everything learned about the cluster, after a switch to a new cluster UUID. */
