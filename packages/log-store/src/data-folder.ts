@@ -48,6 +48,25 @@ export async function openDataFolder(path: string, options: DataFolderOptions): 
   }
 }
 
+/**
+ * Returns the id of the server that a data directory belongs to, or undefined if it is new. Creates
+ * the directory, and throws the errors of `openDataFolder` for one that cannot be used.
+ */
+export async function readServerId(path: string): Promise<FolderIdentity['serverId'] | undefined> {
+  const folder = resolve(path);
+  try {
+    await reach(folder);
+    const found = await readIdentity(nodeDisk(), folder);
+    if (found !== undefined) return found.serverId;
+    const names = await readdir(folder);
+    refuseUnfinishedRestore(folder, names);
+    refuseForeign(folder, names);
+    return undefined;
+  } catch (error) {
+    throw (await explainDenial(folder, error)) ?? error;
+  }
+}
+
 async function take(folder: string, options: DataFolderOptions): Promise<FileLogStore> {
   const lock = await lockFolder(folder);
   try {

@@ -6,7 +6,7 @@ export type { Disk, DiskFile, OpenMode } from './disk.js';
 export { nodeDisk } from './node-disk.js';
 export type { DiskOperation, DiskOperationKind } from './disk-operation.js';
 export { MemoryDisk, type MemoryDiskOptions } from './memory-disk.js';
-export { openDataFolder, refuseUnfinishedRestore, type DataFolderOptions } from './data-folder.js';
+export { openDataFolder, readServerId, refuseUnfinishedRestore, type DataFolderOptions } from './data-folder.js';
 export type { FolderIdentity } from './identity.js';
 export {
   inspectFolder,

@@ -22,7 +22,7 @@ import { Membership } from './replica/membership.js';
 import type { ReplicaCore } from './replica/replica-core.js';
 import type { Replica } from './replica/replica.js';
 import type { RunContext } from './server-context.js';
-import { addressesOf, clockOf } from './server-dependencies.js';
+import { addressesOf, clockOf, transportOptionsOf } from './server-dependencies.js';
 
 /**
  * Builds the replica layer. Nothing runs until its node is started, so the transport, the node and
@@ -40,8 +40,9 @@ export function composeReplica(context: RunContext): Replica {
     () => identity,
     () => levels,
     () => digests,
+    (id, info) => transport.admits(id, info),
   );
-  const transport = createTransport(context, membership, { hooks, dataBytesMax });
+  const transport: TcpPeerTransport = createTransport(context, membership, { hooks, dataBytesMax });
   const { blockBytesMax, pendingBytesMax, snapshotEveryBytes, snapshotBytesPerSecond } = limits;
   const node = new ConsensusNode<Result>({
     id: serverId,
@@ -124,15 +125,11 @@ function createTransport(
 ): TcpPeerTransport {
   const transport = new TcpPeerTransport({
     ...handshake,
-    id: options.serverId,
-    clusterId: options.clusterId,
+    ...transportOptionsOf(dependencies, options),
     members: addressesOf(dependencies, membership.members),
-    secret: options.peerSecret,
     security: peerSecurity,
-    versions: dependencies.peerVersions,
-    limits: dependencies.bounds?.peers,
     logger,
   });
-  membership.onChange(() => transport.setMembers(addressesOf(dependencies, membership.members)));
+  membership.onChange(() => transport.setMembers(addressesOf(dependencies, membership.members), membership.zxid));
   return transport;
 }

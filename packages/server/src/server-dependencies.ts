@@ -1,6 +1,6 @@
 import { isIP, type Socket } from 'node:net';
-import { systemClock, type Clock, type LogStore, type StateMachine } from '@zkl/consensus';
-import { openDataFolder } from '@zkl/log-store';
+import { systemClock, type Clock, type LogStore, type ServerId, type StateMachine } from '@zkl/consensus';
+import { openDataFolder, readServerId } from '@zkl/log-store';
 import type { Result, ZnodeStateMachine } from '@zkl/state-machine';
 import type { Telemetry } from '@zkl/wire';
 import type { DigestCheckerDependencies } from './replica/digests/digest-checker.js';
@@ -12,6 +12,7 @@ import type { ServerOptions } from './options/resolve-options.js';
 import type { PeerAddress } from './peer/dial.js';
 import type { VersionRange } from './peer/handshake-codec.js';
 import { memberLookup } from './peer/member-lookup.js';
+import type { TcpPeerTransportOptions } from './peer/transport-options.js';
 import type { OnePortOptions } from './api/port/one-port.js';
 import type { ServerBounds } from './coordination/server-bounds.js';
 
@@ -26,6 +27,8 @@ export interface ServerDependencies {
   readonly clock?: Clock | undefined;
   /** Opens the store for the log. Default: files in the data directory. */
   readonly openStore?: (() => Promise<LogStore>) | undefined;
+  /** The server id that the store of `openStore` belongs to. Default: none. */
+  readonly storedServerId?: (() => Promise<ServerId | undefined>) | undefined;
   /** Replaces the listening socket. Default: TCP. */
   readonly listen?: OnePortOptions['listen'];
   /**
@@ -34,8 +37,8 @@ export interface ServerDependencies {
    */
   readonly waitForAddress?: boolean | undefined;
   /**
-   * Called with a function that stops the server when it starts waiting for its address, and with
-   * undefined when the wait ends. This lets a signal handler interrupt the wait.
+   * Called with a function that stops the server when it starts waiting for its address or its id,
+   * and with undefined when the wait ends. This lets a signal handler interrupt the wait.
    */
   readonly onAddressWait?: ((stop: (() => Promise<void>) | undefined) => void) | undefined;
   /** Connects to another server. The socket emits `connect` or `error`. Default: TCP. */
@@ -100,11 +103,38 @@ export function openStoreOf(
   });
 }
 
-/** Adds to each member's address the means to connect: a test's socket factory, or a DNS lookup. */
-export function addressesOf({ connect }: ServerDependencies, members: Members): ReadonlyMap<number, PeerAddress> {
-  const reached = (address: MemberAddress): PeerAddress => {
-    if (connect !== undefined) return { ...address, connect: () => connect(address) };
-    return isIP(address.host) === 0 ? { ...address, lookup: memberLookup() } : address;
+/** The server id in the data directory, if it has one. Rejects if the directory is unusable. */
+export async function storedServerIdOf(
+  { storedServerId, openStore }: ServerDependencies,
+  options: ServerOptions,
+): Promise<ServerId | undefined> {
+  return (storedServerId ?? openStore) === undefined ? readServerId(options.dataFolder) : storedServerId?.();
+}
+
+/** Adds to each member's address the means to connect. */
+export function addressesOf(dependencies: ServerDependencies, members: Members): ReadonlyMap<number, PeerAddress> {
+  return new Map([...members].map(([id, address]) => [id, reach(dependencies, address)]));
+}
+
+/** The options of a peer transport that follow from the server's options and its environment. */
+export function transportOptionsOf(
+  dependencies: ServerDependencies,
+  options: ServerOptions,
+): Omit<TcpPeerTransportOptions, 'members' | 'logger'> {
+  return {
+    id: options.serverId,
+    clusterId: options.clusterId,
+    configured: addressesOf(dependencies, options.members),
+    acceptsNewMembers: options.acceptsNewMembers,
+    reach: (address) => reach(dependencies, address),
+    secret: options.peerSecret,
+    versions: dependencies.peerVersions,
+    limits: dependencies.bounds?.peers,
   };
-  return new Map([...members].map(([id, address]) => [id, reached(address)]));
+}
+
+/** Adds a test's socket factory or a DNS lookup to an address. */
+function reach({ connect }: ServerDependencies, address: MemberAddress): PeerAddress {
+  if (connect !== undefined) return { ...address, connect: () => connect(address) };
+  return isIP(address.host) === 0 ? { ...address, lookup: memberLookup() } : address;
 }

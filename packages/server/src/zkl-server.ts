@@ -11,7 +11,8 @@ import { WatchedFiles } from './base/watched-files.js';
 import type { Logger } from './base/logger.js';
 import { optionWarnings } from './options/option-warnings.js';
 import { formatAddress, isLoopback, parseAddress, type MemberAddress } from './options/members.js';
-import type { ServerOptions } from './options/resolve-options.js';
+import { withServerId, type ServerOptions } from './options/resolve-options.js';
+import { obtainServerId } from './obtain-server-id.js';
 import { peerSecurityOf } from './peer/peer-security.js';
 import { listenOnePort, type OnePort } from './api/port/one-port.js';
 import { waitForAddress } from './api/port/wait-for-address.js';
@@ -86,11 +87,8 @@ export class ZklServer implements AsyncDisposable {
    *
    * @internal
    */
-  static async start(
-    options: ServerOptions,
-    logger: Logger,
-    dependencies: ServerDependencies = {},
-  ): Promise<ZklServer> {
+  static async start(given: ServerOptions, logger: Logger, dependencies: ServerDependencies = {}): Promise<ZklServer> {
+    const options = given.isInitial ? given : withServerId(given, await obtainServerId(given, logger, dependencies));
     const bound = logger.child({ serverId: options.serverId, clusterId: options.clusterId });
     for (const { key, warning } of optionWarnings(options)) {
       bound.warn({ event: 'option_doubtful', option: key }, `${key}: ${warning}`);

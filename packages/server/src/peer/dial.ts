@@ -5,7 +5,7 @@ import { explainTlsError, startTls } from './dial-tls.js';
 import { HANDSHAKE_FRAME_BYTES_MAX } from './frame.js';
 import { FrameSocket } from './frame-socket.js';
 import type { Purpose } from './handshake-codec.js';
-import { dialHandshake, type LocalIdentity, type RemoteIdentity } from './handshake.js';
+import { describeServer, dialHandshake, type LocalIdentity, type RemoteIdentity } from './handshake.js';
 import { PeerError, peerErrorOf, type PeerErrorCode } from './peer-error.js';
 import type { ResolvedPeerLimits } from './peer-limits.js';
 
@@ -92,7 +92,7 @@ async function performHandshake(
     frames.close(
       new PeerError(
         'HANDSHAKE_TIMEOUT',
-        `server ${peer} at ${frames.remote} did not complete the handshake within ${limits.handshakeTimeoutMs} ms`,
+        `${describeServer(peer)} at ${frames.remote} did not complete the handshake within ${limits.handshakeTimeoutMs} ms`,
       ),
     );
   }, limits.handshakeTimeoutMs);
@@ -125,7 +125,7 @@ async function connectWithTls(dial: Dial, context: SecureContext): Promise<Socke
 function whenOpen(socket: Socket, event: 'connect' | 'secureConnect', timeoutMs: number, dial: Dial): Promise<Socket> {
   const { peer, address, signal } = dial;
   return new Promise((resolve, reject) => {
-    const where = `server ${peer} at ${address.host}:${address.port}`;
+    const where = `${describeServer(peer)} at ${address.host}:${address.port}`;
     const fail = (detail: string, cause?: unknown, code: PeerErrorCode = 'CONNECT_FAILED'): void => {
       finish();
       socket.on('error', () => undefined);

@@ -1,5 +1,6 @@
 import type { ServerId } from '@zkl/consensus';
 import type { Logger } from '../base/logger.js';
+import { formatAddress } from '../options/members.js';
 import { dialPeer, type Dialled, type PeerAddress } from './dial.js';
 import type { LocalIdentity } from './handshake.js';
 import { isMisconfiguration, peerErrorOf, type PeerError } from './peer-error.js';
@@ -15,7 +16,8 @@ const STABLE_MS = 1_000;
 
 /**
  * Maintains the outgoing connection to one peer, and reconnects with exponential backoff and jitter
- * when it is lost. At most one attempt is in progress at a time, and none while connected.
+ * when it is lost. At most one attempt is in progress at a time, and none while connected. If the peer
+ * has several addresses, they are tried in turn.
  */
 export class Dialer {
   /**
@@ -24,23 +26,27 @@ export class Dialer {
    */
   lastError: PeerError | undefined;
   readonly #peer: ServerId;
-  readonly #address: PeerAddress;
+  readonly #addresses: () => readonly PeerAddress[];
   readonly #local: LocalIdentity;
   readonly #limits: ResolvedPeerLimits;
   readonly #logger: Logger;
-  readonly #onLink: (link: Dialled) => void;
+  readonly #onLink: (link: Dialled, address: PeerAddress) => void;
   readonly #stopping = new AbortController();
   #state: 'idle' | 'waiting' | 'dialling' | 'linked' | 'stopped' = 'idle';
   #timer: NodeJS.Timeout | undefined;
   #failures = 0;
   #linkedAtMs = 0;
   #dialledAtMs = 0;
-  #logged: string | undefined;
+  /** The addresses that have failed since all were last tried. */
+  readonly #failed = new Set<string>();
+  /** The last error code that was logged for each address. */
+  readonly #logged = new Map<string, string>();
   #dial: Promise<void> = Promise.resolve();
 
   constructor(options: {
     readonly peer: ServerId;
-    readonly address: PeerAddress;
+    /** The peer's current addresses, best first. Called before each attempt. */
+    readonly addresses: () => readonly PeerAddress[];
     readonly local: LocalIdentity;
     readonly limits: ResolvedPeerLimits;
     readonly logger: Logger;
@@ -48,10 +54,10 @@ export class Dialer {
      * Receives each established connection. The receiver owns it, and must call `lost` when it
      * closes.
      */
-    readonly onLink: (link: Dialled) => void;
+    readonly onLink: (link: Dialled, address: PeerAddress) => void;
   }) {
     this.#peer = options.peer;
-    this.#address = options.address;
+    this.#addresses = options.addresses;
     this.#local = options.local;
     this.#limits = options.limits;
     this.#logger = options.logger;
@@ -98,31 +104,35 @@ export class Dialer {
   }
 
   #dialNow(): void {
+    const addresses = this.#addresses();
+    if (addresses.every((at) => this.#failed.has(formatAddress(at)))) this.#failed.clear();
+    const address = addresses.find((at) => !this.#failed.has(formatAddress(at)));
+    if (address === undefined) return this.#dialLater();
     this.#state = 'dialling';
     this.#dialledAtMs = performance.now();
-    this.#dial = this.#dialOnce();
+    this.#dial = this.#dialOnce(address);
   }
 
-  async #dialOnce(): Promise<void> {
+  async #dialOnce(address: PeerAddress): Promise<void> {
     let link: Dialled;
     try {
       link = await dialPeer(
         this.#peer,
-        this.#address,
+        address,
         { kind: 'messages' },
         this.#local,
         this.#limits,
         this.#stopping.signal,
       );
     } catch (error) {
-      this.#onFailed(peerErrorOf(error, 'CONNECT_FAILED'));
+      this.#onFailed(peerErrorOf(error, 'CONNECT_FAILED'), address);
       return;
     }
     // Outside the `try`, so that an exception in `onLink` is not mistaken for a failed dial.
-    this.#onDialled(link);
+    this.#onDialled(link, address);
   }
 
-  #onDialled(link: Dialled): void {
+  #onDialled(link: Dialled, address: PeerAddress): void {
     if (this.#state === 'stopped') {
       link.frames.close(
         peerErrorOf(new Error('the peer transport stopped while the connection was being established'), 'LINK_CLOSED'),
@@ -131,33 +141,29 @@ export class Dialer {
     }
     this.#state = 'linked';
     this.#linkedAtMs = performance.now();
-    this.#logged = undefined;
+    this.#logged.clear();
     this.lastError = undefined;
-    this.#onLink(link);
+    this.#onLink(link, address);
   }
 
-  #onFailed(error: PeerError): void {
+  #onFailed(error: PeerError, address: PeerAddress): void {
     if (this.#state === 'stopped') return;
     this.lastError = error;
-    this.#log(error);
+    this.#failed.add(formatAddress(address));
+    this.#log(error, `${address.host}:${address.port}`);
     // If the peer has a DNS name, the time spent on the failed attempt counts towards the backoff,
     // because the name may already resolve to a new address.
-    this.#dialLater(this.#address.lookup === undefined ? 0 : performance.now() - this.#dialledAtMs);
+    this.#dialLater(address.lookup === undefined ? 0 : performance.now() - this.#dialledAtMs);
   }
 
   /** Logs a failed dial. A repeat of the previous error code is logged at debug level only. */
-  #log(error: PeerError): void {
-    const fields = {
-      event: 'peer_dial_failed',
-      peer: this.#peer,
-      address: `${this.#address.host}:${this.#address.port}`,
-      code: error.code,
-    };
-    if (this.#logged === error.code) this.#logger.debug(fields, error.message);
+  #log(error: PeerError, address: string): void {
+    const fields = { event: 'peer_dial_failed', peer: this.#peer, address, code: error.code };
+    if (this.#logged.get(address) === error.code) this.#logger.debug(fields, error.message);
     else if (isMisconfiguration(error.code)) this.#logger.error(fields, error.message);
     // A refusal by a peer that is starting or shutting down is expected, so it is not a warning.
     else if (error.code === 'STOPPING') this.#logger.info(fields, error.message);
     else this.#logger.warn(fields, error.message);
-    this.#logged = error.code;
+    this.#logged.set(address, error.code);
   }
 }

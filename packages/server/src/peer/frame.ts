@@ -61,6 +61,8 @@ export const FRAME = {
   stateMarkAnswer: 71,
   resync: 72,
   control: 75,
+  memberRequest: 76,
+  memberReply: 77,
   snapshotChunk: 80,
   snapshotEnd: 81,
   snapshotAlive: 82,

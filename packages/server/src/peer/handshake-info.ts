@@ -25,6 +25,12 @@ export interface HandshakeInfo {
   readonly valueBytesPossible: number;
   /** The server ids in the sender's member list, in ascending order. */
   readonly members: readonly ServerId[];
+  /** The zxid of that member list. Undefined if the sender's log has none. */
+  readonly membersZxid: Zxid | undefined;
+  /** True if that member list is still the one that a restore wrote. */
+  readonly isRestoring: boolean;
+  /** True if the sender's options would let it bootstrap a cluster after it has lost its data. */
+  readonly mayBootstrap: boolean;
   readonly address: string;
   /**
    * True if the sender only wants the receiver's handshake info, and will then close the

@@ -2,6 +2,8 @@ import type { ServerId } from '@zkl/consensus';
 import type { ControlMessage } from './control-codec.js';
 import type { DigestMessage } from './digest-codec.js';
 import type { ForwardReply } from './forward-reply.js';
+import type { RemoteIdentity } from './handshake.js';
+import type { MemberReply, MemberRequest } from './member-request.js';
 import type { SessionTouch, TouchAnswer } from './touch-codec.js';
 
 type ControlArguments = { [M in ControlMessage as M['case']]: [from: ServerId, value: M['value']] };
@@ -24,6 +26,11 @@ export interface PeerHandlerArguments extends ControlArguments {
   /** A peer reports how many bytes of znode data it can hold. */
   dataLimit: [from: ServerId, bytes: number];
   digest: [from: ServerId, message: DigestMessage];
+  /**
+   * A server sends a member request. Call `reply` once. `from.id` is 0 if it has no id yet. It knows
+   * the peer secret, but its handshake info has not been checked.
+   */
+  memberRequest: [from: RemoteIdentity, request: MemberRequest, reply: (reply: MemberReply) => void];
   /** The peers are about to be pinged. A message sent now shares the ping's socket write. */
   ping: [];
 }
@@ -38,6 +45,7 @@ export type PeerHandler<K extends PeerHandlerKind> = (...args: PeerHandlerArgume
 const FALLBACKS: { readonly [K in PeerHandlerKind]?: PeerHandler<K> } = {
   forward: (_from, _operation, reply) => reply({ kind: 'refused', reason: 'notLeader' }),
   touch: (_from, _touches, reply) => reply({ kind: 'notLeader' }),
+  memberRequest: (_from, _request, reply) => reply({ kind: 'retry', message: 'the server is not the leader' }),
 };
 
 /**

@@ -38,9 +38,10 @@ export function peerSecurityOf(
   logger: Logger,
   files: WatchedFiles,
   tls: ServerTls | undefined,
+  hasPeers = options.members.size !== 1 || options.acceptsNewMembers,
 ): PeerSecurity {
   const secrets = options.peerSecretFile === undefined ? undefined : watchSecrets(options.peerSecretFile, files);
-  if (tls === undefined || options.members.size === 1) return { secrets };
+  if (tls === undefined || !hasPeers) return { secrets };
   const { peers } = options.tls;
   if (peers === 'off') {
     logger.warn(

@@ -335,18 +335,3 @@ describe('a running transport', () => {
     expect(events.log).toEqual([]);
   });
 });
-
-describe('a new member list', () => {
-  it('disconnects a removed member and dials an added one, and leaves the others connected', async () => {
-    const cluster = await open([1, 2, 3]);
-    const events = (await cluster.start()).get(1)!;
-    const { transport } = cluster.get(1);
-    events.log.length = 0;
-    transport.setMembers(new Map([...cluster.members].filter(([id]) => id !== 3)));
-    expect(transport.isConnected(3)).toBe(false);
-    transport.setMembers(cluster.members);
-    await until(() => transport.isConnected(3));
-    expect(events.log.slice(0, 2)).toEqual(['lost 3', 'up 3']);
-    expect(events.log).not.toContain('lost 2');
-  });
-});

@@ -1,5 +1,6 @@
 import type { ServerId } from '@zkl/consensus';
 import type { Logger } from '../base/logger.js';
+import type { MemberAddress } from '../options/members.js';
 import type { PeerAddress } from './dial.js';
 import type { VersionRange } from './handshake-codec.js';
 import type { HandshakeHooks } from './handshake.js';
@@ -8,13 +9,20 @@ import type { PeerSecurity } from './peer-security.js';
 
 /** Options of a `TcpPeerTransport`. */
 export interface TcpPeerTransportOptions {
+  /** 0 for a joining server without an id, which can only send member requests. */
   readonly id: ServerId;
   /**
    * The cluster's configured name, at most 255 bytes of UTF-8. Peers with another name are refused.
    */
   readonly clusterId: string;
-  /** The addresses of all servers of the cluster, including this one. */
+  /** The members, including this server, until `setMembers` replaces them. */
   readonly members: ReadonlyMap<ServerId, PeerAddress>;
+  /** The servers in the option `members`. Default: `members`. */
+  readonly configured?: ReadonlyMap<ServerId, PeerAddress> | undefined;
+  /** Whether servers other than the configured ones may connect. Needs a secret. Default: false. */
+  readonly acceptsNewMembers?: boolean | undefined;
+  /** Adds the means to connect to an address that is in no member list. Default: plain TCP. */
+  readonly reach?: ((address: MemberAddress) => PeerAddress) | undefined;
   /**
    * The secret shared by all servers. Without it, anyone who can reach the port can pose as a
    * member.

@@ -1,6 +1,7 @@
 import type { HandshakeHooks } from '../peer/handshake.js';
 import { PeerError } from '../peer/peer-error.js';
 import type { DigestChecker } from './digests/digest-checker.js';
+import type { TcpPeerTransport } from '../peer/tcp-peer-transport.js';
 import type { ClusterIdentity } from './identity/cluster-identity.js';
 import type { FeatureLevels } from './levels/feature-levels.js';
 
@@ -14,12 +15,14 @@ export function handshakeHooks(
   identity: () => ClusterIdentity,
   levels: () => FeatureLevels,
   digests: () => DigestChecker,
+  admits: TcpPeerTransport['admits'],
 ): HandshakeHooks {
   return {
     localInfo: (to, isQuery) => identity().localInfo(to, isQuery),
     onPeerInfo: (from, theirs, isOutgoing) => {
       const refusal = identity().onPeerInfo(from, theirs, isOutgoing);
-      if (refusal !== undefined) return refusal;
+      // A server that may not become a peer must not make this one prepare for a feature level.
+      if (refusal !== undefined || !admits(from, theirs)) return refusal;
       const isEmpty = identity().localInfo(from, false).empty;
       if (levels().onPeerInfo(from, theirs, isEmpty)) return undefined;
       const level = Math.max(theirs.levelPrepared, levels().prepared);

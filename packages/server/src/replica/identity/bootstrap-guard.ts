@@ -107,7 +107,8 @@ export class BootstrapGuard {
     }
     const before = this.#noted();
     const list = theirs.members.join(',');
-    const isOther = theirs.members.length > 0 && list !== this.#options.membership.ids.join(',');
+    const own = this.#options.membership.ids.join(',');
+    const isOther = theirs.membersZxid === undefined && list !== '' && own !== '' && list !== own;
     // A peer with another member list is harmless if it neither serves clients nor lists this
     // server.
     if (isOther && (theirs.serving || theirs.members.includes(this.#options.id))) this.#lists.set(theirs.id, list);

@@ -61,7 +61,7 @@ export class ClusterIdentity implements HandshakeHooks {
     const own = { id, membership: options.membership, logStore: options.logStore };
     this.#bootstrap = new BootstrapGuard({ ...own, isForced, isExisting, onRestored: options.onRestored });
     this.#startup = new StartupCheck(options, {
-      mismatchWith: (theirs) => this.#mismatchWith(theirs),
+      mismatchWith: (theirs) => this.mismatchWith(theirs),
       fatalError: () => this.#fatalError,
     });
     const { state } = options;
@@ -104,7 +104,7 @@ export class ClusterIdentity implements HandshakeHooks {
     const past = holdsData ? this.#bootstrap.forget() : { history: undefined, parent: undefined, candidate: undefined };
     if (forgotten !== undefined) await logStore.noteDamage?.(forgotten);
     if (forgotten !== undefined) this.#dataIncarnation = newDataIncarnation();
-    await logStore.note?.({ ...past, members: membership.ids.join(','), life: this.#dataIncarnation });
+    await logStore.note?.({ ...past, members: membership.initialIds.join(','), life: this.#dataIncarnation });
     return forgotten;
   }
 
@@ -178,7 +178,6 @@ export class ClusterIdentity implements HandshakeHooks {
     const found = this.#recovered;
     const known = remembered(to);
     const dataIncarnation = this.#peerIncarnations.get(to);
-    const own = membership.members.get(options.serverId);
     const levelPrepared = Math.max(rules.level, (logStore.format ?? 1) - 1);
     return {
       release: VERSION,
@@ -188,7 +187,10 @@ export class ClusterIdentity implements HandshakeHooks {
       levelPlan: rules.plan,
       valueBytesPossible: valueBytesPossible(options.limits),
       members: membership.ids,
-      address: own === undefined ? '' : formatAddress(own),
+      membersZxid: membership.zxid,
+      isRestoring: membership.isRestoring,
+      mayBootstrap: options.initialClusterState !== 'existing',
+      address: formatAddress(options.ownAddress),
       isQuery,
       logRecovered: found !== undefined,
       serving: status?.serving === true && this.#conflictReason === undefined,
@@ -293,7 +295,7 @@ export class ClusterIdentity implements HandshakeHooks {
   }
 
   #compare(theirs: ServerInfo, isOutgoing: boolean): PeerError | undefined {
-    const difference = this.#mismatchWith(theirs);
+    const difference = this.mismatchWith(theirs);
     if (difference === undefined) {
       if (isOutgoing) this.#mismatches.clear(theirs.id);
       return undefined;
@@ -310,7 +312,8 @@ export class ClusterIdentity implements HandshakeHooks {
     return compareZxid(this.status?.applied ?? ZXID_ZERO, this.#recovered?.committedZxid ?? ZXID_ZERO) < 0;
   }
 
-  #mismatchWith(theirs: ServerInfo): Mismatch | undefined {
+  /** Why a server cannot be in one cluster with this one, if there is a reason. */
+  mismatchWith(theirs: ServerInfo): Mismatch | undefined {
     return findMismatch({ ...this.localInfo(theirs.id, false), id: this.#options.options.serverId }, theirs);
   }
 
@@ -327,7 +330,7 @@ export class ClusterIdentity implements HandshakeHooks {
   async #loadUuid(found: RecoveredLog): Promise<void> {
     const { logStore, membership } = this.#options;
     const { notes } = logStore;
-    checkMembers(notes?.get('members'), membership.ids);
+    if (membership.zxid === undefined) checkMembers(notes?.get('members'), membership.initialIds);
     this.#uuid = notes?.get('history');
     this.#parentUuid = notes?.get('parent');
     if (this.#uuid === undefined) {

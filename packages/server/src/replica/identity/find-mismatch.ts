@@ -34,8 +34,12 @@ export function findMismatch(own: ServerInfo, theirs: ServerInfo): Mismatch | un
   );
 }
 
-/** Compares only the member ids, because addresses can be changed one server at a time. */
+/**
+ * Compares the configured members, which count until a log has a member list. Only the ids matter,
+ * because addresses can be changed one server at a time.
+ */
 function compareMembers(own: ServerInfo, theirs: ServerInfo): Mismatch | undefined {
+  if (own.membersZxid !== undefined || theirs.membersZxid !== undefined) return undefined;
   const [here, there] = [own.members.join(', '), theirs.members.join(', ')];
   if (own.members.length === 0 || theirs.members.length === 0 || here === there) return undefined;
   return {

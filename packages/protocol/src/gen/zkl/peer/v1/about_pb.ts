@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file zkl/peer/v1/about.proto.
  */
 export const file_zkl_peer_v1_about: GenFile = /*@__PURE__*/
-  fileDesc("Chd6a2wvcGVlci92MS9hYm91dC5wcm90bxILemtsLnBlZXIudjEi+wMKBUFib3V0Eg8KB3JlbGVhc2UYASABKAkSDQoFbGV2ZWwYAiABKA0SEQoJbGV2ZWxfbWF4GAMgASgNEhYKDmxldmVsX3ByZXBhcmVkGAQgASgNEg8KB21lbWJlcnMYBSADKA0SDwoHYWRkcmVzcxgGIAEoCRIMCgRhc2tzGAcgASgIEhQKDGtub3dzX2l0c2VsZhgIIAEoCBINCgVlbXB0eRgJIAEoCBIPCgdzZXJ2aW5nGAogASgIEg8KB2hpc3RvcnkYCyABKAwSDgoGcGFyZW50GAwgASgMEhEKCWNhbmRpZGF0ZRgNIAEoDBImCgZlcG9jaHMYDiADKAsyFi56a2wucGVlci52MS5FcG9jaE1hcmsSKwoKcmVtZW1iZXJlZBgPIAEoCzIXLnprbC5wZWVyLnYxLlJlbWVtYmVyZWQSIwoGbGltaXRzGBAgASgLMhMuemtsLnBlZXIudjEuTGltaXRzEhUKDWN1cnJlbnRfZXBvY2gYESABKA0SEQoJY29tbWl0dGVkGBIgASgEEgwKBGxpZmUYEyABKAwSEgoKbGV2ZWxfcGxhbhgUIAEoDRIcChR2YWx1ZV9ieXRlc19wb3NzaWJsZRgVIAEoBBIpCgdkaWdlc3RzGBYgAygLMhguemtsLnBlZXIudjEuU3RhdGVEaWdlc3QiKwoLU3RhdGVEaWdlc3QSDAoEenhpZBgBIAEoBBIOCgZkaWdlc3QYAiABKAYiOwoJRXBvY2hNYXJrEg0KBWVwb2NoGAEgASgNEg4KBmxlYWRlchgCIAEoDRIPCgd0aW1lX21zGAMgASgEIjoKClJlbWVtYmVyZWQSDQoFZXBvY2gYASABKA0SDwoHZHVyYWJsZRgCIAEoBBIMCgRsaWZlGAMgASgMIjcKBkxpbWl0cxIXCg92YWx1ZV9ieXRlc19tYXgYASABKAQSFAoMc2Vzc2lvbnNfbWF4GAIgASgEYgZwcm90bzM");
+  fileDesc("Chd6a2wvcGVlci92MS9hYm91dC5wcm90bxILemtsLnBlZXIudjEiuwQKBUFib3V0Eg8KB3JlbGVhc2UYASABKAkSDQoFbGV2ZWwYAiABKA0SEQoJbGV2ZWxfbWF4GAMgASgNEhYKDmxldmVsX3ByZXBhcmVkGAQgASgNEg8KB21lbWJlcnMYBSADKA0SDwoHYWRkcmVzcxgGIAEoCRIUCgxtZW1iZXJzX3p4aWQYFyABKAQSEQoJcmVzdG9yaW5nGBggASgIEhUKDW1heV9ib290c3RyYXAYGSABKAgSDAoEYXNrcxgHIAEoCBIUCgxrbm93c19pdHNlbGYYCCABKAgSDQoFZW1wdHkYCSABKAgSDwoHc2VydmluZxgKIAEoCBIPCgdoaXN0b3J5GAsgASgMEg4KBnBhcmVudBgMIAEoDBIRCgljYW5kaWRhdGUYDSABKAwSJgoGZXBvY2hzGA4gAygLMhYuemtsLnBlZXIudjEuRXBvY2hNYXJrEisKCnJlbWVtYmVyZWQYDyABKAsyFy56a2wucGVlci52MS5SZW1lbWJlcmVkEiMKBmxpbWl0cxgQIAEoCzITLnprbC5wZWVyLnYxLkxpbWl0cxIVCg1jdXJyZW50X2Vwb2NoGBEgASgNEhEKCWNvbW1pdHRlZBgSIAEoBBIMCgRsaWZlGBMgASgMEhIKCmxldmVsX3BsYW4YFCABKA0SHAoUdmFsdWVfYnl0ZXNfcG9zc2libGUYFSABKAQSKQoHZGlnZXN0cxgWIAMoCzIYLnprbC5wZWVyLnYxLlN0YXRlRGlnZXN0IisKC1N0YXRlRGlnZXN0EgwKBHp4aWQYASABKAQSDgoGZGlnZXN0GAIgASgGIjsKCUVwb2NoTWFyaxINCgVlcG9jaBgBIAEoDRIOCgZsZWFkZXIYAiABKA0SDwoHdGltZV9tcxgDIAEoBCI6CgpSZW1lbWJlcmVkEg0KBWVwb2NoGAEgASgNEg8KB2R1cmFibGUYAiABKAQSDAoEbGlmZRgDIAEoDCI3CgZMaW1pdHMSFwoPdmFsdWVfYnl0ZXNfbWF4GAEgASgEEhQKDHNlc3Npb25zX21heBgCIAEoBGIGcHJvdG8z");
 
 /**
  * About is the handshake info: a server sends it to describe itself before a peer connection is
@@ -50,18 +50,39 @@ export type About = Message<"zkl.peer.v1.About"> & {
   levelPrepared: number;
 
   /**
-   * The server ids in the sender's member list.
+   * The server ids in the sender's latest member list: the logged one, else the configured one.
    *
    * @generated from field: repeated uint32 members = 5;
    */
   members: number[];
 
   /**
-   * The sender's own address in that list.
+   * The address at which the sender accepts connections.
    *
    * @generated from field: string address = 6;
    */
   address: string;
+
+  /**
+   * The zxid of the latest member list in the sender's log. 0 if the log has none.
+   *
+   * @generated from field: uint64 members_zxid = 23;
+   */
+  membersZxid: bigint;
+
+  /**
+   * True if the sender's member list is still the one that a restore wrote.
+   *
+   * @generated from field: bool restoring = 24;
+   */
+  restoring: boolean;
+
+  /**
+   * True if the sender's options would let it bootstrap a cluster after it has lost its data.
+   *
+   * @generated from field: bool may_bootstrap = 25;
+   */
+  mayBootstrap: boolean;
 
   /**
    * True if the sender only wants the receiver's handshake info, and will not keep the connection.

@@ -1,0 +1,135 @@
+import type { ServerId } from '@zkl/consensus';
+import { LEVEL_MAX } from '@zkl/wire';
+import { listenOnePort, type OnePort } from './api/port/one-port.js';
+import { waitForAddress } from './api/port/wait-for-address.js';
+import type { Logger } from './base/logger.js';
+import { ServerError } from './base/server-error.js';
+import { toServerError } from './base/to-server-error.js';
+import { VERSION } from './base/version.js';
+import { WatchedFiles } from './base/watched-files.js';
+import { formatAddress } from './options/members.js';
+import { valueBytesPossible } from './options/message-sizes.js';
+import type { ServerOptions } from './options/resolve-options.js';
+import { EMPTY_HANDSHAKE_HOOKS } from './peer/empty-handshake-hooks.js';
+import type { HandshakeHooks } from './peer/handshake.js';
+import { peerSecurityOf } from './peer/peer-security.js';
+import { TcpPeerTransport } from './peer/tcp-peer-transport.js';
+import { ServerTls } from './security/tls/server-tls.js';
+import { storedServerIdOf, transportOptionsOf, type ServerDependencies } from './server-dependencies.js';
+
+/** How long a new server tries to join. It is below the minute that a liveness probe allows. */
+const JOIN_TIMEOUT_MS = 50_000;
+const RETRY_MS = 250;
+
+/**
+ * Returns the id of a server that `members` does not list. A data directory that has an id needs no
+ * network, so a whole cluster can restart. Otherwise the leader adds this server to the member
+ * list. A crash before the id is stored is harmless: the same address gets the same id again.
+ *
+ * @throws {@link ServerError} CONFIGURATION if the cluster refuses this server or does not respond,
+ *   or an error about the port or the data directory.
+ */
+export async function obtainServerId(
+  options: ServerOptions,
+  logger: Logger,
+  dependencies: ServerDependencies,
+  timeoutMs = JOIN_TIMEOUT_MS,
+): Promise<ServerId> {
+  const files = new WatchedFiles(logger, dependencies.reloadEveryMs);
+  try {
+    const stored = await storedServerIdOf(dependencies, options);
+    // If the configured id differs from the stored one, opening the directory reports that.
+    if (stored !== undefined) return options.serverId === 0 ? stored : options.serverId;
+    return await join({ options, logger, dependencies, timeoutMs }, files);
+  } catch (error) {
+    throw toServerError(error);
+  } finally {
+    files.stop();
+  }
+}
+
+interface Joining {
+  readonly options: ServerOptions;
+  readonly logger: Logger;
+  readonly dependencies: ServerDependencies;
+  readonly timeoutMs: number;
+}
+
+/** Listens while it announces this server, because the leader verifies the announced address. */
+async function join(joining: Joining, files: WatchedFiles): Promise<ServerId> {
+  const { options, logger, dependencies } = joining;
+  const { host, port, limits } = options;
+  const tls = options.tls.mode === 'off' ? undefined : new ServerTls(options, logger, files);
+  const transport = new TcpPeerTransport({
+    ...transportOptionsOf(dependencies, options),
+    members: new Map(),
+    security: peerSecurityOf(options, logger, files, tls),
+    hooks: hooksOf(joining),
+    logger,
+  });
+  const listen = (): Promise<OnePort> =>
+    listenOnePort({
+      host,
+      port,
+      limits: { connectionsMax: limits.connectionsMax, connectionsPerAddressMax: limits.connectionsPerAddressMax },
+      listen: dependencies.listen,
+      tls,
+      onHttp: (_request, response) => void response.writeHead(503).end(),
+      onPeer: (socket, head) => transport.accept(socket, head),
+    });
+  const stopping = new AbortController();
+  dependencies.onAddressWait?.(async () => stopping.abort());
+  const listener = await (dependencies.waitForAddress === true
+    ? waitForAddress(listen, ({ message }) =>
+        logger.warn({ event: 'waits_for_address', host }, `${message}; retrying every second`),
+      )
+    : listen());
+  try {
+    return await announce(joining, transport, stopping.signal);
+  } finally {
+    await transport.stop();
+    await listener.close({ graceMs: 0 });
+    dependencies.onAddressWait?.(undefined);
+  }
+}
+
+async function announce(
+  { options, logger, timeoutMs }: Joining,
+  transport: TcpPeerTransport,
+  stopped: AbortSignal,
+): Promise<ServerId> {
+  const address = formatAddress(options.ownAddress);
+  const targets = [...options.join, ...options.members.values()].filter((at) => formatAddress(at) !== address);
+  const request = { kind: 'announce', address, wantsVote: !options.observer } as const;
+  const endMs = performance.now() + timeoutMs;
+  let reported: string | undefined;
+  for (;;) {
+    const reply = await transport.askLeader(targets, request, stopped);
+    if (stopped.aborted) throw new ServerError('INTERNAL', 'the server was stopped before it joined the cluster');
+    if (reply.kind === 'done') {
+      logger.info({ event: 'joined', serverId: reply.id, address }, `joined the cluster as server ${reply.id}`);
+      return reply.id;
+    }
+    if (reply.kind === 'refused' || performance.now() >= endMs) {
+      const within = reply.kind === 'refused' ? '' : ` within ${timeoutMs / 1_000} s`;
+      throw new ServerError('CONFIGURATION', `cannot join the cluster${within}: ${reply.message}`);
+    }
+    if (reply.message !== reported) logger.warn({ event: 'waits_to_join' }, `cannot join yet: ${reply.message}`);
+    reported = reply.message;
+    await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+  }
+}
+
+/** Describes a server without data, so that the leader can check its release and its limits. */
+function hooksOf({ options, dependencies }: Joining): HandshakeHooks {
+  return {
+    ...EMPTY_HANDSHAKE_HOOKS,
+    localInfo: (to, isQuery) => ({
+      ...EMPTY_HANDSHAKE_HOOKS.localInfo(to, isQuery),
+      release: VERSION,
+      levelMax: dependencies.levelMax ?? LEVEL_MAX,
+      valueBytesPossible: valueBytesPossible(options.limits),
+      address: formatAddress(options.ownAddress),
+    }),
+  };
+}
