@@ -1,4 +1,4 @@
-import type { Block, RecoveredLog, Zxid } from '@zkl/consensus';
+import type { Block, LogWrite, RecoveredLog, ServerId, Zxid } from '@zkl/consensus';
 import type { Result } from '@zkl/state-machine';
 import type { CommittedLog } from '../shared/committed-log.js';
 import type { NodeServer } from './server.js';
@@ -7,7 +7,8 @@ import type { Call } from '../history/record.js';
 /** What checkers see of the run that they watch. */
 export interface NodeView {
   readonly servers: readonly NodeServer[];
-  readonly quorum: number;
+  /** The voters until the log has a member list. */
+  readonly initialVoters: readonly ServerId[];
   readonly committed: CommittedLog;
   readonly history: readonly Call[];
   /** Notes, for the report of the level, that it happened once more. */
@@ -19,6 +20,8 @@ export interface NodeView {
 /** Watches one property, at every event that it is told of. */
 export interface NodeChecker {
   onOpened?(server: NodeServer, recovered: RecoveredLog): void;
+  /** A write to the server's log store begins. */
+  onWrite?(server: NodeServer, write: LogWrite): void;
   onStatus?(server: NodeServer): void;
   /** `isNew`: nobody had applied it before; it is in the committed log now. */
   onApplied?(server: NodeServer, block: Block, results: readonly Result[], digest: string, isNew: boolean): void;

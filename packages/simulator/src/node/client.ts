@@ -113,7 +113,9 @@ export class NodeClient {
     const { servers, random } = this.#around;
     const known = this.#leader;
     this.#leader = undefined;
-    return (known === undefined ? undefined : servers[known - 1]) ?? random.pick(servers);
+    return (
+      (known === undefined ? undefined : servers[known - 1]) ?? random.pick(servers.filter(({ isAbsent }) => !isAbsent))
+    );
   }
 
   /** There and back again; either way may be lost with the process. */

@@ -1,4 +1,4 @@
-import { formatZxid, sameZxid, type Block, type RecoveredLog, type ServerId, type Zxid } from '@zkl/consensus';
+import { formatZxid, Quorums, sameZxid, type Block, type RecoveredLog, type ServerId, type Zxid } from '@zkl/consensus';
 import type { Result } from '@zkl/state-machine';
 import { describeMessage } from '../shared/describe-message.js';
 import { UNITS_PER_TICK } from '../shared/event-queue.js';
@@ -14,7 +14,8 @@ import { NodeFaults } from './faults.js';
 import type { NodeSettings } from './settings.js';
 import { createPlan, readPlan, registerWritePlan, type Plan } from './operation-plan.js';
 import { NodeClient } from './client.js';
-import { NodeServer, type ServerSurroundings } from './server.js';
+import { Operator } from './operator.js';
+import { describeVoters, NodeServer, type ServerSurroundings } from './server.js';
 import { SnapshotStream } from './snapshot-stream.js';
 
 const LAST_CALLS_MAX = 5;
@@ -23,26 +24,31 @@ const LAST_CALLS_MAX = 5;
 export class NodeCluster extends SimulatedCluster<NodeSettings, NodeChecker> implements NodeView {
   readonly committed = new CommittedLog();
   readonly history: Call[] = [];
-  readonly quorum: number;
+  readonly initialVoters: readonly ServerId[];
   readonly servers: readonly NodeServer[];
   readonly clients: readonly NodeClient[];
   readonly network: VirtualNetwork;
   readonly faults: NodeFaults;
+  readonly #operator: Operator;
 
   constructor(settings: NodeSettings, checkers: readonly NodeCheckerFactory[], print?: Print) {
     super(settings, print);
     const { queue } = this;
     const random = new Random(settings.seed, 12);
-    const ids = Array.from({ length: settings.servers }, (_, index) => index + 1);
-    this.quorum = Math.floor(ids.length / 2) + 1;
+    const size = settings.servers + (settings.changeEvery > 0 ? settings.joiners : 0);
+    const ids = Array.from({ length: size }, (_, index) => index + 1);
+    this.initialVoters = ids.slice(0, settings.servers);
     this.network = this.#makeNetwork(ids, random);
     const around = { queue, random, settings, trace: this.trace };
     const count = (what: string): void => this.count(what);
-    const surroundings = this.#serverSurroundings({ ...around, ids, count });
-    this.servers = ids.map((id) => new NodeServer(id, surroundings));
-    const { servers, history } = this;
+    const surroundings = this.#serverSurroundings({ ...around, count });
+    this.servers = ids.map((id) => new NodeServer(id, this.initialVoters, surroundings));
+    const { servers, history, network } = this;
+    const violate = (property: string, message: string): void => this.violate(property, message);
     this.checkers = checkers.map((create) => create(this));
-    this.faults = new NodeFaults({ ...around, network: this.network, servers, count, after: queue.after.bind(queue) });
+    const operator = new Operator({ queue, settings, servers, count, violate, forget: (id) => network.forget(id) });
+    this.#operator = operator;
+    this.faults = new NodeFaults({ ...around, network, operator, servers, count, after: queue.after.bind(queue) });
     const clientSurroundings = {
       ...around,
       servers,
@@ -53,17 +59,19 @@ export class NodeCluster extends SimulatedCluster<NodeSettings, NodeChecker> imp
       onRead: (server: NodeServer, operation: Call, served: Zxid): void =>
         this.each((checker) => checker.onRead?.(server, operation, served)),
       onDone: (client: string): void => this.trace.add(7, 0, client.length + history.length),
-      violate: (property: string, message: string): void => this.violate(property, message),
+      violate,
     };
     this.clients = Array.from({ length: settings.clients }, (_, n) => new NodeClient(`c${n + 1}`, clientSurroundings));
   }
 
   *events(): Events {
     this.faults.start();
+    this.#operator.start();
     for (const client of this.clients) client.start();
     yield* this.runFor(this.settings.safetyTicks * UNITS_PER_TICK);
     this.trace.line(0, 'all faults end');
     for (const client of this.clients) client.stop();
+    this.#operator.stop();
     this.faults.healAll();
     yield* this.#settle('after the faults have ended');
     yield* this.#callAll();
@@ -108,9 +116,13 @@ export class NodeCluster extends SimulatedCluster<NodeSettings, NodeChecker> imp
       .map(({ run }) => run?.node.status)
       .find((status) => status?.role === 'leading' && status.serving);
     if (leader === undefined) return false;
+    const quorums =
+      leader.members === undefined ? Quorums.ofVoters(this.initialVoters) : Quorums.of(leader.members.list);
+    if (quorums.isJoint || !quorums.isVoter(leader.leader!)) return false;
     return (
       this.clients.every(({ isIdle }) => isIdle) &&
-      this.servers.every(({ run, durable, harmedInRun }) => {
+      this.servers.every(({ id, isAbsent, run, durable, harmedInRun }) => {
+        if (isAbsent && !quorums.isMember(id)) return true;
         const status = run?.node.status;
         if (status?.serving !== true || status.leader !== leader.leader || status.epoch !== leader.epoch) return false;
         if (status.standing !== 'voter' || (harmedInRun !== undefined && run!.number > harmedInRun)) return false;
@@ -128,7 +140,7 @@ export class NodeCluster extends SimulatedCluster<NodeSettings, NodeChecker> imp
       const { role, serving, epoch, standing, lastLogged, applied, lookingBecause } = run.node.status;
       const at = `${formatZxid(lastLogged)}, applied ${formatZxid(applied)}`;
       const harm = harmedInRun === undefined ? '' : ', harmed';
-      return `${id} ${role}${serving ? ' serving' : ''} ${standing}${harm} epoch ${epoch} at ${at} (${lookingBecause})`;
+      return `${id} ${role}${serving ? ' serving' : ''} ${standing}${harm} epoch ${epoch} at ${at}${describeVoters(run.node.status)} (${lookingBecause})`;
     });
     const busy = this.clients.filter(({ isIdle }) => !isIdle).map(({ id }) => `${id} waits`);
     return [...each, ...busy].join('; ');
@@ -156,7 +168,7 @@ export class NodeCluster extends SimulatedCluster<NodeSettings, NodeChecker> imp
   }
 
   #serverSurroundings(
-    around: Pick<ServerSurroundings, 'queue' | 'random' | 'settings' | 'trace' | 'ids' | 'count'>,
+    around: Pick<ServerSurroundings, 'queue' | 'random' | 'settings' | 'trace' | 'count'>,
   ): ServerSurroundings {
     const network = this.network;
     return {
@@ -173,6 +185,7 @@ export class NodeCluster extends SimulatedCluster<NodeSettings, NodeChecker> imp
         await new SnapshotStream({ queue, from, attempt, snapshot, signal, sender, receiver, isOpen, latency }).send();
       },
       onOpened: (server, recovered) => this.#onOpened(server, recovered),
+      onWrite: (server, write) => this.each((checker) => checker.onWrite?.(server, write)),
       onApplied: (server, block, results, digest) => this.#onApplied(server, block, results, digest),
       onRestored: (server, zxid, digest) => this.each((checker) => checker.onRestored?.(server, zxid, digest)),
       onStatus: (server) => this.each((checker) => checker.onStatus?.(server)),
@@ -188,5 +201,6 @@ export class NodeCluster extends SimulatedCluster<NodeSettings, NodeChecker> imp
   #onApplied(server: NodeServer, block: Block, results: readonly Result[], digest: string): void {
     const isNew = this.committed.apply(block) !== undefined;
     this.each((checker) => checker.onApplied?.(server, block, results, digest, isNew));
+    if (isNew) this.#operator.onCommitted(block);
   }
 }

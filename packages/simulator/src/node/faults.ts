@@ -1,5 +1,6 @@
 import { UNITS_PER_TICK } from '../shared/event-queue.js';
 import { spoilHardState, spoilSomeFile } from './disk-faults.js';
+import type { Operator } from './operator.js';
 import type { NodeFaultWeights, NodeSettings } from './settings.js';
 import type { NodeServer } from './server.js';
 import type { Way } from '../shared/faults.js';
@@ -11,6 +12,7 @@ type FaultKind = keyof NodeFaultWeights;
 interface NodeFaultSurroundings extends ProcessFaultSurroundings<FaultKind, NodeServer> {
   readonly settings: NodeSettings;
   readonly network: VirtualNetwork;
+  readonly operator: Operator;
 }
 
 /** What goes wrong at the level of nodes. */
@@ -37,6 +39,17 @@ export class NodeFaults extends ProcessFaults<FaultKind, NodeServer, NodeFaultSu
     for (const server of servers) server.turnDelayMax = Math.min(server.turnDelayMax, 8);
     network.healAll(MILD_NETWORK);
     for (const server of servers) server.start();
+  }
+
+  protected override victim(): NodeServer {
+    for (;;) {
+      const victim = super.victim();
+      if (!victim.isAbsent) return victim;
+    }
+  }
+
+  protected override canLose(victim: NodeServer): boolean {
+    return this.around.operator.canLose(victim);
   }
 
   protected strike(kind: FaultKind, index: number): void {

@@ -49,6 +49,8 @@ export function runManyNodes(options: RunManyNodesOptions): Promise<NodeTotals> 
 
 function* milderSettings(settings: NodeSettings): Iterable<Partial<NodeSettings>> {
   for (const faults of withoutOneKind(settings.faults)) yield { faults };
+  if (settings.changeEvery > 0) yield { changeEvery: 0 };
+  if (settings.changeEvery > 0 && settings.joiners > 1) yield { joiners: settings.joiners - 1 };
   if (settings.servers > 3) yield { servers: settings.servers - 2 };
   if (settings.clients > 1) yield { clients: 1 };
   if (settings.keys > 1) yield { keys: 1 };

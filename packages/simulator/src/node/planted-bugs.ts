@@ -25,6 +25,7 @@ function only(...kinds: (keyof NodeFaultWeights)[]): NodeFaultWeights {
 
 const SLOW_WRITES = { readUnits: 1, writeUnits: 100, spreadUnits: 50, stallRate: 0 };
 const BUSY = { clients: 4, thinkTime: 10, valueBytes: 8, turnDelayMax: 1 };
+const CHANGING = { servers: 3, changeEvery: 400, faultEvery: 2_000, faultLasts: 400 };
 
 /**
  * The bugs in storage, driver, request handling and client that the node level must detect, each
@@ -63,6 +64,8 @@ export const PLANTED_NODE_BUGS: readonly PlantedBug<NodeSettings>[] = [
   }),
   bug('driver-releases-before-flush', 20, 'ZOOKEEPER-3911'),
   bug('snapshot-without-exactly-once', 20),
+  bug('store-forgets-uncommitted-member-list', 20, '', { ...CHANGING, faults: only('kill', 'powerLossAll') }),
+  bug('snapshot-without-member-list', 20, '', { ...CHANGING, faults: only('kill'), snapshotEveryBytes: 500 }),
   bug('edge-reads-without-barrier', 20, 'ZooKeeper by default'),
   bug('edge-ignores-at-least', 30),
   bug('client-retries-under-another-name', 30),

@@ -27,7 +27,6 @@ export interface RunSurroundings {
   readonly settings: NodeSettings;
   readonly queue: EventQueue;
   readonly random: Random;
-  readonly ids: readonly ServerId[];
   attach(id: ServerId): void;
   detach(id: ServerId): void;
   sendSnapshot(
@@ -48,6 +47,8 @@ export interface RunServer {
   readonly durable: DurableLog;
   /** The present run: any other one is dead. */
   readonly run: ServerRun | undefined;
+  readonly voters: readonly ServerId[];
+  readonly joinsExisting: boolean;
   readonly clockRate: number;
   readonly wallOffsetMs: number;
   readonly turnDelayMax: number;
@@ -107,7 +108,8 @@ export class ServerRun implements StreamEnd {
     const clock = new SimulatedClock(queue, random, this, server.clockRate, () => server.turnDelayMax);
     this.node = new ConsensusNode<Result>({
       id: server.id,
-      voters: around.ids,
+      voters: server.voters,
+      joinsExisting: server.joinsExisting,
       logStore: this.store,
       transport: this.#transport,
       stateMachine: this.machine,

@@ -5,6 +5,7 @@ import {
   type Block,
   type LogWrite,
   type Message,
+  type NodeStatus,
   type RecoveredLog,
   type ServerId,
   type Zxid,
@@ -22,6 +23,7 @@ export interface ServerSurroundings extends RunSurroundings {
   readonly trace: Trace;
   send(from: ServerId, to: ServerId, message: Message): void;
   onOpened(server: NodeServer, recovered: RecoveredLog): void;
+  onWrite(server: NodeServer, write: LogWrite): void;
   onApplied(server: NodeServer, block: Block, results: readonly Result[], digest: string): void;
   onRestored(server: NodeServer, zxid: Zxid, digest: string): void;
   onStatus(server: NodeServer): void;
@@ -39,6 +41,10 @@ export class NodeServer implements RunServer {
   readonly around: ServerSurroundings;
   readonly disk: SimulatedDisk;
   readonly clockRate: number;
+  /** The configured voters. Empty for a server that joins. */
+  voters: readonly ServerId[];
+  /** True before it has joined, and after it was removed and shut down. Nothing starts it then. */
+  isAbsent = false;
   durable = new DurableLog();
   run: ServerRun | undefined;
   wallOffsetMs = 0;
@@ -51,8 +57,9 @@ export class NodeServer implements RunServer {
   #held: (() => void)[] = [];
   #runs = 0;
 
-  constructor(id: ServerId, around: ServerSurroundings) {
+  constructor(id: ServerId, voters: readonly ServerId[], around: ServerSurroundings) {
     this.id = id;
+    this.voters = voters;
     this.around = around;
     const { settings, random, queue } = around;
     this.turnDelayMax = settings.turnDelayMax;
@@ -91,8 +98,16 @@ export class NodeServer implements RunServer {
     return this.harmedInRun === undefined && this.durable.hardState.currentEpoch > 0;
   }
 
+  /**
+   * Where members change, initial members that have lost their data could be a majority of the
+   * configured voters. As the manual requires, they are restarted as members of an existing cluster.
+   */
+  get joinsExisting(): boolean {
+    return this.around.settings.changeEvery > 0 && this.harmedInRun !== undefined;
+  }
+
   start(): void {
-    if (this.run !== undefined) return;
+    if (this.run !== undefined || this.isAbsent) return;
     this.tell('starts');
     this.#isPaused = false;
     this.#held = [];
@@ -198,6 +213,7 @@ export class NodeServer implements RunServer {
 
   onWrite(write: LogWrite): void {
     this.durable.begin(write);
+    this.around.onWrite(this, write);
   }
 
   onWritten(write: LogWrite): void {
@@ -235,7 +251,7 @@ export class NodeServer implements RunServer {
     this.around.trace.add(4, this.id, epoch * 8 + (serving ? 4 : 0) + role.length);
     if (this.around.trace.isPrinted)
       this.tell(
-        `is ${role}${serving ? `, serving under ${leader ?? 0}` : ''}${why}: ${standing}, epoch ${epoch}, log ${formatZxid(status.lastLogged)}`,
+        `is ${role}${serving ? `, serving under ${leader ?? 0}` : ''}${why}: ${standing}, epoch ${epoch}, log ${formatZxid(status.lastLogged)}${describeVoters(status)}`,
       );
     if (this.harmedInRun !== undefined && this.runNumber > this.harmedInRun && serving && standing === 'voter')
       this.#isWellAgain();
@@ -303,6 +319,10 @@ export class NodeServer implements RunServer {
       this.around.fail(new Violation('no-unexplained-end', `server ${this.id} ended: ${error.stack ?? error.message}`));
     } else this.around.count(`ended: ${code}`);
   }
+}
+
+export function describeVoters({ members }: NodeStatus): string {
+  return members === undefined ? '' : `, voters ${JSON.stringify(members.list.voters)} of ${formatZxid(members.zxid)}`;
 }
 
 function describeWrite({ truncateTo, blocks, hardState, repaired }: LogWrite): string {

@@ -37,7 +37,12 @@ export interface NodeFaultWeights {
 /** Everything about a run but its chance. Times are in units unless the name says otherwise. */
 export interface NodeSettings {
   readonly seed: number;
+  /** The number of initial members. */
   readonly servers: number;
+  /** The mean time between membership changes and leadership transfers; 0 for a fixed cluster. */
+  readonly changeEvery: number;
+  /** How many other servers may join, if the members change. */
+  readonly joiners: number;
   readonly clients: number;
   readonly heartbeatMs: number;
   readonly electionTimeoutMs: number;
@@ -75,6 +80,8 @@ export interface NodeSettings {
 
 export type DrawNodeOptions = DrawOptions<NodeSettings>;
 
+/** The share of seeds whose members change. */
+const MEMBERS_SHARE = 0.25;
 const SIZES = [1, 2, 3, 3, 3, 3, 3, 3, 4, 5, 5, 5, 7, 9];
 
 /** Draws the settings of a seed. */
@@ -83,9 +90,13 @@ export function drawNodeSettings(seed: number, options: DrawNodeOptions = {}): N
   const more = new Random(seed, 13);
   const servers = more.chance(0.04) ? more.pick([6, 8]) : random.pick(SIZES);
   const electionTimeoutMs = TICK_MS * random.pick([8, 12, 20]);
+  const membership = new Random(seed, 14);
+  const changesMembers = membership.chance(MEMBERS_SHARE) || options.members === true;
   return {
     seed,
-    servers: options.servers ?? servers,
+    servers: options.servers ?? (changesMembers ? membership.pick([1, 2, 3, 3, 3, 4, 5]) : servers),
+    changeEvery: changesMembers ? UNITS_PER_TICK * membership.pick([2, 4, 10, 25]) : 0,
+    joiners: membership.between(1, 4),
     clients: random.between(1, 4),
     heartbeatMs: TICK_MS * random.between(1, Math.floor(electionTimeoutMs / TICK_MS / 4)),
     electionTimeoutMs,
@@ -114,7 +125,7 @@ export function drawNodeSettings(seed: number, options: DrawNodeOptions = {}): N
     inflightBytes: random.pick([300, 2_000, 1 << 20]),
     blockBytesMax: random.pick([100, 1_000, 1 << 16]),
     valueBytes: random.pick([8, 8, 100, 600]),
-    safetyTicks: random.pick([100, 200, 300]),
+    safetyTicks: random.pick([100, 200, 300]) + (changesMembers ? 100 : 0),
     plantedBugs: options.plantedBugs ?? new Set(),
     ...options.override,
   };

@@ -46,6 +46,8 @@ export const NODE_DESCRIPTIONS: BugDescriptions = {
     'A read is served after the quorum check, without waiting for writes to be applied.',
   'driver-releases-before-flush': 'Acks are sent before the flush.',
   'snapshot-without-exactly-once': 'Snapshots omit the exactly-once table.',
+  'store-forgets-uncommitted-member-list': 'Recovery returns only the last committed member list.',
+  'snapshot-without-member-list': 'Snapshots omit the member list.',
   'edge-reads-without-barrier': 'Linearizable reads are served as local reads.',
   'edge-ignores-at-least': 'A read does not wait for the zxid that it requires.',
   'client-retries-under-another-name': 'A retry gets a new write id.',

@@ -3,9 +3,11 @@ import { durableIsFound } from './durable-is-found.js';
 import { durableOnQuorum } from './durable-on-quorum.js';
 import { exactlyOnce } from './exactly-once.js';
 import { linearizableHistory } from './linearizable-history.js';
+import { memberListsMatchLog } from './member-lists-match-log.js';
 import { oneHistory } from './one-history.js';
 import { oneLeader } from './one-leader.js';
 import { readsAreHistory } from './reads-are-history.js';
+import { votersChangeJointly } from './voters-change-jointly.js';
 
 /** Each watches one property. */
 export const ALL_NODE_CHECKERS: readonly NodeCheckerFactory[] = [
@@ -13,6 +15,8 @@ export const ALL_NODE_CHECKERS: readonly NodeCheckerFactory[] = [
   oneHistory,
   durableOnQuorum,
   durableIsFound,
+  memberListsMatchLog,
+  votersChangeJointly,
   exactlyOnce,
   readsAreHistory,
   linearizableHistory,
