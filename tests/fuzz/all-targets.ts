@@ -7,6 +7,7 @@ import { endpointTargets } from './targets/endpoints.js';
 import { hostileServerTargets } from './targets/hostile-server.js';
 import { hostileWebTargets } from './targets/hostile-web.js';
 import { logStoreTargets } from './targets/log-store.js';
+import { memberListTargets } from './targets/member-list.js';
 import { peerTargets } from './targets/peer.js';
 import { peerControlTargets } from './targets/peer-control.js';
 import { stateMachineTargets } from './targets/state-machine.js';
@@ -21,6 +22,7 @@ export const allTargets: readonly FuzzTarget[] = [
   ...peerTargets,
   ...peerControlTargets,
   ...logStoreTargets,
+  ...memberListTargets,
   ...stateMachineTargets,
   ...backupTargets,
   ...textTargets,

@@ -1,4 +1,5 @@
-import { BlockMaker } from '@zkl/consensus/testing';
+import { crc32 } from 'node:zlib';
+import { BlockMaker, sampleMemberList } from '@zkl/consensus/testing';
 import { joinOperations, type Block } from '@zkl/consensus';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -26,6 +27,20 @@ const blocks: fc.Arbitrary<Block> = fc
   }));
 
 describe('a record', () => {
+  it('has kind 1 for a members block, and is invalid with an unknown kind or a malformed list', () => {
+    const withKind = (block: Block, kind: number): Uint8Array => {
+      const record = Buffer.from(encodeRecord(block));
+      record.writeUInt32LE(kind, 44);
+      record.writeUInt32LE(crc32(record.subarray(8)), 4);
+      return new Uint8Array(record);
+    };
+    const maker = new BlockMaker();
+    const [writes, members] = [maker.next(), maker.nextMembers(sampleMemberList(3))];
+    expect([writes, members].map(encodeRecord)).toEqual([withKind(writes, 0), withKind(members, 1)]);
+    expect(() => decodeRecord(withKind(writes, 2))).toThrow(/unknown kind 2/);
+    expect(() => decodeRecord(withKind(writes, 1))).toThrow(/not a valid record: invalid member list/);
+  });
+
   it('gives back the block, wherever it stands', () => {
     fc.assert(
       fc.property(blocks, fc.nat(70), (block, offset) => {

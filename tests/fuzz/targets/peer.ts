@@ -2,7 +2,11 @@ import { isDeepStrictEqual } from 'node:util';
 import { crc32 } from 'node:zlib';
 import { LogStoreError } from '@zkl/log-store';
 import fc from 'fast-check';
-import { comparable, sampleMessages } from '../../../packages/consensus/src/testing/sample-messages.js';
+import {
+  comparable,
+  sampleMembershipMessages,
+  sampleMessages,
+} from '../../../packages/consensus/src/testing/sample-messages.js';
 import { limitedBody } from '../../../packages/server/src/api/http/limited-body.js';
 import { PartialRequests } from '../../../packages/server/src/api/http/partial-requests.js';
 import {
@@ -147,7 +151,10 @@ const reply = fc.oneof(
 const frame = fc.oneof(
   // The largest sample is a waste of time when it is cut and turned a thousand times.
   fc
-    .constantFrom(...sampleMessages().filter((message) => message.kind !== 'append' || message.blocks.length === 0))
+    .constantFrom(
+      ...sampleMessages().filter((message) => message.kind !== 'append' || message.blocks.length === 0),
+      ...sampleMembershipMessages(),
+    )
     .map((message) => written((writer) => encodeMessage(writer, message))),
   fc.array(fc.nat(300), { maxLength: 4 }).map((sizes) => {
     const blocks = sizes.map((size, at) => ({

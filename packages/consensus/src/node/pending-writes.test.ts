@@ -41,6 +41,16 @@ describe('PendingWrites', () => {
     expect([pending.bytes, pending.count]).toEqual([0, 0]);
   });
 
+  it('still answers the committed writes of a former leader when they are applied', () => {
+    const pending = new PendingWrites<string>();
+    const { outcomes, done } = collect();
+    for (const counter of [1, 2]) pending.assign(pending.add([done], 10), block(1, counter, 1));
+    pending.abandon({ epoch: 1, counter: 1 });
+    pending.settle(block(1, 1, 1), ['a']);
+    expect(outcomes).toEqual([{ kind: 'unknown' }, { kind: 'applied', result: 'a' }]);
+    expect([pending.bytes, pending.count]).toEqual([0, 0]);
+  });
+
   it('tells why a batch was refused, and lets the next one be answered', () => {
     const pending = new PendingWrites<string>();
     const { outcomes, done } = collect();

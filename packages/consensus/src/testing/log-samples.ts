@@ -1,5 +1,6 @@
 import type { Block } from '../core/block.js';
 import { endOf } from '../core/block.js';
+import type { MemberList } from '../core/member-list.js';
 import { type Zxid, ZXID_ZERO } from '../core/zxid.js';
 
 /** Generates consecutive blocks with distinguishable contents. */
@@ -46,9 +47,25 @@ export class BlockMaker {
     return block;
   }
 
+  /** One members block, in the last block's epoch. */
+  nextMembers(members: MemberList): Block {
+    return { ...this.next({ payloadBytes: 0 }), members };
+  }
+
   several(howMany: number, options: { count?: number; payloadBytes?: number; epoch?: number } = {}): Block[] {
     return Array.from({ length: howMany }, () => this.next(options));
   }
+}
+
+/** A list of the servers 1 to `size`. From two on it is joint: server 1 leaves, and the last joins. */
+export function sampleMemberList(size: number): MemberList {
+  const ids = Array.from({ length: size }, (_, index) => index + 1);
+  return {
+    voters: size === 1 ? [ids] : [ids.slice(0, -1), ids.slice(1)],
+    members: ids.map((id) => ({ id, address: `db${id}.example:7001`, wantsVote: id > 1 })),
+    removed: size === 1 ? [] : [1],
+    highestId: size + 1,
+  };
 }
 
 /** Generates non-zero bytes that depend on `seed` and on their offset. */

@@ -6,6 +6,7 @@ import type { LogRead } from '../node/ports.js';
 import { comparableBlock, digest, pattern } from './log-samples.js';
 import { Bench, joinBytes, type LogStoreData } from './log-store-bench.js';
 import { walkAtRandom } from './log-store-walk.js';
+import { memberListTests } from './member-list-suite.js';
 
 /**
  * Defines the tests that every LogStore must pass. Call it in a Vitest file, with a function that
@@ -37,6 +38,7 @@ export function logStoreSuite(name: string, makeData: () => Promise<LogStoreData
       purgeTests(start);
     });
     describe('installs snapshots', () => installationTests(start));
+    describe('stores member lists', () => memberListTests(start));
     describe('agrees with a simple model', () => {
       for (let seed = 1; seed <= 20; seed += 1) {
         it(`on a random walk, seed ${seed}`, async () => {

@@ -3,12 +3,14 @@ import type { Message } from '../core/messages.js';
 import type { ServerId } from '../core/server-id.js';
 import type { Zxid } from '../core/zxid.js';
 import type { PeerEvents, PeerTransport, SnapshotReader } from '../node/ports.js';
-import { comparable, sampleMessages } from './sample-messages.js';
+import { comparable, sampleMembershipMessages, sampleMessages } from './sample-messages.js';
 
 /** The set of transports that one test of the suite uses. */
 export interface PeerTransportCluster {
   /** One transport per server, not started yet. */
   readonly transports: ReadonlyMap<ServerId, PeerTransport>;
+  /** True if the transports also carry `Block.members` and `Leaving.successor`. Default: false. */
+  readonly supportsMembershipChanges?: boolean;
   /** Closes the connection between two servers once. They may reconnect. */
   disconnect(a: ServerId, b: ServerId): void;
   /** Called at the end of each test, after all transports are stopped. */
@@ -72,7 +74,8 @@ function messageTests(startAll: StartAll): void {
 
   it('carries every kind of message unchanged', async () => {
     const servers = await startAll(1, 2);
-    const messages = sampleMessages();
+    const more = servers.cluster.supportsMembershipChanges === true ? sampleMembershipMessages() : [];
+    const messages = [...sampleMessages(), ...more];
     for (const message of messages) servers.transport(1).send(2, message);
     await until(() => servers.events(2).messages.length >= messages.length, 'all have arrived');
     expect(servers.events(2).messages).toEqual(messages.map((message) => ({ from: 1, message: comparable(message) })));

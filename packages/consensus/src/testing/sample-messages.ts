@@ -1,5 +1,6 @@
 import type { Block } from '../core/block.js';
 import type { Message } from '../core/messages.js';
+import { sampleMemberList } from './log-samples.js';
 
 /** One of each kind, with the extremes of its numbers. */
 export function sampleMessages(): Message[] {
@@ -50,6 +51,15 @@ export function sampleMessages(): Message[] {
     { kind: 'readReply', attempt, request: attempt, zxid: last },
     { kind: 'leaving', attempt },
     { kind: 'refuse', attempt },
+  ];
+}
+
+/** The messages that only a cluster whose members change sends. */
+export function sampleMembershipMessages(): Message[] {
+  const blocks = [{ ...sampleBlock(1, 0), members: sampleMemberList(3) }, sampleBlock(2, 20)];
+  return [
+    { kind: 'append', attempt: 1, blocks, committed: { epoch: 3, counter: 12 } },
+    { kind: 'leaving', attempt: 1, successor: 65_535 },
   ];
 }
 

@@ -5,7 +5,7 @@ import { isFollowFolder } from '../backup/follow-files.js';
 import { EXIT_CODES } from '../base/server-error.js';
 import { formatTable } from './format-table.js';
 import { inspectFollowFolder } from './inspect-follow.js';
-import { recordPrinter } from './inspect-records.js';
+import { describeMemberList, recordPrinter } from './inspect-records.js';
 
 /**
  * Adds `zkl-server inspect <directory>`, which prints the contents of a data directory without
@@ -51,7 +51,7 @@ function isZxid(value: unknown): value is Zxid {
 }
 
 function describe(inspection: FolderInspection): string {
-  const { identity, hardState, firstZxid, lastZxid, committedZxid, temporary } = inspection;
+  const { identity, hardState, firstZxid, lastZxid, committedZxid, memberLists = [], temporary } = inspection;
   const owner = identity === undefined ? 'none' : `server ${identity.serverId} of cluster ${identity.clusterId}`;
   const epochs =
     hardState === undefined ? 'none' : `accepted ${hardState.acceptedEpoch}, current ${hardState.currentEpoch}`;
@@ -60,6 +60,7 @@ function describe(inspection: FolderInspection): string {
     `identity   ${owner}`,
     `epochs     ${epochs}`,
     `zxids      after ${formatZxid(firstZxid)}, up to ${formatZxid(lastZxid)}; committed at least ${formatZxid(committedZxid)}`,
+    ...memberLists.map(({ zxid, list }) => `members    from ${formatZxid(zxid)}: ${describeMemberList(list)}`),
     '',
     ...section('log', segmentRows(inspection.segments)),
     ...section('snapshots', snapshotRows(inspection.snapshots)),

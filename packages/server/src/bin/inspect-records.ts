@@ -1,4 +1,4 @@
-import { formatZxid, type Block, type Zxid } from '@zkl/consensus';
+import { formatZxid, type Block, type MemberList, type Zxid } from '@zkl/consensus';
 import type { InspectOptions } from '@zkl/log-store';
 import { decodeCommand, type Command, type DecodedCommand } from '@zkl/state-machine';
 
@@ -12,10 +12,11 @@ interface WriteRecord {
   readonly time: string;
   readonly leader: number;
   /**
-   * The command kind, `malformed` if it cannot be decoded, or `nothing` for a leader's empty block,
-   * which has no timestamp.
+   * The command kind, `malformed` if it cannot be decoded, `members` for a member list, or `nothing`
+   * for a leader's empty block. The last two have no timestamp.
    */
   readonly kind: string;
+  readonly members?: MemberList;
   readonly path?: string;
   /** Size of the value in bytes, or null if the value is null. */
   readonly dataBytes?: number | null;
@@ -37,18 +38,27 @@ export function recordPrinter(asJson: boolean): Pick<InspectOptions, 'onBlock' |
 
 /** The writes of a block, in order. */
 export function recordsOf(block: Block): WriteRecord[] {
-  const { payload, epoch, leader } = block;
+  const { payload, epoch, leader, members } = block;
   const view = new DataView(payload.buffer, payload.byteOffset, payload.byteLength);
   const time = new Date(block.timeMs).toISOString();
+  const empty = members === undefined ? { kind: 'nothing' } : { kind: 'members', members };
   const records: WriteRecord[] = [];
   for (let i = 0, at = 0; i < block.count; i++) {
     const length = at + 4 <= payload.byteLength ? view.getUint32(at, true) : 0;
     const zxid: Zxid = { epoch, counter: block.firstCounter + i };
-    const what = payload.byteLength === 0 ? { kind: 'nothing' } : describe(decodeCommand(payload, at + 4, length));
+    const what = payload.byteLength === 0 ? empty : describe(decodeCommand(payload, at + 4, length));
     records.push({ zxid: formatZxid(zxid), time, leader, ...what });
     at += 4 + length;
   }
   return records;
+}
+
+/** A member list on one line. During joint consensus, an arrow leads to the new voters. */
+export function describeMemberList({ voters, members, removed }: MemberList): string {
+  const each = members.map(
+    ({ id, address }) => `${id}=${JSON.stringify(address)}${removed.includes(id) ? ' (leaving)' : ''}`,
+  );
+  return `voters ${voters.map((set) => set.join(',')).join(' -> ')}; ${each.join(', ')}`;
 }
 
 function describe(decoded: DecodedCommand | undefined): Omit<WriteRecord, 'zxid' | 'time' | 'leader'> {
@@ -67,11 +77,10 @@ function dataOf(command: Command): { dataBytes?: number | null } {
   return 'data' in command ? { dataBytes: command.data?.byteLength ?? null } : {};
 }
 
-function lineOf({ zxid, time, leader, kind, path, dataBytes, clientId, requestId }: WriteRecord): string {
+function lineOf({ zxid, time, leader, kind, members, path, dataBytes, clientId, requestId }: WriteRecord): string {
   const size = dataBytes === undefined ? undefined : dataBytes === null ? 'null' : `${dataBytes} bytes`;
   const client = clientId === undefined ? undefined : `${clientId}#${requestId}`;
-  const when = kind === 'nothing' ? '-'.padEnd(time.length) : time;
-  return [zxid, when, `leader ${leader}`, kind, path === undefined ? undefined : JSON.stringify(path), size, client]
-    .filter((part) => part !== undefined)
-    .join('  ');
+  const when = kind === 'nothing' || kind === 'members' ? '-'.padEnd(time.length) : time;
+  const subject = path === undefined ? members && describeMemberList(members) : JSON.stringify(path);
+  return [zxid, when, `leader ${leader}`, kind, subject, size, client].filter((part) => part !== undefined).join('  ');
 }

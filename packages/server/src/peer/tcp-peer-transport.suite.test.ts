@@ -5,6 +5,7 @@ peerTransportSuite('TcpPeerTransport', async (ids) => {
   const cluster = await TestCluster.open(ids);
   return {
     transports: new Map([...cluster.peers].map(([id, { transport }]) => [id, transport])),
+    supportsMembershipChanges: true,
     disconnect: (a, b) => cluster.disconnect(a, b),
     close: () => cluster.close(),
   };

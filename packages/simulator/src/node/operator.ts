@@ -111,8 +111,10 @@ export class Operator {
     const current = this.#current();
     if (current === undefined) return;
     const kind = this.#random.pick(['join', 'join', 'promote', 'promote', 'shuffle', 'remove', 'transfer'] as const);
-    if (kind === 'transfer') this.#transfer(current);
-    else this.#change(current.leader, this.#draw(kind, current));
+    if (kind === 'transfer') return this.#transfer(current);
+    const drawn = this.#draw(kind, current);
+    const isSame = drawn.voters.join() === current.voters.join() && drawn.members === current.members && !drawn.removed;
+    this.#change(current.leader, isSame && this.#random.chance(0.8) ? this.#draw('shuffle', current) : drawn);
   }
 
   /** Picks any server that believes it is the leader, including a deposed one. */

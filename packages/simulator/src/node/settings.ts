@@ -125,7 +125,7 @@ export function drawNodeSettings(seed: number, options: DrawNodeOptions = {}): N
     inflightBytes: random.pick([300, 2_000, 1 << 20]),
     blockBytesMax: random.pick([100, 1_000, 1 << 16]),
     valueBytes: random.pick([8, 8, 100, 600]),
-    safetyTicks: random.pick([100, 200, 300]) + (changesMembers ? 100 : 0),
+    safetyTicks: random.pick([100, 200, 300]),
     plantedBugs: options.plantedBugs ?? new Set(),
     ...options.override,
   };

@@ -5,7 +5,7 @@ testLevel(NODE_LEVEL, {
   twice: [1, 22, 585],
   budgetMs: 15_000,
   seedsMin: 30,
-  reached: ['upToDate', 'readReply', 'snapshot saved', 'powerLoss', 'pause', 'damage found'],
+  reached: ['upToDate', 'readReply', 'snapshot saved', 'powerLoss', 'pause', 'damage found', 'member list'],
   committedMin: 10,
   operationsMin: 10,
 });
