@@ -51,7 +51,7 @@ describe('member lists', () => {
     const crashes: MemoryDisk[] = [];
     let isRecording = false;
     const device: MemoryDisk = new MemoryDisk({
-      onOperation: () => void (isRecording && crashes.push(device.fork({}))),
+      fault: () => void (isRecording && crashes.push(device.fork({}))),
     });
     const store = storeOn(device);
     await store.open();
