@@ -11,7 +11,7 @@ const bug = (
   from: 1,
   within,
   knownAs,
-  override,
+  override: { changeEvery: 0, ...override },
 });
 
 /** Faults of these kinds only. */

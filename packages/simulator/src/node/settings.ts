@@ -80,8 +80,8 @@ export interface NodeSettings {
 
 export type DrawNodeOptions = DrawOptions<NodeSettings>;
 
-/** The share of seeds whose members change. */
-const MEMBERS_SHARE = 0.25;
+/** The members change in this share of the seeds that have at most five servers. */
+const MEMBERS_SHARE = 0.3;
 const SIZES = [1, 2, 3, 3, 3, 3, 3, 3, 4, 5, 5, 5, 7, 9];
 
 /** Draws the settings of a seed. */
@@ -91,10 +91,11 @@ export function drawNodeSettings(seed: number, options: DrawNodeOptions = {}): N
   const servers = more.chance(0.04) ? more.pick([6, 8]) : random.pick(SIZES);
   const electionTimeoutMs = TICK_MS * random.pick([8, 12, 20]);
   const membership = new Random(seed, 14);
-  const changesMembers = membership.chance(MEMBERS_SHARE) || options.members === true;
+  const isDrawn = membership.chance(MEMBERS_SHARE);
+  const changesMembers = options.members ?? (isDrawn && servers <= 5);
   return {
     seed,
-    servers: options.servers ?? (changesMembers ? membership.pick([1, 2, 3, 3, 3, 4, 5]) : servers),
+    servers: options.servers ?? (changesMembers && servers > 5 ? 1 + (servers % 2) : servers),
     changeEvery: changesMembers ? UNITS_PER_TICK * membership.pick([2, 4, 10, 25]) : 0,
     joiners: membership.between(1, 4),
     clients: random.between(1, 4),

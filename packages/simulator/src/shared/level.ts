@@ -21,7 +21,7 @@ export interface DrawOptions<S> {
    * Worlds: clusters of mixed releases alone, with little else to do. Many seeds in little time.
    */
   readonly mixed?: boolean | undefined;
-  /** The members change in every seed, instead of in a share of them. */
+  /** Whether the members change. By default they do in a share of the seeds. */
   readonly members?: boolean | undefined;
   /** Replaces what was drawn: for a bug that few runs would meet, and for the minimiser. */
   readonly override?: Partial<S> | undefined;

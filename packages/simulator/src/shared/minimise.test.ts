@@ -4,22 +4,22 @@ import { NODE_LEVEL } from '../node/level.js';
 import { minimise } from './minimise.js';
 import { runSeed } from './run-seed.js';
 
-const plantedBugs = new Set(['edge-reads-without-barrier']);
+const options = { plantedBugs: new Set(['edge-reads-without-barrier']), members: false };
 
 it('makes the settings of a failing seed milder, and the same property still fails', async () => {
   const seed = await firstFailing();
-  const before = await runSeed(NODE_LEVEL, seed, { plantedBugs });
+  const before = await runSeed(NODE_LEVEL, seed, options);
   const told: string[] = [];
-  const override = await minimise(NODE_LEVEL, seed, { plantedBugs }, (line) => told.push(line));
+  const override = await minimise(NODE_LEVEL, seed, options, (line) => told.push(line));
   expect(told[0]).toContain('fails: ');
   expect(told.length).toBeGreaterThan(3);
-  const after = await runSeed(NODE_LEVEL, seed, { plantedBugs, override });
+  const after = await runSeed(NODE_LEVEL, seed, { ...options, override });
   expect(after.failure?.message.split(':')[0]).toBe(before.failure?.message.split(':')[0]);
   // Shorter, and with fewer kinds of faults.
   expect(after.events).toBeLessThan(before.events);
   const kinds = ({ faults }: { readonly faults: object }): number =>
     Object.values(faults).filter((weight) => weight > 0).length;
-  const drawn = NODE_LEVEL.drawSettings(seed, { plantedBugs });
+  const drawn = NODE_LEVEL.drawSettings(seed, options);
   expect(kinds({ ...drawn, ...override })).toBeLessThan(kinds(drawn));
 });
 
@@ -31,7 +31,7 @@ it('says that a seed that holds does not fail', async () => {
 
 async function firstFailing(): Promise<number> {
   for (let seed = 1; seed < 30; seed++) {
-    const { failure, settings } = await runSeed(NODE_LEVEL, seed, { plantedBugs });
+    const { failure, settings } = await runSeed(NODE_LEVEL, seed, options);
     const kinds = Object.values(settings.faults).filter((weight) => weight > 0);
     if (failure !== undefined && kinds.length > 2) return seed;
   }
