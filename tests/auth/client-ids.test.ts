@@ -29,6 +29,7 @@ beforeAll(async () => {
   policyFile = await fileWith(cleanup, `enforce: false\n${POLICY}`);
   cluster = await startCluster(cleanup, 3, {
     auth: { policyFile },
+    dependencies: { levelMax: 2 },
     limits: { ephemeralsTogetherMax: 2 },
     timing: { electionTimeoutMs: 3_000, leaderGraceMs: 30_000 },
   });

@@ -1,4 +1,4 @@
-// The way to level 2, which a cluster takes only for an enforced policy.
+// The way to level 2, which a cluster of release 0.2 takes only for an enforced policy.
 import { rm } from 'node:fs/promises';
 import { createClient } from '@connectrpc/connect';
 import { openDataFolder } from '@zkl/log-store';
@@ -48,7 +48,7 @@ it('is finished by a leader without a policy once a folder is prepared, and take
 
 it('can be held', async () => {
   await using cleanup = new Cleanup();
-  const { as, setPolicy } = await startGuarded(cleanup, {}, `enforce: false\n${POLICY}`);
+  const { as, setPolicy } = await startGuarded(cleanup, { dependencies: { levelMax: 2 } }, `enforce: false\n${POLICY}`);
   const calls = createClient(ClusterService, as('ops'));
 
   await calls.planLevel({ plan: LevelPlan.HOLD });

@@ -16,7 +16,6 @@ import {
   WatchService,
   ZnodeService,
 } from '@zkl/protocol';
-import type { CreateServerOptions } from '@zkl/server';
 import {
   appendOperation,
   appendWrite,
@@ -28,7 +27,7 @@ import {
   type StreamOperation,
 } from '@zkl/wire';
 import { type Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { startServer } from '../support/cluster.js';
+import { startServer, type TestServerOptions } from '../support/cluster.js';
 import { ServerLog } from '../support/server-log.js';
 import { until } from '../support/until.js';
 import { frameTransport } from './frame-transport.js';
@@ -82,7 +81,7 @@ export async function fileWith(cleanup: Cleanup, content: string | Uint8Array): 
 }
 
 /** A server with a policy and a few nodes. */
-export async function startGuarded(cleanup: Cleanup, options: CreateServerOptions = {}, policy = POLICY) {
+export async function startGuarded(cleanup: Cleanup, options: TestServerOptions = {}, policy = POLICY) {
   const policyFile = await fileWith(cleanup, policy);
   const logger = new ServerLog();
   const { server, baseUrl } = await startServer(cleanup, { logger, ...options, auth: { policyFile, ...options.auth } });
@@ -104,9 +103,9 @@ export async function startGuarded(cleanup: Cleanup, options: CreateServerOption
   };
 }
 
-/** Waits until the cluster has risen as far as it will with an enforced policy. */
+/** Waits until the cluster has the feature level that an enforced policy needs. */
 export async function untilRisen(ops: Transport): Promise<void> {
-  await until('level 2', async () => (await createClient(ClusterService, ops).getLevel({})).level?.level === 2);
+  await until('level 2', async () => (await createClient(ClusterService, ops).getLevel({})).level!.level >= 2);
 }
 
 export type Guarded = Awaited<ReturnType<typeof startGuarded>>;

@@ -44,7 +44,7 @@ describe.concurrent('a restore', () => {
   it('keeps level 2', async ({ expect }) => {
     await using cleanup = new Cleanup();
     const site = await Site.of(cleanup, 2);
-    const { server } = await startGuarded(cleanup, { dataFolder: site.path('old') });
+    const { server } = await startGuarded(cleanup, { dataFolder: site.path('old'), dependencies: { levelMax: 2 } });
     await server.stop();
     expect(await site.restore(1, site.path('old'))).toMatchObject({ level: 2 });
     await site.serve([1, 2]);

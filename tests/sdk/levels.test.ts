@@ -26,15 +26,15 @@ describe('the level of a cluster', () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, { timing: { upgradeDelayMs: NEVER_MS } });
     const client = clientOf(cleanup, cluster.servers.values());
-    const level = await until('level 1', async () => {
+    const level = await until('level 3', async () => {
       const found = await client.cluster.level();
-      return found.level === 1 && found;
+      return found.level === 3 && found;
     });
-    expect(level).toMatchObject({ levelMax: 1, plan: 'wait', risesInMs: undefined });
+    expect(level).toMatchObject({ levelMax: 3, plan: 'wait', risesInMs: undefined });
     expect(level.members.map(({ serverId, levelPrepared }) => [serverId, levelPrepared])).toEqual([
-      [1, 1],
-      [2, 1],
-      [3, 1],
+      [1, 3],
+      [2, 3],
+      [3, 3],
     ]);
     const large = new Uint8Array(2_000_000);
     await client.create('/a');
@@ -59,7 +59,7 @@ describe('the level of a cluster', () => {
     const client = cluster.client();
     // Some of it before the level is raised, when there is time for it.
     await client.create('/a', new Uint8Array(5_000));
-    await until('level 1', async () => (await client.cluster.level()).level === 1);
+    await until('level 3', async () => (await client.cluster.level()).level === 3);
     await cluster.servers.get(3)?.stop();
     await client.cluster.setLimits({ valueBytesMax: 6_000 });
     await client.create('/b', new Uint8Array(5_500));
@@ -92,7 +92,7 @@ describe('the level of a cluster of release 0.1', () => {
     const next = clientOf(cleanup, [again.server]);
     await until('the plan', async () => (await next.cluster.level()).plan === 'hold');
     await next.cluster.planLevel('now');
-    await until('level 1', async () => (await next.cluster.level()).level === 1);
+    await until('level 3', async () => (await next.cluster.level()).level === 3);
     expect(await next.cluster.setLimits({ sessionsMax: 5 })).toMatchObject({ sessionsMax: 5 });
   });
 });

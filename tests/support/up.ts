@@ -18,8 +18,8 @@ export interface MemberState {
  *
  * The level rises only while every member runs, so it is not awaited for a part of a cluster.
  *
- * @param featureLevel - Default: the level that a new cluster rises to, which is 2 when every
- *   server enforces a policy and 1 otherwise.
+ * @param featureLevel - The lowest level that counts as risen. Default: 2 when every server
+ *   enforces a policy, and 1 otherwise. A new cluster passes both in one step.
  */
 export async function untilUp(
   read: () => readonly MemberState[] | Promise<readonly MemberState[]>,

@@ -26,7 +26,8 @@ export const LEVEL_OF_CALLERS = 2;
 export const LEVEL_OF_MEMBERS = 3;
 
 /**
- * The highest feature level that a cluster without an enforced access policy needs, and moves to.
+ * The feature level that a cluster without an enforced access policy moves to while one of its
+ * members runs release 0.2.
  */
 export const LEVEL_WITHOUT_POLICY = 1;
 

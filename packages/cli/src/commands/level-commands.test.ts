@@ -41,6 +41,11 @@ describe('the level in words', () => {
     ]);
   });
 
+  it('names a server that supports the next level, but not the one that the cluster moves to', () => {
+    const members = [member(1, { levelMax: 3 }), member(2, { version: '0.2.0', levelMax: 2 })];
+    expect(told({ level: 1, levelMax: 3, members, risesInMs: undefined })).toContain('server 2: it runs release 0.2.0');
+  });
+
   it('says when there is no way back any more', () => {
     const members = [member(1), member(2, { levelPrepared: 1 }), member(3)];
     expect(told({ members, plan: 'hold' })).toContain('server 2 cannot be downgraded');

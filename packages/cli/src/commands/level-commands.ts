@@ -128,9 +128,11 @@ export function describeLevel({ level: now, levelMax, plan, members, risesInMs }
     : 'that this release supports';
   if (now >= levelMax)
     return [`feature level ${now}: the highest ${highest}${plan === 'hold' ? '; further levels are on hold' : ''}`];
-  const next = now + 1;
+  const next = Math.max(now + 1, ...members.map(({ levelPrepared }) => levelPrepared));
   const prepared = members.filter(({ levelPrepared }) => levelPrepared >= next);
-  const missing = members.flatMap((member) => problemOf(member, next) ?? []);
+  // Unless a smaller step is under way, the cluster moves to the highest level in one step.
+  const needed = prepared.length > 0 || risesInMs !== undefined ? next : levelMax;
+  const missing = members.flatMap((member) => problemOf(member, needed) ?? []);
   const lines = [`feature level ${now}; can be raised to ${levelMax}`];
   if (prepared.length > 0) {
     const ids = prepared.map(({ serverId }) => serverId).join(', ');

@@ -94,7 +94,7 @@ function planCommand(
   const prepared = members().filter((member) => member.prepared > level);
   if (plan === 'hold' && level < levelMax && prepared.length > 0) {
     const ids = prepared.map(({ id }) => id).join(', ');
-    const message = `It is too late to hold the cluster at feature level ${level}: server ${ids} has already prepared its data directory for level ${level + 1}.`;
+    const message = `It is too late to hold the cluster at feature level ${level}: server ${ids} has already prepared its data directory for level ${prepared[0]!.prepared}.`;
     return rejected('BAD_ARGUMENTS', { message });
   }
   return { kind: 'planLevel', plan };

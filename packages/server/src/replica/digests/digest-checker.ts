@@ -71,6 +71,16 @@ export class DigestChecker {
     this.#dependencies = dependencies;
   }
 
+  /**
+   * The servers whose digest was right in this leader's last comparison. None while a voter has
+   * diverged, because a change of voters could then give the wrong state a majority.
+   */
+  get agreeing(): readonly ServerId[] {
+    const { verdicts = [], differing = [] } = this.#comparator?.result ?? {};
+    if (differing.some((id) => this.#dependencies.membership.voters.includes(id))) return [];
+    return [...verdicts].flatMap(([id, verdict]) => (verdict === 'agrees' ? [id] : []));
+  }
+
   /** Called on each peer ping interval. It drives the comparison while this server leads. */
   onPing(): void {
     this.#pings += 1;
@@ -132,7 +142,9 @@ export class DigestChecker {
       this.#comparator = new DigestComparator(membership, witness);
     this.#comparedEpoch = epoch;
     const comparator = this.#comparator;
-    const synced = peers.filter((peer) => peer.synced).map((peer) => ({ ...peer, answers: understands(peer.id) }));
+    const synced = peers
+      .filter((peer) => peer.synced && membership.members.has(peer.id))
+      .map((peer) => ({ ...peer, answers: understands(peer.id) }));
     const asked = synced.filter(({ answers }) => answers);
     const before = comparator.result;
     const order = comparator.step(synced, (after) => ring.toCompare(after?.zxid));

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Membership } from '../membership.js';
+import { logList, memberListOf } from '../test-member-lists.js';
 import { DigestComparator, type ResyncOrder, type ComparedPeer } from './digest-comparator.js';
 
 const RIGHT = 'aaaaaaaaaaaaaaaa';
@@ -13,6 +14,7 @@ const membersOf = (size: number): Membership =>
 class Cluster {
   readonly judge: DigestComparator;
   readonly members: number;
+  readonly membership: Membership;
   states: Record<number, string | undefined>;
   guests: readonly number[] = [];
   /** The servers whose state is no witness. */
@@ -21,8 +23,9 @@ class Cluster {
 
   constructor(members: number, states: Record<number, string | undefined>) {
     this.members = members;
+    this.membership = membersOf(members);
     const isWitness = (): boolean => !this.copies.includes(1);
-    this.judge = new DigestComparator(membersOf(members), {
+    this.judge = new DigestComparator(this.membership, {
       get isWitness() {
         return isWitness();
       },
@@ -230,5 +233,49 @@ describe('DigestComparator', () => {
     }
     expect(new Set(points)).toEqual(new Set([0, 10, 20]));
     expect(judge.result.verdicts.get(2)).toBe('agrees');
+  });
+});
+
+describe('DigestComparator with observers', () => {
+  function withObservers(voters: number[], observers: number[], states: Cluster['states']): Cluster {
+    const cluster = new Cluster(1, states);
+    logList(cluster.membership, memberListOf([voters], observers));
+    return cluster;
+  }
+
+  it('does not let observers outvote the only voter', () => {
+    expect(withObservers([1], [2, 3], { 1: RIGHT, 2: WRONG, 3: WRONG }).told(5)).toEqual([2]);
+  });
+
+  it('does not let a wrong leader and its observers outvote two voters', () => {
+    const cluster = withObservers([1, 2, 3], [4, 5], { 1: WRONG, 2: RIGHT, 3: RIGHT, 4: WRONG, 5: WRONG });
+    expect(cluster.told(5)).toEqual([1]);
+  });
+
+  it('repairs a voter while one observer is away and another resyncs', () => {
+    const cluster = withObservers([1, 2, 3], [4, 5], { 1: RIGHT, 2: RIGHT, 3: RIGHT, 4: WRONG });
+    expect(cluster.told(5)).toEqual([4]);
+    cluster.states = { 1: RIGHT, 2: RIGHT, 3: WRONG };
+    expect(cluster.told(5)).toEqual([3]);
+  });
+
+  it('reports no divergence when only an observer differs and no quorum answers', () => {
+    const cluster = withObservers([1, 2, 3], [4], { 1: RIGHT, 4: WRONG });
+    cluster.told(5);
+    expect(cluster.verdicts()).toEqual({ 1: 'unknown', 4: 'unknown' });
+  });
+
+  it('orders nothing during a membership change', () => {
+    const cluster = withObservers([1, 2, 3], [4], { 1: RIGHT, 2: RIGHT, 3: WRONG, 4: RIGHT });
+    logList(
+      cluster.membership,
+      memberListOf([
+        [1, 2, 3],
+        [1, 2, 4],
+      ]),
+    );
+    expect(cluster.told(5)).toEqual([]);
+    logList(cluster.membership, memberListOf([[1, 2, 4]], [3]));
+    expect(cluster.told(5)).toEqual([3]);
   });
 });

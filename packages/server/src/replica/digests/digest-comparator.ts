@@ -76,22 +76,22 @@ const NOTHING: ComparisonResult = {
  * leader's own digest is not enough: if the leader were the faulty one, both followers would
  * discard their data, and no quorum with data would be left.
  *
- * A resync therefore requires a majority of all members, each with a complete log, that share one
+ * A resync therefore requires a majority of all voters, each with a complete log, that share one
  * digest. They form a quorum without the diverged server, and none of them is ever ordered to
  * resync. Each must be a `Witness`, or one wrong state and its copy would outvote the right one.
  *
  * Only one server resyncs at a time. A new leader does not know what its predecessor ordered, so it
  * orders nothing while another member lacks a complete log or has not reported a digest. A member
  * that is merely unreachable is waited for for at most ten minutes.
+ *
+ * Observers are repaired too, but their digests prove nothing, and no voter waits for them.
  */
 export class DigestComparator {
   readonly #id: ServerId;
   readonly #membership: Membership;
   readonly #own: Pick<Witness, 'isWitness'>;
-  /**
-   * The members that lack a complete log or a digest, with the step at which that was first seen.
-   */
-  readonly #missing = new Map<ServerId, number>();
+  /** The voters that lack a complete log or a digest, with the step at which that was first seen. */
+  #missing = new Map<ServerId, number>();
   #hasSteppedDown = false;
   readonly #answers = new Map<ServerId, DigestAnswer>();
   /**
@@ -166,10 +166,8 @@ export class DigestComparator {
     const isWhole = ({ id, counts, answers }: ComparedPeer): boolean =>
       counts && (!answers || this.#answers.get(id)?.digest !== undefined);
     const whole = new Set(peers.filter(isWhole).map(({ id }) => id));
-    for (const id of this.#membership.ids) {
-      if (id === this.#id || whole.has(id)) this.#missing.delete(id);
-      else if (!this.#missing.has(id)) this.#missing.set(id, this.#step);
-    }
+    const missing = this.#membership.voters.filter((id) => id !== this.#id && !whole.has(id));
+    this.#missing = new Map(missing.map((id) => [id, this.#missing.get(id) ?? this.#step]));
   }
 
   /** Whether a member other than `than` may be resyncing already, or may be about to. */
@@ -187,13 +185,14 @@ export class DigestComparator {
       const digest = this.#answers.get(id)?.digest;
       if (digest !== undefined && counts) votes.set(id, digest);
     }
-    const digests = new Set(votes.values());
+    const { voters } = this.#membership;
+    const digests = new Set(voters.flatMap((id) => votes.get(id) ?? []));
     const having = (digest: string): ServerId[] =>
       [...votes].flatMap(([id, own]) => (own === digest ? [id] : [])).sort((a, b) => a - b);
-    // If all members have one digest, no other state is left, so copies need no witnesses.
+    // If all voters have one digest, no other state is left, so copies need no witnesses.
     const isRight = (digest: string): boolean =>
       this.#membership.isQuorum((id) => votes.get(id) === digest && this.#isWitness(id) === true) ||
-      this.#membership.ids.every((id) => votes.get(id) === digest);
+      voters.every((id) => votes.get(id) === digest);
     const right = [...digests].find(isRight);
     const differing = right === undefined ? [] : [...votes.keys()].filter((id) => votes.get(id) !== right);
     const verdictOf = (id: ServerId): StateVerdict => {
@@ -228,9 +227,12 @@ export class DigestComparator {
     repeated: readonly ServerId[],
     proof: Pick<ResyncOrder, 'point' | 'agreeing'>,
   ): ResyncOrder | undefined {
-    if (this.#awaited !== undefined) return undefined;
+    const { voters, isSettled } = this.#membership;
+    // During a membership change, the server may be needed for a quorum of the next voters.
+    if (!isSettled || voters.some((id) => id === this.#awaited)) return undefined;
     const open = repeated.filter((id) => !this.#ordered.has(id));
-    const to = open.includes(this.#id) ? this.#id : open[0];
+    const observer = this.#awaited === undefined ? open[0] : undefined;
+    const to = open.includes(this.#id) ? this.#id : (open.find((id) => voters.includes(id)) ?? observer);
     if (to === undefined || (repeated.includes(this.#id) && to !== this.#id)) return undefined;
     if (this.#isAnotherResyncing(peers, to)) {
       if (to !== this.#id || this.#hasSteppedDown) return undefined;

@@ -1,4 +1,5 @@
 import { ZnodeStateMachine } from '@zkl/state-machine';
+import { decodeCommand } from '@zkl/wire';
 import { afterEach, expect, it, vi } from 'vitest';
 import { silentLogger } from '../../base/logger.js';
 import { FeatureLevels } from './feature-levels.js';
@@ -8,45 +9,49 @@ const HOUR_MS = 3_600_000;
 afterEach(() => void vi.useRealTimers());
 
 it.each([
-  { bootstrapLevel: 3, atOnce: [1, 2, 3] },
-  { bootstrapLevel: 2, atOnce: [1, 2] },
-  { bootstrapLevel: 0, atOnce: [] },
-])('skips the rollback window up to level $bootstrapLevel only', async ({ bootstrapLevel, atOnce }) => {
-  vi.useFakeTimers();
-  const { rules, firstLimits } = new ZnodeStateMachine();
-  const state = { rules: { ...rules, historyId: new Uint8Array(16) }, firstLimits, recall: () => undefined };
-  const store = { format: 1, raiseFormat: async (format: number) => void (store.format = format) };
-  const raised: number[] = [];
-  const levels = new FeatureLevels({
-    membership: { selfId: 1, peers: [] },
-    levelMax: 3,
-    levelWanted: () => 3,
-    delayMs: HOUR_MS,
-    options: firstLimits,
-    limitsToRaise: () => undefined,
-    state,
-    store,
-    isConnected: () => true,
-    isOld: () => false,
-    sendPrepare: () => undefined,
-    sendPrepared: () => undefined,
-    onPrepared: () => undefined,
-    readBarrier: (done) => done(undefined),
-    propose: (_operation, done) => {
-      state.rules = { ...state.rules, level: state.rules.level + 1 };
-      raised.push(state.rules.level);
-      levels.onApplied();
-      done();
-    },
-    bootstrapLevel: async () => bootstrapLevel,
-    logger: silentLogger,
-  });
-  levels.onApplied();
-  levels.begin();
-  await vi.advanceTimersByTimeAsync(10_000);
-  expect(raised).toEqual(atOnce);
-  vi.advanceTimersByTime(HOUR_MS);
-  await vi.advanceTimersByTimeAsync(1_000);
-  expect(raised.at(-1)).toBe(Math.min(bootstrapLevel + 1, 3));
-  levels.end();
-});
+  { bootstrapLevel: 3, wanted: 2, atOnce: [3] },
+  { bootstrapLevel: 2, wanted: 2, atOnce: [1, 2] },
+  { bootstrapLevel: 2, wanted: 1, atOnce: [1] },
+  { bootstrapLevel: 0, wanted: 2, atOnce: [] },
+])(
+  'needs one rollback window beyond level $bootstrapLevel, wanting $wanted',
+  async ({ bootstrapLevel, wanted, atOnce }) => {
+    vi.useFakeTimers();
+    const { rules, firstLimits } = new ZnodeStateMachine();
+    const state = { rules: { ...rules, historyId: new Uint8Array(16) }, firstLimits, recall: () => undefined };
+    const store = { format: 1, raiseFormat: async (format: number) => void (store.format = format) };
+    const raised: number[] = [];
+    const levels = new FeatureLevels({
+      membership: { selfId: 1, peers: [] },
+      levelMax: 3,
+      levelWanted: () => wanted,
+      delayMs: HOUR_MS,
+      options: firstLimits,
+      limitsToRaise: () => undefined,
+      state,
+      store,
+      isConnected: () => true,
+      isOld: () => false,
+      sendPrepare: () => undefined,
+      sendPrepared: () => undefined,
+      onPrepared: () => undefined,
+      readBarrier: (done) => done(undefined),
+      propose: (operation, done) => {
+        state.rules = { ...state.rules, level: (decodeCommand(operation)!.command as { level: number }).level };
+        raised.push(state.rules.level);
+        levels.onApplied();
+        done();
+      },
+      bootstrapLevel: async () => bootstrapLevel,
+      logger: silentLogger,
+    });
+    levels.onApplied();
+    levels.begin();
+    await vi.advanceTimersByTimeAsync(10_000);
+    expect(raised).toEqual(atOnce);
+    vi.advanceTimersByTime(HOUR_MS);
+    await vi.advanceTimersByTimeAsync(1_000);
+    expect(raised.at(-1)).toBe(3);
+    levels.end();
+  },
+);

@@ -1,10 +1,17 @@
 import type { LogStore, ServerId } from '@zkl/consensus';
 import type { ClusterRules } from '@zkl/state-machine';
-import { encodeCommand, LEVEL_PLANS, LEVEL_RELEASES, type ClusterLimits, type LevelPlan } from '@zkl/wire';
+import {
+  encodeCommand,
+  LEVEL_OF_MEMBERS,
+  LEVEL_PLANS,
+  LEVEL_RELEASES,
+  type ClusterLimits,
+  type LevelPlan,
+} from '@zkl/wire';
 import { ServerError } from '../../base/server-error.js';
 import { VERSION } from '../../base/version.js';
 import type { FeatureLevelsDependencies, PeerLevelInfo } from './level-dependencies.js';
-import { nextStep, type LevelStep, type MemberLevel } from './next-step.js';
+import { nextLevel, nextStep, type LevelStep, type MemberLevel } from './next-step.js';
 
 /** How often the leader checks whether it can raise the feature level. */
 const CHECK_EVERY_MS = 250;
@@ -21,8 +28,8 @@ export class FeatureLevels {
   readonly #dependencies: FeatureLevelsDependencies;
   readonly #peerInfos = new Map<ServerId, PeerLevelInfo>();
   #timer: NodeJS.Timeout | undefined;
-  /** Since when all peers have been known to support the next feature level. */
-  #knownSinceMs: number | undefined;
+  /** The highest feature level that all members support, and since when that has been known. */
+  #supported = { level: 0, sinceMs: 0 };
   #leading = false;
   /** Levels up to this one skip the rollback window. Undefined until the cluster has a UUID. */
   #bootstrapLevel: number | undefined;
@@ -47,7 +54,17 @@ export class FeatureLevels {
    */
   get goal(): number {
     const { levelMax, levelWanted } = this.#dependencies;
-    return Math.min(levelMax, Math.max(levelWanted(), this.prepared, ...this.members.map(({ prepared }) => prepared)));
+    return levelMax >= LEVEL_OF_MEMBERS ? levelMax : Math.min(levelMax, Math.max(levelWanted(), this.#preparedByAny));
+  }
+
+  get #preparedByAny(): number {
+    return Math.max(...this.allMembers.map(({ prepared }) => prepared));
+  }
+
+  get #target(): number | undefined {
+    const { state, levelWanted } = this.#dependencies;
+    const known = { supported: this.#supported.level, bootstrapLevel: this.#bootstrapLevel ?? 0 };
+    return nextLevel({ ...state.rules, ...known, wanted: levelWanted(), prepared: this.#preparedByAny });
   }
 
   /** The feature levels of the peers, in ascending order of id. */
@@ -78,10 +95,10 @@ export class FeatureLevels {
    * leader, or if no raise is scheduled.
    */
   get risesInMs(): number | undefined {
-    const { state } = this.#dependencies;
-    const isOnItsWay = this.#leading && state.rules.plan !== 'hold' && state.rules.level < this.goal;
-    if (!isOnItsWay || this.#knownSinceMs === undefined || state.rules.historyId === undefined) return undefined;
-    return state.rules.plan === 'now' ? 0 : this.#leftMs();
+    const { plan, historyId } = this.#dependencies.state.rules;
+    const target = this.#leading && plan !== 'hold' && historyId !== undefined ? this.#target : undefined;
+    if (target === undefined || this.#supported.level < target) return undefined;
+    return plan === 'now' ? 0 : this.#leftMs(target);
   }
 
   /**
@@ -146,7 +163,7 @@ export class FeatureLevels {
    */
   withoutRoom(valueBytes: number): { readonly id: ServerId; readonly possible: number } | undefined {
     for (const [id, { valueBytesPossible: possible }] of this.#peerInfos)
-      if (possible < valueBytes) return { id, possible };
+      if (possible < valueBytes && this.#dependencies.membership.peers.includes(id)) return { id, possible };
     return undefined;
   }
 
@@ -209,8 +226,7 @@ export class FeatureLevels {
     // A snapshot at feature level 0 does not contain the upgrade plan, so store it in the metadata.
     if (rules.level === 0 && rules.plan !== (before?.plan ?? 'wait')) void keep(store, { plan: rules.plan });
     if (before !== undefined && rules.level > before.level) {
-      this.#knownSinceMs = undefined;
-      this.#noteKnown();
+      this.#supported.sinceMs = performance.now();
       const { level } = rules;
       logger.info({ event: 'level_raised', clusterLevel: level }, `the cluster is at feature level ${level}`);
     }
@@ -228,16 +244,16 @@ export class FeatureLevels {
   }
 
   #check(): void {
-    const { membership, isOld, state, levelMax } = this.#dependencies;
-    if (membership.peers.some((id) => isOld(id))) this.#knownSinceMs = undefined;
-    else this.#noteKnown();
-    const { level, plan, historyId } = state.rules;
-    if (!this.#leading || this.#isBusy || level >= this.goal) return;
+    const { state, levelMax } = this.#dependencies;
+    this.#noteKnown();
+    const { plan, historyId } = state.rules;
+    const target = this.#leading && !this.#isBusy ? this.#target : undefined;
+    if (target === undefined || target > levelMax) return;
     const hasUuid = historyId !== undefined;
     if (hasUuid && this.#bootstrapLevel === undefined) return this.#findBootstrapLevel();
     const own = { levelMax, prepared: this.prepared };
-    const step = nextStep({ target: level + 1, plan, own, others: this.members, hasUuid, leftMs: this.#leftMs() });
-    this.#take(step, level + 1);
+    const step = nextStep({ target, plan, own, others: this.members, hasUuid, leftMs: this.#leftMs(target) });
+    this.#take(step, target);
   }
 
   #findBootstrapLevel(): void {
@@ -332,16 +348,13 @@ export class FeatureLevels {
   }
 
   #noteKnown(): void {
-    const { membership, state } = this.#dependencies;
-    const target = state.rules.level + 1;
-    const isKnown = membership.peers.every((id) => (this.#peerInfos.get(id)?.levelMax ?? 0) >= target);
-    this.#knownSinceMs = isKnown ? (this.#knownSinceMs ?? performance.now()) : undefined;
+    const level = Math.min(...this.allMembers.map(({ levelMax }) => levelMax));
+    if (level !== this.#supported.level) this.#supported = { level, sinceMs: performance.now() };
   }
 
-  #leftMs(): number {
-    const { delayMs, state } = this.#dependencies;
-    if (state.rules.level < (this.#bootstrapLevel ?? 0)) return 0;
-    return this.#knownSinceMs === undefined ? delayMs : Math.max(0, this.#knownSinceMs + delayMs - performance.now());
+  #leftMs(target: number): number {
+    if (target <= (this.#bootstrapLevel ?? 0)) return 0;
+    return Math.max(0, this.#supported.sinceMs + this.#dependencies.delayMs - performance.now());
   }
 }
 

@@ -23,7 +23,7 @@ export interface PeerLevelInfo {
 export interface FeatureLevelsDependencies {
   readonly membership: Pick<Membership, 'selfId' | 'peers'>;
   readonly levelMax: number;
-  /** The highest feature level that this server's configuration needs. */
+  /** The highest feature level that the configuration needs while a member runs release 0.2. */
   readonly levelWanted: () => number;
   /**
    * The rollback window: how long all members must have supported the next feature level before it
