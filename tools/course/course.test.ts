@@ -42,14 +42,19 @@ describe.each([1, 2, 3])('exercise %i', (number) => {
 });
 
 it.each([
-  [1, '>= world.quorum', '>= 1', /it detects/],
-  [1, '>= world.quorum', '> world.quorum', /reports nothing/],
-  [2, 'durable[quorum - 1]', 'durable.at(-1)', /three of five.*liveness/],
-  [2, '[this.#ctx.durable]', '[this.#ctx.last]', /durable-on-quorum/],
-  [2, ' && !learner.guest) durable', ') durable', /a recovering member does not/],
-  [2, 'learner.synced && !learner.guest) durable', '!learner.guest) durable', /not synced/],
-  [2, 'if (durable.length < quorum) return;', '', /error/],
-  [3, 'leaderVotes && ', '', /the candidate must/],
+  [1, 'world.members.isQuorum(holders, block)', 'holders.length >= 1', /it detects/],
+  [1, 'isQuorum(holders, block)', 'isQuorum(holders.slice(1), block)', /reports nothing/],
+  [
+    2,
+    'reachedByQuorum(this.#durableOf)',
+    'voters.map(this.#durableOf).sort(compareZxid)[0]',
+    /three of five.*liveness/,
+  ],
+  [2, 'return this.#ctx.durable;', 'return this.#ctx.last;', /durable-on-quorum/],
+  [2, 'learner?.counts === true ? learner', 'learner?.synced ? learner', /a recovering member does not/],
+  [2, 'learner?.counts === true ? learner', 'learner?.guest === false ? learner', /not synced/],
+  [2, 'learner?.counts === true ? learner', 'learner.counts ? learner', /error/],
+  [3, 'leader !== self && !this.#agrees(leader)', 'false', /the candidate must/],
   [3, 'a.epoch - b.epoch || ', '', /a later epoch/],
 ])('exercise %i refuses "%s" made "%s"', async (number, right, wrong, objection) => {
   expect(await grader(number, (source) => source.replace(right, wrong))).toMatch(objection);
@@ -57,12 +62,14 @@ it.each([
 
 it('an endless loop ends the check', async () => {
   expect(
-    await grader(2, (source) => source.replace('durable.sort', 'for (;;) durable.sort'), { trialMsMax: 100 }),
+    await grader(2, (source) => source.replace('const candidate =', 'for (;;); const candidate ='), {
+      trialMsMax: 100,
+    }),
   ).toMatch(/time$/);
 });
 
 it.each(Object.entries(WITNESSES))('%s breaks the rule of exercise 1 in seed %i', (bug, seed) => {
-  expect(runSeed(seed, { plantedBugs: new Set([bug]) }).failure?.message).toMatch(/^durable-on-quorum/);
+  expect(runSeed(seed, { members: false, plantedBugs: new Set([bug]) }).failure?.message).toMatch(/^durable-on-quorum/);
 });
 
 it('the command keeps what a learner wrote, reads it as UTF-16, and gives a page to watch', () => {

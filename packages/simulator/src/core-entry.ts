@@ -5,7 +5,7 @@ export { CoreCluster, type CheckerFactory } from './core/cluster.js';
 export { runSeed } from './core/level.js';
 export { PLANTED_BUGS } from './core/planted-bugs.js';
 export type { CoreServer } from './core/server.js';
-export { drawSettings, NO_FAULTS, type Settings } from './core/settings.js';
+export { drawSettings, NO_FAULTS, serverCount, type Settings } from './core/settings.js';
 export { isServingLeader } from './core/workload.js';
 export { UNITS_PER_MS } from './shared/event-queue.js';
 export type { Way } from './shared/faults.js';

@@ -97,3 +97,15 @@ describe('memberListFault', () => {
     expect(memberListFault({ ...valid, ...patch })).toMatch(fault);
   });
 });
+
+it('an empty server that learns that the cluster exists withdraws its vote', () => {
+  const story = new Story();
+  let exists = false;
+  story.play('cluster 3\ncrash 1\ncrash 3');
+  story.cluster.server(3).options = { emptyFolderVotes: 'auto', joinsExisting: () => exists };
+  story.play('start 3\nrun 5');
+  exists = true;
+  const status = story.play('run 200\nstatus');
+  expect(status).toContain('3 (fresh) looking (the cluster already exists)');
+  expect(status).toContain('2 (fresh) looking');
+});

@@ -23,7 +23,9 @@ describe('Outbox', () => {
     const outbox = new Outbox();
     expect(outbox.takePersist()).toBeUndefined();
     expect(outbox.takeSend()).toEqual([]);
-    expect(outbox.takeLists()).toEqual({
+    expect(outbox.takeReady(undefined, undefined, false)).toEqual({
+      send: [],
+      retired: false,
       assigned: [],
       refused: [],
       changes: [],
@@ -87,9 +89,9 @@ describe('Outbox', () => {
   it('hands out each request once, and never the list that it goes on to fill', () => {
     const outbox = new Outbox();
     outbox.refuse(1, 'noQuorum');
-    const { refused } = outbox.takeLists();
+    const { refused } = outbox.takeReady(undefined, undefined, false);
     outbox.refuse(2, 'leaving');
     expect(refused).toEqual([{ ticket: 1, reason: 'noQuorum' }]);
-    expect(outbox.takeLists().refused).toEqual([{ ticket: 2, reason: 'leaving' }]);
+    expect(outbox.takeReady(undefined, undefined, false).refused).toEqual([{ ticket: 2, reason: 'leaving' }]);
   });
 });

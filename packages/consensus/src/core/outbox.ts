@@ -1,13 +1,14 @@
 import type { Block } from './block.js';
 import { endsAfter } from './block.js';
-import type { Envelope, PersistBatch, Ready, RefusalReason } from './core-io.js';
+import type { Envelope, PersistBatch, Ready, RefusalReason, Status } from './core-io.js';
 import type { Message } from './messages.js';
 import type { ServerId } from './server-id.js';
 import type { Zxid } from './zxid.js';
 
 type List<K extends keyof Ready> = Ready[K] extends readonly (infer T)[] ? T[] : never;
 
-const NONE: readonly never[] = Object.freeze([]);
+/** Not frozen, because V8 iterates over frozen arrays on a slow path. */
+const NONE: readonly never[] = [];
 
 /** Collects, during the steps of one turn, the work that `takeReady` will hand out. */
 export class Outbox {
@@ -109,10 +110,8 @@ export class Outbox {
     return batch;
   }
 
-  takeLists(): Pick<
-    Ready,
-    'assigned' | 'refused' | 'changes' | 'transfers' | 'reads' | 'readHistory' | 'sendSnapshot'
-  > {
+  /** Removes and returns all the work of this turn. */
+  takeReady(status: Status | undefined, committed: Zxid | undefined, retired: boolean): Ready {
     const { assigned, refused, changes, transfers, reads, readHistory, sendSnapshot } = this;
     // Most turns ask for nothing of this: they share one empty list.
     if (assigned.length > 0) this.assigned = [];
@@ -123,6 +122,11 @@ export class Outbox {
     if (readHistory.length > 0) this.readHistory = [];
     if (sendSnapshot.length > 0) this.sendSnapshot = [];
     return {
+      status,
+      send: this.takeSend(),
+      persist: this.takePersist(),
+      committed,
+      retired,
       assigned: assigned.length > 0 ? assigned : NONE,
       refused: refused.length > 0 ? refused : NONE,
       changes: changes.length > 0 ? changes : NONE,

@@ -88,7 +88,7 @@ export interface NodeOptions<R> {
    * If true, this server never helps to bootstrap a cluster. Implied if `voters` is empty. Default:
    * false.
    */
-  readonly joinsExisting?: boolean | undefined;
+  readonly joinsExisting?: boolean | (() => boolean) | undefined;
   readonly logStore: LogStore;
   readonly transport: PeerTransport;
   readonly stateMachine: StateMachine<R>;

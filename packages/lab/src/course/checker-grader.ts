@@ -9,12 +9,12 @@ import {
   type CheckerFactory,
 } from '@zkl/simulator/core';
 import { breachOf, type Breach } from '../run/run.js';
-import { storms, type Objection, type Stage } from './trial.js';
+import { FIXED_MEMBERS, storms, type Objection, type Stage } from './trial.js';
 
 const RULE = 'durable-on-quorum';
 const SEEDS = [1, 2, 3, 4, 5];
 const FALSE_ALARM = `.
-That is a false alarm: these servers are correct. Exactly world.quorum servers are enough. Dead servers
+That is a false alarm: these servers are correct. A bare majority of the servers is enough. Dead servers
 count, and so does a server that had the block on a disk that was later destroyed (world.formerDisks)`;
 
 /** The bugs, each with a seed in which the lab shows that it breaks the rule. */
@@ -45,18 +45,18 @@ function notices(bug: string): Objection | undefined {
   for (const seed of SEEDS) {
     const breach = breachIn(seed, bug);
     if (breach?.rule === RULE) return undefined;
-    if (breach?.rule === 'error') return { ...breach, link: stormFragment(seed, { bugs: bug }) };
+    if (breach?.rule === 'error') return { ...breach, link: stormFragment(seed, { ...FIXED_MEMBERS, bugs: bug }) };
   }
   const witness = WITNESSES[bug]!;
   const message = `your checker threw no Violation of this name in seeds 1 to ${SEEDS.length}. Seed ${witness} breaks the rule`;
-  return { rule: RULE, message, link: stormFragment(witness, { bugs: bug }), needsOriginal: true };
+  return { rule: RULE, message, link: stormFragment(witness, { ...FIXED_MEMBERS, bugs: bug }), needsOriginal: true };
 }
 
 function breachIn(seed: number, bug: string): Breach | undefined {
   const plantedBugs = new Set([bug]);
   switchPlantedBugs(plantedBugs);
   try {
-    runEventsAtOnce(new CoreCluster(drawSettings(seed, { plantedBugs }), ONLY_THIS_RULE).events());
+    runEventsAtOnce(new CoreCluster(drawSettings(seed, { ...FIXED_MEMBERS, plantedBugs }), ONLY_THIS_RULE).events());
     return undefined;
   } catch (error) {
     return breachOf(error);

@@ -21,16 +21,19 @@ export interface Stage {
   readonly trials: readonly Trial[];
 }
 
+/** The exercises are about clusters whose members never change. */
+export const FIXED_MEMBERS = { members: false } as const;
+
 /** Random runs with all checkers, from seed 1. `advice` is appended to a checker's message. */
 export function storms(count: number, advice = ''): Trial[] {
   return Array.from({ length: count }, (_, index) => () => {
-    const { failure, seed, cluster } = runSeed(index + 1);
+    const { failure, seed, cluster } = runSeed(index + 1, FIXED_MEMBERS);
     if (failure === undefined) return undefined;
     const { rule, message } = breachOf(failure);
     return {
       rule,
       message: `in seed ${seed}, ${message}${rule === 'error' ? '' : advice}`,
-      link: `${stormFragment(seed, {})}&at=${Math.ceil(cluster.queue.now)}`,
+      link: `${stormFragment(seed, FIXED_MEMBERS)}&at=${Math.ceil(cluster.queue.now)}`,
     };
   });
 }

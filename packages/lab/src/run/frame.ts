@@ -1,5 +1,5 @@
 /** The record of a run: plain data that never changes, so going back in time is a look-up. */
-import type { ServerId } from '@zkl/consensus';
+import { compareZxid, Quorums, ZXID_ZERO, type ServerId } from '@zkl/consensus';
 import { isServingLeader } from '@zkl/simulator/core';
 import type { ServerView } from './server-view.js';
 import type { Write } from './writes.js';
@@ -66,8 +66,22 @@ export function isCutOff(frame: Frame, id: ServerId): boolean {
   return frame.cuts.size > 0 && frame.servers.every((other) => other.id === id || isCut(frame, id, other.id));
 }
 
-export function quorumOf({ servers }: Frame): number {
-  return Math.floor(servers.length / 2) + 1;
+/** The quorums of the server with the latest write. Before any server has started, all vote. */
+function quorumsOf({ servers }: Frame): Quorums {
+  const [latest] = servers
+    .filter(({ quorums }) => quorums !== undefined && quorums.sets.length > 0)
+    .sort((a, b) => compareZxid(b.last?.zxid ?? ZXID_ZERO, a.last?.zxid ?? ZXID_ZERO));
+  return latest?.quorums ?? Quorums.ofVoters(servers.map(({ id }) => id));
+}
+
+/** The voters or, during a membership change, the new voters. */
+export function votersOf(frame: Frame): readonly ServerId[] {
+  return quorumsOf(frame).voters;
+}
+
+/** The size of a majority of `votersOf`. */
+export function quorumOf(frame: Frame): number {
+  return Math.floor(votersOf(frame).length / 2) + 1;
 }
 
 /** All servers that believe they are the leader, newest epoch first. */
@@ -78,5 +92,5 @@ export function leadersOf({ servers }: Frame): ServerView[] {
 /** Whether a server runs, and can talk to enough others to make a majority. */
 export function reachesQuorum(frame: Frame, { id, state }: ServerView): boolean {
   const reached = frame.servers.filter((other) => other.state === 'up' && !isCut(frame, id, other.id));
-  return state === 'up' && reached.length >= quorumOf(frame);
+  return state === 'up' && quorumsOf(frame).isQuorum((voter) => reached.some((other) => other.id === voter));
 }

@@ -22,6 +22,8 @@ export interface Setup {
   readonly seed: number;
   /** Left out: five in calm weather, and what the seed draws in a storm. */
   readonly servers?: number | undefined;
+  /** Whether the members change in a storm. If omitted, the seed decides. */
+  readonly members?: boolean | undefined;
   /** Planted bugs that are on from the start, joined by `+`. */
   readonly bugs: string;
   /** Whether a broken invariant stops the run. */
@@ -39,10 +41,11 @@ export interface Moment extends Setup {
 export class BadLink extends Error {}
 
 /** For example `#seed=4&do=2100:kill.5,3400:start.5&at=3500`. */
-export function formatMoment({ weather, seed, servers, bugs, hasRules, actions, at }: Moment): string {
+export function formatMoment({ weather, seed, servers, members, bugs, hasRules, actions, at }: Moment): string {
   const fields = {
     [weather === 'storm' ? 'storm' : 'seed']: seed,
     servers,
+    members: members === undefined ? '' : members ? 'on' : 'off',
     bugs,
     rules: hasRules ? '' : 'off',
     do: actions.map((action) => `${action.at}:${action.deed}`).join(','),
@@ -69,10 +72,13 @@ export function parseMoment(link: string): Moment {
   if (seed === undefined) throw new BadLink('it has no seed');
   const bugs = fields.get('bugs') ?? '';
   if (!DEED.test(`bugs.${bugs}`)) throw new BadLink('"bugs" takes names of planted bugs, joined by +');
+  const members = fields.get('members');
+  if (members !== null && members !== 'on' && members !== 'off') throw new BadLink('"members" must be on or off');
   return {
     weather,
     seed,
     servers: number('servers', 1, SERVERS_MAX),
+    members: members === null ? undefined : members === 'on',
     bugs,
     hasRules: fields.get('rules') !== 'off',
     actions: parseActions(fields.get('do') ?? ''),

@@ -61,6 +61,10 @@ export class Recorder implements Checker, NetworkObserver {
     this.writes.add(block, () => this.#labels.get(block.payload) ?? letterOf(this.#letters++));
   }
 
+  onBackupRestored(server: CoreServer, block: Block): void {
+    this.onProposed(server, block);
+  }
+
   /** A client sends a write. It has its letter from now on. */
   onRequest(to: ServerId, payload: Uint8Array): void {
     const label = letterOf(this.#letters++);

@@ -2,6 +2,7 @@ import { PLANTED_BUGS, runSeed, stormFragment } from '@zkl/simulator/core';
 import { describe, expect, it } from 'vitest';
 import { headlineOf } from '../words/headline.js';
 import { HANDS, pressOf, suggestMoves } from '../words/moves.js';
+import { quorumOf } from './frame.js';
 import { ACTIONS_MAX, BadLink, formatMoment, parseMoment, TIME_MAX } from './moment.js';
 import { FIRST_SCENE, Player } from './player.js';
 import { switchesOf } from './weather.js';
@@ -22,6 +23,21 @@ describe('a storm', () => {
       ]);
       expect(frame.promised.length).toBeGreaterThan(0);
     }
+  });
+
+  it('counts only voters toward a majority while the members change', () => {
+    const sizes = upTo(8).map((seed) => {
+      const { run, frame } = open(`${stormFragment(seed, { members: true })}&at=${TIME_MAX}`);
+      const { voters } = run.cluster.members.committed.quorums;
+      expect([run.cluster.trace.hash, run.breach, frame.lost]).toEqual([
+        runSeed(seed, { members: true }).traceHash,
+        undefined,
+        [],
+      ]);
+      expect(quorumOf(frame)).toBe(Math.floor(voters.length / 2) + 1);
+      return frame.servers.length - voters.length;
+    });
+    expect(Math.max(...sizes)).toBeGreaterThan(1);
   });
 
   it('does not blame the protocol for a server that a hand keeps dead', () => {
@@ -70,7 +86,7 @@ describe('a link', () => {
   );
 
   it('is written as it is read, also after a messenger has escaped it', () => {
-    const link = '#storm=7&servers=3&bugs=a+b&rules=off&do=5:cut.1-2,9:bugs.&at=12';
+    const link = '#storm=7&servers=3&members=off&bugs=a+b&rules=off&do=5:cut.1-2,9:bugs.&at=12';
     expect(formatMoment(parseMoment(link))).toBe(link);
     expect(formatMoment(parseMoment(link.replace(/[+:,]/g, encodeURIComponent)))).toBe(link);
   });
@@ -80,6 +96,7 @@ describe('a link', () => {
     '#seed=',
     '#seed=-1',
     '#seed=1&servers=10',
+    '#storm=1&members=3',
     '#seed=1&at=200001',
     '#seed=1&do=1:kill.6',
     '#seed=1&do=1:cut.2-2',

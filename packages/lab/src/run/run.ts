@@ -1,5 +1,13 @@
 import { CommittedLost, ConsensusFault } from '@zkl/consensus';
-import { ALL_CHECKERS, CoreCluster, switchPlantedBugs, Violation, type Events, type Way } from '@zkl/simulator/core';
+import {
+  ALL_CHECKERS,
+  CoreCluster,
+  serverCount,
+  switchPlantedBugs,
+  Violation,
+  type Events,
+  type Way,
+} from '@zkl/simulator/core';
 import { startClients } from './clients.js';
 import { BadLink, serversOf, TIME_MAX, type Action, type Deed, type ServerVerb, type Setup } from './moment.js';
 import { Recorder } from './recorder.js';
@@ -30,7 +38,7 @@ export class Run {
   constructor(setup: Setup) {
     this.#setup = setup;
     const settings = settingsOf(setup, this.#switches);
-    const stranger = setup.actions.flatMap(({ deed }) => serversOf(deed)).find((id) => id > settings.servers);
+    const stranger = setup.actions.flatMap(({ deed }) => serversOf(deed)).find((id) => id > serverCount(settings));
     if (stranger !== undefined) throw new BadLink(`this cluster has no server ${stranger}`);
     this.record = new Recorder(() => this.cluster.queue.now);
     this.cluster = new CoreCluster(settings, [() => this.record, ...(setup.hasRules ? ALL_CHECKERS : [])]);

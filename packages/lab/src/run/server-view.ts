@@ -1,5 +1,13 @@
 /** What the page shows of one server at one moment. */
-import { endOf, type Block, type ConsensusCore, type Role, type ServerId, type Zxid } from '@zkl/consensus';
+import {
+  endOf,
+  type Block,
+  type ConsensusCore,
+  type Quorums,
+  type Role,
+  type ServerId,
+  type Zxid,
+} from '@zkl/consensus';
 import { commonLength, writesAfter, type Write, type Writes } from './writes.js';
 
 export interface ServerView {
@@ -10,6 +18,8 @@ export interface ServerView {
   readonly epoch: number;
   readonly leader: ServerId | undefined;
   readonly vote: ServerId | undefined;
+  /** Who votes according to this server's log. A dead server keeps what it last used. */
+  readonly quorums: Quorums | undefined;
   readonly lookingBecause: string;
   /** Ticks until a follower gives up on its leader. */
   readonly patienceTicks: number | undefined;
@@ -55,6 +65,7 @@ export function viewOf(server: Observed, writes: Writes, before?: ServerView, vo
     epoch,
     leader,
     vote: role === 'looking' ? vote : undefined,
+    quorums: core?.quorums ?? before?.quorums,
     lookingBecause: core?.lookingBecause ?? '',
     patienceTicks: serving ? core?.patienceTicks : undefined,
     last,

@@ -29,9 +29,10 @@ const CALM: Partial<Settings> = {
   safetyTicks: NEVER,
 };
 
-export function settingsOf({ weather, seed, servers }: Setup, plantedBugs: ReadonlySet<string>): Settings {
-  if (weather === 'calm') return drawSettings(seed, { servers: servers ?? 5, plantedBugs, override: CALM });
-  return drawSettings(seed, { servers, plantedBugs });
+export function settingsOf({ weather, seed, servers, members }: Setup, plantedBugs: ReadonlySet<string>): Settings {
+  if (weather === 'calm')
+    return drawSettings(seed, { servers: servers ?? 5, members: false, plantedBugs, override: CALM });
+  return drawSettings(seed, { servers, members, plantedBugs });
 }
 
 /** The switches of names that are joined by `+`. */

@@ -1,5 +1,5 @@
 /** The picture in two sentences: what is so, and why. */
-import { leadersOf, quorumOf, reachesQuorum, type Frame } from '../run/frame.js';
+import { leadersOf, quorumOf, reachesQuorum, votersOf, type Frame } from '../run/frame.js';
 import type { Player } from '../run/player.js';
 import type { Breach } from '../run/run.js';
 import type { ServerView } from '../run/server-view.js';
@@ -147,5 +147,5 @@ function describeKept({ promised }: Frame): string {
 }
 
 function majority(frame: Frame): string {
-  return `${quorumOf(frame)} of ${frame.servers.length}`;
+  return `${quorumOf(frame)} of ${votersOf(frame).length}`;
 }

@@ -36,6 +36,8 @@ async function main(): Promise<void> {
     .option('--seconds <n>', 'stop after this long; with several levels, an equal share each', wholeNumber)
     .option('--servers <n>', 'always this many servers', wholeNumber)
     .option('--mixed', 'worlds: clusters of mixed releases alone, with few clients', false)
+    .option('--members', 'change the members in every seed (by default, in a share of them)')
+    .option('--no-members', 'never change the members')
     .option('--trace', 'tell the story of the seed', false)
     .option('--minimise', 'find milder settings with which the seed still fails, and tell that story', false)
     .option('--history <file>', 'write what the clients of the seed (of nodes or a world) saw, as JSON lines')

@@ -9,6 +9,17 @@ const bug = (
   override: Partial<Settings> = {},
 ): PlantedBug<Settings> => ({ switches: switches.split('+'), knownAs, from, within, override });
 
+/** A bug that needs membership changes. */
+const memberBug = (
+  switches: string,
+  from: number,
+  within: number,
+  override: Partial<Settings> = {},
+): PlantedBug<Settings> => ({
+  ...bug(switches, from, within, '', override),
+  members: true,
+});
+
 function only(weights: Partial<FaultWeights>): FaultWeights {
   return { ...NO_FAULTS, ...weights };
 }
@@ -117,6 +128,27 @@ const SNAPSHOTS_IN_A_ROW: Partial<Settings> = {
   },
 };
 
+const RANDOM_CHANGES = {
+  spareServers: 4,
+  changeEvery: 200,
+  isScaled: false,
+  staleCopyEvery: 0,
+  interruptRate: 0,
+  isRestored: false,
+};
+
+/** A single server grows into a cluster, and disks are lost. */
+const GROWN_FROM_ONE: Partial<Settings> = {
+  ...LOST_DISKS,
+  servers: 1,
+  aimAtLeader: 0,
+  safetyTicks: 300,
+  members: RANDOM_CHANGES,
+};
+
+/** Disks are lost before any member list is logged. */
+const NO_MEMBER_LIST: Partial<Settings> = { ...LOST_DISKS, members: { ...RANDOM_CHANGES, changeEvery: 1_000_000 } };
+
 /**
  * The bugs that the core level must detect: ZooKeeper's known bugs in protocol, log and driver, and
  * violations of zkl's own rules. docs/internals/planted-bugs.md describes each.
@@ -151,4 +183,17 @@ export const PLANTED_BUGS: readonly PlantedBug<Settings>[] = [
   bug('guest-counts-at-once', 1, 100, '', LOST_DISKS),
   bug('accept-stale-attempts', 1, 100, 'ZOOKEEPER-4712, 3240', SECOND_COPIES),
   bug('keep-releases+accept-stale-attempts', 3800, 150, 'ZOOKEEPER-4712, 3240', LATE_COPIES),
+  memberBug('skip-joint-consensus', 1, 1000),
+  memberBug('final-list-before-commit', 1, 1000),
+  memberBug('new-leader-abandons-change', 1, 1000),
+  memberBug('logged-change-reported-as-refused', 1, 1000),
+  memberBug('only-committed-list-applies', 1, 1000),
+  memberBug('restart-forgets-uncommitted-list', 1, 1000),
+  memberBug('truncation-keeps-list', 1, 1000),
+  memberBug('snapshot-without-list', 1, 1000),
+  memberBug('observers-do-not-vote', 1, 1000),
+  memberBug('only-voters-are-candidates', 1, 1000),
+  memberBug('ignore-unlisted-servers', 1, 1000),
+  memberBug('empty-server-bootstraps', 1, 1000, GROWN_FROM_ONE),
+  memberBug('join-without-member-list', 1, 1000, NO_MEMBER_LIST),
 ];

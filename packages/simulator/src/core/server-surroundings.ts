@@ -20,6 +20,17 @@ interface ServerEvents<S> {
   onRetired(server: S): void;
   /** Its disk is about to be lost, or part of it. */
   onHarmed(server: S): void;
+  /** Its disk was replaced with an empty one. */
+  onWiped(server: S): void;
+}
+
+/** How a server is started. The operator may change it between runs. */
+export interface ServerConfig {
+  /** The initial members; empty for a server that joins. */
+  voters: readonly ServerId[];
+  joinsExisting: boolean;
+  /** True before the server is added and after it is removed. It cannot be started meanwhile. */
+  isAbsent: boolean;
 }
 
 /** `S`: the server. */

@@ -1,5 +1,9 @@
+import { expect, it } from 'vitest';
+import { describeAgain } from '../shared/report.js';
+import { seedBase } from '../testing/seed-base.js';
 import { testLevel } from '../testing/test-level.js';
-import { CORE_LEVEL } from './level.js';
+import { CORE_LEVEL, runMany } from './level.js';
+import { drawSettings } from './settings.js';
 
 testLevel(CORE_LEVEL, {
   twice: [1, 2, 3, 17, 1127],
@@ -8,4 +12,30 @@ testLevel(CORE_LEVEL, {
   reached: ['sync', 'newLeader', 'upToDate', 'commit', 'readReply', 'snapshotInstalled', 'crash', 'pause', 'wipe'],
   committedMin: 1,
   operationsMin: 1,
+});
+
+it('holds every property while the members change, and reaches every kind of change', () => {
+  const { failures, counts } = runMany({ from: seedBase(), seeds: 100, members: true });
+  const failed = failures.map(
+    ({ seed, failure }) => `${failure?.message ?? ''}; again: ${describeAgain('core', seed, { members: true })}`,
+  );
+  expect(failed).toEqual([]);
+  const kinds = [
+    'jointList',
+    'change:committed',
+    'transfer:transferred',
+    'rejoined',
+    'restored',
+    'scaled',
+    'staleCopy',
+  ];
+  expect(kinds.filter((kind) => !counts.has(kind))).toEqual([]);
+});
+
+it('changes the members in a share of the seeds, unless the caller decides', () => {
+  const changing = (members?: boolean): number =>
+    Array.from({ length: 400 }, (_, seed) => drawSettings(seed, { members })).filter((drawn) => drawn.members).length;
+  expect([changing(true), changing(false)]).toEqual([400, 0]);
+  expect(changing()).toBeGreaterThan(70);
+  expect(changing()).toBeLessThan(130);
 });

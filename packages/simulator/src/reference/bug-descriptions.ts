@@ -31,6 +31,30 @@ export const CORE_DESCRIPTIONS: BugDescriptions = {
   'guest-counts-at-once': 'A server that lost its disk immediately counts towards the quorum of an old leader.',
   'accept-stale-attempts': 'Messages from an earlier attempt are processed.',
   'keep-releases+accept-stale-attempts': 'Messages queued by a previous role are sent by the next one, and processed.',
+  'skip-joint-consensus': 'The voters change in one step, without a joint list.',
+  'final-list-before-commit': 'The final member list is proposed before the joint list is committed.',
+  'new-leader-abandons-change': 'A new leader does not complete the change of its predecessor.',
+  'logged-change-reported-as-refused': 'A leader that steps down reports a logged change as refused.',
+  'only-committed-list-applies': 'A member list takes effect only once it is committed.',
+  'restart-forgets-uncommitted-list': 'A starting server ignores the uncommitted member lists in its log.',
+  'truncation-keeps-list': 'A member list stays in effect after its block is truncated.',
+  'snapshot-without-list': 'A snapshot is installed without its member list.',
+  'observers-do-not-vote': 'A server that considers itself an observer supports no candidate.',
+  'only-voters-are-candidates': 'A server that considers itself an observer never becomes a candidate.',
+  'ignore-unlisted-servers': 'A server ignores peers that are not in its member list.',
+  'empty-server-bootstraps': 'An initial member that lost its disk may bootstrap a cluster.',
+  'join-without-member-list': 'A server joins without configured members while the log has no member list.',
+};
+
+/** Bugs in the core that random runs seldom find. A story switches each of them on. */
+export const STORY_DESCRIPTIONS: BugDescriptions = {
+  'skip-trial-block': 'The joint list is proposed before the new voters have stored the trial block.',
+  'observer-supports-older-log': 'A server that is not a candidate votes for a log that is behind its own.',
+  'observer-wins-ties': 'An observer remains a candidate although a voter has the same log.',
+  'leader-yields-to-observer': "A new leader steps down for an observer's longer log.",
+  'empty-server-supports-bootstrap': 'A server that joins an existing cluster votes for a server without data.',
+  'recovering-log-counts-as-empty': 'Recovering members elect each other like the initial members of a new cluster.',
+  'keep-abandoned-attempt': 'The first epoch is chosen for an attempt that the follower has abandoned.',
 };
 
 export const NODE_DESCRIPTIONS: BugDescriptions = {

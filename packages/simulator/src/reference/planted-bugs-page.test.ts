@@ -1,9 +1,19 @@
+import { readdirSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import { STORY_DESCRIPTIONS } from './bug-descriptions.js';
 import { DESCRIBED_LEVELS, plantedBugsPage } from './planted-bugs-page.js';
 
 it.each(DESCRIBED_LEVELS)('$title: describes exactly the bugs that are planted', ({ bugs, descriptions }) => {
   const planted = bugs.map(({ switches }) => switches.join('+'));
   expect(Object.keys(descriptions).sort()).toEqual(planted.sort());
+});
+
+it('lists only bugs under scenario tests that a scenario switches on', () => {
+  const directory = new URL('../../../consensus/testdata/', import.meta.url);
+  const switches = readdirSync(directory).flatMap(
+    (name) => /^cluster \d+ without (.*)$/m.exec(readFileSync(new URL(name, directory), 'utf8'))?.[1]!.split(' ') ?? [],
+  );
+  expect(switches).toEqual(expect.arrayContaining(Object.keys(STORY_DESCRIPTIONS)));
 });
 
 it('keeps the page of planted bugs up to date', async () => {

@@ -3,7 +3,13 @@ import { KNOWN_MISTAKES } from '../known-mistakes.js';
 import { PLANTED_NODE_BUGS } from '../node/planted-bugs.js';
 import type { PlantedBug } from '../shared/planted-bug.js';
 import { PLANTED_WORLD_BUGS } from '../world/planted-bugs.js';
-import { CORE_DESCRIPTIONS, NODE_DESCRIPTIONS, WORLD_DESCRIPTIONS, type BugDescriptions } from './bug-descriptions.js';
+import {
+  CORE_DESCRIPTIONS,
+  NODE_DESCRIPTIONS,
+  STORY_DESCRIPTIONS,
+  WORLD_DESCRIPTIONS,
+  type BugDescriptions,
+} from './bug-descriptions.js';
 
 /** The planted bugs of one simulation level, and their descriptions. */
 interface DescribedLevel {
@@ -36,6 +42,15 @@ export function plantedBugsPage(): string {
     "settings runs with overrides, listed in its level's `planted-bugs.ts`, that make it easier to hit.",
     '',
     ...DESCRIBED_LEVELS.flatMap(levelSection),
+    '## Scenario tests',
+    '',
+    'Random runs seldom find these bugs. Each has a scenario test in `packages/consensus/testdata` that',
+    'starts with `cluster <size> without <switch>` and shows its effect.',
+    '',
+    ...table(
+      ['switch', 'effect'],
+      Object.entries(STORY_DESCRIPTIONS).map(([name, effect]) => [code(name), effect]),
+    ),
     '## Known bugs in ZooKeeper',
     '',
     'ZooKeeper had these bugs, or its specification allowed them. Each is covered by a scenario test in',

@@ -29,6 +29,7 @@ export interface Flags {
   readonly history?: string;
   readonly bugs?: string;
   readonly mixed: boolean;
+  readonly members?: boolean;
 }
 
 /** Does at one level what the command was asked for. Exit code 1 when a property did not hold. */
@@ -40,8 +41,8 @@ export class LevelCommand<S extends CommonSettings, R extends Run<S>, O extends 
   constructor(level: Level<S, R, O>, flags: Flags) {
     this.#level = level;
     this.#flags = flags;
-    const { servers, bugs, mixed } = flags;
-    this.#draw = { servers, mixed, plantedBugs: bugs === undefined ? undefined : new Set(bugs.split('+')) };
+    const { servers, bugs, mixed, members } = flags;
+    this.#draw = { servers, mixed, members, plantedBugs: bugs === undefined ? undefined : new Set(bugs.split('+')) };
   }
 
   async run(secondsMax: number): Promise<void> {
@@ -99,8 +100,8 @@ export class LevelCommand<S extends CommonSettings, R extends Run<S>, O extends 
 
   async #runPlanted(): Promise<void> {
     for (const bug of this.#level.plantedBugs) {
-      const { from, within, override, switches } = bug;
-      const options = { from, seeds: within, plantedBugs: new Set(switches), override };
+      const { from, within, override, switches, members = false } = bug;
+      const options = { from, seeds: within, plantedBugs: new Set(switches), override, members };
       const { failures } = await runMany(this.#level, options);
       if (failures.length === 0) process.exitCode = 1;
       print(describePlanted(this.#level.name, bug, failures[0]));

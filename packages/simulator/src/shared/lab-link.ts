@@ -4,7 +4,12 @@ export const LAB_URL = 'http://127.0.0.1:7400/';
 /** The end of a link to the lab that shows a seed of the core, with these flags of `vopr`. */
 export function stormFragment(
   seed: number,
-  { servers, bugs }: { readonly servers?: number; readonly bugs?: string },
+  { servers, bugs, members }: { readonly servers?: number; readonly bugs?: string; readonly members?: boolean },
 ): string {
-  return `#storm=${seed}${servers === undefined ? '' : `&servers=${servers}`}${bugs === undefined ? '' : `&bugs=${bugs}`}`;
+  return [
+    `#storm=${seed}`,
+    servers === undefined ? '' : `&servers=${servers}`,
+    members === undefined ? '' : `&members=${members ? 'on' : 'off'}`,
+    bugs === undefined ? '' : `&bugs=${bugs}`,
+  ].join('');
 }

@@ -34,8 +34,11 @@ export type Print = (line: string) => void;
 export interface Run<S> {
   readonly settings: S;
   readonly trace: Trace;
-  /** All of it, event by event. Throws what went wrong. */
-  events(): Events;
+  /**
+   * All of it, event by event. Throws what went wrong. If `isStepped` is false, a level without
+   * promises need not pause after each event, which is faster.
+   */
+  events(isStepped?: boolean): Events;
 }
 
 /** What a run came to, as all levels tell it. */

@@ -10,6 +10,8 @@ export interface PlantedBug<S = object> {
   readonly from: number;
   /** Settings that lead to where the bug is, for one that a run of any kind rarely meets. */
   readonly override: Partial<S>;
+  /** Whether the members change in these runs. Default false. */
+  readonly members?: boolean;
   /** The property that it breaks, of those that may notice it. Left out: any. */
   readonly by?: readonly string[];
 }

@@ -9,12 +9,14 @@ export function describeAgain(
     servers,
     bugs,
     mixed = false,
-  }: { readonly servers?: number; readonly bugs?: string; readonly mixed?: boolean } = {},
+    members,
+  }: { readonly servers?: number; readonly bugs?: string; readonly mixed?: boolean; readonly members?: boolean } = {},
 ): string {
   const flags = [
     servers === undefined ? '' : ` --servers ${servers}`,
     bugs === undefined ? '' : ` --bugs ${bugs}`,
     mixed ? ' --mixed' : '',
+    members === undefined ? '' : members ? ' --members' : ' --no-members',
   ].join('');
   return `npm run vopr -- --level ${level} --seed ${seed}${flags} --trace`;
 }

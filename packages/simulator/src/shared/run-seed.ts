@@ -45,7 +45,7 @@ export function runSeedAtOnce<S extends CommonSettings, R extends Run<S>, O exte
 ): RunResult<S, O> {
   const run = prepareSeed(level, seed, options);
   try {
-    runEventsAtOnce(run.events());
+    runEventsAtOnce(run.events(false));
   } catch (error) {
     return resultOf(level, run, error);
   }

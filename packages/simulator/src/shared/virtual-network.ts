@@ -65,7 +65,8 @@ export class VirtualNetwork {
   readonly #queue: EventQueue;
   readonly #random: Random;
   readonly #events: NetworkEvents;
-  readonly #paths = new Map<number, Path>();
+  /** Indexed by sender and then receiver. */
+  readonly #paths: Path[][] = [];
   readonly #alive = new Set<ServerId>();
   readonly #ids: readonly ServerId[];
   /** How often each server lost its disk. */
@@ -85,9 +86,8 @@ export class VirtualNetwork {
     this.settings = settings;
     this.#events = events;
     for (const from of ids) {
-      for (const to of ids) {
-        if (from !== to) this.#paths.set(key(from, to), { connection: 0, lastArrival: 0, blocked: false, held: [] });
-      }
+      const paths: Path[] = (this.#paths[from] = []);
+      for (const to of ids) paths[to] = { connection: 0, lastArrival: 0, blocked: false, held: [] };
     }
   }
 
@@ -170,9 +170,9 @@ export class VirtualNetwork {
   }
 
   sendOne(from: ServerId, to: ServerId, message: Message): void {
-    const path = this.#paths.get(key(from, to));
+    const path = this.#paths[from]![to];
     // What the sender believes to be the connection.
-    const connection = this.#path(to, from).connection;
+    const connection = this.#paths[to]?.[from]!.connection ?? 0;
     if (path === undefined || connection === 0) return;
     const { dropRate, duplicateRate } = this.settings;
     if (this.#random.chance(dropRate)) return;
@@ -273,10 +273,6 @@ export class VirtualNetwork {
   }
 
   #path(from: ServerId, to: ServerId): Path {
-    return this.#paths.get(key(from, to))!;
+    return this.#paths[from]![to]!;
   }
-}
-
-function key(from: ServerId, to: ServerId): number {
-  return from * 64 + to;
 }

@@ -61,8 +61,9 @@ export function testPlantedBugs<S extends CommonSettings, R extends Run<S>, O ex
   level: Level<S, R, O>,
 ): void {
   describe(`a planted bug is noticed, level ${level.name}`, () => {
-    it.each(level.plantedBugs)('$switches', async ({ switches, from, within, override, by }) => {
-      const { failures } = await runMany(level, { from, seeds: within, plantedBugs: new Set(switches), override });
+    it.each(level.plantedBugs)('$switches', async ({ switches, from, within, override, by, members = false }) => {
+      const plantedBugs = new Set(switches);
+      const { failures } = await runMany(level, { from, seeds: within, plantedBugs, override, members });
       expect(failures.length).toBe(1);
       const property = failures[0]!.failure!.message.split(':')[0]!;
       if (by !== undefined) expect(by).toContain(property);

@@ -1,0 +1,42 @@
+import { hasForgotten, type ServerId } from '@zkl/consensus';
+import type { CoreDisk } from '../disk.js';
+import type { CoreServer } from '../server.js';
+import type { MemberSurroundings } from './surroundings.js';
+
+/** Copies disks, and restarts servers from those copies after they have become stale. */
+export class StaleCopies {
+  readonly #around: MemberSurroundings;
+  readonly #copies = new Map<ServerId, { readonly disk: CoreDisk; readonly voters: readonly ServerId[] }>();
+
+  constructor(around: MemberSurroundings) {
+    this.#around = around;
+  }
+
+  /**
+   * Either copies the server's disk, or restarts the server from its last copy and returns true. It
+   * restarts only while a running peer remembers more than the copy has, because nothing else can
+   * detect a copy. The handshake with that peer marks the log as damaged.
+   */
+  strike(victim: CoreServer, canLose: () => boolean): boolean {
+    const { servers, settings, random } = this.#around;
+    const copy = this.#copies.get(victim.id);
+    if (copy === undefined || random.chance(0.1)) {
+      const { disk, config } = victim;
+      if (disk.accepted > 0) this.#copies.set(victim.id, { disk: disk.copy(), voters: config.voters });
+      return false;
+    }
+    const found = copy.disk.recover();
+    const witnesses = servers.filter(({ core }) => {
+      const remembered = core?.remembered(victim.id);
+      return remembered !== undefined && hasForgotten(found, remembered);
+    });
+    if (witnesses.length === 0 || !canLose()) return false;
+    const listed = found.memberLists?.at(-1)?.list.members.map(({ id }) => id) ?? copy.voters;
+    const asksAll = !settings.plantedBugs.has('stale-copy-asks-own-list');
+    victim.revertDisk(copy.disk);
+    victim.config.voters = copy.voters;
+    victim.disk.damaged ||= asksAll || witnesses.some(({ id }) => listed.includes(id));
+    victim.start();
+    return true;
+  }
+}

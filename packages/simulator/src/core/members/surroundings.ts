@@ -1,0 +1,21 @@
+import type { ChangeOutcome, MemberChange } from '@zkl/consensus';
+import type { EventQueue } from '../../shared/event-queue.js';
+import type { Random } from '../../shared/random.js';
+import type { Trace } from '../../shared/trace.js';
+import type { CoreServer } from '../server.js';
+import type { Settings } from '../settings.js';
+import type { MemberHistory } from './member-history.js';
+import type { MemberSettings } from './settings.js';
+
+/** What the parts of a run that change the members share. */
+export interface MemberSurroundings {
+  readonly queue: EventQueue;
+  readonly random: Random;
+  readonly trace: Trace;
+  readonly settings: Settings;
+  readonly members: MemberSettings;
+  readonly servers: readonly CoreServer[];
+  readonly history: MemberHistory;
+  count(what: string): void;
+  onChangeEnded(change: MemberChange, outcome: ChangeOutcome): void;
+}
