@@ -35,6 +35,7 @@ export function slidesOf(text: string): Slide[] {
 
 function frameOf({ cluster }: Story, writes: Writes, before: Frame | undefined): Frame {
   const running = [...cluster.servers.values()];
+  for (const { snapshot } of running) writes.addSnapshot(snapshot, `${snapshot.epoch}.${snapshot.counter}`);
   const blocks = running.flatMap(({ core, disk }) => {
     const memory = core?.blocksAfter(core.memoryStart, Infinity);
     return [...disk.blocks, ...(memory?.kind === 'blocks' ? memory.blocks : [])];

@@ -26,6 +26,12 @@ export class Writes {
     return this.at(zxid)?.place ?? 0;
   }
 
+  /** Records a snapshot that no known write leads to as one write: it is a restored backup. */
+  addSnapshot(zxid: Zxid, label: string): void {
+    if (zxid.counter === 0 || this.at(zxid) !== undefined) return;
+    this.#byEnd.set(keyOf(zxid), { label, zxid, place: 1, before: undefined });
+  }
+
   /** Takes note of a block. `name` is asked only when the block is new. */
   add(block: Block, name: (zxid: Zxid) => string): void {
     const zxid = endOf(block);
