@@ -54,6 +54,8 @@ const CASES: Readonly<Record<string, readonly [request: object, allowed: string]
   GetLevel: [{}, 'ops monitor'],
   PlanLevel: [{ plan: protocol.LevelPlan.WAIT }, 'ops'],
   SetLimits: [{ sessionsMax: 100_000n }, 'ops'],
+  RemoveMembers: [{}, 'ops'],
+  TransferLeadership: [{ serverId: 1 }, 'ops'],
   Backup: [{ cancel: true }, 'ops'],
   ReadLog: [{}, 'ops'],
   WhoAmI: [{}, ALL],

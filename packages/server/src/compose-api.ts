@@ -21,9 +21,7 @@ import { addServices, type RoutesDependencies } from './api/services/routes.js';
 import { UnaryRequests } from './api/services/unary-requests.js';
 import { rejected } from './base/failure.js';
 import type { ServerMetrics } from './metrics/metrics.js';
-import type { MemberAddress, Members } from './options/members.js';
 import { messageBytesMax, valueBytesPossible, writeBytesMax } from './options/message-sizes.js';
-import type { Membership } from './replica/membership.js';
 import type { ServerContext } from './server-context.js';
 import type { DataLayers } from './server-layers.js';
 
@@ -71,7 +69,8 @@ export function composeApi(
     backups: layers.backups,
     status: layers.status,
     unary,
-    members: () => reachableMembers(membership, context.ownAddress()),
+    replica: layers.replica,
+    ownPort: () => context.ownAddress().port,
     shutdownSignal: shutdown.signal,
   };
   const readMaxBytes = messageBytesMax(options.limits);
@@ -88,7 +87,7 @@ export function composeApi(
     valueBytesMax: valueBytesPossible(options.limits),
     readMaxBytes,
     corsAllowedOrigins: options.corsAllowedOrigins,
-    hosts: [...options.allowedHosts, options.host],
+    hosts: [...options.allowedHosts, options.host, options.ownAddress.host],
     membership,
     logger,
     httpRoutes: renderMetrics === undefined ? [] : [metricsRoute(renderMetrics)],
@@ -125,13 +124,4 @@ function addStreams(grpc: PlainGrpc, { unary, coordination, shutdownSignal }: Ro
   grpc.addStream(`/${WatchService.typeName}/Watch`, (stream, permit) =>
     serveWatch(stream, unary, hub, shutdownSignal, permit),
   );
-}
-
-/**
- * The members as clients reach them: a single server configured with port 0 reports its real port.
- */
-function reachableMembers({ selfId, members }: Membership, own: MemberAddress): Members {
-  const configured = members.get(selfId);
-  if (configured?.port !== 0) return members;
-  return new Map([[selfId, { host: configured.host, port: own.port }]]);
 }

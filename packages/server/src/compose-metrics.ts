@@ -1,8 +1,9 @@
-import type { NodeStatus } from '@zkl/consensus';
 import { VERSION } from './base/version.js';
 import { diskSpaceOf } from './metrics/disk-metrics.js';
 import { ServerMetrics, type MetricsSource } from './metrics/metrics.js';
 import { isTroubled } from './replica/digests/digest-checker.js';
+import { countingIds } from './replica/members/counting-ids.js';
+import type { Replica } from './replica/replica.js';
 import type { RunContext } from './server-context.js';
 import type { DataLayers } from './server-layers.js';
 
@@ -23,7 +24,7 @@ export function composeMetrics(context: RunContext, layers: DataLayers): ServerM
     backupSentAtMs: () => backups.sentAtMs,
     auth: context.accessControl,
     coordination: () => coordination.counts,
-    membersCounting: () => membersCounting(replica.node.status),
+    members: () => countMembers(replica),
     level: () => replica.state.rules.level,
     disk: () => diskSpaceOf(options.dataFolder),
     status: () => {
@@ -35,7 +36,9 @@ export function composeMetrics(context: RunContext, layers: DataLayers): ServerM
   return new ServerMetrics(source, measures, context.dependencies.telemetry?.meter);
 }
 
-/** The members whose acks count towards a quorum. Only the leader knows; other servers report 0. */
-function membersCounting({ role, serving, peers }: NodeStatus): number {
-  return role === 'leading' && serving ? 1 + peers.filter(({ counts }) => counts).length : 0;
+function countMembers({ membership: { selfId, ids, voters }, node }: Replica): ReturnType<MetricsSource['members']> {
+  const counting = countingIds(node.status, selfId).filter((id) => ids.includes(id));
+  const votersCounting = counting.filter((id) => voters.includes(id)).length;
+  const observersCounting = counting.length - votersCounting;
+  return { voters: voters.length, votersCounting, observers: ids.length - voters.length, observersCounting };
 }

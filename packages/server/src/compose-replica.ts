@@ -18,6 +18,7 @@ import { isReceived, isRestored } from './replica/identity/restored-cluster.js';
 import { composeLevels } from './replica/levels/compose-levels.js';
 import type { FeatureLevels } from './replica/levels/feature-levels.js';
 import { LevelGate } from './replica/levels/level-gate.js';
+import { composeMembers, recallMembers } from './replica/members/compose-members.js';
 import { Membership } from './replica/membership.js';
 import type { ReplicaCore } from './replica/replica-core.js';
 import type { Replica } from './replica/replica.js';
@@ -46,7 +47,7 @@ export function composeReplica(context: RunContext): Replica {
   const { blockBytesMax, pendingBytesMax, snapshotEveryBytes, snapshotBytesPerSecond } = limits;
   const node = new ConsensusNode<Result>({
     id: serverId,
-    voters: membership.ids,
+    voters: membership.initialIds,
     logStore,
     transport,
     stateMachine: dependencies.aroundState?.(digested, state) ?? digested,
@@ -58,6 +59,7 @@ export function composeReplica(context: RunContext): Replica {
     isReceived: (last) => isReceived(last, logStore),
     isRestored,
     beforeVoting: (found) => {
+      recallMembers(core);
       levels.recall();
       witness.recall(found);
       return identity.beforeVoting(found);
@@ -76,7 +78,7 @@ export function composeReplica(context: RunContext): Replica {
   const identity: ClusterIdentity = composeIdentity(core, {
     delays: dependencies.bounds?.identity,
     digests: () => digested.ring.points,
-    onConflict: (reason) => view.withhold(reason),
+    onConflict: (reason) => view.withhold('conflict', reason),
     onFatal,
   });
   const uuidAssigner = composeUuidAssigner(core, identity, dependencies.aroundUuidAssigner);
@@ -88,6 +90,13 @@ export function composeReplica(context: RunContext): Replica {
     onDiverged: (epoch) => view.diverge(epoch),
     resync: context.resync,
   });
+  const members = composeMembers(core, {
+    identity,
+    levels,
+    view,
+    memory: context.announcement,
+    agreeing: () => digests.agreeing,
+  });
   // The identity comes first, because later observers read the cluster UUID.
   digested.observe(identity);
   digested.observe(levels);
@@ -95,6 +104,7 @@ export function composeReplica(context: RunContext): Replica {
 
   return {
     ...core,
+    members,
     history,
     digested,
     view,
@@ -102,7 +112,7 @@ export function composeReplica(context: RunContext): Replica {
     levels,
     dataBytesMax,
     levelGate: new LevelGate({ level: () => state.rules.level, members: () => levels.allMembers }),
-    leaderTasks: [uuidAssigner, levels],
+    leaderTasks: [uuidAssigner, levels, members.controller],
     quorumReachable: () => membership.isQuorum((id) => id === serverId || transport.isConnected(id)),
   };
 }

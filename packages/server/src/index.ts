@@ -15,6 +15,7 @@ export { loadOptions, type LoadedOptions, type OptionSources } from './options/l
 export { formatAddress, parseAddress, parseMembers, type MemberAddress, type Members } from './options/members.js';
 export { OptionError, type OptionProblem } from './options/option-error.js';
 export { resolveOptions, type ServerOptions } from './options/resolve-options.js';
+export { LeaveError } from './replica/members/leave-cluster.js';
 export { restoreServer, type RestoreServerOptions } from './restore-server.js';
 export type { RestoreReport, RestoreRequest } from './backup/restore/restore-types.js';
 export type { PeerView, ServerStatus } from './api/services/cluster-service.js';

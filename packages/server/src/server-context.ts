@@ -6,6 +6,7 @@ import type { MemberAddress } from './options/members.js';
 import type { ServerOptions } from './options/resolve-options.js';
 import type { PeerSecurity } from './peer/peer-security.js';
 import type { StateMemory } from './replica/digests/digest-checker.js';
+import type { AnnouncementMemory } from './replica/members/own-membership.js';
 import type { ResyncOptions } from './replica/resync.js';
 import type { AccessControl } from './security/auth/access-control.js';
 import type { TlsStatus } from './security/tls/tls-status.js';
@@ -19,6 +20,7 @@ export interface ServerContext {
   readonly accessControl: AccessControl;
   readonly peerSecurity: PeerSecurity;
   readonly stateMemory: StateMemory;
+  readonly announcement: AnnouncementMemory;
   /** The number of open connections, from clients and peers. */
   readonly connections: () => number;
   /** Whether the last reload of each watched file (policy, certificates, secrets) succeeded. */

@@ -49,11 +49,12 @@ export class ServerRun {
 
   /** Recovers the log and starts looking for a leader. Resolves with the status after recovery. */
   async start(): Promise<NodeStatus> {
-    const { node, view } = this.parts.replica;
+    const { node, view, members } = this.parts.replica;
     node.onStatus((status) => this.#onStatus(status));
     await node.start();
     this.#refuseHopelessDamage(node.status);
     view.open();
+    if (this.#ended === undefined) members.own.start();
     // Report where the recovered log ended, since a leader may already have appended to it.
     return { ...node.status, lastLogged: node.recoveredEnd };
   }
@@ -90,8 +91,10 @@ export class ServerRun {
 
   async #end({ graceful, graceMs, endConnections }: RunEnd): Promise<void> {
     const { replica, coordination, api, close } = this.parts;
-    const { node, view } = replica;
+    const { node, view, members } = replica;
     view.stop();
+    members.own.stop();
+    members.requests.stop();
     this.conditions.stop();
     // To act like a killed process, close the client connections before anything can be answered.
     if (!graceful) await endConnections(0);
@@ -104,12 +107,13 @@ export class ServerRun {
   }
 
   /**
-   * A leader repairs a damaged log. A single server has no peer to repair it, and must fail rather
+   * A leader repairs a damaged log. The only voter has no peer to repair it, and must fail rather
    * than serve as if the lost writes had never happened.
    */
   #refuseHopelessDamage({ damage }: NodeStatus): void {
     if (damage === undefined) return;
-    if (this.parts.replica.membership.members.size > 1) {
+    const { membership, identity } = this.parts.replica;
+    if (membership.voters.join() !== String(membership.selfId) || identity.isListBehind) {
       this.#context.logger.warn(
         { event: 'log_damaged', damage },
         `stored data is missing or damaged: this server does not vote until a leader has repaired its log (${damage})`,
@@ -124,11 +128,12 @@ export class ServerRun {
 
   #onStatus(status: NodeStatus): void {
     const { logger } = this.#context;
-    const { view, transport } = this.parts.replica;
+    const { view, transport, members } = this.parts.replica;
     this.parts.coordination.onStatus(status);
     view.update(status);
     this.conditions.onStatus(status);
-    const { role, caughtUp: serving, epoch, leader, lookingBecause } = status;
+    const { role, caughtUp, epoch, leader, lookingBecause } = status;
+    const serving = caughtUp && !members.own.isWithheld;
     if (leader !== undefined && leader !== this.#leader) {
       if (this.#leader !== undefined) transport.abandonForwards(this.#leader);
       this.#leader = leader;
@@ -143,7 +148,7 @@ export class ServerRun {
       const address = formatAddress(this.#context.ownAddress());
       logger.info({ event: 'serving', role, epoch, leader, address }, 'joined a quorum; serving clients');
       this.#context.onServing();
-    } else if (!serving && before.serving) {
+    } else if (!caughtUp && before.serving) {
       logger.warn({ event: 'not_serving', reason: lookingBecause, epoch }, 'lost the quorum; not serving clients');
     }
   }

@@ -2,6 +2,7 @@ import { compareZxid, formatZxid, ZXID_ZERO, type NodeStatus } from '@zkl/consen
 import { LogStoreError } from '@zkl/log-store';
 import { AdminPort } from './api/admin/admin-port.js';
 import { AccessControl } from './security/auth/access-control.js';
+import { leaveCluster } from './replica/members/leave-cluster.js';
 import { ResyncQueue, type ResyncOptions } from './replica/resync.js';
 import { deferred } from './base/deferred.js';
 import { DirectPort } from './api/direct/direct-port.js';
@@ -67,6 +68,7 @@ export class ZklServer implements AsyncDisposable {
       peerSecurity: peerSecurityOf(options, logger, files, this.#tls),
       accessControl: new AccessControl(options, logger, files),
       stateMemory: { verdict: 'unknown' },
+      announcement: { isSettled: false },
       connections: () => this.connections,
       reloads: () => files.states,
       tls: () => ({
@@ -159,6 +161,16 @@ export class ZklServer implements AsyncDisposable {
    */
   expireSession(sessionId: bigint): Promise<boolean> {
     return this.#run.parts.coordination.expireSession(zxidFromBigint(sessionId));
+  }
+
+  /**
+   * Removes this server from its cluster, and resolves when that is committed. The server then
+   * rejects clients, and should be stopped. It joins again if it is restarted.
+   *
+   * @throws {@link LeaveError} if the removal is not confirmed within `timing.requestTimeoutMs`.
+   */
+  leave(): Promise<void> {
+    return leaveCluster(this.#run.parts.replica, this.#context.options.timing.requestTimeoutMs);
   }
 
   /**

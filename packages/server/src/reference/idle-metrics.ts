@@ -29,7 +29,7 @@ export const idleMetrics: MetricsSource = {
     watchResets: 0,
     watchesFellBehind: 0,
   }),
-  membersCounting: () => 2,
+  members: () => ({ voters: 2, votersCounting: 2, observers: 0, observersCounting: 0 }),
   level: () => 1,
   disk: async () => ({ freeBytes: 1, sizeBytes: 2 }),
   tls: () => ({

@@ -11,6 +11,17 @@ describe('ClusterView', () => {
     });
   });
 
+  it('rejects clients until every cause is over', () => {
+    const view = new ClusterView();
+    view.open();
+    view.withhold('conflict', 'Another cluster lists this server');
+    view.withhold('membership', 'This server was removed');
+    view.withhold('conflict', undefined);
+    expect([view.closed?.message, view.obstacle]).toEqual(['This server was removed.', 'This server was removed.']);
+    view.withhold('membership', undefined);
+    expect(view.closed).toBeUndefined();
+  });
+
   it('serves nobody from data that are known to be wrong, while the leader is followed that said so', () => {
     const view = new ClusterView();
     const following = { role: 'following', serving: true, caughtUp: true, epoch: 3, leader: 1 } as const;

@@ -26,7 +26,9 @@ export class ClusterView {
   #recovering = true;
   #stopping = false;
   #divergedIn: number | undefined;
+  readonly #withheldFor = new Map<string, string>();
   #withheld: Failure | undefined;
+  #membersZxid = 0n;
   /** When this server lost its quorum. Undefined while it has one. */
   #noQuorumSinceMs: number | undefined = performance.now();
   readonly #waiters = new Set<() => void>();
@@ -66,7 +68,7 @@ export class ClusterView {
   get obstacle(): string | undefined {
     if (this.ready || (this.#hasServed && this.#withheld === undefined)) return undefined;
     const reason = this.#sources.obstacle?.();
-    return reason === undefined ? undefined : `${reason.charAt(0).toUpperCase()}${reason.slice(1)}.`;
+    return reason === undefined ? this.#withheld?.message : `${reason.charAt(0).toUpperCase()}${reason.slice(1)}.`;
   }
 
   /** The error that new clients get, if they are rejected. */
@@ -78,14 +80,25 @@ export class ClusterView {
     return this.#status.epoch;
   }
 
+  /** The zxid of the committed member list, or 0 if the members have never changed. */
+  get membersZxid(): bigint {
+    return this.#membersZxid;
+  }
+
+  set membersZxid(zxid: bigint) {
+    if (zxid === this.#membersZxid) return;
+    this.#membersZxid = zxid;
+    this.#wake();
+  }
+
   /** The leader's server id, or 0 if no leader is known. */
   get leaderId(): ServerId {
     return this.#status.leader ?? 0;
   }
 
   /**
-   * Whether clients must move to another server, because this one is stopping, has diverged or is
-   * misconfigured.
+   * Whether clients must move to another server, because this one is stopping, has diverged, is
+   * misconfigured or is not a member.
    */
   get stopping(): boolean {
     return this.#stopping || this.#isDiverged || this.#withheld !== undefined;
@@ -164,9 +177,13 @@ export class ClusterView {
     if (this.#isDiverged !== before) this.#wake();
   }
 
-  /** Rejects all clients with this reason, or serves them again if it is undefined. */
-  withhold(reason: string | undefined): void {
-    this.#withheld = reason === undefined ? undefined : rejected('NOT_SYNCED', { message: `${reason}.` });
+  /** Rejects all clients with `reason`, or drops the reason of that `cause` if it is undefined. */
+  withhold(cause: 'conflict' | 'membership', reason: string | undefined): void {
+    if (reason === this.#withheldFor.get(cause)) return;
+    if (reason === undefined) this.#withheldFor.delete(cause);
+    else this.#withheldFor.set(cause, reason);
+    const [first] = this.#withheldFor.values();
+    this.#withheld = first === undefined ? undefined : rejected('NOT_SYNCED', { message: `${first}.` });
     this.#wake();
   }
 

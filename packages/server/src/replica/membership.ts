@@ -1,5 +1,5 @@
 import { compareZxid, Quorums, type LoggedMemberList, type MemberList, type ServerId, type Zxid } from '@zkl/consensus';
-import { parseAddress, type Members } from '../options/members.js';
+import { formatAddress, parseAddress, type Members } from '../options/members.js';
 
 /** The latest member list in a log, which is in effect even before it is committed. */
 type LatestList = LoggedMemberList & { readonly isCommitted: boolean };
@@ -38,9 +38,9 @@ export class Membership {
     return this.#latest?.zxid;
   }
 
-  /** The latest logged list, committed or not. */
-  get list(): MemberList | undefined {
-    return this.#latest?.list;
+  /** The latest logged list, committed or not. Without one, the initial members as a list. */
+  get currentList(): MemberList {
+    return this.#latest?.list ?? this.#initialList;
   }
 
   /** The latest list that is known to be committed. */
@@ -53,8 +53,18 @@ export class Membership {
     return this.#members;
   }
 
+  get committedList(): MemberList {
+    return this.#committed?.list ?? this.#initialList;
+  }
+
   get committedMembers(): Members {
     return this.#membersOf(this.#committed);
+  }
+
+  get #initialList(): MemberList {
+    const ids = this.initialIds;
+    const members = ids.map((id) => ({ id, address: formatAddress(this.#initial.get(id)!), wantsVote: true }));
+    return { voters: [ids], members, removed: [], highestId: Math.max(0, ...ids) };
   }
 
   /** The ids of all members, in ascending order. */
@@ -85,6 +95,11 @@ export class Membership {
   /** Whether the voters for which `has` is true form a quorum. Never true without a member list. */
   isQuorum(has: (id: ServerId) => boolean): boolean {
     return this.#quorums.isQuorum(has);
+  }
+
+  /** How many of the voters for which `has` is true can fail before the rest are no quorum. */
+  failuresTolerated(has: (id: ServerId) => boolean): number {
+    return this.#quorums.failuresTolerated(has);
   }
 
   /** Adopts the latest and the applied list of the log, and notifies the listeners of a change. */

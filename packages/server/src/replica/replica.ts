@@ -2,7 +2,8 @@
  * The replica layer keeps this server's copy of the cluster's state identical to the other copies.
  * Consensus orders the writes, and this layer guards what consensus takes for granted: that all
  * peers belong to the same cluster (`identity/`), that they understand the same commands
- * (`levels/`), and that applying the log gave them the same state (`digests/`).
+ * (`levels/`), and that applying the log gave them the same state (`digests/`). It also decides
+ * which servers are members (`members/`).
  */
 import type { ConsensusNode } from '@zkl/consensus';
 import type { ChangeHistory, Result, ZnodeStateMachine } from '@zkl/state-machine';
@@ -12,11 +13,13 @@ import type { DigestedState } from './digests/digested-state.js';
 import type { ClusterIdentity } from './identity/cluster-identity.js';
 import type { FeatureLevels } from './levels/feature-levels.js';
 import type { LevelGate } from './levels/level-gate.js';
+import type { MemberComponents } from './members/compose-members.js';
 import type { Membership } from './membership.js';
 
 /** What the replica layer offers to the layers above it. */
 export interface Replica {
   readonly membership: Membership;
+  readonly members: MemberComponents;
   readonly state: ZnodeStateMachine;
   /** The recent changes of znodes, from which watches are served. */
   readonly history: ChangeHistory;

@@ -1,16 +1,8 @@
 import { create } from '@bufbuild/protobuf';
 import type { ServiceImpl } from '@connectrpc/connect';
 import type { NodeStatus, ServerId, Zxid } from '@zkl/consensus';
-import {
-  ListMembersResponseSchema,
-  Role,
-  StatusResponseSchema,
-  type ClusterService,
-  type ListMembersResponse,
-  type StatusResponse,
-} from '@zkl/protocol';
+import { Role, StatusResponseSchema, type ClusterService, type StatusResponse } from '@zkl/protocol';
 import type { PolicyStatus } from '../../security/auth/policy-status.js';
-import { formatAddress, type Members } from '../../options/members.js';
 import type { ClusterUuids } from '../../replica/cluster-uuid.js';
 import type { StateVerdict } from '../../peer/digest-codec.js';
 import type { DigestPoint } from '../../replica/digests/digest-ring.js';
@@ -74,20 +66,13 @@ export interface ServerStatus extends Omit<NodeStatus, 'peers'> {
 /** Dependencies of ClusterService. */
 export interface ClusterServiceDependencies {
   readonly status: () => ServerStatus;
-  readonly members: () => Members;
 }
 
-/**
- * Implements ClusterService's Status and ListMembers. Both report this server's local view, so they
- * work without a quorum.
- */
-export function clusterService(
-  dependencies: ClusterServiceDependencies,
-): Pick<ServiceImpl<typeof ClusterService>, 'status' | 'listMembers'> {
-  return {
-    status: () => statusToProto(dependencies.status()),
-    listMembers: () => membersToProto(dependencies.status(), dependencies.members()),
-  };
+/** Implements ClusterService's Status. It reports this server's view, so it needs no quorum. */
+export function clusterService({
+  status,
+}: ClusterServiceDependencies): Pick<ServiceImpl<typeof ClusterService>, 'status'> {
+  return { status: () => statusToProto(status()) };
 }
 
 const ROLES = { looking: Role.LOOKING, following: Role.FOLLOWING, leading: Role.LEADING } as const;
@@ -137,17 +122,7 @@ function statusToProto(status: ServerStatus): StatusResponse {
   });
 }
 
-function membersToProto(status: ServerStatus, members: Members): ListMembersResponse {
-  return create(ListMembersResponseSchema, {
-    clusterId: status.clusterId,
-    members: [...members].map(([serverId, address]) => ({ serverId, address: formatAddress(address) })),
-    leaderId: status.leader ?? 0,
-    epoch: status.epoch,
-    serverId: status.serverId,
-    ...historyToProto(status.history),
-  });
-}
-
-function historyToProto({ id, parent }: ClusterUuids): { history?: Uint8Array; parentHistory?: Uint8Array } {
+/** The cluster UUID fields of a response that has no header. */
+export function historyToProto({ id, parent }: ClusterUuids): { history?: Uint8Array; parentHistory?: Uint8Array } {
   return { ...(id && { history: id }), ...(parent && { parentHistory: parent }) };
 }

@@ -22,6 +22,7 @@ import { clusterService, type ClusterServiceDependencies } from './cluster-servi
 import { healthService } from './health-service.js';
 import { addReflection } from './reflection/reflection-service.js';
 import { levelService, type LevelServiceDependencies } from './level-service.js';
+import { membersService, type MembersServiceDependencies } from './members-service.js';
 import { registerService } from './register-service.js';
 import { sessionService } from './session-service.js';
 import { watchService } from './watch-service.js';
@@ -29,7 +30,8 @@ import { historyService, type HistorySource } from './history-service.js';
 import { znodeService } from './znode-service.js';
 
 /** Dependencies of all RPC services. */
-export interface RoutesDependencies extends ClusterServiceDependencies, BackupServiceDependencies {
+export interface RoutesDependencies
+  extends ClusterServiceDependencies, MembersServiceDependencies, BackupServiceDependencies {
   readonly coordination: Coordination;
   readonly memory: HistorySource;
   readonly view: ClusterView;
@@ -61,7 +63,11 @@ export function addServices(router: ConnectRouter, dependencies: RoutesDependenc
   };
   router.service(SessionService, session, { shutdownSignal });
   router.service(WatchService, watchService(unary, hub), { shutdownSignal });
-  router.service(ClusterService, { ...clusterService(dependencies), ...levelService(levelCalls(dependencies)) });
+  router.service(ClusterService, {
+    ...clusterService(dependencies),
+    ...membersService(dependencies),
+    ...levelService(levelCalls(dependencies)),
+  });
   router.service(BackupService, backupService(dependencies));
   router.service(
     AuthService,

@@ -276,6 +276,7 @@ export class UnaryRequests {
       serverId,
       leaderId: view.leaderId,
       epoch: view.epoch,
+      membersZxid: view.membersZxid,
       ...(id && { history: id }),
     });
   }

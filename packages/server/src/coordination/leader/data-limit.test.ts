@@ -13,10 +13,12 @@ function setUp(max = 3 * MIB) {
   const tell = (fields: object): void => void told.push((fields as { event: string }).event);
   const logger = { ...silentLogger, error: tell, warn: tell, info: tell } as unknown as Logger;
   const room = { pending: 0, max };
+  const removed = new Set<number>();
   const dataLimit = new DataLimit({
     state: tree.state,
     pendingBytes: () => room.pending,
     ownMax: () => room.max,
+    isMember: (id) => !removed.has(id),
     logger,
   });
   const refuses = (command: Command, writeId?: WriteId): boolean =>
@@ -33,10 +35,19 @@ function setUp(max = 3 * MIB) {
     data: new Uint8Array(length),
     expectedVersion: -1,
   });
-  return { tree, told, room, dataLimit, refuses, create, set };
+  return { tree, told, room, removed, dataLimit, refuses, create, set };
 }
 
 describe('the bound of all data', () => {
+  it('drops the limit of a server that is removed', () => {
+    const { dataLimit, removed } = setUp();
+    dataLimit.onPeerLimit(2, MIB);
+    dataLimit.onPeerLimit(3, 2 * MIB);
+    removed.add(2);
+    dataLimit.onMembersChanged();
+    expect(dataLimit.max).toBe(2 * MIB);
+  });
+
   it('refuses what would pass it, and nothing that gives room or needs none', () => {
     const { tree, refuses, create, set } = setUp();
     for (const name of ['a', 'b', 'c']) {

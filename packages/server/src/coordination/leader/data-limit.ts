@@ -11,6 +11,7 @@ export interface DataLimitDependencies {
   readonly pendingBytes: () => number;
   /** This server's own limit on the data size, in bytes. */
   readonly ownMax: () => number;
+  readonly isMember: (id: ServerId) => boolean;
   readonly logger: Logger;
 }
 
@@ -48,7 +49,16 @@ export class DataLimit {
    */
   onPeerLimit(peer: ServerId, bytes: number): void {
     this.#peerLimits.set(peer, bytes);
-    this.#smallestPeerLimit = Math.min(...this.#peerLimits.values());
+    this.onMembersChanged();
+  }
+
+  /** Only the limits of members apply, so that replacing a small server lifts its limit. */
+  onMembersChanged(): void {
+    this.#smallestPeerLimit = Math.min(...this.#memberLimits.map(([, bytes]) => bytes));
+  }
+
+  get #memberLimits(): [ServerId, number][] {
+    return [...this.#peerLimits].filter(([id]) => this.#dependencies.isMember(id));
   }
 
   /**
@@ -94,7 +104,7 @@ export class DataLimit {
     this.#refusing = refusing;
     const { logger } = this.#dependencies;
     if (refusing) {
-      const smallest = [...this.#peerLimits].find(([, bytes]) => bytes === dataBytesMax)?.[0];
+      const smallest = this.#memberLimits.find(([, bytes]) => bytes === dataBytesMax)?.[0];
       const server = smallest === undefined ? 'this server' : `server ${smallest}`;
       logger.error(
         { event: 'memory_full', dataBytes, dataBytesMax, ...(smallest !== undefined && { smallest }) },

@@ -26,6 +26,7 @@ export interface StepLeader {
   /** The leader's server id, or 0 if this server knows no leader. */
   readonly leaderId: number;
   readonly epoch: number;
+  readonly membersZxid: bigint;
   /** The cluster UUID. Set only if it has become known since the welcome message. */
   readonly history?: Uint8Array;
 }

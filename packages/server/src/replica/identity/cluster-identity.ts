@@ -75,6 +75,22 @@ export class ClusterIdentity implements HandshakeHooks {
     return this.#uuid;
   }
 
+  /** Whether this server or one of its peers has a member list in its log. */
+  get hasSeenList(): boolean {
+    return this.#options.membership.zxid !== undefined || this.isListBehind;
+  }
+
+  /** Whether a peer has reported a later member list than this server has. */
+  get isListBehind(): boolean {
+    const own = this.#options.membership.zxid ?? ZXID_ZERO;
+    return [...this.#peerInfos.values()].some(({ membersZxid = ZXID_ZERO }) => compareZxid(membersZxid, own) > 0);
+  }
+
+  /** Whether another cluster lists this server as a member. */
+  get hasConflict(): boolean {
+    return this.#conflictReason !== undefined;
+  }
+
   /** The write that a leader with an empty log proposes first. It assigns the cluster UUID. */
   firstWrite(): Uint8Array | undefined {
     if (!this.#options.assignsUuid()) return undefined;

@@ -156,6 +156,11 @@ export class Permit {
     for (const line of auditEntriesOf(operation, outcome)) this.#issuer.audit.changed({ ...this.#who(), ...line });
   }
 
+  /** Audits an authorized call that removes members or transfers leadership. */
+  auditMembers(method: string, servers: readonly number[], code: ErrorCode | undefined): void {
+    this.#issuer.audit.changed({ ...this.#who(), method, servers, code });
+  }
+
   /** Audits a call that presented a wrong secret for a session. */
   auditWrongSecret(method: string, session: Zxid): void {
     this.#issuer.audit.refused({ ...this.#who(), method, code: 'AUTH_FAILED', session: formatZxid(session) });

@@ -65,7 +65,7 @@ function validityProblem(
 
 function handshakeProblem(
   material: TlsMaterial,
-  { tls, members, serverId }: ServerOptions,
+  { tls, members, join, isInitial, ownAddress }: ServerOptions,
   outcome: HandshakeOutcome,
   isReload: boolean,
 ): TlsProblem | undefined {
@@ -73,13 +73,13 @@ function handshakeProblem(
   const noRoot = outcome.distrust && whyNoRoot(material, isReload);
   const [own] = material.chain;
   const noUse = hasUse(own, 'server') ? undefined : 'its certificate lacks the extended key usage serverAuth';
-  if (members.size === 1 || tls.peers === 'off') {
+  const isSingle = members.size === 1 && isInitial && join.length === 0;
+  if (isSingle || tls.peers === 'off') {
     const reason = failure ?? noUse ?? (tls.clientCertificates === 'none' ? undefined : noRoot);
     if (reason === undefined) return undefined;
     return { message: `TLS connections with clients may fail: ${reason}`, failsCheck: false, isRefused: false };
   }
-  const reason =
-    failure ?? noRoot ?? noUse ?? whyRejected(outcome) ?? checkName(members.get(serverId)?.host ?? '', own)?.message;
+  const reason = failure ?? noRoot ?? noUse ?? whyRejected(outcome) ?? checkName(ownAddress.host, own)?.message;
   if (reason === undefined) return undefined;
   const isRequired = tls.peers === 'required';
   return {

@@ -1,0 +1,53 @@
+import { ServerError } from '../../base/server-error.js';
+import type { ClusterView } from '../cluster-view.js';
+import type { ClusterIdentity } from '../identity/cluster-identity.js';
+import type { ReplicaCore } from '../replica-core.js';
+import { MemberRequests } from './member-requests.js';
+import { MembersController, type MembersControllerDependencies } from './members-controller.js';
+import { OwnMembership, type AnnouncementMemory } from './own-membership.js';
+
+/** The components that change the member list, and that react to it. */
+export interface MemberComponents {
+  readonly controller: MembersController;
+  readonly requests: MemberRequests;
+  readonly own: OwnMembership;
+}
+
+/** Connects the membership components to the consensus node and the transport. */
+export function composeMembers(
+  core: ReplicaCore,
+  dependencies: Pick<MembersControllerDependencies, 'levels' | 'agreeing'> & {
+    readonly identity: ClusterIdentity;
+    readonly view: ClusterView;
+    readonly memory: AnnouncementMemory;
+  },
+): MemberComponents {
+  const { membership, node, transport } = core;
+  const controller = new MembersController({ ...core, ...dependencies });
+  const requests = new MemberRequests(core, controller);
+  const own = new OwnMembership({ ...core, ...dependencies, requests });
+  transport.on('memberRequest', (from, request, reply) => void requests.onRequest(from, request).then(reply));
+  node.onStatus((status) => {
+    membership.update(status.members, status.appliedMembers);
+    own.onStatus(status);
+  });
+  return { controller, requests, own };
+}
+
+/**
+ * Adopts the member list of the recovered log. Options that list only this server need no peer
+ * secret, so without this check anybody could connect as one of the members that joined later.
+ *
+ * @throws ServerError CONFIGURATION if the options are not sufficient for the logged members.
+ */
+export function recallMembers({ options, membership, node }: ReplicaCore): void {
+  const { members, appliedMembers } = node.status;
+  const joined = members?.list.members.map(({ id }) => id).filter((id) => !options.members.has(id)) ?? [];
+  if (joined.length > 0 && !options.acceptsNewMembers) {
+    throw new ServerError(
+      'CONFIGURATION',
+      `server ${joined.join(', ')} joined this cluster, so this server needs the cluster's peer secret and a fixed port, and cannot use tls.mode auto`,
+    );
+  }
+  membership.update(members, appliedMembers);
+}

@@ -1,0 +1,233 @@
+import { MembershipError, nextVoters, ZXID_ZERO, type MemberList, type ServerId } from '@zkl/consensus';
+import { LEVEL_OF_MEMBERS } from '@zkl/wire';
+import { isWildcard } from '../../options/member-options.js';
+import { formatAddress, memberAt, parseAddress } from '../../options/members.js';
+import { VERSION_WITH_MEMBERS, type RemoteIdentity } from '../../peer/handshake.js';
+import type { LeaderReply, MemberRequest } from '../../peer/member-request.js';
+import type { ClusterIdentity } from '../identity/cluster-identity.js';
+import type { FeatureLevels } from '../levels/feature-levels.js';
+import { levelNeededMessage } from '../levels/level-gate.js';
+import type { ReplicaCore } from '../replica-core.js';
+import { countingIds } from './counting-ids.js';
+import { planAnnouncement, planRemoval, refused, retry, type Plan } from './plan-change.js';
+
+/** How often the leader checks whether an observer should become a voter. */
+const CHECK_EVERY_MS = 100;
+const QUEUED_MAX = 64;
+/**
+ * How many election timeouts a restored server waits for the last members. If a bare majority
+ * became the voters at once, one lost disk would need a second restore.
+ */
+const RESTORE_WAIT_ELECTIONS = 5;
+
+type Announcement = Extract<MemberRequest, { kind: 'announce' }>;
+
+/** What `MembersController` needs from the rest of the server. */
+export interface MembersControllerDependencies extends ReplicaCore {
+  readonly identity: Pick<ClusterIdentity, 'mismatchWith' | 'hasConflict'>;
+  readonly levels: Pick<FeatureLevels, 'allMembers' | 'risesInMs'>;
+  /** The servers whose state digest was right in the last comparison. None if a voter's differs. */
+  readonly agreeing: () => readonly ServerId[];
+}
+
+/**
+ * Decides on the leader who is a member and who votes. It admits and removes servers on request,
+ * promotes observers, and replaces silent voters. It never lowers the number of voters by itself,
+ * since a voter that seems lost may be needed for the next quorum.
+ *
+ * Changes run one at a time, and each is planned from the member list as it is when its turn comes.
+ */
+export class MembersController {
+  readonly #dependencies: MembersControllerDependencies;
+  #isLeading = false;
+  #timer: NodeJS.Timeout | undefined;
+  #queue: Promise<unknown> = Promise.resolve();
+  #queued = 0;
+  /** Since when a majority of a restored cluster's members has been in sync. */
+  #majoritySinceMs: number | undefined;
+
+  constructor(dependencies: MembersControllerDependencies) {
+    this.#dependencies = dependencies;
+    dependencies.membership.onChange(() => this.#startChecks());
+  }
+
+  begin(): void {
+    this.#isLeading = true;
+    this.#startChecks();
+  }
+
+  end(): void {
+    this.#isLeading = false;
+    clearInterval(this.#timer);
+    this.#timer = this.#majoritySinceMs = undefined;
+  }
+
+  /**
+   * Serves a request, and never rejects.
+   *
+   * @param from - The server that sent it. Undefined for this server.
+   */
+  async handle(request: MemberRequest, from?: RemoteIdentity): Promise<LeaderReply> {
+    if (request.kind === 'lead') return this.#enqueue(() => this.#transfer(request.id));
+    if (request.kind === 'remove')
+      return this.#enqueue(() => this.#change(planRemoval(this.#list, request.ids, this.#ready)));
+    // The address is checked outside the queue, so that an unreachable one delays no other request.
+    const plan = this.#obstacle ?? this.#planAnnouncement(request, from);
+    if (plan.kind !== 'done' && plan.kind !== 'change') return plan;
+    const isNew = plan.kind === 'change' || from?.id === 0;
+    const problem = isNew && from !== undefined ? await this.#probe(request, from) : undefined;
+    return problem ?? this.#enqueue(() => this.#change(this.#planAnnouncement(request, from)));
+  }
+
+  async #enqueue(job: () => Promise<LeaderReply>): Promise<LeaderReply> {
+    if (this.#queued >= QUEUED_MAX) return retry('The leader has too many membership requests pending.');
+    this.#queued += 1;
+    const reply = this.#queue.then(async () => {
+      // A deposed leader must not confirm a request from its outdated list.
+      const refusal = await new Promise((resolve) => this.#dependencies.node.readBarrier(resolve));
+      return refusal === undefined ? (this.#obstacle ?? job()) : retry(NO_LEADER);
+    });
+    return (this.#queue = reply.catch(replyOf).finally(() => (this.#queued -= 1)));
+  }
+
+  get #obstacle(): LeaderReply | undefined {
+    const { identity, membership } = this.#dependencies;
+    if (!this.#isLeading || identity.hasConflict) return retry(NO_LEADER);
+    return membership.isSettled ? undefined : retry('Another membership change is in progress.');
+  }
+
+  /** The current list. The first one to be logged takes this server's address from `advertise`. */
+  get #list(): MemberList {
+    const { currentList: list, zxid, selfId } = this.#dependencies.membership;
+    if (zxid !== undefined) return list;
+    const address = formatAddress(this.#dependencies.options.ownAddress);
+    return { ...list, members: list.members.map((one) => (one.id === selfId ? { ...one, address } : one)) };
+  }
+
+  /** The members that may be promoted. */
+  get #ready(): ServerId[] {
+    const { membership, node, agreeing } = this.#dependencies;
+    const [counting, right] = [countingIds(node.status, membership.selfId), agreeing()];
+    const ids = membership.currentList.members.filter(({ wantsVote }) => wantsVote).map(({ id }) => id);
+    return ids.filter((id) => counting.includes(id) && right.includes(id));
+  }
+
+  #planAnnouncement({ address, wantsVote }: Announcement, from: RemoteIdentity | undefined): Plan {
+    const { options, membership, identity, transport, state } = this.#dependencies;
+    const id = from?.id ?? membership.selfId;
+    const mismatch = from?.info && identity.mismatchWith({ ...from.info, id });
+    if (mismatch !== undefined) return refused(`The server does not belong to this cluster: ${mismatch.message}.`);
+    const plan = planAnnouncement(this.#list, membership.zxid !== undefined, {
+      id,
+      address,
+      wantsVote,
+      hasData: from?.info?.history !== undefined,
+      connectedAs: (other) => {
+        if (other === membership.selfId) return from === undefined ? 'applicant' : 'other';
+        const incarnation = transport.incarnationOf(other);
+        return incarnation === undefined ? 'none' : incarnation === from?.incarnation ? 'applicant' : 'other';
+      },
+    });
+    if (plan.kind !== 'change') return plan;
+    if (isWildcard(parseAddress(address).host)) return refused(`No server can connect to ${address}. Set advertise.`);
+    if (!options.acceptsNewMembers && memberAt(membership.configured, parseAddress(address)) !== plan.id)
+      return refused(
+        'The leader accepts no new members or addresses. Restart the servers with a peer secret and a fixed port, and without tls.mode auto.',
+      );
+    const { valueBytesMax } = state.rules.limits;
+    if ((from?.info?.valueBytesPossible ?? Infinity) < valueBytesMax)
+      return refused(`The cluster accepts values of ${valueBytesMax} bytes. Set limits.valueBytesMax to that size.`);
+    return this.#refusalOfChanges ?? plan;
+  }
+
+  /** Checks that the announced address leads to the very process that announced it. */
+  async #probe({ address }: Announcement, from: RemoteIdentity): Promise<LeaderReply | undefined> {
+    const problem = await this.#dependencies.transport.probe(parseAddress(address)).then(
+      (incarnation) => (incarnation === from.incarnation ? undefined : 'another process responds there'),
+      (error: Error) => error.message,
+    );
+    if (problem === undefined) return undefined;
+    return retry(`The leader cannot reach the server at ${address}: ${problem}. Check the option advertise.`);
+  }
+
+  get #refusalOfChanges(): LeaderReply | undefined {
+    const { state, levels, membership } = this.#dependencies;
+    if (membership.isRestoring) return retry('The cluster is being restored. Start its other initial members first.');
+    if (state.rules.level >= LEVEL_OF_MEMBERS) return undefined;
+    const message = levelNeededMessage(levels.allMembers, 'Members can be changed', LEVEL_OF_MEMBERS);
+    // A new cluster raises its level as soon as all initial members have started.
+    const isRising = levels.risesInMs === 0 || levels.allMembers.some(({ connected }) => !connected);
+    return isRising ? retry(message) : refused(message, 'UNIMPLEMENTED');
+  }
+
+  async #change(plan: Plan): Promise<LeaderReply> {
+    return plan.kind === 'change' ? (this.#refusalOfChanges ?? this.#commit(plan)) : plan;
+  }
+
+  async #commit({ id, voters, members, removed = [] }: Extract<Plan, { kind: 'change' }>): Promise<LeaderReply> {
+    const { membership, node, logger } = this.#dependencies;
+    const added = members.find((member) => !membership.members.has(member.id));
+    await node.changeMembers({ basedOn: membership.zxid ?? ZXID_ZERO, voters, members, removed });
+    if (added) logger.info({ event: 'member_added', peer: id, address: added.address }, `added server ${id}`);
+    for (const peer of removed) logger.info({ event: 'member_removed', peer }, `removed server ${peer}`);
+    return { kind: 'done', id };
+  }
+
+  async #transfer(to: ServerId | undefined): Promise<LeaderReply> {
+    const { membership, node, transport, state, logger } = this.#dependencies;
+    if (to === membership.selfId) return { kind: 'done', id: to };
+    if (to === undefined && membership.voters.length === 1) return refused('The cluster has no other voter.');
+    if (state.rules.level < LEVEL_OF_MEMBERS && !transport.allSpeak(VERSION_WITH_MEMBERS))
+      return refused('Leadership can be transferred once all members run release 0.3 or later.', 'UNIMPLEMENTED');
+    const id = await node.transferLeadership(to);
+    logger.info({ event: 'leadership_transferred', leader: id }, `transferred leadership to server ${id}`);
+    return { kind: 'done', id };
+  }
+
+  /** A cluster whose log has no member list has no observers, and needs no timer. */
+  #startChecks(): void {
+    if (!this.#isLeading || this.#dependencies.membership.zxid === undefined) return;
+    this.#timer ??= setInterval(() => {
+      if (this.#queued > 0 || this.#obstacle !== undefined || this.#planVoters().kind !== 'change') return;
+      void this.#enqueue(async () => {
+        const plan = this.#planVoters();
+        return plan.kind === 'change' ? this.#commit(plan) : plan;
+      });
+    }, CHECK_EVERY_MS);
+  }
+
+  #planVoters(): Plan {
+    const { membership, node, options } = this.#dependencies;
+    const { selfId, voters, currentList: list } = membership;
+    const isSilent = (id: ServerId): boolean =>
+      id !== selfId && (node.silentMs(id) ?? 0) >= options.timing.replaceAfterMs;
+    const silent = list.members.filter(({ id, wantsVote }) => !wantsVote || isSilent(id)).map(({ id }) => id);
+    const ready = this.#ready.filter((id) => !isSilent(id));
+    const next = membership.isRestoring ? this.#restoredVoters() : nextVoters({ voters, silent, ready });
+    if (next.every((id) => voters.includes(id))) return { kind: 'done', id: 0 };
+    return { kind: 'change', id: 0, voters: next, members: list.members };
+  }
+
+  /** After a restore, all members become voters in one change, without a comparison of digests. */
+  #restoredVoters(): readonly ServerId[] {
+    const { membership, node, options } = this.#dependencies;
+    const { selfId, ids, voters } = membership;
+    const counting = countingIds(node.status, selfId).filter((id) => ids.includes(id));
+    const nowMs = performance.now();
+    this.#majoritySinceMs = 2 * counting.length > ids.length ? (this.#majoritySinceMs ?? nowMs) : undefined;
+    const waitedMs = nowMs - (this.#majoritySinceMs ?? nowMs);
+    const isDue =
+      counting.length === ids.length || waitedMs >= RESTORE_WAIT_ELECTIONS * options.timing.electionTimeoutMs;
+    return isDue ? ids : voters;
+  }
+}
+
+/** The reason for a request that found no leader to serve it. */
+export const NO_LEADER = 'No leader with a quorum is available.';
+
+function replyOf(error: Error): LeaderReply {
+  const { message } = error;
+  if (!(error instanceof MembershipError) || error.outcome === 'unknown') return { kind: 'unknown', message };
+  if (error.code === 'unsupportedStore') return refused(message, 'UNIMPLEMENTED');
+  return error.code === 'invalidChange' || error.code === 'notVoter' ? refused(message) : retry(message);
+}

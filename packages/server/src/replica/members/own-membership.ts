@@ -1,0 +1,142 @@
+import { formatZxid, type NodeStatus } from '@zkl/consensus';
+import { zxidToBigint } from '../../base/zxid-codec.js';
+import { formatAddress } from '../../options/members.js';
+import type { ClusterView } from '../cluster-view.js';
+import type { ClusterIdentity } from '../identity/cluster-identity.js';
+import { LogThrottle } from '../identity/log-throttle.js';
+import type { ReplicaCore } from '../replica-core.js';
+import type { MemberRequests } from './member-requests.js';
+
+/** How long one round of announcing may take before its failure is logged. */
+const ANNOUNCE_FOR_MS = 10_000;
+const ANNOUNCE_EVERY_MS = 500;
+
+const JOINING = 'This server is not a member of the cluster yet';
+const REMOVED = 'This server was removed from the cluster, and can be stopped';
+const RESTORING = 'The cluster is being restored, and serves once a majority of its members has the data';
+
+/** It survives a resync, which must not make a removed server a member again. */
+export interface AnnouncementMemory {
+  /** Whether this process has been a member with its current options, or has asked to leave. */
+  isSettled: boolean;
+}
+
+/** What `OwnMembership` needs from the rest of the server. */
+export interface OwnMembershipDependencies extends ReplicaCore {
+  readonly identity: Pick<ClusterIdentity, 'hasSeenList'>;
+  readonly view: ClusterView;
+  readonly requests: Pick<MemberRequests, 'send'>;
+  readonly memory: AnnouncementMemory;
+}
+
+/**
+ * Keeps track of this server's own place in the cluster. Starting a server asks for its membership:
+ * each process announces its id, its address and whether it wants a vote, until the member list
+ * says the same. It does that only once, so a server that is removed later stays removed.
+ *
+ * A server that is not in the list rejects clients, but does not exit, because the list may be
+ * outdated.
+ */
+export class OwnMembership {
+  readonly #dependencies: OwnMembershipDependencies;
+  readonly #throttle = new LogThrottle();
+  #timer: NodeJS.Timeout | undefined;
+  #announcing: Promise<void> | undefined;
+  #withheld: string | undefined;
+  #loggedZxid: string | undefined;
+
+  constructor(dependencies: OwnMembershipDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /** Whether the member list is the reason that this server rejects clients. */
+  get isWithheld(): boolean {
+    return this.#withheld !== undefined;
+  }
+
+  /** Starts announcing in the background. Call it once the log is recovered. */
+  start(): void {
+    if (this.#dependencies.memory.isSettled) return;
+    this.#timer = setInterval(() => this.#announceIfDue(), ANNOUNCE_EVERY_MS);
+    this.#announceIfDue();
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
+  }
+
+  /** Ends announcing for this process, and resolves when no announcement is on its way any more. */
+  async withdraw(): Promise<void> {
+    this.#settle();
+    await this.#announcing;
+  }
+
+  /** Call it with each status of the node, after the membership was updated. */
+  onStatus({ role, caughtUp }: NodeStatus): void {
+    const { membership, view, memory, logger } = this.#dependencies;
+    const { selfId, committed } = membership;
+    if (caughtUp && this.#isListedAsConfigured) this.#settle();
+    if (caughtUp && membership.isSettled) this.#logList();
+    view.membersZxid = committed === undefined ? 0n : zxidToBigint(committed.zxid);
+    const isMember = role === 'leading' || membership.members.has(selfId) || membership.committedMembers.has(selfId);
+    const asStranger = memory.isSettled && (caughtUp || this.#withheld === REMOVED) ? REMOVED : JOINING;
+    const withheld = membership.isRestoring ? RESTORING : isMember ? undefined : asStranger;
+    if (withheld === REMOVED && this.#withheld !== REMOVED) {
+      const message =
+        'this server was removed from the cluster and rejects clients: stop it, or restart it to join again';
+      logger.warn({ event: 'not_a_member' }, message);
+    }
+    view.withhold('membership', (this.#withheld = withheld));
+  }
+
+  get #isListedAsConfigured(): boolean {
+    const { membership, options } = this.#dependencies;
+    const own = membership.committedList.members.find(({ id }) => id === membership.selfId);
+    return (
+      own?.address.toLowerCase() === formatAddress(options.ownAddress).toLowerCase() &&
+      own.wantsVote !== options.observer
+    );
+  }
+
+  #settle(): void {
+    this.#dependencies.memory.isSettled = true;
+    this.stop();
+  }
+
+  /** An initial member of a cluster that has never changed has nothing to announce. */
+  #announceIfDue(): void {
+    const { identity, options } = this.#dependencies;
+    if (!identity.hasSeenList && options.join.length === 0 && this.#isListedAsConfigured) return;
+    this.#announcing ??= this.#announce().finally(() => (this.#announcing = undefined));
+  }
+
+  async #announce(): Promise<void> {
+    const { options, requests, memory, logger } = this.#dependencies;
+    const request = {
+      kind: 'announce',
+      address: formatAddress(options.ownAddress),
+      wantsVote: !options.observer,
+    } as const;
+    const result = await requests.send(request, performance.now() + ANNOUNCE_FOR_MS, () => memory.isSettled);
+    if (typeof result === 'number') this.#settle();
+    else if (!memory.isSettled && result.code !== 'SHUTTING_DOWN' && this.#throttle.isDue(result.message ?? '')) {
+      const message = `the cluster has not accepted this server at ${request.address}; retrying: ${result.message}`;
+      logger.warn({ event: 'announce_failed', code: result.code }, message);
+    }
+  }
+
+  #logList(): void {
+    const { membership, options, logger } = this.#dependencies;
+    const { ids, voters, selfId } = membership;
+    const zxid = membership.zxid && formatZxid(membership.zxid);
+    if (zxid === this.#loggedZxid) return;
+    if (this.#loggedZxid === undefined && options.initialClusterState !== 'existing' && ids.includes(selfId)) {
+      const message =
+        'the members have changed, and this initial member may bootstrap a second cluster if it loses its data directory: set initialClusterState to existing';
+      logger.warn({ event: 'may_bootstrap' }, message);
+    }
+    this.#loggedZxid = zxid;
+    const observers = ids.filter((id) => !voters.includes(id));
+    logger.info({ event: 'members_changed', zxid, voters, observers }, `the voters are ${voters.join(', ')}`);
+  }
+}

@@ -1,0 +1,81 @@
+import { describe, expect, it } from 'vitest';
+import { memberListOf } from '../test-member-lists.js';
+import { planAnnouncement, planRemoval, type Applicant } from './plan-change.js';
+
+const LIST = { ...memberListOf([[1, 2, 3]], [4]), highestId: 6 };
+
+type Connected = ReturnType<Applicant['connectedAs']>;
+
+function announce(id: number, address: string, more: Partial<Applicant> & { connected?: Connected } = {}, list = LIST) {
+  const connectedAs = (): Connected => more.connected ?? 'none';
+  return planAnnouncement(list, true, { id, address, wantsVote: true, hasData: false, connectedAs, ...more });
+}
+
+describe('planAnnouncement', () => {
+  it('adds a server without an id as an observer, under an id that no server has had', () => {
+    const members = [...LIST.members, { id: 7, address: 'localhost:8000', wantsVote: true }];
+    expect(announce(0, 'localhost:8000')).toEqual({ kind: 'change', id: 7, voters: [1, 2, 3], members });
+  });
+
+  it('gives a server without an id that of the member at its address, unless that one runs', () => {
+    expect(announce(0, 'LOCALHOST:7002')).toEqual({ kind: 'done', id: 2 });
+    expect(announce(0, 'localhost:7002', { connected: 'other' }).kind).toBe('retry');
+  });
+
+  it('takes a removed server back under its id, but not at the address of a member', () => {
+    expect(announce(5, 'localhost:7005')).toMatchObject({ kind: 'change', id: 5, voters: [1, 2, 3] });
+    expect(announce(5, 'localhost:7004').kind).toBe('refused');
+    expect(announce(5, 'localhost:7005', { connected: 'other' }).kind).toBe('retry');
+  });
+
+  it.each([
+    { hasData: true, connected: 'none', kind: 'change' },
+    { hasData: false, connected: 'applicant', kind: 'change' },
+    { hasData: true, connected: 'other', kind: 'retry' },
+    { hasData: false, connected: 'none', kind: 'refused' },
+  ] as const)('moves a member with data: $hasData, connected: $connected -> $kind', ({ kind, ...applicant }) => {
+    expect(announce(2, 'localhost:8000', applicant).kind).toBe(kind);
+  });
+
+  it('leaves its vote to a voter that no longer wants one', () => {
+    const plan = announce(2, 'localhost:7002', { wantsVote: false });
+    expect(plan).toMatchObject({ voters: [1, 2, 3] });
+    expect(plan).toHaveProperty(['members', 3], { id: 2, address: 'localhost:7002', wantsVote: false });
+  });
+
+  it('logs the configured list for a server that needs one, although nothing changes', () => {
+    const applicant = { id: 0, address: 'localhost:7002', wantsVote: true, hasData: false };
+    expect(planAnnouncement(LIST, false, { ...applicant, connectedAs: () => 'none' })).toMatchObject({
+      kind: 'change',
+      id: 2,
+    });
+  });
+
+  it('does not mix loopback with other addresses, except while members move', () => {
+    expect(announce(0, 'db5.example:7001')).toHaveProperty('message', expect.stringContaining('advertise on server 1'));
+    expect(announce(2, 'db2.example:7001', { hasData: true }).kind).toBe('change');
+  });
+
+  it('keeps to the limits on members and ids', () => {
+    const full = memberListOf([Array.from({ length: 31 }, (_, at) => at + 1)]);
+    expect(announce(0, 'localhost:8000', {}, full)).toHaveProperty('message', expect.stringContaining('at most 31'));
+    expect(announce(0, 'localhost:8000', {}, { ...LIST, highestId: 65_535 }).kind).toBe('refused');
+  });
+});
+
+describe('planRemoval', () => {
+  it('ignores ids that are not members', () => {
+    expect(planRemoval(LIST, [5], [])).toEqual({ kind: 'done', id: 0 });
+    expect(planRemoval(LIST, [3, 5, 3], [])).toMatchObject({ voters: [1, 2], removed: [3] });
+  });
+
+  it('gives the votes to ready observers in the same change', () => {
+    expect(planRemoval(LIST, [3], [1, 2, 3, 4])).toMatchObject({ voters: [1, 2, 4] });
+    expect(planRemoval(LIST, [1, 2, 3], [1, 2, 3, 4])).toMatchObject({ voters: [4], removed: [1, 2, 3] });
+  });
+
+  it('leaves no cluster without a voter', () => {
+    expect(planRemoval(LIST, [1, 2, 3], []).kind).toBe('retry');
+    expect(planRemoval(LIST, [1, 2, 3, 4], [4]).kind).toBe('refused');
+  });
+});

@@ -1,0 +1,129 @@
+// Servers join, leave and replace each other, with real sockets and data directories.
+import { describe, expect, it } from 'vitest';
+import { connectTo, detailOf } from '../edge/clients.js';
+import { StreamClient } from '../edge/stream-client.js';
+import { Cleanup } from '../support/cleanup.js';
+import { freePort } from '../support/ports.js';
+import { until } from '../support/until.js';
+import { ChangingCluster } from './changing-cluster.js';
+
+describe('a cluster whose members change', () => {
+  it('grows from 1 to 3 to 5 and shrinks to 3, and loses no write', async () => {
+    await using cleanup = new Cleanup();
+    const changing = await ChangingCluster.start(cleanup, 1);
+    const { cluster } = changing;
+    const client = cluster.client();
+    await client.create('/at-1');
+    const stream = await StreamClient.open(connectTo(cleanup, cluster.url(1)));
+    expect(stream.welcome?.header?.membersZxid).toBe(0n);
+
+    await changing.run(2);
+    await changing.untilMembers([1], [2]);
+    const { membersZxid } = await changing.rpc(1).listMembers({});
+    await until('the idle stream to report the list', () => stream.leaders.at(-1)?.membersZxid === membersZxid);
+    expect((await changing.rpc(2).getLimits({})).header?.membersZxid).toBe(membersZxid);
+    const metrics = await (await fetch(`${cluster.url(1)}/metrics`)).text();
+    for (const name of ['members', 'observers']) expect(metrics).toMatch(new RegExp(`^zkl_${name}(\\{.*\\})? 1$`, 'm'));
+
+    await changing.run(3);
+    await changing.untilMembers([1, 2, 3]);
+    await client.create('/at-3');
+    for (const id of [4, 5]) await changing.run(id);
+    await changing.untilMembers([1, 2, 3, 4, 5]);
+    await client.create('/at-5');
+    const list = await changing.rpc(await cluster.untilLeader()).listMembers({});
+    expect(list.failuresTolerated).toBe(2);
+    expect(list.members.map(({ health }) => health?.counts)).toEqual([true, true, true, true, true]);
+    expect(list.members.map(({ mayBootstrap }) => mayBootstrap)).toEqual([true, false, false, false, false]);
+    expect(cluster.log.events('may_bootstrap').map((line) => line['serverId'])).toEqual([1]);
+
+    // The leader is removed too, through a server that is itself removed.
+    await changing.rpc(2).removeMembers({ serverIds: [1, 2] });
+    await changing.untilMembers([3, 4, 5]);
+    await changing.rpc(2).removeMembers({ serverIds: [1, 2] });
+    await cluster.log.untilLoggedBy('not_a_member', 1, 2);
+    expect(await (await fetch(`${cluster.url(2)}/readyz`)).text()).toContain('was removed from the cluster');
+    expect((await changing.rpc(1).listMembers({})).members.map(({ serverId }) => serverId)).toEqual([3, 4, 5]);
+
+    await cluster.kill([1, 2, 3]);
+    const later = cluster.client({ endpoints: [cluster.members[4]!] });
+    await later.create('/at-last');
+    for (const path of ['/at-1', '/at-3', '/at-5']) expect(await later.exists(path)).toBeTruthy();
+  });
+
+  it('keeps a removed server out until it is restarted, with its data or without', async () => {
+    await using cleanup = new Cleanup();
+    const changing = await ChangingCluster.start(cleanup, 3);
+    const { cluster } = changing;
+    await cluster.server(3).leave();
+    await changing.untilMembers([1, 2]);
+    await cluster.server(3).resync({ reason: 'the test asks for it', setAside: false });
+    await until('the second warning', () => cluster.log.events('not_a_member', 3).length === 2);
+    expect(cluster.log.events('member_added')).toEqual([]);
+
+    await changing.run(3);
+    await changing.untilMembers([1, 2, 3]);
+
+    await cluster.server(3).leave();
+    await cluster.wipe([3]);
+    await changing.untilMembers([1, 2]);
+    await changing.run(3);
+    await changing.untilMembers([1, 2, 3]);
+    await cluster.untilConverged();
+  });
+
+  it('follows a member to its new address, and restarts from its logs alone', async () => {
+    await using cleanup = new Cleanup();
+    const changing = await ChangingCluster.start(cleanup, 3);
+    const { cluster } = changing;
+    const advertise = (cluster.members[2] = `127.0.0.1:${await freePort()}`);
+    await changing.run(2, { advertise });
+    await until(
+      'the new address',
+      async () => (await changing.rpc(1).listMembers({})).members[1]?.address === advertise,
+    );
+    await changing.untilMembers([1, 2, 3]);
+
+    await cluster.kill();
+    await changing.run(1);
+    await changing.run(2, { advertise });
+    await changing.untilMembers([1, 2, 3]);
+  });
+
+  it("gives a silent voter's vote to a new server, but never to an observer by choice", async () => {
+    await using cleanup = new Cleanup();
+    const changing = await ChangingCluster.start(cleanup, 3, { timing: { replaceAfterMs: 2_000 } });
+    const { cluster } = changing;
+    await cluster.kill([3]);
+    await changing.run(4, { observer: true });
+    await changing.run(5);
+    await changing.untilMembers([1, 2, 5], [3, 4]);
+
+    await changing.run(3);
+    await changing.untilMembers([1, 2, 5], [3, 4]);
+  });
+
+  it('transfers leadership on a request to any server, without a member list in the log', async () => {
+    await using cleanup = new Cleanup();
+    const changing = await ChangingCluster.start(cleanup, 3, { peerSecret: undefined, audit: { level: 'changes' } });
+    const { cluster } = changing;
+    const first = await cluster.untilLeader();
+    const [second, third] = cluster.ids.filter((id) => id !== first) as [number, number];
+    for (const attempt of [1, 2]) {
+      expect((await changing.rpc(third).transferLeadership({ serverId: second })).leaderId, `${attempt}`).toBe(second);
+      expect(await cluster.untilLeader()).toBe(second);
+    }
+    expect(cluster.log.events('audit', third)).toContainEqual(
+      expect.objectContaining({ method: 'TransferLeadership', servers: [second], code: 'OK' }),
+    );
+
+    await cluster.untilUp();
+    const { leaderId } = await changing.rpc(second).transferLeadership({});
+    expect([first, third]).toContain(leaderId);
+    expect(await cluster.untilLeader()).toBe(leaderId);
+    expect(await detailOf(changing.rpc(first).transferLeadership({ serverId: 9 }))).toMatchObject({
+      code: 'BAD_ARGUMENTS',
+    });
+    expect((await changing.rpc(leaderId).listMembers({})).membersZxid).toBe(0n);
+  });
+});
