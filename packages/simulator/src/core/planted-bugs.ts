@@ -182,7 +182,7 @@ export const PLANTED_BUGS: readonly PlantedBug<Settings>[] = [
   bug('elect-by-id+skip-history-check', 1, 200),
   bug('guest-counts-at-once', 1, 100, '', LOST_DISKS),
   bug('accept-stale-attempts', 1, 100, 'ZOOKEEPER-4712, 3240', SECOND_COPIES),
-  bug('keep-releases+accept-stale-attempts', 3800, 150, 'ZOOKEEPER-4712, 3240', LATE_COPIES),
+  bug('keep-releases+accept-stale-attempts', 6150, 150, 'ZOOKEEPER-4712, 3240', LATE_COPIES),
   memberBug('skip-joint-consensus', 1, 200),
   memberBug('final-list-before-commit', 1, 200),
   memberBug('new-leader-abandons-change', 1, 200),
