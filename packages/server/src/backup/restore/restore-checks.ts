@@ -79,7 +79,7 @@ export function warningsOf(
   }
   if (!found.isEpochKnown) {
     warnings.push(
-      'If the cluster was restored after this data was written, fencing tokens may repeat. ' +
+      'If the cluster was restored after this data was written, fencing tokens may repeat or go back. ' +
         'In that case, restore again with --after-epoch and the epoch that the last restore printed.',
     );
   }

@@ -116,6 +116,14 @@ describe('a server that release 0.1 filled from a snapshot', () => {
     await vi.waitFor(() => expect([identity.history, logStore.notes.get('history')]).toEqual([history, history]));
   });
 
+  it('joins after an epoch without writes, unless it would outvote the peer', async () => {
+    const { identity, digests } = identityOf();
+    await identity.beforeVoting({ ...WITH_DATA, hardState: { acceptedEpoch: 5, currentEpoch: 5 } });
+    digests.push(point(8, 'b'));
+    expect(identity.onPeerInfo(1, info({ history, digests, currentEpoch: 4 }), true)?.code).toBe('OTHER_HISTORY');
+    expect(identity.onPeerInfo(1, info({ history, digests, currentEpoch: 5 }), true)).toBeUndefined();
+  });
+
   it('takes no outdated or empty state for proof, nor one of an earlier epoch', async () => {
     const { identity, state, digests } = identityOf();
     await identity.beforeVoting(WITH_DATA);

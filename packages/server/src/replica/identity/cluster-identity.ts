@@ -299,8 +299,9 @@ export class ClusterIdentity implements HandshakeHooks {
       return undefined;
     }
     const { code, message } = difference;
-    // Until its log is replayed, a server without a UUID lacks the digests that show where it belongs.
-    const isTooEarly = code === 'OTHER_HISTORY' && this.#uuid === undefined && this.#isReplaying;
+    // If one server has no UUID, digests decide, and they are missing until the log is replayed.
+    const needsDigests = code === 'OTHER_HISTORY' && (this.#uuid === undefined || theirs.history === undefined);
+    const isTooEarly = needsDigests && this.#isReplaying;
     if (this.status?.serving === true || isTooEarly) this.#mismatches.clear(theirs.id);
     else if (isOutgoing && this.#mismatches.onDifference(difference, theirs, this.#isEmpty)) this.#exit(difference);
     return new PeerError(code, message);

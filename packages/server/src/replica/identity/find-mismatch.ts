@@ -108,13 +108,19 @@ function belongsTo(withoutUuid: ServerInfo, named: ServerInfo): boolean {
 /**
  * Whether a server without a cluster UUID has the data of `named`: both have the same digest at the
  * newest zxid for which both have one. A digest covers the time of the last write, so two clusters
- * differ even if they received the same writes. The zxid must be in the server's current epoch,
- * because a copy of a directory that went on as another cluster shares the states of earlier ones.
+ * differ even if they received the same writes.
+ *
+ * A copy of a directory that continued as another cluster shares the states from before the copy. So
+ * the zxid must be in the server's current epoch. If that epoch has no write, the epoch of its last
+ * write will do, unless a later current epoch would let the server win an election.
  */
 export function sharesState(withoutUuid: HandshakeInfo, named: HandshakeInfo): boolean {
+  const { currentEpoch, committed } = withoutUuid;
+  const isRecent = (epoch: number): boolean =>
+    epoch === currentEpoch || (epoch === committed.epoch && currentEpoch <= named.currentEpoch);
   for (const { zxid, digest } of withoutUuid.digests.toReversed()) {
     const other = named.digests.find((point) => sameZxid(point.zxid, zxid));
-    if (other !== undefined) return other.digest === digest && zxid.epoch === withoutUuid.currentEpoch;
+    if (other !== undefined) return other.digest === digest && isRecent(zxid.epoch);
   }
   return false;
 }
