@@ -192,8 +192,14 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
     2,
   ),
   bug('limits-not-compared', 10, ['slips-are-noticed'], { ...MISTAKEN, slips: ['otherLimits'] }),
-  bug('id-drawn-while-one-is-away', 10, ['no-unexplained-end', 'no-unexpected-error', 'liveness'], UPGRADED),
-  bug('snapshot-without-its-id', 10, ['no-unexplained-end', 'liveness'], { ...UPGRADED, upgrades: false }, 13),
+  bug('id-drawn-while-one-is-away', 10, ['no-unexplained-end', 'no-unexpected-error', 'liveness'], UPGRADED, 26),
+  bug(
+    'snapshot-without-its-id',
+    10,
+    ['no-unexplained-end', 'no-unexpected-error', 'liveness'],
+    { ...UPGRADED, upgrades: false },
+    13,
+  ),
   bug('id-told-before-it-is-committed', 5, ['no-unexplained-end', 'liveness'], FOUNDER_LOST),
   bug('marks-without-time', 5, ['histories-never-mix'], { ...QUIET, beginsTwice: true, logRetainedBytes: 1 << 20 }),
   bug('copy-is-a-witness', 5, ['right-state-is-kept'], {
