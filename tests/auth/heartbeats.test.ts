@@ -1,12 +1,27 @@
 // Who may keep a session alive. All callers here know the session's secret.
 import { createHash } from 'node:crypto';
 import { createClient } from '@connectrpc/connect';
+import { createClient as createSdkClient } from '@zkl/client-sdk';
 import { SessionService, type SessionRef } from '@zkl/protocol';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { openSession, StreamClient } from '../edge/stream-client.js';
 import { Cleanup } from '../support/cleanup.js';
+import { startCluster } from '../support/cluster.js';
 import { until } from '../support/until.js';
-import { APP_GRANT, codeOf, exchange, POLICY, startGuarded, STREAM_WAYS, type Guarded, type Way } from './support.js';
+import {
+  APP_GRANT,
+  codeOf,
+  exchange,
+  fileWith,
+  hashOf,
+  POLICY,
+  startGuarded,
+  STREAM_WAYS,
+  tokenOf,
+  transportOf,
+  type Guarded,
+  type Way,
+} from './support.js';
 
 const ANYONE_MAY_WRITE = `${POLICY}  - { to: anyone, path: /, allow: [admin] }\n`;
 
@@ -65,4 +80,41 @@ it('refuses the next ping of an attached session whose caller has lost its grant
   stream.ping();
   await until('a response', () => stream.closed || stream.pong > 0n);
   expect([stream.goodbye?.code, stream.pong]).toEqual(['NO_AUTH', 0n]);
+});
+
+it('knows who opened a session on every server, after a restart and a change of leader', async () => {
+  await using own = new Cleanup();
+  const cluster = await startCluster(own, 3, { auth: { policyFile: await fileWith(own, ANYONE_MAY_WRITE) } });
+  const at = (id: number, token?: string) =>
+    createClient(SessionService, transportOf(own, cluster.server(id).address.port, 'gRPC', token));
+  const { leaderId } = cluster;
+  const named = await openSession(at(leaderId, tokenOf('app')), 120_000);
+  const anonymous = await openSession(at(leaderId), 120_000);
+  await cluster.stop([leaderId]);
+  await cluster.untilUp(cluster.ids.filter((id) => id !== leaderId));
+  await cluster.serve([leaderId]);
+  for (const id of cluster.ids) {
+    await expect(at(id).keepAlive({ session: named.ref })).rejects.toThrow(/NO_AUTH: .* opened by a named caller/);
+    expect(await at(id).keepAlive({ session: anonymous.ref })).toMatchObject({ timeoutMs: 120_000 });
+  }
+});
+
+it.each([
+  ['all its grants', ''],
+  ['the right to write', APP_GRANT.replace(', write', '')],
+])('keeps the session of an SDK client that has lost %s, if the policy is fixed in time', async (_name, grant) => {
+  await using own = new Cleanup();
+  const { baseUrl, setPolicy, events } = await startGuarded(own);
+  await using client = createSdkClient({ endpoints: [baseUrl], credentials: { token: tokenOf('app') } });
+  const session = await client.session({ timeoutMs: 120_000 });
+  await session.create('/top/app/held', '', { mode: 'ephemeral' });
+  // Revoking the token makes the client reattach long before its next ping is due.
+  await setPolicy(POLICY.replace(hashOf(tokenOf('app')), hashOf('another')));
+  await setPolicy(POLICY.replace(APP_GRANT, grant));
+  await until('a refusal', () =>
+    events('audit').some((line) => line['method'] === 'Attach' && line['code'] === 'NO_AUTH'),
+  );
+  await setPolicy(POLICY);
+  await until('the session to reattach', () => session.state === 'connected');
+  expect((await session.exists('/top/app/held'))?.ephemeralOwner).toBe(session.id);
 });

@@ -41,13 +41,11 @@ export class Caller {
     this.grants = grants;
     this.cluster = cluster;
     for (const { path, allow } of grants) this.#tree.add(path, rightsOf(allow));
-    const mayWrite = grants.some(({ allow }) => (rightsOf(allow) & WRITE) !== 0);
     this.#meets = {
       nothing: true,
       'no wrong credentials': true,
       'any grant': grants.length + cluster.length > 0,
-      'write somewhere': mayWrite,
-      'a name and write somewhere': mayWrite && name !== ANYONE,
+      'write somewhere': grants.some(({ allow }) => (rightsOf(allow) & WRITE) !== 0),
       observe: cluster.length > 0,
       operate: cluster.some(({ allow }) => allow.includes('operate')),
       'to be a server': false,

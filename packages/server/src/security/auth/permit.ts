@@ -35,6 +35,8 @@ const CLIENT_ID_CHARS_MIN = 22;
 const SHORT_ID = `With a policy, a client id must have at least ${CLIENT_ID_CHARS_MIN} characters: generate it randomly.`;
 const OTHER_CALLER = 'The new bearer token belongs to a different caller than the previous one: open a new connection.';
 const CERTIFICATE_REMOVED = 'The client certificate no longer matches a caller in the policy.';
+const NAMED_SESSION =
+  'The session counts as opened by a named caller, so "anyone" cannot keep it alive: present the credentials of a caller in the policy, or open a new session.';
 
 /**
  * Token expiry is rechecked at least this often, because the wall clock may be changed while a
@@ -137,7 +139,9 @@ export class Permit {
    * though it still knows the session's secret.
    */
   checkHeartbeat(method: string, storedTimeoutMs: number): Failure | undefined {
-    return this.check({ method, need: hasMark(storedTimeoutMs) ? 'a name and write somewhere' : 'write somewhere' });
+    const failure = this.check({ method, need: 'write somewhere' });
+    if (failure !== undefined || !hasMark(storedTimeoutMs) || this.#identity.caller.name !== ANYONE) return failure;
+    return this.#refuse('NO_AUTH', method, NAMED_SESSION);
   }
 
   /** Returns the timeout to store for a session that this client opens: see `session-mark.ts`. */

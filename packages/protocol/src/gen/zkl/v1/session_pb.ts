@@ -29,7 +29,7 @@ export type OpenRequest = Message<"zkl.v1.OpenRequest"> & {
 
   /**
    * The requested session timeout in milliseconds; 0 means 10,000. The server clamps it to its
-   * configured range.
+   * configured range. A server with a policy then rounds it down to an even number.
    *
    * @generated from field: uint32 timeout_ms = 2;
    */
