@@ -1,6 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import { Code, ConnectError, type HandlerContext } from '@connectrpc/connect';
-import type { ServerId, Zxid } from '@zkl/consensus';
+import { compareZxid, type ServerId, type Zxid } from '@zkl/consensus';
 import {
   Consistency,
   ResponseHeaderSchema,
@@ -124,28 +124,32 @@ export class UnaryRequests {
       const operation = admitWrite(this.#dependencies, encoded, permit);
       if ('code' in operation) return end(operation);
       const request = { operation, hasWriteId: writeId !== undefined, deadlineMs: this.#deadline(context) };
-      return this.#admitted(operation.byteLength + WRITE_BYTES, end, (settle) => {
-        const onReply = (reply: WriteReply): void => {
-          permit?.auditWrite(operation, reply.kind === 'failure' ? reply.failure.code : reply.result);
-          if (reply.kind === 'failure') settle(reply.failure);
-          else if (reply.result.kind === 'error') settle(failureOfResult(reply.result));
-          else {
-            const { zxid } = reply.result;
-            settle(undefined, respond(reply.result, this.header(zxid)) ?? reusedWriteId(zxid));
-          }
-        };
-        const giveUp =
-          credentials === undefined
-            ? submitWrite(this.#dependencies, request, onReply)
-            : this.#submitFor(credentials, request, { method: context.method.name, permit }, onReply);
-        if (permit === undefined) return giveUp;
-        return (why) => {
-          // Audit a cancelled write too. Otherwise a caller could avoid the audit log by not
-          // waiting for the response.
-          if (why === 'cancelled') permit.auditWrite(operation, 'OUTCOME_UNKNOWN');
-          giveUp(why);
-        };
-      });
+      return this.#admitted(
+        { bytes: operation.byteLength + WRITE_BYTES, awaits: credentials?.session },
+        end,
+        (settle) => {
+          const onReply = (reply: WriteReply): void => {
+            permit?.auditWrite(operation, reply.kind === 'failure' ? reply.failure.code : reply.result);
+            if (reply.kind === 'failure') settle(reply.failure);
+            else if (reply.result.kind === 'error') settle(failureOfResult(reply.result));
+            else {
+              const { zxid } = reply.result;
+              settle(undefined, respond(reply.result, this.header(zxid)) ?? reusedWriteId(zxid));
+            }
+          };
+          const giveUp =
+            credentials === undefined
+              ? submitWrite(this.#dependencies, request, onReply)
+              : this.#submitFor(credentials, request, { method: context.method.name, permit }, onReply);
+          if (permit === undefined) return giveUp;
+          return (why) => {
+            // Audit a cancelled write too. Otherwise a caller could avoid the audit log by not
+            // waiting for the response.
+            if (why === 'cancelled') permit.auditWrite(operation, 'OUTCOME_UNKNOWN');
+            giveUp(why);
+          };
+        },
+      );
     });
   }
 
@@ -197,7 +201,7 @@ export class UnaryRequests {
       if (!isSession(credentials.session)) return end(NO_SESSION);
       const deadlineMs = this.#deadline(context);
       const permit = permitOf(context);
-      return this.#admitted<T>(READ_BYTES, end, (settle) => {
+      return this.#admitted<T>({ bytes: READ_BYTES, awaits: credentials.session }, end, (settle) => {
         let timer: NodeJS.Timeout | undefined;
         let cancelPending: (() => void) | undefined;
         const late = (): void => {
@@ -235,22 +239,25 @@ export class UnaryRequests {
   /**
    * Serves a read once the requested consistency is reached. `respond` checks the permit and reads
    * the state synchronously, so nothing can change in between.
+   *
+   * @param heldBytes - The memory that `respond` holds, if it can be more than that of one path.
    */
   read<T>(
     context: HandlerContext,
     options: ReadOptions | undefined,
     respond: (header: ResponseHeader, permit: Permit | undefined) => T | Failure,
     invalid?: Failure,
+    heldBytes = 0,
   ): Promise<T> {
     return this.#call(context, options?.history, (end) => {
       if (invalid !== undefined) return end(invalid);
-      const atLeast = options?.atLeastZxid ?? 0n;
-      return this.#admitted(READ_BYTES, end, (settle) =>
+      const atLeast = options?.atLeastZxid ? zxidFromBigint(options.atLeastZxid) : undefined;
+      return this.#admitted({ bytes: READ_BYTES, heldBytes, awaits: atLeast }, end, (settle) =>
         awaitRead(
           this.#dependencies,
           {
             linearizable: options?.consistency !== Consistency.LOCAL,
-            atLeast: atLeast === 0n ? undefined : zxidFromBigint(atLeast),
+            atLeast,
             deadlineMs: this.#deadline(context),
           },
           (failure) => {
@@ -280,17 +287,26 @@ export class UnaryRequests {
     });
   }
 
-  #admitted<T>(bytes: number, end: End<T>, begin: (settle: End<T>) => GiveUp): GiveUp | undefined {
-    const { admission } = this.#dependencies;
-    if (!admission.tryEnter(bytes)) return end(rejected('THROTTLED'));
-    const cancel = begin((failure, reply) => {
+  #admitted<T>(load: Load, end: End<T>, begin: (settle: End<T>) => GiveUp): GiveUp | undefined {
+    const { admission, state } = this.#dependencies;
+    const { heldBytes = 0, awaits } = load;
+    if (!admission.tryEnter(load.bytes)) return end(rejected('THROTTLED'));
+    admission.grow(heldBytes);
+    const bytes = load.bytes + heldBytes;
+    const isStalled = awaits !== undefined && compareZxid(awaits, state.appliedZxid) > 0;
+    if (isStalled) admission.setStalled(load, { requests: 1, bytes, evict: () => cancel('deadline') });
+    const leave = (): void => {
+      if (isStalled) admission.setStalled(load, undefined);
       admission.leave(bytes);
+    };
+    const cancel = begin((failure, reply) => {
+      leave();
       return end(failure, reply);
     });
     return (why) => {
       cancel(why);
       // After a deadline, `cancel` has already settled the call, which released its bytes.
-      if (why === 'cancelled') admission.leave(bytes);
+      if (why === 'cancelled') leave();
     };
   }
 
@@ -331,6 +347,16 @@ export class UnaryRequests {
       const giveUp = refusal === undefined ? begin(end) : end(refusal);
     });
   }
+}
+
+/** What a call takes from the limits on requests in flight. */
+interface Load {
+  /** The call is admitted only if this many bytes fit. */
+  readonly bytes: number;
+  /** Further bytes, which count even if they do not fit, so that no valid call is too large. */
+  readonly heldBytes?: number;
+  /** A zxid that the client chose, and that this server must apply before it serves the call. */
+  readonly awaits: Zxid | undefined;
 }
 
 /**

@@ -48,25 +48,34 @@ export function znodeReads(unary: UnaryRequests): Pick<ServiceImpl<typeof ZnodeS
       unary.read(context, read, answer(queryOf(QUERY_GET, path), getMessage), pathFailure(path, false)),
     exists: ({ path, read }, context) =>
       unary.read(context, read, answer(queryOf(QUERY_EXISTS, path), existsMessage), pathFailure(path, false)),
-    listChildren: (request, context) =>
-      unary.read(context, request.read, answer(pageQuery(request), childrenMessage), pageFailure(request)),
+    listChildren: (request, context) => {
+      const query = pageQuery(request);
+      return unary.read(context, request.read, answer(query, childrenMessage), pageFailure(request), memoryOf([query]));
+    },
     count: ({ path, read }, context) =>
       unary.read(context, read, answer(queryOf(QUERY_COUNT, path), countMessage), pathFailure(path, false)),
     getQuota: ({ path, read }, context) =>
       unary.read(context, read, answer(queryOf(QUERY_QUOTA, path), quotaMessage), pathFailure(path, false)),
-    multiRead: ({ reads, read }, context) =>
-      unary.read(
+    multiRead: ({ reads, read }, context) => {
+      const isValid = reads.length <= MULTI_READS_MAX;
+      const queries = isValid ? reads.map(singleQuery) : [];
+      return unary.read(
         context,
         read,
         (header, permit) => {
-          const answers = answerEach(state, reads.map(singleQuery), unary.leaderId, permit);
+          const answers = answerEach(state, queries, unary.leaderId, permit);
           return create(MultiReadResponseSchema, { header, results: answers.map(resultMessage) });
         },
-        reads.length > MULTI_READS_MAX
-          ? badArguments(`A multi-read may have at most ${MULTI_READS_MAX} reads.`)
-          : undefined,
-      ),
+        isValid ? undefined : badArguments(`A multi-read may have at most ${MULTI_READS_MAX} reads.`),
+        memoryOf(queries),
+      );
+    },
   };
+}
+
+/** Estimates the heap that decoded reads take. A character may take two bytes. */
+function memoryOf(queries: readonly SingleQuery[]): number {
+  return queries.reduce((sum, { path, startAfter }) => sum + 512 + 2 * (path.length + startAfter.length), 0);
 }
 
 function queryOf(query: number, path: string): SingleQuery {

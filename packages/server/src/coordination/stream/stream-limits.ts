@@ -16,8 +16,9 @@ export interface StreamLimits {
 }
 
 /**
- * Maximum number of operations in one client message, unless `watchesPerStreamMax` is higher. An
- * operation takes at least two bytes, so the SDK's batches of 128 KiB stay below it.
+ * Maximum number of operations in one client message, in addition to `watchesPerStreamMax`, because
+ * a browser sends all its watches at once. An operation takes at least two bytes, so the SDK's
+ * batches of 128 KiB always fit.
  */
 const MESSAGE_OPERATIONS_MAX = 65_536;
 
@@ -25,8 +26,7 @@ const reader = new OperationReader();
 
 /** Rejects a message with too many operations, which are counted without allocating anything. */
 export function operationsFailure(bytes: Uint8Array, watchesMax: number): Failure | undefined {
-  // A browser sends all its watches and a sync in one message.
-  const max = Math.max(MESSAGE_OPERATIONS_MAX, watchesMax + 1);
+  const max = MESSAGE_OPERATIONS_MAX + watchesMax;
   if (bytes.byteLength <= 2 * max) return undefined;
   reader.reset(bytes);
   for (let count = 0; count <= max; count++) if (!reader.next()) return undefined;
