@@ -109,6 +109,19 @@ describe('the cutter of frames', () => {
     expect([huge.next(), huge.isTooLarge]).toEqual([false, true]);
   });
 
+  it('keeps no later chunk of an incomplete frame, and leaves earlier payloads intact', () => {
+    const cutter = new FrameCutter(1_000);
+    const payloads: Uint8Array[] = [];
+    cutter.push(new Uint8Array([0, 0]));
+    for (const bytes of [[0], [0], [3], [1], [2], [3, 0], [0, 0], [0], [1], [4]]) {
+      const chunk = new Uint8Array(bytes);
+      cutter.push(chunk);
+      chunk.fill(9);
+      while (cutter.next()) payloads.push(cutter.payload);
+    }
+    expect(payloads).toEqual([Uint8Array.of(1, 2, 3), Uint8Array.of(4)]);
+  });
+
   it('says how much waits for the rest of its frame', () => {
     const cutter = new FrameCutter(1_000);
     cutter.push(new Uint8Array([0, 0, 0, 0, 9, 1, 2]));

@@ -4,8 +4,9 @@ const NOTHING = new Uint8Array(0);
 
 /**
  * Splits a byte stream into frames, however the stream was chunked. A frame is one byte for its
- * kind, its length as a big-endian uint32, and the payload. Chunks are joined only once, when a
- * frame is complete, and a frame within a single chunk is returned as a view of it.
+ * kind, its length as a big-endian uint32, and the payload. A frame within a single chunk is
+ * returned as a view of it. Other chunks are copied into one buffer instead of being kept, because
+ * a chunk of one byte takes a hundred in memory.
  */
 export class FrameCutter {
   readonly #bytesMax: number;
@@ -14,13 +15,10 @@ export class FrameCutter {
   payload: Uint8Array = NOTHING;
   /** Set if the next frame exceeds the limit. Nothing after it can be read. */
   isTooLarge = false;
-  /** What is looked at, and from where; and what came after it. */
+  /** The unread bytes are those from `#at` to `#end`. */
   #bytes: Uint8Array = NOTHING;
   #at = 0;
-  #more: Uint8Array[] = [];
-  #moreBytes = 0;
-  /** How many bytes there must be before anything can be done. */
-  #wanted = FRAME_HEAD_BYTES;
+  #end = 0;
 
   /** @param bytesMax - The maximum size of a payload. */
   constructor(bytesMax: number) {
@@ -29,73 +27,46 @@ export class FrameCutter {
 
   /** After `next` has returned false: the number of buffered bytes of an incomplete frame. */
   get held(): number {
-    return this.#bytes.byteLength - this.#at + this.#moreBytes;
+    return this.#end - this.#at;
   }
 
   /** Adds the next chunk, which the caller must not modify afterwards. */
   push(chunk: Uint8Array): void {
-    if (this.#at === this.#bytes.byteLength && this.#moreBytes === 0) {
-      this.#bytes = chunk;
-      this.#at = 0;
-    } else {
-      this.#more.push(chunk);
-      this.#moreBytes += chunk.byteLength;
+    const { held } = this;
+    const needed = held + chunk.byteLength;
+    if (held === 0) return this.#use(chunk, needed);
+    // Never overwrite bytes before `#end`: earlier payloads are views of them.
+    if (this.#end + chunk.byteLength > this.#bytes.byteLength) {
+      const larger = new Uint8Array(Math.max(needed, 2 * held));
+      larger.set(this.#bytes.subarray(this.#at, this.#end));
+      this.#use(larger, held);
     }
+    this.#bytes.set(chunk, this.#end);
+    this.#end += chunk.byteLength;
+    return undefined;
   }
 
   /** Advances to the next frame. Returns false if no complete frame is buffered. */
   next(): boolean {
-    if (this.isTooLarge || this.held < this.#wanted) {
-      // What it was a view of is not kept for its sake.
-      this.payload = NOTHING;
-      return false;
-    }
-    if (this.#bytes.byteLength - this.#at < this.#wanted) this.#join();
+    // An idle connection must not keep the buffer of its last frame.
+    this.payload = NOTHING;
+    if (this.isTooLarge || this.held < FRAME_HEAD_BYTES) return false;
     const bytes = this.#bytes;
     const at = this.#at;
     // Four bytes, of which the first may make the number negative.
     const length = ((bytes[at + 1]! << 24) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 8) | bytes[at + 4]!) >>> 0;
-    if (length > this.#bytesMax) {
-      this.isTooLarge = true;
-      return false;
-    }
-    const start = at + FRAME_HEAD_BYTES;
-    if (this.held < FRAME_HEAD_BYTES + length) {
-      this.#wanted = FRAME_HEAD_BYTES + length;
-      return false;
-    }
-    if (bytes.byteLength < start + length) {
-      this.#wanted = FRAME_HEAD_BYTES + length;
-      return this.next();
-    }
-    this.#wanted = FRAME_HEAD_BYTES;
+    this.isTooLarge = length > this.#bytesMax;
+    if (this.isTooLarge || this.held < FRAME_HEAD_BYTES + length) return false;
+    this.#at += FRAME_HEAD_BYTES + length;
     this.kind = bytes[at]!;
-    this.payload = bytes.subarray(start, start + length);
-    this.#at = start + length;
-    if (this.#at === bytes.byteLength) this.#goOn();
+    this.payload = bytes.subarray(at + FRAME_HEAD_BYTES, this.#at);
+    if (this.held === 0) this.#use(NOTHING, 0);
     return true;
   }
 
-  /**
-   * The bytes that were looked at are used up: the next piece, if there is one, takes their place.
-   */
-  #goOn(): void {
-    this.#bytes = this.#more.shift() ?? NOTHING;
+  #use(bytes: Uint8Array, end: number): void {
+    this.#bytes = bytes;
     this.#at = 0;
-    this.#moreBytes -= this.#bytes.byteLength;
-  }
-
-  #join(): void {
-    const joined = new Uint8Array(this.held);
-    joined.set(this.#bytes.subarray(this.#at));
-    let at = this.#bytes.byteLength - this.#at;
-    for (const piece of this.#more) {
-      joined.set(piece, at);
-      at += piece.byteLength;
-    }
-    this.#bytes = joined;
-    this.#at = 0;
-    this.#more = [];
-    this.#moreBytes = 0;
+    this.#end = end;
   }
 }

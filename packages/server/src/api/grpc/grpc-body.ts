@@ -1,5 +1,6 @@
 import type { ServerHttp2Stream } from 'node:http2';
 import { Code, ConnectError } from '@connectrpc/connect';
+import { ByteWriter } from '@zkl/wire';
 import { toConnectError } from '../rpc/connect-error.js';
 import { tooLarge } from '../rpc/request-limits.js';
 import type { PartialRequests } from '../http/partial-requests.js';
@@ -27,7 +28,8 @@ export function readMessage(
   done: (message: Uint8Array | undefined, error: ConnectError | undefined) => void,
 ): void {
   let first: Buffer | undefined;
-  let more: Buffer[] | undefined;
+  // Further chunks are copied instead of being kept: one of a single byte takes a hundred.
+  let more: ByteWriter | undefined;
   let bytes = 0;
   let over = false;
   const fail = (error: ConnectError): void => {
@@ -51,12 +53,15 @@ export function readMessage(
       first = chunk;
       // The prefix announces the length, so an oversized message is rejected before it is uploaded.
       if (bytes >= PREFIX_BYTES && chunk.readUInt32BE(1) > readMaxBytes) return fail(tooLarge(readMaxBytes));
-    } else (more ??= [first]).push(chunk);
+      return;
+    }
+    if (more === undefined) (more = new ByteWriter(bytes)).raw(first);
+    more.raw(chunk);
   });
   stream.on('end', () => {
     if (over) return;
     partialRequest.end();
-    const body = more === undefined ? first : Buffer.concat(more, bytes);
+    const body = more === undefined ? first : Buffer.from(more.bytes.buffer, 0, bytes);
     // The gRPC specification, like Connect, prescribes UNIMPLEMENTED for a wrong number of
     // messages.
     if (body === undefined) return fail(new ConnectError('missing input message', Code.Unimplemented));

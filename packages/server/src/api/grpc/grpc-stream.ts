@@ -1,11 +1,11 @@
 import type { OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import { Code, ConnectError } from '@connectrpc/connect';
+import { FrameCutter } from '@zkl/wire';
 import { toConnectError } from '../rpc/connect-error.js';
 import type { PartialRequest, PartialRequests } from '../http/partial-requests.js';
 import { rejected } from '../../base/failure.js';
 import { tooLarge } from '../rpc/request-limits.js';
 import type { RpcStream, RpcStreamEvents } from '../rpc/rpc-stream.js';
-import { PREFIX_BYTES } from './grpc-body.js';
 import { trailersOf } from './trailers.js';
 
 const HEADERS: OutgoingHttpHeaders = { ':status': 200, 'content-type': 'application/grpc+proto' };
@@ -22,10 +22,7 @@ export class GrpcStream implements RpcStream {
   readonly #partialRequests: PartialRequests;
   #partialRequest: PartialRequest | undefined;
   #events: RpcStreamEvents | undefined;
-  /** The chunks received of the next message. They are parsed once `#wanted` bytes have arrived. */
-  #pieces: Buffer[] = [];
-  #bytes = 0;
-  #wanted = PREFIX_BYTES;
+  #cutter: FrameCutter;
   #ended = false;
 
   constructor(
@@ -34,6 +31,7 @@ export class GrpcStream implements RpcStream {
   ) {
     this.#stream = stream;
     this.#readMaxBytes = options.readMaxBytes;
+    this.#cutter = new FrameCutter(options.readMaxBytes);
     this.#partialRequests = options.partialRequests;
     stream.on('error', () => undefined);
   }
@@ -45,7 +43,7 @@ export class GrpcStream implements RpcStream {
     stream.on('data', (chunk: Buffer) => this.#onData(chunk));
     stream.on('end', () => {
       if (this.#ended) return;
-      if (this.#bytes === 0) events.onEnd();
+      if (this.#cutter.held === 0) events.onEnd();
       else this.end(new ConnectError('protocol error: the message is truncated', Code.InvalidArgument));
     });
     stream.on('drain', () => this.#events?.onWritable());
@@ -71,13 +69,12 @@ export class GrpcStream implements RpcStream {
   pause(): void {
     this.#stream.pause();
     // Suspend the timeout for a partial message: the delay is not the client's fault.
-    this.#partialRequest?.end();
-    this.#partialRequest = undefined;
+    this.#stopAwaiting();
   }
 
   resume(): void {
     this.#stream.resume();
-    if (this.#bytes > 0 && !this.#ended) this.#await();
+    if (this.#cutter.held > 0 && !this.#ended) this.#await();
   }
 
   end(error?: ConnectError): void {
@@ -100,41 +97,35 @@ export class GrpcStream implements RpcStream {
 
   #onData(chunk: Buffer): void {
     if (this.#ended) return;
-    this.#pieces.push(chunk);
-    this.#bytes += chunk.byteLength;
-    if (this.#bytes < this.#wanted) return this.#await();
-    let bytes = this.#pieces.length === 1 ? chunk : Buffer.concat(this.#pieces, this.#bytes);
-    this.#drop();
-    while (bytes.byteLength >= PREFIX_BYTES) {
-      const length = bytes.readUInt32BE(1);
-      if (bytes[0] !== 0)
+    const cutter = this.#cutter;
+    cutter.push(chunk);
+    while (cutter.next()) {
+      this.#stopAwaiting();
+      if (cutter.kind !== 0)
         return this.end(
           new ConnectError('the message is marked as compressed, but grpc-encoding is not set', Code.Internal),
         );
-      if (length > this.#readMaxBytes) return this.end(tooLarge(this.#readMaxBytes));
-      this.#wanted = PREFIX_BYTES + length;
-      if (bytes.byteLength < this.#wanted) break;
-      this.#events?.onMessage(bytes.subarray(PREFIX_BYTES, this.#wanted));
+      this.#events?.onMessage(cutter.payload);
       if (this.#ended) return;
-      bytes = bytes.subarray(this.#wanted);
-      this.#wanted = PREFIX_BYTES;
     }
-    if (bytes.byteLength === 0) return;
-    this.#pieces.push(bytes);
-    this.#bytes = bytes.byteLength;
-    this.#await();
+    if (cutter.isTooLarge) this.end(tooLarge(this.#readMaxBytes));
+    else if (cutter.held > 0) this.#await();
   }
 
   /** Charges an incomplete message to the memory limit and the timeout for partial requests. */
   #await(): void {
     this.#partialRequest ??= this.#partialRequests.begin((why) => this.end(toConnectError(rejected(why), 0)));
-    this.#partialRequest.hold(this.#bytes);
+    this.#partialRequest.hold(this.#cutter.held);
   }
 
-  #drop(): void {
-    this.#pieces = [];
-    this.#bytes = 0;
+  #stopAwaiting(): void {
     this.#partialRequest?.end();
     this.#partialRequest = undefined;
+  }
+
+  /** Frees an incomplete message at once: the client can keep an ended stream from closing. */
+  #drop(): void {
+    this.#cutter = new FrameCutter(0);
+    this.#stopAwaiting();
   }
 }

@@ -1,7 +1,7 @@
 import type { DescMessage } from '@bufbuild/protobuf';
 import { Code, ConnectError } from '@connectrpc/connect';
 import { compressedFlag, createAsyncIterable, type UniversalServerRequest } from '@connectrpc/connect/protocol';
-import { FrameCutter } from '@zkl/wire';
+import { ByteWriter, FrameCutter } from '@zkl/wire';
 import type { Failure } from '../../base/failure.js';
 import { frameOf } from '../grpc/grpc-body.js';
 import { toConnectError } from '../rpc/connect-error.js';
@@ -68,14 +68,13 @@ const ENCODING_HEADERS: Readonly<Record<string, string>> = {
 
 async function readAll(body: AsyncIterable<Uint8Array>, announcedBytes: number, bytesMax: number): Promise<Uint8Array> {
   if (announcedBytes > bytesMax) throw tooLarge(bytesMax);
-  const chunks: Uint8Array[] = [];
-  let bytes = 0;
+  // Chunks are copied instead of being kept: one of a single byte takes a hundred.
+  const all = new ByteWriter(0);
   for await (const chunk of body) {
-    bytes += chunk.byteLength;
-    if (bytes > bytesMax) throw tooLarge(bytesMax);
-    chunks.push(chunk);
+    if (all.length + chunk.byteLength > bytesMax) throw tooLarge(bytesMax);
+    all.raw(chunk);
   }
-  return Buffer.concat(chunks, bytes);
+  return all.bytes.subarray(0, all.length);
 }
 
 /**
