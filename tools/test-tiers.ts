@@ -21,6 +21,7 @@ export const NIGHTLY_FILES: readonly string[] = [
   'tests/cli/security-page.test.ts',
   'tests/deploy/pods.test.ts',
   'tests/fuzz/fuzz.test.ts',
+  'tests/hostile/costly-input.test.ts',
   'tests/lab/page.test.ts',
   'tests/restore/first-transfer.test.ts',
   'tests/robustness/disk-faults.test.ts',

@@ -1,7 +1,16 @@
 // What a server reads of a request before and after it has authorized the caller.
 import { gzipSync } from 'node:zlib';
 import { createClient } from '@connectrpc/connect';
-import { grpcHealthV1, SessionService, ZnodeService } from '@zkl/protocol';
+import { createAsyncIterable } from '@connectrpc/connect/protocol';
+import {
+  ChangeType,
+  grpcHealthV1,
+  grpcReflectionV1,
+  SessionService,
+  WatchScope,
+  WatchService,
+  ZnodeService,
+} from '@zkl/protocol';
 import { CLASS_SYNC, encodeCallStart, FRAME_MESSAGE } from '@zkl/wire';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { pathOf } from '../edge/raw-client.js';
@@ -30,13 +39,31 @@ describe.each(WAYS)('by %s', (way) => {
     expect([await transact('anyone'), await transact('reader')]).toEqual(['NO_AUTH', 'MESSAGE_TOO_LARGE']);
   });
 
+  it('accepts all the watches that a client may resume in one message', async () => {
+    const watches = Array.from(
+      { length: 10_000 },
+      (_, at) => ({ kind: 'watch', watch: { id: at + 1, path: `/top/${at}`, scope: 'node' } }) as const,
+    );
+    const replies = await exchange(guarded.as('reader', way), [...watches, { kind: 'sync' }]);
+    expect(replies.filter(({ kind }) => kind === 'watching')).toHaveLength(10_000);
+  });
+
   it('executes nothing of a message with too many operations', async () => {
-    const request = { hello: { layout: 1 }, operations: Buffer.alloc(140_000, Buffer.of(1, CLASS_SYNC)) };
+    const request = { hello: { layout: 1 }, operations: Buffer.alloc(160_000, Buffer.of(1, CLASS_SYNC)) };
     const ends = [];
     for await (const { replies, goodbye } of createClient(SessionService, guarded.as('reader', way)).exchange(request))
       ends.push(goodbye?.code ?? replies.length);
     expect(ends).toEqual([0, 'MESSAGE_TOO_LARGE']);
   });
+});
+
+it('keeps no large request for a watch or for reflection', async () => {
+  const first = (responses: AsyncIterable<unknown>) => codeOf(responses[Symbol.asyncIterator]().next());
+  const watch = { path: '/', scope: WatchScope.NODE, types: Array.from({ length: 65 }, () => ChangeType.SET) };
+  expect(await first(createClient(WatchService, guarded.as('reader')).watch(watch))).toBe('BAD_ARGUMENTS');
+  const reflection = createClient(grpcReflectionV1.ServerReflection, guarded.as('reader'));
+  const requests = createAsyncIterable([{ host: 'x'.repeat(17_000) }]);
+  expect(await first(reflection.serverReflectionInfo(requests))).toBe('MESSAGE_TOO_LARGE');
 });
 
 it('charges the memory of queued operations to the limit on requests in flight', async () => {

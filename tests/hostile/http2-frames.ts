@@ -24,7 +24,8 @@ export function frame(type: number, flags: number, stream: number, payload: Uint
 
 export const OPENING: Buffer = Buffer.concat([PREFACE, frame(SETTINGS, 0, 0)]);
 
-function literal(name: string | number, value: string): Buffer {
+/** One header, without Huffman coding. */
+export function literal(name: string | number, value: string): Buffer {
   const text = (words: string): Buffer => Buffer.concat([Buffer.from([words.length]), Buffer.from(words)]);
   // Names of the static table up to 14 take one byte, content-type (31) two.
   const head =
@@ -35,13 +36,14 @@ function literal(name: string | number, value: string): Buffer {
 }
 
 /** A gRPC request's header block. */
-export function grpcHeaders(path: string): Buffer {
+export function grpcHeaders(path: string, contentType = 'application/grpc', token?: string): Buffer {
   const post = Buffer.from([0x83, 0x86]);
   return Buffer.concat([
     post,
     literal(4, path),
     literal(1, 'localhost'),
-    literal(31, 'application/grpc'),
+    literal(31, contentType),
+    ...(token === undefined ? [] : [literal('authorization', `Bearer ${token}`)]),
     literal('te', 'trailers'),
   ]);
 }

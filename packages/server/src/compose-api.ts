@@ -8,6 +8,7 @@ import { whyNotReady } from './api/admin/readiness.js';
 import type { DirectOptions } from './api/direct/direct-connection.js';
 import { PlainGrpc } from './api/grpc/plain-grpc.js';
 import { PartialRequests } from './api/http/partial-requests.js';
+import { StrangerCalls } from './api/http/stranger-calls.js';
 import { createHttpHandler } from './api/http/http-handler.js';
 import { metricsRoute } from './api/http/metrics-route.js';
 import type { HttpRequest, HttpResponse } from './api/http/http-types.js';
@@ -79,14 +80,17 @@ export function composeApi(
     bytesMax: options.limits.requestBytesInFlightMax,
     timeoutMs: REQUEST_ARRIVES_MS,
   });
-  const grpc = new PlainGrpc({ readMaxBytes, partialRequests, logger, accessControl });
+  const strangerCalls = new StrangerCalls();
+  const grpc = new PlainGrpc({ readMaxBytes, partialRequests, strangerCalls, logger, accessControl });
   addStreams(grpc, services);
   const renderMetrics = options.metrics ? metrics?.render.bind(metrics) : undefined;
   const serve = createHttpHandler({
     partialRequests,
+    strangerCalls,
     accessControl,
     valueBytesMax: valueBytesPossible(options.limits),
     readMaxBytes,
+    expandedBytesMax: options.limits.requestBytesInFlightMax,
     corsAllowedOrigins: options.corsAllowedOrigins,
     hosts: [...options.allowedHosts, options.host],
     membership,

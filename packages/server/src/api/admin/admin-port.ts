@@ -3,6 +3,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo, Socket } from 'node:net';
 import type { RenderMetrics } from '../http/metrics-route.js';
 import { targetOf } from '../http/request-target.js';
+import { oneAtATime } from '../port/pipelining.js';
 import type { Logger } from '../../base/logger.js';
 import { formatAddress, type MemberAddress } from '../../options/members.js';
 import { PortError, portErrorOf } from '../../base/port-error.js';
@@ -40,7 +41,7 @@ export class AdminPort {
   constructor(source: () => AdminSource, logger: Logger) {
     this.#source = source;
     this.#logger = logger;
-    this.#server = createServer((request, response) => this.#answer(request, response));
+    this.#server = createServer(oneAtATime((request, response) => this.#answer(request, response)));
     this.#server.setTimeout(IDLE_TIMEOUT_MS);
     this.#server.on('connection', (socket) => this.#admit(socket));
     // An accept error such as EMFILE loses one connection. Without a listener it would crash the

@@ -6,6 +6,7 @@ import type { AccessControl } from '../../security/auth/access-control.js';
 import type { Permit } from '../../security/auth/permit.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import type { PartialRequests } from '../http/partial-requests.js';
+import type { StrangerCalls } from '../http/stranger-calls.js';
 import { rejected } from '../../base/failure.js';
 import type { Logger } from '../../base/logger.js';
 import { frameOf, readMessage } from './grpc-body.js';
@@ -21,6 +22,7 @@ export interface PlainGrpcOptions {
   /** Size limit of one request message, in bytes. */
   readonly readMaxBytes: number;
   readonly partialRequests: PartialRequests;
+  readonly strangerCalls: StrangerCalls;
   readonly logger: Logger;
   readonly accessControl: AccessControl;
 }
@@ -136,7 +138,9 @@ export class PlainGrpc implements RpcCalls {
       : undefined;
     // A signed token seen for the first time is verified asynchronously, so that call falls back to
     // Connect. The result is cached for later calls.
-    return !(permit instanceof Promise) && this.#take(stream, headers, permit);
+    if (permit instanceof Promise || !this.#take(stream, headers, permit)) return false;
+    this.#options.strangerCalls.addIfStranger(stream, permit);
+    return true;
   }
 
   #take(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, permit: Permit | undefined): boolean {

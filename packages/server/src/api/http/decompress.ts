@@ -1,29 +1,63 @@
 import { compressionBrotli, compressionGzip } from '@connectrpc/connect-node';
 import type { Compression } from '@connectrpc/connect/protocol';
+import { rejected } from '../../base/failure.js';
+import { toConnectError } from '../rpc/connect-error.js';
 import { compressionDeflate } from './deflate.js';
 
 /** The encodings in which requests may be compressed. */
 export const COMPRESSIONS: readonly Compression[] = [compressionGzip, compressionDeflate, compressionBrotli];
 
 const CONCURRENT_MAX = 4;
+/** A message that expands by no more than this is not counted, and so is never throttled. */
+const FREE_BYTES = 16 * 1024;
 
 /**
- * Decompresses a few messages at a time. A message of some kilobytes can expand to megabytes, and
- * one HTTP/2 connection can send a thousand of them at once.
+ * Decompresses the messages of one caller. A message of some kilobytes can expand to megabytes, and
+ * one HTTP/2 connection can send a thousand of them at once. So only a few are decompressed at a
+ * time, and the memory that they gain is limited for as long as their calls may hold them.
  */
 export class Decompressor {
+  readonly #expandedBytesMax: number;
   /** The last task of each lane. A new task waits for the lane that was used longest ago. */
   readonly #lanes: Promise<void>[] = [];
+  /** By how many bytes the latest message of each running call has expanded. */
+  readonly #expanded = new Map<AbortSignal, number>();
+  #expandedBytes = 0;
 
-  /** Rejects with a `ConnectError` if the message is malformed or expands beyond `bytesMax`. */
-  run(compression: Compression, bytes: Uint8Array, bytesMax: number, signal: AbortSignal): Promise<Uint8Array> {
+  constructor(expandedBytesMax: number) {
+    this.#expandedBytesMax = expandedBytesMax;
+  }
+
+  /**
+   * Rejects with a `ConnectError` if the message is malformed, expands beyond `bytesMax`, or does
+   * not fit beside the caller's other messages.
+   *
+   * @param call - Must be aborted when the call ends, whatever its outcome.
+   */
+  run(compression: Compression, bytes: Uint8Array, bytesMax: number, call: AbortSignal): Promise<Uint8Array> {
     const previous = this.#lanes.length < CONCURRENT_MAX ? undefined : this.#lanes.shift();
-    const result = Promise.resolve(previous).then(() => {
-      signal.throwIfAborted();
-      return compression.decompress(bytes, bytesMax);
+    const result = Promise.resolve(previous).then(async () => {
+      call.throwIfAborted();
+      const message = await compression.decompress(bytes, bytesMax);
+      call.throwIfAborted();
+      this.#charge(call, Math.max(0, message.byteLength - bytes.byteLength - FREE_BYTES));
+      return message;
     });
     const ignore = (): void => undefined;
     this.#lanes.push(result.then(ignore, ignore));
     return result;
+  }
+
+  #charge(call: AbortSignal, bytes: number): void {
+    const before = this.#expanded.get(call);
+    const total = this.#expandedBytes - (before ?? 0) + bytes;
+    if (total > this.#expandedBytesMax) throw toConnectError(rejected('THROTTLED'), 0);
+    this.#expandedBytes = total;
+    this.#expanded.set(call, bytes);
+    if (before !== undefined) return;
+    call.addEventListener('abort', () => {
+      this.#charge(call, 0);
+      this.#expanded.delete(call);
+    });
   }
 }

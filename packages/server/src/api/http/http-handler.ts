@@ -7,6 +7,7 @@ import type { HttpRequest, HttpResponse } from './http-types.js';
 import { discardRest, endWithAnswer } from './request-body.js';
 import { targetOf } from './request-target.js';
 import { createRpcHandler, type RpcHandlerOptions } from './rpc-handler.js';
+import type { StrangerCalls } from './stranger-calls.js';
 
 /** A plain HTTP endpoint on the client port, such as `/metrics`. */
 export interface HttpRoute {
@@ -20,8 +21,9 @@ export interface HttpRoute {
 
 /** Options of `createHttpHandler`. */
 export interface HttpHandlerOptions
-  extends Pick<RpcHandlerOptions, 'routes' | 'logger' | 'partialRequests'>, BrowserGuardOptions {
+  extends Pick<RpcHandlerOptions, 'routes' | 'logger' | 'partialRequests' | 'expandedBytesMax'>, BrowserGuardOptions {
   readonly accessControl: AccessControl;
+  readonly strangerCalls: StrangerCalls;
   readonly valueBytesMax: number;
   /** Size limit of one request message, in bytes. */
   readonly readMaxBytes: number;
@@ -50,6 +52,7 @@ export function createHttpHandler(options: HttpHandlerOptions): (request: HttpRe
     logger: options.logger,
     partialRequests: options.partialRequests,
     readMaxBytes: options.readMaxBytes,
+    expandedBytesMax: options.expandedBytesMax,
     writeMaxBytes: base64Bytes + PAGE_OVERHEAD_BYTES,
     // Accept compressed requests, but never compress responses: within a data centre the CPU time
     // costs more than the bandwidth saves.
@@ -58,6 +61,7 @@ export function createHttpHandler(options: HttpHandlerOptions): (request: HttpRe
   });
   const guard = new BrowserGuard(options);
   const serve = (path: string, request: HttpRequest, response: HttpResponse, permit: Permit | undefined): void => {
+    if (!options.strangerCalls.addIfStranger(response, permit)) return;
     if (rpc.has(path)) return rpc.serve(path, request, response, permit);
     const route = options.httpRoutes.find((candidate) => candidate.path === path);
     if (route === undefined) return notFound(request, response);
@@ -71,7 +75,8 @@ export function createHttpHandler(options: HttpHandlerOptions): (request: HttpRe
     endWithAnswer(request);
     const target = targetOf(request);
     const { path } = target;
-    if (guard.handle(request, response, target, rpc.has(path)) === 'done') return;
+    if (guard.handle(request, response, target, rpc.has(path)) === 'done')
+      return void options.strangerCalls.add(response);
     const { accessControl } = options;
     if (!accessControl.isActive) return serve(path, request, response, undefined);
     // Responses depend on the caller's grants, so no HTTP cache may serve them to another caller.

@@ -9,7 +9,6 @@ import {
 import { universalRequestFromNodeRequest, universalResponseToNodeResponse } from '@connectrpc/connect-node';
 import type { UniversalHandler } from '@connectrpc/connect/protocol';
 import type { Permit } from '../../security/auth/permit.js';
-import { needsGrant } from '../../security/auth/needs.js';
 import { PERMIT } from '../rpc/rpc-call.js';
 import { BINARY_OPTIONS, requestBytesMax } from '../rpc/request-limits.js';
 import type { Logger } from '../../base/logger.js';
@@ -29,7 +28,12 @@ export interface RpcHandlerOptions extends ConnectRouterOptions {
   readonly logger: Logger;
   readonly partialRequests: PartialRequests;
   readonly readMaxBytes: number;
+  /** Limit on the memory that the running calls of one caller gain by decompression, in bytes. */
+  readonly expandedBytesMax: number;
 }
+
+/** Stands for all clients of a server that identifies no callers. */
+const WITHOUT_POLICY = {};
 
 /** Serves the RPC methods through the Connect library. */
 export interface RpcHandler {
@@ -47,7 +51,13 @@ export interface RpcHandler {
  * - Errors that Connect raises itself, such as an undecodable or oversized message, carry a typed
  *   detail like all other errors.
  */
-export function createRpcHandler({ routes, logger, partialRequests, ...options }: RpcHandlerOptions): RpcHandler {
+export function createRpcHandler({
+  routes,
+  logger,
+  partialRequests,
+  expandedBytesMax,
+  ...options
+}: RpcHandlerOptions): RpcHandler {
   const router = createConnectRouter({
     ...options,
     acceptCompression: [...COMPRESSIONS],
@@ -55,9 +65,13 @@ export function createRpcHandler({ routes, logger, partialRequests, ...options }
   });
   routes(router);
   const handlers = new Map(router.handlers.map((handler) => [handler.requestPath, handler]));
-  // Separate queues, so that clients without a grant cannot delay the others.
-  const forGranted = new Decompressor();
-  const forStrangers = new Decompressor();
+  // One for each caller, so that none can delay or throttle the others.
+  const decompressors = new WeakMap<object, Decompressor>();
+  const decompressorOf = (caller: object): Decompressor => {
+    const decompressor = decompressors.get(caller) ?? new Decompressor(expandedBytesMax);
+    decompressors.set(caller, decompressor);
+    return decompressor;
+  };
   return {
     has: (path) => handlers.has(path),
     serve: (path, request, response, permit) => {
@@ -66,7 +80,7 @@ export function createRpcHandler({ routes, logger, partialRequests, ...options }
       const rules: BodyRules = {
         schema: handler.method.input,
         bytesMax: requestBytesMax(path, options.readMaxBytes),
-        decompressor: needsGrant(path) ? forGranted : forStrangers,
+        decompressor: decompressorOf(permit?.identity.caller ?? WITHOUT_POLICY),
         authorize: () => permit?.checkBeforeBody(path),
       };
       serve(handler, request, response, partialRequests, permit, rules).catch((error: unknown) =>

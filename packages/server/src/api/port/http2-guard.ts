@@ -1,5 +1,6 @@
 import { constants, type Http2Session, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
 import { ControlFrames, ResetBucket } from './flood-limits.js';
+import { UnreadChunks } from './unread-chunks.js';
 import type { ResolvedPortLimits } from '../../options/port-limits.js';
 
 /** Sizes of the HTTP/2 frames that acknowledge a PING and a SETTINGS frame. */
@@ -20,13 +21,17 @@ interface Watched {
 
 /**
  * Protects HTTP/2 connections in ways for which node:http2 has no option. It closes connections
- * that are idle, that flood the server with pings or settings, that open and immediately reset
- * streams (CVE-2023-44487), or that stop answering pings. All connections share its timers.
+ * that are idle, that flood the server with pings, settings or tiny DATA frames, that open and
+ * immediately reset streams (CVE-2023-44487), or that stop answering pings. All connections share
+ * its timers.
  */
 export class Http2Guard {
   readonly #limits: ResolvedPortLimits;
   readonly #sessions = new Map<ServerHttp2Session, Watched>();
   readonly #timers: NodeJS.Timeout[] = [];
+  readonly #unread = new UnreadChunks<ServerHttp2Stream>(({ session }) => {
+    if (session !== undefined) end(session, constants.NGHTTP2_ENHANCE_YOUR_CALM, 'too many unread DATA frames');
+  });
 
   constructor(limits: ResolvedPortLimits) {
     this.#limits = limits;
@@ -81,10 +86,12 @@ export class Http2Guard {
 
   #onStream(session: ServerHttp2Session, watched: Watched, stream: ServerHttp2Stream): void {
     watched.streams += 1;
+    this.#unread.watch(stream);
     // `close` fires only once anyway. `on` avoids the wrapper and the `removeListener` event of
     // `once`.
     stream.on('close', () => {
       watched.streams -= 1;
+      this.#unread.forget(stream);
       if (watched.streams === 0) watched.idleSinceMs = performance.now();
       // `aborted` means that the client reset the stream before the response was complete.
       if (stream.aborted) this.#onReset(session, watched);

@@ -23,9 +23,12 @@ export const ELEMENTS_MAX = 65_536;
 /** Unknown fields are dropped, because no service reads them. */
 export const BINARY_OPTIONS = { readUnknownFields: false };
 
-/** Returns the size limit of a request message for the method at `path`. */
+/**
+ * Returns the size limit of a request message for the method at `path`. Reflection gets the small
+ * one too, because each of its responses repeats the request.
+ */
 export function requestBytesMax(path: string, readMaxBytes: number): number {
-  return needsGrant(path) ? readMaxBytes : STRANGER_BYTES_MAX;
+  return needsGrant(path) && !path.startsWith('/grpc.reflection.') ? readMaxBytes : STRANGER_BYTES_MAX;
 }
 
 /** The error for a message that exceeds its size limit. */

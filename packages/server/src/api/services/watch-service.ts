@@ -89,6 +89,7 @@ export function watchStartOf(request: WatchRequest): Omit<WatchStart, 'sink'> | 
   if (scope === undefined) return badArguments('scope must be given.');
   const failure = pathFailure(request.path, false);
   if (failure !== undefined) return failure;
+  if (request.types.length > TYPES_MAX) return badArguments(`types may have at most ${TYPES_MAX} items.`);
   const types = typesOf(request.types);
   if (types === undefined) return badArguments('types contains an unknown change type.');
   const progressIntervalMs =
@@ -107,6 +108,9 @@ export function watchStartOf(request: WatchRequest): Omit<WatchStart, 'sink'> | 
     progressIntervalMs,
   };
 }
+
+/** Connect keeps a decoded request for as long as its watch lasts, so the list must be short. */
+const TYPES_MAX = 64;
 
 function typesOf(types: readonly ProtoChangeType[]): number | undefined {
   if (types.length === 0) return ALL_TYPES;
