@@ -125,7 +125,7 @@ export class UnaryRequests {
       if ('code' in operation) return end(operation);
       const request = { operation, hasWriteId: writeId !== undefined, deadlineMs: this.#deadline(context) };
       return this.#admitted(
-        { bytes: operation.byteLength + WRITE_BYTES, awaits: credentials?.session },
+        { permit, bytes: operation.byteLength + WRITE_BYTES, awaits: credentials?.session },
         end,
         (settle) => {
           const onReply = (reply: WriteReply): void => {
@@ -201,7 +201,7 @@ export class UnaryRequests {
       if (!isSession(credentials.session)) return end(NO_SESSION);
       const deadlineMs = this.#deadline(context);
       const permit = permitOf(context);
-      return this.#admitted<T>({ bytes: READ_BYTES, awaits: credentials.session }, end, (settle) => {
+      return this.#admitted<T>({ permit, bytes: READ_BYTES, awaits: credentials.session }, end, (settle) => {
         let timer: NodeJS.Timeout | undefined;
         let cancelPending: (() => void) | undefined;
         const late = (): void => {
@@ -251,8 +251,9 @@ export class UnaryRequests {
   ): Promise<T> {
     return this.#call(context, options?.history, (end) => {
       if (invalid !== undefined) return end(invalid);
+      const permit = permitOf(context);
       const atLeast = options?.atLeastZxid ? zxidFromBigint(options.atLeastZxid) : undefined;
-      return this.#admitted({ bytes: READ_BYTES, heldBytes, awaits: atLeast }, end, (settle) =>
+      return this.#admitted({ permit, bytes: READ_BYTES, heldBytes, awaits: atLeast }, end, (settle) =>
         awaitRead(
           this.#dependencies,
           {
@@ -261,8 +262,7 @@ export class UnaryRequests {
             deadlineMs: this.#deadline(context),
           },
           (failure) => {
-            if (failure === undefined)
-              settle(undefined, respond(this.header(this.state.appliedZxid), permitOf(context)));
+            if (failure === undefined) settle(undefined, respond(this.header(this.state.appliedZxid), permit));
             else settle(failure);
           },
         ),
@@ -290,11 +290,12 @@ export class UnaryRequests {
   #admitted<T>(load: Load, end: End<T>, begin: (settle: End<T>) => GiveUp): GiveUp | undefined {
     const { admission, state } = this.#dependencies;
     const { heldBytes = 0, awaits } = load;
-    if (!admission.tryEnter(load.bytes)) return end(rejected('THROTTLED'));
+    const caller = load.permit?.identity.caller.name;
+    if (!admission.tryEnter(load.bytes, caller)) return end(rejected('THROTTLED'));
     admission.grow(heldBytes);
     const bytes = load.bytes + heldBytes;
     const isStalled = awaits !== undefined && compareZxid(awaits, state.appliedZxid) > 0;
-    if (isStalled) admission.setStalled(load, { requests: 1, bytes, evict: () => cancel('deadline') });
+    if (isStalled) admission.setStalled(load, { caller, requests: 1, bytes, evict: () => cancel('deadline') });
     const leave = (): void => {
       if (isStalled) admission.setStalled(load, undefined);
       admission.leave(bytes);
@@ -351,6 +352,7 @@ export class UnaryRequests {
 
 /** What a call takes from the limits on requests in flight. */
 interface Load {
+  readonly permit: Permit | undefined;
   /** The call is admitted only if this many bytes fit. */
   readonly bytes: number;
   /** Further bytes, which count even if they do not fit, so that no valid call is too large. */

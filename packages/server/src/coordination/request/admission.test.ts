@@ -11,8 +11,8 @@ function withStalled(...sizes: number[]) {
       evicted.push(at);
       admission.leave(bytes);
     };
-    admission.tryEnter(bytes);
-    admission.setStalled(owner, { requests: 1, bytes, evict });
+    admission.tryEnter(bytes, 'reader');
+    admission.setStalled(owner, { caller: 'reader', requests: 1, bytes, evict });
     return owner;
   });
   return { admission, evicted, owners };
@@ -20,17 +20,18 @@ function withStalled(...sizes: number[]) {
 
 it('evicts the oldest stalled requests only at the limit, and lets them keep half of it', () => {
   const { admission, evicted } = withStalled(1, 1, 1);
-  expect([admission.tryEnter(1), [...evicted]]).toEqual([true, []]);
-  expect([admission.tryEnter(1), admission.tryEnter(1), evicted]).toEqual([true, false, [0]]);
+  expect([admission.tryEnter(1, 'app'), [...evicted]]).toEqual([true, []]);
+  expect([admission.tryEnter(1, 'app'), admission.tryEnter(1, 'app'), evicted]).toEqual([true, false, [0]]);
 });
 
-it('evicts for bytes too, but never the sender of the request', () => {
-  const { admission, evicted, owners } = withStalled(30, 30, 30);
-  expect([admission.tryEnter(50, owners[0]), evicted, admission.bytes]).toEqual([true, [1, 2], 80]);
+it('evicts for bytes too, but only for another caller', () => {
+  const { admission, evicted } = withStalled(30, 30, 30);
+  expect([admission.tryEnter(50, 'reader'), [...evicted]]).toEqual([false, []]);
+  expect([admission.tryEnter(50, 'app'), evicted, admission.bytes]).toEqual([true, [0, 1], 80]);
 });
 
 it('does not evict requests that have continued', () => {
   const { admission, evicted, owners } = withStalled(1, 1, 1, 1);
   for (const owner of owners) admission.setStalled(owner, undefined);
-  expect([admission.tryEnter(1), evicted]).toEqual([false, []]);
+  expect([admission.tryEnter(1, 'app'), evicted]).toEqual([false, []]);
 });

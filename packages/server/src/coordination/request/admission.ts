@@ -12,6 +12,8 @@ export interface AdmissionLimits {
  * as a zxid that it chose, or for the client to read its replies.
  */
 export interface StalledRequests {
+  /** The caller's name. Undefined on a server that identifies no callers. */
+  readonly caller: string | undefined;
   readonly requests: number;
   readonly bytes: number;
   /** Must fail the requests with a retryable error, and call `leave` for them before it returns. */
@@ -22,8 +24,8 @@ export interface StalledRequests {
  * Protects the server from overload by limiting the number and total size of requests in flight. A
  * unary request over the limit fails with THROTTLED, and a stream waits until there is space.
  *
- * A client can stall its requests at no cost. So when the server is at a limit, stalled requests
- * may keep only half of it, and those that have been stalled longest are evicted.
+ * A caller can stall its requests at no cost. So a request that does not fit evicts the oldest
+ * stalled requests of other callers, for as long as those hold more than half of a limit.
  */
 export class Admission {
   readonly #limits: AdmissionLimits;
@@ -31,8 +33,8 @@ export class Admission {
   #bytes = 0;
   /** By the call or stream that they belong to, oldest first. */
   readonly #stalled = new Map<object, StalledRequests>();
-  #stalledRequests = 0;
-  #stalledBytes = 0;
+  /** The sums of the stalled requests of each caller that has any. */
+  readonly #stalledOf = new Map<string | undefined, { requests: number; bytes: number }>();
 
   constructor(limits: AdmissionLimits) {
     this.#limits = limits;
@@ -55,12 +57,9 @@ export class Admission {
   /**
    * Admits a request if it fits the limits. After true, the caller must call `leave` exactly once,
    * with the same size, when the request completes.
-   *
-   * @param owner - The stream that sent the request. It waits for its own stalled requests instead
-   *   of evicting them.
    */
-  tryEnter(bytes: number, owner?: object): boolean {
-    if (!this.#fits(bytes) && !this.#evictFor(bytes, owner)) return false;
+  tryEnter(bytes: number, caller: string | undefined): boolean {
+    if (!this.#fits(bytes) && !this.#evictFor(bytes, caller)) return false;
     this.#requests += 1;
     this.#bytes += bytes;
     return true;
@@ -81,10 +80,18 @@ export class Admission {
   /** Records the stalled requests of a call or stream. Undefined means that it has none left. */
   setStalled(owner: object, stalled: StalledRequests | undefined): void {
     const before = this.#stalled.get(owner);
-    this.#stalledRequests += (stalled?.requests ?? 0) - (before?.requests ?? 0);
-    this.#stalledBytes += (stalled?.bytes ?? 0) - (before?.bytes ?? 0);
-    if (stalled !== undefined) this.#stalled.set(owner, stalled);
-    else if (before !== undefined) this.#stalled.delete(owner);
+    if (before !== undefined) this.#count(before, -1);
+    if (stalled === undefined) return void this.#stalled.delete(owner);
+    this.#stalled.set(owner, stalled);
+    return this.#count(stalled, 1);
+  }
+
+  #count({ caller, requests, bytes }: StalledRequests, sign: 1 | -1): void {
+    const sum = this.#stalledOf.get(caller) ?? { requests: 0, bytes: 0 };
+    sum.requests += sign * requests;
+    sum.bytes += sign * bytes;
+    if (sum.requests === 0) this.#stalledOf.delete(caller);
+    else this.#stalledOf.set(caller, sum);
   }
 
   #fits(bytes: number): boolean {
@@ -93,16 +100,26 @@ export class Admission {
   }
 
   /** Evicts stalled requests until one of this size fits. Returns false if it still does not. */
-  #evictFor(bytes: number, spared: object | undefined): boolean {
-    const { requestsInFlightMax, requestBytesInFlightMax } = this.#limits;
-    for (const [owner, { evict }] of this.#stalled) {
-      if (2 * this.#stalledRequests <= requestsInFlightMax && 2 * this.#stalledBytes <= requestBytesInFlightMax) break;
-      if (owner === spared) continue;
+  #evictFor(bytes: number, caller: string | undefined): boolean {
+    if (!this.#othersStallHalf(caller)) return false;
+    for (const [owner, stalled] of this.#stalled) {
+      if (stalled.caller === caller) continue;
       this.setStalled(owner, undefined);
-      evict();
+      stalled.evict();
       if (this.#fits(bytes)) return true;
+      if (!this.#othersStallHalf(caller)) break;
     }
     return false;
+  }
+
+  #othersStallHalf(caller: string | undefined): boolean {
+    let [requests, bytes] = [0, 0];
+    for (const [other, sum] of this.#stalledOf) {
+      if (other === caller) continue;
+      requests += sum.requests;
+      bytes += sum.bytes;
+    }
+    return 2 * requests > this.#limits.requestsInFlightMax || 2 * bytes > this.#limits.requestBytesInFlightMax;
   }
 }
 
