@@ -81,12 +81,13 @@ export function composeApi(
     timeoutMs: REQUEST_ARRIVES_MS,
   });
   const strangerCalls = new StrangerCalls();
-  const grpc = new PlainGrpc({ readMaxBytes, partialRequests, strangerCalls, logger, accessControl });
+  const grpc = new PlainGrpc({ readMaxBytes, partialRequests, strangerCalls, spans, logger, accessControl });
   addStreams(grpc, services);
   const renderMetrics = options.metrics ? metrics?.render.bind(metrics) : undefined;
   const serve = createHttpHandler({
     partialRequests,
     strangerCalls,
+    spans,
     accessControl,
     valueBytesMax: valueBytesPossible(options.limits),
     readMaxBytes,

@@ -14,6 +14,7 @@ import { decodeRequest, requestBytesMax, STRANGER_BYTES_MAX } from '../rpc/reque
 import { RpcCall } from '../rpc/rpc-call.js';
 import { refusalOf, type CallAnswer, type RpcCalls } from '../rpc/rpc-calls.js';
 import type { RpcStream } from '../rpc/rpc-stream.js';
+import { reportRefusal, type WrapHandler } from '../rpc/wrapped-router.js';
 import { GrpcStream } from './grpc-stream.js';
 import { trailersOf } from './trailers.js';
 
@@ -23,6 +24,8 @@ export interface PlainGrpcOptions {
   readonly readMaxBytes: number;
   readonly partialRequests: PartialRequests;
   readonly strangerCalls: StrangerCalls;
+  /** The tracing middleware, for refused calls. All others reach it through their services. */
+  readonly spans: WrapHandler | undefined;
   readonly logger: Logger;
   readonly accessControl: AccessControl;
 }
@@ -161,10 +164,12 @@ export class PlainGrpc implements RpcCalls {
     // After a normal response the abort is harmless, because the signal has no listeners left.
     const onClose = (): void => call.signal.abort();
     const failure = permit?.checkBeforeBody(path);
+    const refusal = failure && toConnectError(failure, 0);
+    if (refusal !== undefined) reportRefusal(this.#options.spans, call, refusal);
     // A short body is awaited even if the call is refused, which saves resetting the stream.
-    const bytesMax = failure === undefined ? requestBytesMax(path, this.#options.readMaxBytes) : STRANGER_BYTES_MAX;
+    const bytesMax = refusal === undefined ? requestBytesMax(path, this.#options.readMaxBytes) : STRANGER_BYTES_MAX;
     readMessage(stream, bytesMax, this.#options.partialRequests, onClose, (message, error) => {
-      if (failure !== undefined) fail(stream, toConnectError(failure, 0));
+      if (refusal !== undefined) fail(stream, refusal);
       else if (message === undefined)
         fail(stream, error ?? new ConnectError('the call has no request message', Code.InvalidArgument));
       else void this.#serve(stream, method, message, call);

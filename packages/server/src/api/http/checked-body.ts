@@ -2,9 +2,7 @@ import type { DescMessage } from '@bufbuild/protobuf';
 import { Code, ConnectError } from '@connectrpc/connect';
 import { compressedFlag, createAsyncIterable, type UniversalServerRequest } from '@connectrpc/connect/protocol';
 import { ByteWriter, FrameCutter } from '@zkl/wire';
-import type { Failure } from '../../base/failure.js';
 import { frameOf } from '../grpc/grpc-body.js';
-import { toConnectError } from '../rpc/connect-error.js';
 import { checkBinary, checkJson, tooLarge } from '../rpc/request-limits.js';
 import { COMPRESSIONS, type Decompressor } from './decompress.js';
 
@@ -14,8 +12,8 @@ export interface BodyRules {
   /** Size limit of one message, before and after decompression. */
   readonly bytesMax: number;
   readonly decompressor: Decompressor;
-  /** Called before the first byte of the body is read. */
-  readonly authorize: () => Failure | undefined;
+  /** Called before the first byte of the body is read. Throws a `ConnectError` to refuse. */
+  readonly authorize: () => void;
 }
 
 /**
@@ -42,8 +40,7 @@ export function checkBody(request: UniversalServerRequest, rules: BodyRules): vo
     return message;
   };
   request.body = (async function* (): AsyncGenerator<Uint8Array, void> {
-    const failure = authorize();
-    if (failure !== undefined) throw toConnectError(failure, 0);
+    authorize();
     if (protocol === undefined) return yield await checked(await readAll(body, announcedBytes, bytesMax), true);
     const cutter = new FrameCutter(bytesMax);
     for await (const chunk of body) {

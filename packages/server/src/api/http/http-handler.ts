@@ -21,7 +21,9 @@ export interface HttpRoute {
 
 /** Options of `createHttpHandler`. */
 export interface HttpHandlerOptions
-  extends Pick<RpcHandlerOptions, 'routes' | 'logger' | 'partialRequests' | 'expandedBytesMax'>, BrowserGuardOptions {
+  extends
+    Pick<RpcHandlerOptions, 'routes' | 'spans' | 'logger' | 'partialRequests' | 'expandedBytesMax'>,
+    BrowserGuardOptions {
   readonly accessControl: AccessControl;
   readonly strangerCalls: StrangerCalls;
   readonly valueBytesMax: number;
@@ -49,6 +51,7 @@ export function createHttpHandler(options: HttpHandlerOptions): (request: HttpRe
   const base64Bytes = Math.ceil((options.valueBytesMax * 4) / 3);
   const rpc = createRpcHandler({
     routes: options.routes,
+    spans: options.spans,
     logger: options.logger,
     partialRequests: options.partialRequests,
     readMaxBytes: options.readMaxBytes,

@@ -9,7 +9,9 @@ import {
 import { universalRequestFromNodeRequest, universalResponseToNodeResponse } from '@connectrpc/connect-node';
 import type { UniversalHandler } from '@connectrpc/connect/protocol';
 import type { Permit } from '../../security/auth/permit.js';
-import { PERMIT } from '../rpc/rpc-call.js';
+import { toConnectError } from '../rpc/connect-error.js';
+import { PERMIT, RpcCall } from '../rpc/rpc-call.js';
+import { reportRefusal, type WrapHandler } from '../rpc/wrapped-router.js';
 import { BINARY_OPTIONS, requestBytesMax } from '../rpc/request-limits.js';
 import type { Logger } from '../../base/logger.js';
 import { checkBody, moveQueryToBody, type BodyRules } from './checked-body.js';
@@ -25,6 +27,8 @@ import { bodyOf } from './request-body.js';
 /** Options of `createRpcHandler`. */
 export interface RpcHandlerOptions extends ConnectRouterOptions {
   readonly routes: (router: ConnectRouter) => void;
+  /** The tracing middleware, for refused calls. All others reach it through their services. */
+  readonly spans: WrapHandler | undefined;
   readonly logger: Logger;
   readonly partialRequests: PartialRequests;
   readonly readMaxBytes: number;
@@ -53,6 +57,7 @@ export interface RpcHandler {
  */
 export function createRpcHandler({
   routes,
+  spans,
   logger,
   partialRequests,
   expandedBytesMax,
@@ -81,7 +86,13 @@ export function createRpcHandler({
         schema: handler.method.input,
         bytesMax: requestBytesMax(path, options.readMaxBytes),
         decompressor: decompressorOf(permit?.identity.caller ?? WITHOUT_POLICY),
-        authorize: () => permit?.checkBeforeBody(path),
+        authorize: () => {
+          const failure = permit?.checkBeforeBody(path);
+          if (failure === undefined) return;
+          const refusal = toConnectError(failure, 0);
+          reportRefusal(spans, new RpcCall(handler.method, undefined, permit, request.headers), refusal);
+          throw refusal;
+        },
       };
       serve(handler, request, response, partialRequests, permit, rules).catch((error: unknown) =>
         onFailed(logger, handler, error, response),

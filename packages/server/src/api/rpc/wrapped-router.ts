@@ -1,11 +1,21 @@
 import type { DescMethod } from '@bufbuild/protobuf';
-import type { ConnectRouter, HandlerContext } from '@connectrpc/connect';
+import type { ConnectError, ConnectRouter, HandlerContext } from '@connectrpc/connect';
+import type { RpcCall } from './rpc-call.js';
 
 /** The implementation of one RPC method. */
 export type Handler = (request: unknown, context: HandlerContext) => unknown;
 
 /** Middleware: returns the handler to register in place of a method's own. */
 export type WrapHandler = (method: DescMethod, handler: Handler) => Handler;
+
+/**
+ * Shows the middleware a call that was refused before its request was read, as a call with an empty
+ * request that fails with `error`.
+ */
+export function reportRefusal(wrap: WrapHandler | undefined, call: RpcCall, error: ConnectError): void {
+  const handler = wrap?.(call.method, () => Promise.reject(error));
+  Promise.resolve(handler?.({}, call as unknown as HandlerContext)).catch(() => undefined);
+}
 
 /** Returns a router that applies the middleware `wrap` to every method added to it. */
 export function wrapped(router: ConnectRouter, wrap: WrapHandler | undefined): ConnectRouter {
