@@ -36,11 +36,7 @@ export function composeReplica(context: RunContext): Replica {
   const digested = new DigestedState(state);
   const witness = new Witness(logStore);
   const dataBytesMax = dataLimitOf(options);
-  const hooks = handshakeHooks(
-    () => identity,
-    () => levels,
-    () => digests,
-  );
+  const hooks = handshakeHooks(() => ({ identity, levels, digests }));
   const transport = createTransport(context, membership, { hooks, dataBytesMax });
   const { blockBytesMax, pendingBytesMax, snapshotEveryBytes, snapshotBytesPerSecond } = limits;
   const node = new ConsensusNode<Result>({

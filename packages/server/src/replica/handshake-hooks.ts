@@ -4,32 +4,34 @@ import type { DigestChecker } from './digests/digest-checker.js';
 import type { ClusterIdentity } from './identity/cluster-identity.js';
 import type { FeatureLevels } from './levels/feature-levels.js';
 
+interface HandshakeParts {
+  readonly identity: ClusterIdentity;
+  readonly levels: FeatureLevels;
+  readonly digests: DigestChecker;
+}
+
 /**
  * The replica's part in the peer handshake. Two servers connect only if they belong to the same
  * cluster and their data directories are prepared for the same feature level.
  *
- * The arguments are functions because the components are built on the transport that calls them.
+ * The argument is a function because the components are built on the transport that calls them.
  */
-export function handshakeHooks(
-  identity: () => ClusterIdentity,
-  levels: () => FeatureLevels,
-  digests: () => DigestChecker,
-): HandshakeHooks {
+export function handshakeHooks(parts: () => HandshakeParts): HandshakeHooks {
   return {
-    localInfo: (to, isQuery) => identity().localInfo(to, isQuery),
+    localInfo: (to, isQuery) => parts().identity.localInfo(to, isQuery),
     onPeerInfo: (from, theirs, isOutgoing) => {
-      const refusal = identity().onPeerInfo(from, theirs, isOutgoing);
+      const refusal = parts().identity.onPeerInfo(from, theirs, isOutgoing);
       if (refusal !== undefined) return refusal;
-      const isEmpty = identity().localInfo(from, false).empty;
-      if (levels().onPeerInfo(from, theirs, isEmpty)) return undefined;
-      const level = Math.max(theirs.levelPrepared, levels().prepared);
+      const isEmpty = parts().identity.localInfo(from, false).empty;
+      if (parts().levels.onPeerInfo(from, theirs, isEmpty)) return undefined;
+      const level = Math.max(theirs.levelPrepared, parts().levels.prepared);
       const message = `one of the two servers is still preparing its data directory for feature level ${level}; the connection will be retried`;
       return new PeerError('NOT_PREPARED', message);
     },
     beforeSnapshot: async (theirs) => {
-      await digests().beforeSnapshot();
-      await identity().beforeSnapshot(theirs);
-      if (theirs !== undefined) await levels().beforeSnapshot(theirs);
+      await parts().digests.beforeSnapshot();
+      await parts().identity.beforeSnapshot(theirs);
+      if (theirs !== undefined) await parts().levels.beforeSnapshot(theirs);
     },
   };
 }

@@ -23,7 +23,7 @@ export interface LastAct {
 /** Exempts a server from the checkers that compare it with the committed log. */
 export const UNCHECKED = { what: 'lastAct', isEmptied: true };
 
-/** Creates znodes with this value until `writes` have succeeded. Resolves with the last one's zxid. */
+/** Creates znodes with this value until `writes` have succeeded. Resolves with the last zxid. */
 export async function write(client: WorldClient, writes: number, value: string): Promise<bigint> {
   let zxid = 0n;
   for (let made = 0; made < writes;) {

@@ -112,7 +112,7 @@ export class BootstrapGuard {
     // server.
     if (isOther && (theirs.serving || theirs.members.includes(this.#options.id))) this.#lists.set(theirs.id, list);
     else this.#lists.delete(theirs.id);
-    // A server that serves alone was probably started without its member list, and is the wrong one.
+    // A server that serves alone was probably started without its member list by mistake.
     if (theirs.serving && theirs.members.length > 1) this.#serving.add(theirs.id);
     else this.#serving.delete(theirs.id);
     // Only committed data blocks a bootstrap. Uncommitted data was never acknowledged and may be

@@ -2,8 +2,8 @@ import { compareZxid, formatZxid, sameZxid, ZXID_ZERO, type ServerId } from '@zk
 import type { HandshakeInfo } from '../../peer/handshake-info.js';
 
 /**
- * A restore skips at least this many epochs, which is more than the lost end of the old log can have used.
- * Zxids and fencing tokens therefore keep increasing.
+ * A restore skips at least this many epochs, which is more than the lost end of the old log can
+ * have used. Zxids and fencing tokens therefore keep increasing.
  */
 export const RESTORE_EPOCHS = 65_536;
 
@@ -110,9 +110,9 @@ function belongsTo(withoutUuid: ServerInfo, named: ServerInfo): boolean {
  * newest zxid for which both have one. A digest covers the time of the last write, so two clusters
  * differ even if they received the same writes.
  *
- * A copy of a directory that continued as another cluster shares the states from before the copy. So
- * the zxid must be in the server's current epoch. If that epoch has no write, the epoch of its last
- * write will do, unless a later current epoch would let the server win an election.
+ * A copy of a directory that continued as another cluster shares the states from before the copy.
+ * So the zxid must be in the server's current epoch. If that epoch has no write, the epoch of its
+ * last write suffices, unless a later current epoch would let the server win an election.
  */
 export function sharesState(withoutUuid: HandshakeInfo, named: HandshakeInfo): boolean {
   const { currentEpoch, committed } = withoutUuid;
