@@ -37,12 +37,7 @@ export function composeReplica(context: RunContext): Replica {
   const digested = new DigestedState(state);
   const witness = new Witness(logStore);
   const dataBytesMax = dataLimitOf(options);
-  const hooks = handshakeHooks(
-    () => identity,
-    () => levels,
-    () => digests,
-    (id, info) => transport.admits(id, info),
-  );
+  const hooks = handshakeHooks(() => ({ identity, levels, digests, transport }));
   const transport: TcpPeerTransport = createTransport(context, membership, { hooks, dataBytesMax });
   const { blockBytesMax, pendingBytesMax, snapshotEveryBytes, snapshotBytesPerSecond } = limits;
   const node = new ConsensusNode<Result>({

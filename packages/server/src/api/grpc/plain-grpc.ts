@@ -6,6 +6,7 @@ import type { AccessControl } from '../../security/auth/access-control.js';
 import type { Permit } from '../../security/auth/permit.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import type { PartialRequests } from '../http/partial-requests.js';
+import type { StrangerCalls } from '../http/stranger-calls.js';
 import { rejected } from '../../base/failure.js';
 import type { Logger } from '../../base/logger.js';
 import { frameOf, readMessage } from './grpc-body.js';
@@ -13,6 +14,7 @@ import { decodeRequest, requestBytesMax, STRANGER_BYTES_MAX } from '../rpc/reque
 import { RpcCall } from '../rpc/rpc-call.js';
 import { refusalOf, type CallAnswer, type RpcCalls } from '../rpc/rpc-calls.js';
 import type { RpcStream } from '../rpc/rpc-stream.js';
+import { reportRefusal, type WrapHandler } from '../rpc/wrapped-router.js';
 import { GrpcStream } from './grpc-stream.js';
 import { trailersOf } from './trailers.js';
 
@@ -21,6 +23,9 @@ export interface PlainGrpcOptions {
   /** Size limit of one request message, in bytes. */
   readonly readMaxBytes: number;
   readonly partialRequests: PartialRequests;
+  readonly strangerCalls: StrangerCalls;
+  /** The tracing middleware, for refused calls. All others reach it through their services. */
+  readonly spans: WrapHandler | undefined;
   readonly logger: Logger;
   readonly accessControl: AccessControl;
 }
@@ -136,7 +141,9 @@ export class PlainGrpc implements RpcCalls {
       : undefined;
     // A signed token seen for the first time is verified asynchronously, so that call falls back to
     // Connect. The result is cached for later calls.
-    return !(permit instanceof Promise) && this.#take(stream, headers, permit);
+    if (permit instanceof Promise || !this.#take(stream, headers, permit)) return false;
+    this.#options.strangerCalls.addIfStranger(stream, permit);
+    return true;
   }
 
   #take(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, permit: Permit | undefined): boolean {
@@ -157,10 +164,12 @@ export class PlainGrpc implements RpcCalls {
     // After a normal response the abort is harmless, because the signal has no listeners left.
     const onClose = (): void => call.signal.abort();
     const failure = permit?.checkBeforeBody(path);
+    const refusal = failure && toConnectError(failure, 0);
+    if (refusal !== undefined) reportRefusal(this.#options.spans, call, refusal);
     // A short body is awaited even if the call is refused, which saves resetting the stream.
-    const bytesMax = failure === undefined ? requestBytesMax(path, this.#options.readMaxBytes) : STRANGER_BYTES_MAX;
+    const bytesMax = refusal === undefined ? requestBytesMax(path, this.#options.readMaxBytes) : STRANGER_BYTES_MAX;
     readMessage(stream, bytesMax, this.#options.partialRequests, onClose, (message, error) => {
-      if (failure !== undefined) fail(stream, toConnectError(failure, 0));
+      if (refusal !== undefined) fail(stream, refusal);
       else if (message === undefined)
         fail(stream, error ?? new ConnectError('the call has no request message', Code.InvalidArgument));
       else void this.#serve(stream, method, message, call);

@@ -9,8 +9,9 @@ import {
 import { universalRequestFromNodeRequest, universalResponseToNodeResponse } from '@connectrpc/connect-node';
 import type { UniversalHandler } from '@connectrpc/connect/protocol';
 import type { Permit } from '../../security/auth/permit.js';
-import { needsGrant } from '../../security/auth/needs.js';
-import { PERMIT } from '../rpc/rpc-call.js';
+import { toConnectError } from '../rpc/connect-error.js';
+import { PERMIT, RpcCall } from '../rpc/rpc-call.js';
+import { reportRefusal, type WrapHandler } from '../rpc/wrapped-router.js';
 import { BINARY_OPTIONS, requestBytesMax } from '../rpc/request-limits.js';
 import type { Logger } from '../../base/logger.js';
 import { checkBody, moveQueryToBody, type BodyRules } from './checked-body.js';
@@ -26,10 +27,17 @@ import { bodyOf } from './request-body.js';
 /** Options of `createRpcHandler`. */
 export interface RpcHandlerOptions extends ConnectRouterOptions {
   readonly routes: (router: ConnectRouter) => void;
+  /** The tracing middleware, for refused calls. All others reach it through their services. */
+  readonly spans: WrapHandler | undefined;
   readonly logger: Logger;
   readonly partialRequests: PartialRequests;
   readonly readMaxBytes: number;
+  /** Limit on the memory that the running calls of one caller gain by decompression, in bytes. */
+  readonly expandedBytesMax: number;
 }
+
+/** Stands for all clients of a server that identifies no callers. */
+const WITHOUT_POLICY = {};
 
 /** Serves the RPC methods through the Connect library. */
 export interface RpcHandler {
@@ -47,7 +55,14 @@ export interface RpcHandler {
  * - Errors that Connect raises itself, such as an undecodable or oversized message, carry a typed
  *   detail like all other errors.
  */
-export function createRpcHandler({ routes, logger, partialRequests, ...options }: RpcHandlerOptions): RpcHandler {
+export function createRpcHandler({
+  routes,
+  spans,
+  logger,
+  partialRequests,
+  expandedBytesMax,
+  ...options
+}: RpcHandlerOptions): RpcHandler {
   const router = createConnectRouter({
     ...options,
     acceptCompression: [...COMPRESSIONS],
@@ -55,9 +70,13 @@ export function createRpcHandler({ routes, logger, partialRequests, ...options }
   });
   routes(router);
   const handlers = new Map(router.handlers.map((handler) => [handler.requestPath, handler]));
-  // Separate queues, so that clients without a grant cannot delay the others.
-  const forGranted = new Decompressor();
-  const forStrangers = new Decompressor();
+  // One for each caller, so that none can delay or throttle the others.
+  const decompressors = new WeakMap<object, Decompressor>();
+  const decompressorOf = (caller: object): Decompressor => {
+    const decompressor = decompressors.get(caller) ?? new Decompressor(expandedBytesMax);
+    decompressors.set(caller, decompressor);
+    return decompressor;
+  };
   return {
     has: (path) => handlers.has(path),
     serve: (path, request, response, permit) => {
@@ -66,8 +85,14 @@ export function createRpcHandler({ routes, logger, partialRequests, ...options }
       const rules: BodyRules = {
         schema: handler.method.input,
         bytesMax: requestBytesMax(path, options.readMaxBytes),
-        decompressor: needsGrant(path) ? forGranted : forStrangers,
-        authorize: () => permit?.checkBeforeBody(path),
+        decompressor: decompressorOf(permit?.identity.caller ?? WITHOUT_POLICY),
+        authorize: () => {
+          const failure = permit?.checkBeforeBody(path);
+          if (failure === undefined) return;
+          const refusal = toConnectError(failure, 0);
+          reportRefusal(spans, new RpcCall(handler.method, undefined, permit, request.headers), refusal);
+          throw refusal;
+        },
       };
       serve(handler, request, response, partialRequests, permit, rules).catch((error: unknown) =>
         onFailed(logger, handler, error, response),
