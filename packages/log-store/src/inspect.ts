@@ -65,7 +65,7 @@ export interface FolderInspection {
   readonly firstZxid: Zxid;
   readonly lastZxid: Zxid;
   readonly committedZxid: Zxid;
-  /** The last committed member list and all later ones, oldest first. Undefined if there is none. */
+  /** The last committed member list and all later ones, oldest first, if there are any. */
   readonly memberLists?: readonly LoggedMemberList[] | undefined;
   /** Damage that an earlier start recorded, and that has not been repaired yet. */
   readonly notedDamage: string | undefined;

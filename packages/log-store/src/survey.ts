@@ -117,7 +117,7 @@ export function salvageable({ fault, torn }: LogScan): readonly Block[] {
   return fault?.blocks ?? (torn?.tail.kind === 'torn' ? torn.tail.blocks : []);
 }
 
-/** The salvageable blocks, if the log reaches the snapshot at `start` and they directly follow it. */
+/** The salvageable blocks, if they directly follow a log that reaches the snapshot at `start`. */
 function continuation(log: LogScan, map: LogMap, start: Zxid): readonly Block[] {
   const blocks = salvageable(log);
   const last = log.started ? map.last : start;

@@ -2,7 +2,7 @@
  * The one encoding of a member list, used in log records, snapshots, backups and peer messages.
  * All integers are little-endian.
  *
- *   list:    uint16 highest id, uint8 number of sets, the sets, uint8 number of members, the members
+ *   list:    uint16 highest id, uint8 set count, the sets, uint8 member count, the members
  *   set:     uint8 number of voters, uint16 id of each
  *   member:  uint16 id, uint8 flags, uint16 length of the address, the address in UTF-8
  *

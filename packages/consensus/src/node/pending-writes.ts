@@ -27,7 +27,7 @@ interface Batch<R> {
  */
 export class PendingWrites<R> {
   readonly #proposed = new Map<number, Batch<R>>();
-  #assigned: Batch<R>[] = [];
+  readonly #assigned: Batch<R>[] = [];
   #ticket = 0;
   #bytes = 0;
   #count = 0;

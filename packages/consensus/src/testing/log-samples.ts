@@ -57,7 +57,10 @@ export class BlockMaker {
   }
 }
 
-/** A list of the servers 1 to `size`. From two on it is joint: server 1 leaves, and the last joins. */
+/**
+ * Returns a member list of the servers 1 to `size`. With several servers it is a joint list, in
+ * which server 1 leaves and the last one becomes a voter.
+ */
 export function sampleMemberList(size: number): MemberList {
   const ids = Array.from({ length: size }, (_, index) => index + 1);
   return {

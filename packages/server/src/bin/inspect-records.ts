@@ -12,8 +12,8 @@ interface WriteRecord {
   readonly time: string;
   readonly leader: number;
   /**
-   * The command kind, `malformed` if it cannot be decoded, `members` for a member list, or `nothing`
-   * for a leader's empty block. The last two have no timestamp.
+   * The command kind, `malformed` if it cannot be decoded, `members` for a member list, or
+   * `nothing` for a leader's empty block. The last two have no timestamp.
    */
   readonly kind: string;
   readonly members?: MemberList;

@@ -100,7 +100,7 @@ export class NodeServer implements RunServer {
 
   /**
    * Where members change, initial members that have lost their data could be a majority of the
-   * configured voters. As the manual requires, they are restarted as members of an existing cluster.
+   * configured voters. They are therefore restarted as members of an existing cluster.
    */
   get joinsExisting(): boolean {
     return this.around.settings.changeEvery > 0 && this.harmedInRun !== undefined;
