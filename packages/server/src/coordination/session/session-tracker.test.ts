@@ -82,6 +82,31 @@ describe('the tracker of sessions', () => {
     while (nowMs < 60_500) expect(tracker.advance((nowMs += 10))).toEqual([]);
   });
 
+  it('expires a session in bounded time on a server that rarely runs', () => {
+    const tracker = new SessionTracker();
+    tracker.advance(0);
+    tracker.add(id(1), 2_000);
+    tracker.add(id(2), 2_000);
+    let nowMs = 0;
+    let expired: readonly unknown[] = [];
+    while (expired.length === 0) {
+      tracker.touch({ session: id(2), attachment: 0 }, 1, nobody);
+      expired = tracker.advance((nowMs += 400));
+    }
+    expect(expired).toEqual([id(1)]);
+    expect(nowMs).toBeGreaterThanOrEqual(400 + 2_000);
+    expect(nowMs).toBeLessThanOrEqual(2_000 + 6 * 400);
+  });
+
+  it('does not count the part of a pause before a heartbeat', () => {
+    const tracker = new SessionTracker();
+    tracker.advance(0);
+    tracker.add(id(1), 2_000);
+    // The heartbeat is read at the end of the pause, before the timer runs.
+    tracker.touch({ session: id(1), attachment: 0 }, 1, nobody);
+    for (let nowMs = 60_000; nowMs < 62_000; nowMs += 100) expect(tracker.advance(nowMs)).toEqual([]);
+  });
+
   it('serves the highest attachment, and tells whose place it takes', () => {
     const { tracker } = running();
     tracker.add(id(1), 500);
