@@ -3,6 +3,7 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { formatZxid, sameZxid, type Block } from '@zkl/consensus';
 import { ZnodeStateMachine } from '@zkl/state-machine';
+import { DigestCheck } from './digest-check.js';
 import { FRAME, FrameWriter, openingOf, withFrames, type FrameReader } from './frames.js';
 import { beginBackup, encodeHead, type BackupHead } from './heads.js';
 import { joinRecords, splitRecords } from './records.js';
@@ -43,9 +44,11 @@ export async function* encodeBackup(
 
 /**
  * Rebuilds the state stored in a backup file, and verifies all checksums and the state digest.
+ *
+ * @param check - If given, a digest that differs is recorded there instead of being thrown.
  * @throws BackupError
  */
-export async function decodeBackup(frames: FrameReader): Promise<RestoredFile> {
+export async function decodeBackup(frames: FrameReader, check?: DigestCheck): Promise<RestoredFile> {
   const head = await beginBackup(frames);
   const state = new ZnodeStateMachine({ limits: head.firstLimits, hashSeed: randomInt(2 ** 32) });
   state.recall({ historyId: idOf(head.history), parentId: idOf(head.parentHistory), plan: head.plan });
@@ -64,16 +67,11 @@ export async function decodeBackup(frames: FrameReader): Promise<RestoredFile> {
   if (!frame.body.equals(frames.sha256)) throw frames.damaged('the file does not match its SHA-256');
   if (!sameZxid(state.appliedZxid, head.zxid))
     throw frames.damaged(`the data does not end at ${formatZxid(head.zxid)}, as the header says`);
-  requireDigest(frames, state, head.digest);
+  const digests = check ?? new DigestCheck();
+  digests.compare(frames, state, head.digest);
+  if (check === undefined && digests.mismatch !== undefined) throw digests.mismatch;
   await frames.requireEnd();
   return { head, state };
-}
-
-/** Throws unless the restored state has the digest that the server computed at the same zxid. */
-export function requireDigest(frames: FrameReader, state: ZnodeStateMachine, digest: string): void {
-  if (state.digest === digest) return;
-  const at = formatZxid(state.appliedZxid);
-  throw frames.damaged(`the state at ${at} has the digest ${state.digest}, but the server had ${digest}`);
 }
 
 /** Reads the header of a backup file, without verifying the rest. @throws BackupError */

@@ -11,7 +11,8 @@ import {
   type Zxid,
 } from '@zkl/consensus';
 import { BackupError, unusable } from './backup-error.js';
-import { decodeBackup, readBackupHead, requireDigest, type RestoredFile } from './backup-file.js';
+import { decodeBackup, readBackupHead, type RestoredFile } from './backup-file.js';
+import { DigestCheck } from './digest-check.js';
 import { isFollowFolder, listFollowFiles, logsAfter, type FollowFile, type FollowFiles } from './follow-files.js';
 import { withFrames } from './frames.js';
 import { beginLog } from './heads.js';
@@ -24,6 +25,8 @@ export type Until = { readonly zxid: Zxid } | { readonly timeMs: number };
 export interface LoadedBackup extends RestoredFile {
   /** The highest zxid in the file or directory, even if it is after `until`. */
   readonly latestZxid: Zxid;
+  /** Sentences for the operator about what could not be verified. */
+  readonly warnings: readonly string[];
 }
 
 /**
@@ -44,21 +47,42 @@ async function loadFile(path: string, until: Until | undefined): Promise<LoadedB
   const { head } = restored;
   if (isAfter(head, until))
     throw unusable(`${path} contains the state at ${show(head)}, and cannot restore an earlier one`);
-  return { ...restored, latestZxid: head.zxid };
+  return { ...restored, latestZxid: head.zxid, warnings: [] };
 }
 
 async function loadFolder(folder: string, until: Until | undefined): Promise<LoadedBackup> {
   const files = await listWhole(folder);
   const backup = await newestBackup(folder, files, until);
-  const restored = await withFrames(backup.path, decodeBackup);
-  const isReached = await replayLogs(restored, logsAfter(backup, files), until);
+  let replay = await replayFrom(backup, logsAfter(backup, files), until);
+  const previous = files.backups[files.backups.indexOf(backup) - 1];
+  if (replay.digests.mismatch !== undefined && previous?.chain === backup.chain) {
+    // The full backup itself may come from a diverged server. The one before it has the same log.
+    const other = await replayFrom(previous, logsAfter(previous, files), until).catch((error: unknown) => {
+      if (!(error instanceof BackupError)) throw error;
+    });
+    const isAsFar = other !== undefined && sameZxid(other.state.appliedZxid, replay.state.appliedZxid);
+    if (isAsFar && other.digests.mismatch === undefined) replay = other;
+  }
+  const { digests, isReached, ...restored } = replay;
+  if (until === undefined) requireConfirmed(replay);
   const next = files.backups[files.backups.indexOf(backup) + 1];
   if (!isReached && next !== undefined) {
     const from = show({ zxid: restored.state.appliedZxid, timeMs: restored.state.timeMs });
     const to = show(await readBackupHead(next.path));
     throw unusable(`${folder} has no log between ${from} and ${to}: restore to one of these two zxids`);
   }
-  return { ...restored, latestZxid: maxZxid(await latestIn(files), restored.state.appliedZxid) };
+  const warnings =
+    digests.mismatch === undefined ? [] : [`The restored state is not verified: ${digests.mismatch.message}.`];
+  return { ...restored, warnings, latestZxid: maxZxid(await latestIn(files), restored.state.appliedZxid) };
+}
+
+/** Throws if the last digests differ from the replayed state. @throws BackupError */
+export function requireConfirmed({ digests: { mismatch, confirmed }, state }: Replay): void {
+  if (mismatch === undefined) return;
+  const verified =
+    confirmed === undefined ? '' : `The last verified state can be restored with --until ${formatZxid(confirmed)}. `;
+  const all = `If only that server had diverged, the log is right: restore all of it with --until ${formatZxid(state.appliedZxid)}`;
+  throw new BackupError(mismatch.code, `${mismatch.message}, and no later digest matches. ${verified}${all}`);
 }
 
 /**
@@ -80,14 +104,17 @@ async function newestBackup(folder: string, { backups }: FollowFiles, until: Unt
   throw unusable(`${folder} starts at ${show(await readBackupHead(backups[0]!.path))}, and has no earlier state`);
 }
 
-/**
- * Applies log files to the state of a backup. @returns Whether the logs extend as far as `until`.
- */
-export async function replayLogs(
-  { head, state }: RestoredFile,
-  logs: readonly FollowFile[],
-  until?: Until,
-): Promise<boolean> {
+/** The state of a full backup after log files were applied to it. */
+export interface Replay extends RestoredFile {
+  readonly digests: DigestCheck;
+  /** Whether the logs extend as far as `until`. */
+  readonly isReached: boolean;
+}
+
+/** Loads a full backup and applies log files to it. The caller must check `digests`. */
+export async function replayFrom(backup: FollowFile, logs: readonly FollowFile[], until?: Until): Promise<Replay> {
+  const digests = new DigestCheck();
+  const { head, state } = await withFrames(backup.path, (frames) => decodeBackup(frames, digests));
   const isAtZxid = (): boolean => until !== undefined && 'zxid' in until && sameZxid(state.appliedZxid, until.zxid);
   let isReached = isAtZxid();
   const visitor: LogVisitor = {
@@ -99,7 +126,7 @@ export async function replayLogs(
       return !isReached;
     },
     onDigest: (digest, zxid, frames) => {
-      if (sameZxid(zxid, state.appliedZxid)) requireDigest(frames, state, digest);
+      if (sameZxid(zxid, state.appliedZxid)) digests.compare(frames, state, digest);
     },
   };
   let after = minZxid(head.zxid, logs[0]?.zxid ?? head.zxid);
@@ -107,7 +134,7 @@ export async function replayLogs(
     if (isReached) break;
     after = await withFrames(path, (frames) => decodeLog(frames, { history: head.history, after }, visitor));
   }
-  return isReached;
+  return { head, state, digests, isReached };
 }
 
 /** Returns how many writes of a block are at or before `until`. Zero or negative means none. */

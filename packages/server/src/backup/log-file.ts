@@ -61,6 +61,8 @@ export class LogAppender {
   readonly #writer: FrameWriter;
   #last: Zxid;
   #bytes: number;
+  /** The last digest in the file. */
+  #digest: string | undefined;
 
   private constructor(file: FileHandle, head: LogHead, last: Zxid, { bytes, checksum }: FrameReader['position']) {
     this.head = head;
@@ -84,13 +86,17 @@ export class LogAppender {
    * BackupError
    */
   static async open(path: string, head: LogHead): Promise<LogAppender> {
+    let lastDigest: string | undefined;
+    const onDigest = (digest: string): void => void (lastDigest = digest);
     const { last, position } = await withFrames(path, async (frames) => {
-      return { last: await decodeLog(frames, head), position: frames.position };
+      return { last: await decodeLog(frames, head, { onDigest }), position: frames.position };
     });
     await using cut = await open(path, 'r+');
     await cut.truncate(position.bytes);
     await cut.sync();
-    return new LogAppender(await open(path, 'a'), head, last, position);
+    const appender = new LogAppender(await open(path, 'a'), head, last, position);
+    appender.#digest = lastDigest;
+    return appender;
   }
 
   get last(): Zxid {
@@ -101,17 +107,21 @@ export class LogAppender {
     return this.#bytes;
   }
 
-  /** Validates and appends the records. Resolves when they are durable. */
+  /**
+   * Validates and appends the records. Resolves when they are durable. Without records, a digest is
+   * appended only if it differs from the last one, which may have come from a diverged server.
+   */
   async append(records: Uint8Array, digest: string | undefined): Promise<void> {
     const block = splitRecords(records, this.#last).at(-1);
-    if (block === undefined) return;
+    if (block === undefined && (digest === undefined || digest === this.#digest)) return;
     const bytes = Buffer.concat([
-      ...this.#writer.frame(FRAME.blocks, records),
+      ...(block === undefined ? [] : this.#writer.frame(FRAME.blocks, records)),
       ...(digest === undefined ? [] : this.#writer.frame(FRAME.digest, Buffer.from(digest, 'hex'))),
     ]);
     await this.#file.appendFile(bytes);
     await this.#file.datasync();
-    this.#last = endOf(block);
+    if (block !== undefined) this.#last = endOf(block);
+    this.#digest = digest ?? this.#digest;
     this.#bytes += bytes.length;
   }
 

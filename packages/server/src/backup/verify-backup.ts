@@ -2,10 +2,10 @@ import { stat } from 'node:fs/promises';
 import { compareZxid } from '@zkl/consensus';
 import { unreadable, unusable } from './backup-error.js';
 import { backupsIn, decodeBackup, type RestoredFile } from './backup-file.js';
-import { isFollowFolder } from './follow-files.js';
+import { isFollowFolder, logsAfter } from './follow-files.js';
 import { STANDARD_INPUT, withFrames } from './frames.js';
 import type { BackupHead } from './heads.js';
-import { listWhole, replayLogs, type Moment } from './load-backup.js';
+import { listWhole, replayFrom, requireConfirmed, type Moment } from './load-backup.js';
 
 /** A range of restorable states: from the state in `head` up to `zxid`. */
 export interface VerifiedRange extends Moment {
@@ -39,16 +39,24 @@ async function filesAt(path: string): Promise<string[]> {
 }
 
 async function verifyFollowFolder(folder: string): Promise<VerifiedRange[]> {
-  const { backups, logs } = await listWhole(folder);
+  const files = await listWhole(folder);
+  const { backups, logs } = files;
   const ranges: VerifiedRange[] = [];
-  for (const [at, { path, chain, zxid }] of backups.entries()) {
-    const restored = await withFrames(path, decodeBackup);
+  let verifiedChain: number | undefined;
+  for (const [at, backup] of backups.entries()) {
+    const { path, chain, zxid } = backup;
+    const isCovered = chain === verifiedChain;
     const beginsChain = backups[at - 1]?.chain !== chain;
-    const ofChain = logs.filter((log) => log.chain === chain);
-    if (beginsChain) await replayLogs(restored, ofChain);
+    const toReplay = beginsChain ? logs.filter((log) => log.chain === chain) : logsAfter(backup, files);
+    const replay = await replayFrom(backup, isCovered ? [] : toReplay);
     // A later backup in the same chain is a range of its own if it is newer than the end of the
     // log.
-    if (beginsChain || compareZxid(zxid, ranges.at(-1)!.zxid) > 0) ranges.push(rangeOf(path, restored));
+    if (isCovered && compareZxid(zxid, ranges.at(-1)!.zxid) <= 0) continue;
+    // This backup may come from a diverged server. The range then starts at the next one.
+    if (replay.digests.mismatch !== undefined && backups[at + 1]?.chain === chain) continue;
+    requireConfirmed(replay);
+    ranges.push(rangeOf(path, replay));
+    verifiedChain = chain;
   }
   return ranges;
 }

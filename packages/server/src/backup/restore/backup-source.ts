@@ -12,7 +12,7 @@ const TIME_AND_ZXID = /\d{8}T\d{6}Z-[0-9a-f]{16}\.zklb$/;
 
 /** Reads and verifies a backup file, or a directory of `zkl backup follow`. */
 export async function readBackupSource(kind: 'backup' | 'followFolder', path: string, until?: Until): Promise<Source> {
-  const { head, state, latestZxid } = await loadBackup(path, until);
+  const { head, state, latestZxid, warnings } = await loadBackup(path, until);
   const { historyId } = state.rules;
   const beside = kind === 'backup' ? await latestEpochIn(dirname(path), head.clusterId) : 0;
   return {
@@ -27,7 +27,7 @@ export async function readBackupSource(kind: 'backup' | 'followFolder', path: st
     memberIds: head.members.map(({ id }) => id),
     members: new Map(head.members.map(({ id, address }) => [id, parseAddress(address)])),
     maxSessionTimeoutMs: head.maxSessionTimeoutMs,
-    warnings: [],
+    warnings,
   };
 }
 
