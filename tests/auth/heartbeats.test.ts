@@ -51,7 +51,7 @@ async function openOnStream(name: string, timeoutMs: number): Promise<{ ref: Ses
   const [reply] = await exchange(guarded.as(name), [{ command: { kind: 'sessionOpen', timeoutMs, secretHash } }]);
   if (reply?.kind !== 'sessionOpened') throw new Error('no session');
   const sessionId = (BigInt(reply.session.epoch) << 32n) | BigInt(reply.session.counter);
-  return { ref: { $typeName: 'zkl.v1.SessionRef', sessionId, secret }, timeoutMs: reply.timeoutMs };
+  return { ref: { $typeName: 'zkl.v1.SessionRef', sessionId, secret, lastSeenZxid: 0n }, timeoutMs: reply.timeoutMs };
 }
 
 it.each(STREAM_WAYS)("keeps a named caller's session only for a named writer, by %s", async (way) => {

@@ -35,6 +35,7 @@ const PLAIN_HELLO = {
   codes: 0,
   history: new Uint8Array(0),
   endsWithConnection: false,
+  handlesRollback: false,
 };
 
 /** A session stream, by hand: says what the test says, and keeps what comes. */
@@ -180,7 +181,7 @@ export async function openSession(client: Client<typeof SessionService>, timeout
   const secret = randomBytes(16);
   const secretHash = createHash('sha256').update(secret).digest();
   const opened = await client.open({ timeoutMs, secretHash });
-  const ref: SessionRef = { $typeName: 'zkl.v1.SessionRef', sessionId: opened.sessionId, secret };
+  const ref: SessionRef = { $typeName: 'zkl.v1.SessionRef', sessionId: opened.sessionId, secret, lastSeenZxid: 0n };
   return { id: opened.sessionId, ref, timeoutMs: opened.timeoutMs };
 }
 

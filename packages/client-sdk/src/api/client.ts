@@ -117,7 +117,9 @@ export interface Client extends Calls, AsyncDisposable {
    * cluster was bootstrapped again (`replaced`) or restored from a backup (`restored`). By then the
    * client's sessions have expired, and calls that depended on the lost data have rejected with
    * `OTHER_HISTORY`. Watches continue with a `reset` event. The client never switches while any
-   * server still has the data of the old cluster UUID. Returns a function that unsubscribes.
+   * server still has the data of the old cluster UUID. It also reports `restored`, with an
+   * unchanged UUID, if the cluster has lost a write that this client has seen. Returns a function
+   * that unsubscribes.
    */
   onHistory(callback: (change: HistoryChange) => void): () => void;
 

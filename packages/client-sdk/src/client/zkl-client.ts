@@ -109,7 +109,7 @@ export class ZklClient extends ZklCalls implements Client {
 
   /** Handles a new cluster UUID. Sessions expire first, because their locks are already lost. */
   #onHistory(change: HistoryChange): void {
-    if (change.kind === 'replaced') this.#clusterAccess.seen.resetForNewCluster();
+    this.#clusterAccess.seen.resetForNewCluster();
     for (const session of [...this.#sessions]) session.onHistory(change.kind);
     this.caller.onHistory(change.kind);
     this.#asker?.onHistory(change.kind);

@@ -25,13 +25,14 @@ const ASK_TIMEOUT_MS = 2_000;
 const AVOID_TOLD_MS = 60_000;
 const AVOID_OWN_MS = 5_000;
 
-/** The client has switched to a cluster with a different cluster UUID. */
+/** The client has switched to a different cluster UUID, or its cluster was rolled back. */
 export interface HistoryChange {
   /**
    * - `replaced`: the data are unrelated to the old data. Anything that the client has read or
    *   written may be missing, and zxids start over.
    * - `restored`: the cluster was restored from a backup. Writes made after the backup are lost,
-   *   and zxids keep increasing.
+   *   and zxids keep increasing. If `before` equals `now`, its data directories were replaced by
+   *   older copies instead, and zxids may repeat.
    */
   readonly kind: 'replaced' | 'restored';
   /**
@@ -122,6 +123,19 @@ export class Histories {
       this.#settling = undefined;
     });
     return this.#settling;
+  }
+
+  /**
+   * Handles a server's report that the cluster has lost a write that this client has seen.
+   *
+   * @param changes - The value of `changes` when the stream was opened. Several streams may get a
+   *   report, and only the first counts.
+   */
+  onRollback(changes: number): void {
+    if (changes !== this.changes) return;
+    this.changes += 1;
+    const now = historyText(this.id);
+    this.onChange({ kind: 'restored', before: now, now });
   }
 
   close(): void {

@@ -72,7 +72,7 @@ export class ExchangeStream implements SessionStream {
 
   /** Sends a heartbeat as a separate call, because the request in flight may take a long time. */
   ping(number: number): void {
-    const { session, history } = this.#hello;
+    const { session, history } = this.#dependencies.hello(this.#hello.attachment);
     if (session === undefined) return;
     const request = create(KeepAliveRequestSchema, { session, ...(history && { history }) });
     this.#channel.unary(SessionService.method.keepAlive, request, undefined, (result) => {

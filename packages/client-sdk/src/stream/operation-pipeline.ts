@@ -31,6 +31,8 @@ import {
   toRefusal,
   UNSUPPORTED,
 } from './operation-errors.js';
+import { toZxid } from '../codec/zxid.js';
+import { SeenZxid } from './seen-zxid.js';
 import { helloOf } from './make-hello.js';
 import type { StreamConnectionEvents, PipelineDependencies } from './pipeline-dependencies.js';
 import { WriteIdentity } from './write-identity.js';
@@ -62,6 +64,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   readonly #options: PipelineDependencies;
   readonly #connection: StreamConnection;
   readonly #identity = new WriteIdentity();
+  readonly #seenHere = new SeenZxid();
   readonly #queue: OperationQueue;
   readonly #writer: OperationWriter;
   readonly #callers: PendingCalls;
@@ -272,7 +275,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   // From the stream to the callers.
 
   hello(attachment?: bigint) {
-    return helloOf(this.#options, attachment);
+    return helloOf(this.#options, this.#seenHere.zxid, attachment);
   }
 
   isAnswered(): boolean {
@@ -294,6 +297,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   }
 
   onEvents(batches: readonly WatchBatch[]): void {
+    for (const { zxid } of this.#options.session ? batches : []) this.#seenHere.note(toZxid(zxid));
     this.#watches.tell(batches);
   }
 
@@ -305,6 +309,7 @@ export class OperationPipeline implements StreamConnectionEvents {
       const operation = held === undefined ? this.#queue.inFlight.first : held.next;
       if (operation === undefined) return this.#connection.garbled('There are more replies than operations');
       seen.note(reply.zxid);
+      this.#seenHere.note(reply.zxid);
       operation.observed?.onReply(reply, origin);
       if (this.#holdsBack(operation, reply)) continue;
       if (reply.kind === 'refused' || reply.kind === 'error') {

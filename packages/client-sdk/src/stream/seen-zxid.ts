@@ -1,6 +1,6 @@
 import { compareZxids, ZXID_ZERO, type Zxid } from '@zkl/wire';
 
-/** The highest zxid that a client has seen on any of its streams and calls. */
+/** The highest zxid that a client, or one of its pipelines, has seen. */
 export class SeenZxid {
   #zxid: Zxid = ZXID_ZERO;
 
@@ -8,7 +8,7 @@ export class SeenZxid {
     return this.#zxid;
   }
 
-  /** Resets the zxid, after a switch to an unrelated cluster. */
+  /** Resets the zxid, after the cluster's data were replaced or restored. */
   resetForNewCluster(): void {
     this.#zxid = ZXID_ZERO;
   }

@@ -37,6 +37,8 @@ export class StreamConnection {
   #stream: SessionStream | undefined;
   #endpoint: Endpoint | undefined;
   #everOpen = false;
+  /** The value of `Histories.changes` when the stream was opened. */
+  #changes = 0;
   #movedAtMs = Number.NEGATIVE_INFINITY;
   readonly #pausing = new Pause(() => {
     this.#state = 'idle';
@@ -222,6 +224,7 @@ export class StreamConnection {
     const { byRequests } = this.#dependencies;
     if (!byRequests && !canStream(channel)) return this.#events.onUnsupported();
     this.#state = 'opening';
+    this.#changes = this.#dependencies.histories.changes;
     this.#endpoint = endpoint;
     this.#token = this.#dependencies.options.tokens?.tokenFor(endpoint.url);
     const listener = this.#listenTo(endpoint);
@@ -240,18 +243,14 @@ export class StreamConnection {
       },
       onMet: (header) => {
         endpoint.answered();
-        if (!this.#dependencies.histories.admits(endpoint, header)) {
-          return this.#onOtherHistory(endpoint);
-        }
+        if (!this.#dependencies.histories.admits(endpoint, header)) return this.#onOtherHistory(endpoint);
         const { serverId, leaderId } = header;
         this.origin = { serverId, leaderId };
         this.#dependencies.onView(endpoint, header);
       },
       onLeader: ({ leaderId, epoch, history }) => {
         const { serverId } = this.origin;
-        if (!this.#dependencies.histories.admits(endpoint, { history })) {
-          return this.#onOtherHistory(endpoint);
-        }
+        if (!this.#dependencies.histories.admits(endpoint, { history })) return this.#onOtherHistory(endpoint);
         this.origin = { serverId, leaderId };
         this.#dependencies.onView(endpoint, { serverId, leaderId, epoch });
       },
@@ -347,6 +346,7 @@ export class StreamConnection {
   #onServerRefused(endpoint: Endpoint, refusal: Refusal): void {
     const { detail } = refusal;
     this.#dependencies.options.tokens?.onRefused(detail?.code);
+    if (detail?.rolledBack === true) this.#dependencies.histories.onRollback(this.#changes);
     if (detail?.code === 'OTHER_HISTORY') return this.#onOtherHistory(endpoint, refusal);
     if (detail !== undefined && !detail.retryable && this.#events.onRefused(detail, endpoint.address)) return;
     this.#rounds.note(endpoint.address, refusal);

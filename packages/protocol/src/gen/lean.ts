@@ -234,6 +234,7 @@ const registry = /*@__PURE__*/ describeOutline({
     SessionRef: {
       sessionId: [1,4],
       secret: [2,12],
+      lastSeenZxid: [3,4],
     },
     AttachHello: {
       session: [1,"SessionRef"],
@@ -243,6 +244,7 @@ const registry = /*@__PURE__*/ describeOutline({
       codes: [5,13],
       history: [6,12],
       endsWithConnection: [7,8],
+      handlesRollback: [8,8],
     },
     AttachWelcome: {
       header: [1,"ResponseHeader"],
@@ -270,6 +272,7 @@ const registry = /*@__PURE__*/ describeOutline({
       zxid: [7,4],
       hint: [8,9],
       history: [9,12],
+      rolledBack: [10,8],
     },
     AttachLeader: {
       leaderId: [1,13],

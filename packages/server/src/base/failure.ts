@@ -23,12 +23,14 @@ export interface Failure {
   readonly zxid?: Zxid | undefined;
   /** For OTHER_HISTORY: the cluster UUID of this server. */
   readonly history?: Uint8Array | undefined;
+  /** The cluster has lost a write that the client has seen. */
+  readonly rolledBack?: boolean | undefined;
 }
 
 /** Creates a failure for a request that definitely had no effect and never will. */
 export function rejected(
   code: ErrorCode,
-  details: Pick<Failure, 'path' | 'history' | 'hint'> & { message?: string; zxid?: Zxid } = {},
+  details: Pick<Failure, 'path' | 'history' | 'hint' | 'rolledBack'> & { message?: string; zxid?: Zxid } = {},
 ): Failure {
   return { code, outcome: 'rejected', retryable: ERROR_CODES[code].retryable, ...details };
 }

@@ -81,6 +81,7 @@ export const WORLD_DESCRIPTIONS: BugDescriptions = {
   'snapshot-without-its-id': 'A server does not record the cluster UUID of a snapshot.',
   'id-told-before-it-is-committed':
     'A server adopts the cluster UUID when it is logged instead of when it is committed.',
+  'rollback-is-not-checked': 'Servers do not check the zxid that a client has seen against their log.',
   'marks-without-time': 'Epoch marks identify an epoch only by its leader, without its start time.',
   'copy-is-a-witness': "A state from another server's snapshot counts as a second witness for that state.",
   'restore-ignores-the-clock': 'A restore derives its epoch only from the epochs that it finds.',

@@ -34,6 +34,8 @@ export interface WorldClientSurroundings {
   readonly history: WorldHistory;
   /** Sessions that an operator ended. */
   readonly forced: ReadonlySet<number>;
+  /** Replaces the hooks of the client's channels, to imitate the SDK of an earlier release. */
+  readonly makeHooks?: (() => ChannelHooks) | undefined;
   readonly serverAt: (party: Party) => CallServer | undefined;
   onCall(call: CallRecord): void;
   onWatch(watch: WatchRecord): void;
@@ -92,7 +94,7 @@ export class WorldClient {
       const to = Number(/10\.0\.0\.(\d+)/.exec(url)?.[1]);
       const bufferedBytesMax = bounds.channelBytesMax;
       const { serverAt } = around;
-      const [usual, deaf] = [planted(to), new DeafToHistories()];
+      const [usual, deaf] = [around.makeHooks?.() ?? planted(to), new DeafToHistories()];
       const hooks = (): ChannelHooks => (serverAt(to)?.knowsHistories === false ? deaf : usual);
       return new SimulatedChannel(
         {
@@ -132,6 +134,11 @@ export class WorldClient {
 
   start(): void {
     this.tell('starts');
+    for (const client of [this.client, this.listener]) {
+      client.onHistory(({ before, now }) => {
+        if (before === now) this.around.violate('no-false-rollback', `${this.name} was told of a rollback`);
+      });
+    }
     this.process.soon(() => this.around.program.startActors(this));
   }
 

@@ -12,8 +12,10 @@ import { beginEpochTwice } from './begun-twice.js';
 import { copyWrongState } from './copied-state.js';
 import type { LastAct } from './last-act.js';
 import { restoreTwice } from './restored-twice.js';
+import { USUAL_BOUNDS } from './bounds.js';
 import { plantInLeader } from './planted-leader.js';
 import { plantInBlock } from './planted-state.js';
+import { rollBack } from './rollback.js';
 import { installGlobals } from './virtual-globals.js';
 import { Machine } from './virtual-process.js';
 import type { WorldChecker, WorldCheckerFactory, WorldView } from './checker.js';
@@ -179,12 +181,16 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
   get #lastAct(): ((act: LastAct) => Events) | undefined {
     const { beginsTwice, lastAct, logRetainedBytes, segmentBytes, snapshotEveryBytes, levels, upgrades } =
       this.settings;
-    if (upgrades || this.servers.length !== 3) return undefined;
+    if (upgrades) return undefined;
+    // A server that catches up from a snapshot cannot see the end of the old epoch.
+    const rollback = logRetainedBytes >= 1 << 20 ? this.settings.rollback : undefined;
+    const otherwise = rollback && ((act: LastAct): Events => rollBack(act, rollback));
+    if (this.servers.length !== 3) return otherwise;
     // Servers compare only epochs whose beginning is not purged.
     if (beginsTwice && logRetainedBytes > 0) return beginEpochTwice;
     const isPurgedSoon = logRetainedBytes + segmentBytes + snapshotEveryBytes < PURGED_SOON_BYTES;
     if (lastAct === 'copiedState' && isPurgedSoon) return copyWrongState;
-    return lastAct === 'restoredTwice' && levels ? restoreTwice : undefined;
+    return lastAct === 'restoredTwice' && levels ? restoreTwice : otherwise;
   }
 
   *#playLastAct(play: (act: LastAct) => Events): Events {
@@ -195,7 +201,13 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
       servers: this.servers,
       settings: this.settings,
       random: new Random(this.settings.seed, 29),
-      makeClient: () => new WorldClient(0, 0, around),
+      makeClient: (slot = 0, makeHooks = undefined) => {
+        // The SDK of release 0.2 presents no zxid in a unary heartbeat, so it must use streams.
+        // Hooks shorten its messages, which flow control with small limits would miscount.
+        const older = { ...around.settings, unaryShare: 0, bounds: USUAL_BOUNDS };
+        const settings = makeHooks === undefined ? around.settings : older;
+        return new WorldClient(slot, 0, { ...around, settings, makeHooks });
+      },
       runFor: (ms) => this.runFor(Math.ceil(ms * UNITS_PER_MS)),
       runUntil: (isDone, otherwise) => this.until(isDone, otherwise),
       count: (what) => this.count(what),

@@ -1,6 +1,7 @@
 import { isZklError } from '@zkl/client-sdk';
 import type { Random } from '../shared/random.js';
 import type { Events } from '../shared/run-events.js';
+import type { ChannelHooks } from './channel-hooks.js';
 import type { WorldClient } from './client.js';
 import type { WorldServer } from './server.js';
 import type { WorldSettings } from './settings.js';
@@ -13,7 +14,7 @@ export interface LastAct {
   readonly servers: readonly WorldServer[];
   readonly settings: WorldSettings;
   readonly random: Random;
-  makeClient(): WorldClient;
+  makeClient(slot?: number, makeHooks?: () => ChannelHooks): WorldClient;
   runFor(ms: number): Events;
   runUntil(isDone: () => boolean, otherwise: string): Events;
   count(what: string): void;

@@ -42,6 +42,7 @@ const SMALL: Partial<WorldSettings> = {
   founderFails: false,
   beginsTwice: false,
   lastAct: undefined,
+  rollback: undefined,
 };
 /** Little happens before the last act. */
 const QUIET: Partial<WorldSettings> = { servers: 3, clients: 1, safetyMs: 500, faultEvery: 0 };
@@ -149,7 +150,7 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
   bug(
     'reads-are-local',
     30,
-    ['real-time-order'],
+    ['real-time-order', 'history-real-time'],
     { servers: 3, clients: 4, keys: 1, thinkMs: 5, pinnedShare: 0.8, faultEvery: 0 },
     15,
   ),
@@ -213,6 +214,13 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
     ...QUIET,
     lastAct: 'restoredTwice',
     levels: true,
+  }),
+  bug('rollback-is-not-checked', 5, ['rollback-is-noticed'], {
+    clients: 1,
+    safetyMs: 500,
+    faultEvery: 0,
+    rollback: { isCold: false, isOlderSdk: false, downMs: 0, idleMs: 0 },
+    logRetainedBytes: 1 << 20,
   }),
   bug('client-follows-any-address', 10, ['answers-are-history', 'exactly-once', 'liveness'], {
     ...MISTAKEN,

@@ -9,7 +9,7 @@ import {
 import type { Random } from '../shared/random.js';
 import type { ClientMessage, ServerMessage } from './call-messages.js';
 import type { ChannelHooks } from './channel-hooks.js';
-import { DeafToHistories } from './planted-history.js';
+import { DeafToHistories, WithoutFields } from './planted-history.js';
 import type { Party } from './network.js';
 
 const NONE: ChannelHooks = { onMessage: (_, message) => message, onSend: (_, message) => message };
@@ -28,6 +28,7 @@ const SWITCHES = [
 /** For each channel of a client: what bugs of watches and signs of life, planted in the messages of its streams, make of them. */
 export function plantInChannel(bugs: ReadonlySet<string>, random: Random): (server: Party) => ChannelHooks {
   if (bugs.has('client-follows-any-address')) return () => new DeafToHistories();
+  if (bugs.has('rollback-is-not-checked')) return () => new WithoutFields({ lastSeenZxid: 0n });
   if (!SWITCHES.some((name) => bugs.has(name))) return () => NONE;
   const planted = new PlantedStreams(bugs, random);
   return () => ({

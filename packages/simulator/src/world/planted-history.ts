@@ -72,9 +72,17 @@ const METHODS = new Map<string, DescMethod>(
   ),
 );
 
-/** `client-follows-any-address`: a client neither says which history it knows nor hears which one is served. */
-export class DeafToHistories implements ChannelHooks {
+/** Default values, by the name of a field or by `Message.field`. */
+type Defaults = Readonly<Record<string, unknown>>;
+
+/** Clears some fields in all messages between a client and its servers. */
+export class WithoutFields implements ChannelHooks {
   readonly #methods = new Map<string, DescMethod>();
+  readonly #defaults: Defaults;
+
+  constructor(defaults: Defaults) {
+    this.#defaults = defaults;
+  }
 
   readonly onSend: ChannelHooks['onSend'] = (server, message): ClientMessage => {
     if (message.kind === 'open' || message.kind === 'call') {
@@ -84,23 +92,31 @@ export class DeafToHistories implements ChannelHooks {
     if (message.kind !== 'call' && message.kind !== 'message') return message;
     const schema = this.#methods.get(`${server}/${message.id}`)?.input;
     if (schema === undefined) return message;
-    return { ...message, bytes: toBinary(schema, withoutHistory(fromBinary(schema, message.bytes))) };
+    return { ...message, bytes: toBinary(schema, cleared(fromBinary(schema, message.bytes), this.#defaults)) };
   };
 
   readonly onMessage: ChannelHooks['onMessage'] = (server, message): ServerMessage => {
     if (message.kind !== 'answer' && message.kind !== 'message') return message;
     const schema = this.#methods.get(`${server}/${message.id}`)?.output;
     if (schema === undefined) return message;
-    return { ...message, bytes: toBinary(schema, withoutHistory(fromBinary(schema, message.bytes))) };
+    return { ...message, bytes: toBinary(schema, cleared(fromBinary(schema, message.bytes), this.#defaults)) };
   };
 }
 
-function withoutHistory<M extends Message>(message: M): M {
+/** `client-follows-any-address`: a client neither sends nor receives the cluster UUID. */
+export class DeafToHistories extends WithoutFields {
+  constructor() {
+    super({ history: new Uint8Array(0), parentHistory: new Uint8Array(0) });
+  }
+}
+
+function cleared<M extends Message>(message: M, defaults: Defaults): M {
   const fields = message as unknown as Record<string, unknown>;
   for (const [name, value] of Object.entries(fields)) {
-    if (value instanceof Uint8Array) {
-      if (name === 'history' || name === 'parentHistory') fields[name] = new Uint8Array(0);
-    } else if (typeof value === 'object' && value !== null) withoutHistory(value as Message);
+    const empty = defaults[name] ?? defaults[`${message.$typeName}.${name}`];
+    if (empty !== undefined) fields[name] = empty;
+    else if (typeof value === 'object' && value !== null && !ArrayBuffer.isView(value))
+      cleared(value as Message, defaults);
   }
   return message;
 }

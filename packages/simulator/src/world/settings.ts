@@ -51,6 +51,17 @@ export type Slip = 'oldCopy' | 'otherFolder' | 'otherList' | 'noList' | 'otherLi
 
 const SLIPS: readonly Slip[] = ['oldCopy', 'otherFolder', 'otherList', 'noList', 'otherLimits', 'partedState', 'alone'];
 
+/** The parameters of `rollBack`. */
+export interface RollbackSettings {
+  /** The servers are stopped for the copy, so that the next epoch is used twice. */
+  readonly isCold: boolean;
+  /** The lock's holder imitates the SDK of release 0.2. */
+  readonly isOlderSdk: boolean;
+  readonly downMs: number;
+  /** How long the cluster is idle before a second client wants the lock. */
+  readonly idleMs: number;
+}
+
 /** Everything about a run but its chance. Times are in units unless the name says otherwise. */
 export interface WorldSettings {
   readonly seed: number;
@@ -115,6 +126,8 @@ export interface WorldSettings {
   readonly beginsTwice: boolean;
   /** The last act otherwise: see `copyWrongState` and `restoreTwice`. */
   readonly lastAct: 'copiedState' | 'restoredTwice' | undefined;
+  /** How all data directories are replaced by older copies in the end, if at all. */
+  readonly rollback: RollbackSettings | undefined;
   readonly plantedBugs: ReadonlySet<string>;
 }
 
@@ -186,9 +199,21 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
     founderFails: later.chance(0.1),
     beginsTwice: later.chance(0.1),
     lastAct: new Random(seed, 28).pick(['copiedState', 'copiedState', 'restoredTwice', undefined, undefined] as const),
+    rollback: drawRollback(seed),
     plantedBugs: options.plantedBugs ?? new Set(),
     ...(options.mixed === true ? drawMixed(seed, options.servers) : {}),
     ...options.override,
+  };
+}
+
+function drawRollback(seed: number): RollbackSettings | undefined {
+  const random = new Random(seed, 2_801);
+  if (!random.chance(0.5)) return undefined;
+  return {
+    isCold: random.chance(0.3),
+    isOlderSdk: random.chance(0.5),
+    downMs: random.pick([0, 300, 3_000]),
+    idleMs: random.pick([0, 0, 2_000]),
   };
 }
 

@@ -88,6 +88,7 @@ export function errorDetail(failure: Failure, leaderId: number): ErrorDetail {
     leaderId,
     zxid: failure.zxid === undefined ? 0n : zxidToBigint(failure.zxid),
     hint: failure.hint ?? entry.hint,
+    rolledBack: failure.rolledBack === true,
     ...(failure.history && { history: failure.history }),
   });
 }

@@ -13,6 +13,7 @@ import { eventLoopBudget } from './event-loop-budget.js';
 import { AttachOutbox } from './attach-outbox.js';
 import { SessionStream, type SessionStreamDependencies } from '../../coordination/stream/session-stream.js';
 import type { StreamHello } from '../../coordination/stream/stream-attachment.js';
+import { credentialsOf } from './session-ref.js';
 import type { UnaryRequests } from './unary-requests.js';
 import { zxidFromBigint } from '../../base/zxid-codec.js';
 
@@ -122,15 +123,16 @@ function helloOf({
   codes,
   history,
   endsWithConnection,
+  handlesRollback,
 }: NonNullable<AttachRequest['hello']>): StreamHello {
   return {
-    credentials:
-      session === undefined ? undefined : { session: zxidFromBigint(session.sessionId), secret: session.secret },
+    credentials: session && credentialsOf(session, history),
     attachment: Number(attachment),
     lastSeen: zxidFromBigint(lastSeenZxid),
     layout,
     codes,
     history,
     endsWithConnection,
+    handlesRollback,
   };
 }

@@ -6,6 +6,7 @@ import { NEEDS, type Requirement } from '../../security/auth/needs.js';
 import type { BackupOrigin, Page } from '../../backup/backup-pages.js';
 import type { BackupSender } from '../../backup/backup-sender.js';
 import { joinRecords } from '../../backup/records.js';
+import type { Coordination } from '../../coordination/coordination.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import { rejected, type Failure } from '../../base/failure.js';
 import { permitOf } from '../rpc/rpc-call.js';
@@ -20,13 +21,15 @@ const LOG_READERS_MAX = 4;
 export interface BackupServiceDependencies extends Pick<BackupOrigin, 'node'> {
   readonly unary: UnaryRequests;
   readonly backups: BackupSender;
+  readonly coordination: Pick<Coordination, 'rollbacks'>;
 }
 
 /**
  * Implements BackupService. Each page is fetched by a separate call, so revoking a grant also stops
  * a transfer in progress.
  */
-export function backupService({ unary, backups, node }: BackupServiceDependencies): ServiceImpl<typeof BackupService> {
+export function backupService(dependencies: BackupServiceDependencies): ServiceImpl<typeof BackupService> {
+  const { unary, backups, node, coordination } = dependencies;
   const refusal = (failure: Failure): Error => toConnectError(failure, unary.leaderId);
   const admit = (context: HandlerContext, line: Requirement, history: Uint8Array): void => {
     const permit = permitOf(context);
@@ -62,10 +65,12 @@ export function backupService({ unary, backups, node }: BackupServiceDependencie
       if (logReaders >= LOG_READERS_MAX) throw refusal(rejected('THROTTLED'));
       const { appliedZxid, digest, rules } = unary.state;
       const history = rules.historyId ?? new Uint8Array();
+      const after = zxidFromBigint(request.afterZxid);
+      if (coordination.rollbacks.isLost(after)) return { history, gone: true };
       const source = node.copySource;
       logReaders += 1;
       try {
-        const blocks = await source.read(zxidFromBigint(request.afterZxid), appliedZxid, LOG_PAGE_BYTES);
+        const blocks = await source.read(after, appliedZxid, LOG_PAGE_BYTES);
         if (blocks === undefined) return { history, gone: true };
         const records = joinRecords(blocks);
         await source.pace(records.byteLength);

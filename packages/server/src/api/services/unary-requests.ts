@@ -33,7 +33,13 @@ import {
   type WriteRequest,
 } from '../../coordination/request/write-path.js';
 import { permitOf } from '../rpc/rpc-call.js';
-import type { SessionAccess, SessionCall, SessionCredentials } from '../../coordination/session/session-access.js';
+import {
+  awaitedBy,
+  type SessionAccess,
+  type SessionCall,
+  type SessionCredentials,
+} from '../../coordination/session/session-access.js';
+import { credentialsOf } from './session-ref.js';
 import { readWriteId } from './write-id.js';
 import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
 
@@ -117,7 +123,7 @@ export class UnaryRequests {
       if ('code' in command) return end(command);
       const writeId = id === undefined ? undefined : readWriteId(id);
       if (writeId !== undefined && 'code' in writeId) return end(writeId);
-      const credentials = session === undefined ? undefined : credentialsOf(session);
+      const credentials = session === undefined ? undefined : credentialsOf(session, id?.history);
       if (credentials !== undefined && !isSession(credentials.session)) return end(NO_SESSION);
       const permit = permitOf(context);
       const encoded = encodeCommand(command, { writeId, session: credentials?.session });
@@ -125,7 +131,7 @@ export class UnaryRequests {
       if ('code' in operation) return end(operation);
       const request = { operation, hasWriteId: writeId !== undefined, deadlineMs: this.#deadline(context) };
       return this.#admitted(
-        { permit, bytes: operation.byteLength + WRITE_BYTES, awaits: credentials?.session },
+        { permit, bytes: operation.byteLength + WRITE_BYTES, awaits: credentials && awaitedBy(credentials) },
         end,
         (settle) => {
           const onReply = (reply: WriteReply): void => {
@@ -197,11 +203,11 @@ export class UnaryRequests {
       const { closed } = this.#dependencies.view;
       if (closed !== undefined) return end(closed);
       if (session === undefined) return end(NO_SESSION);
-      const credentials = credentialsOf(session);
+      const credentials = credentialsOf(session, history);
       if (!isSession(credentials.session)) return end(NO_SESSION);
       const deadlineMs = this.#deadline(context);
       const permit = permitOf(context);
-      return this.#admitted<T>({ permit, bytes: READ_BYTES, awaits: credentials.session }, end, (settle) => {
+      return this.#admitted<T>({ permit, bytes: READ_BYTES, awaits: awaitedBy(credentials) }, end, (settle) => {
         let timer: NodeJS.Timeout | undefined;
         let cancelPending: (() => void) | undefined;
         const late = (): void => {
@@ -361,15 +367,8 @@ interface Load {
   readonly awaits: Zxid | undefined;
 }
 
-/**
- * Finishes a call with a failure or with a reply, which may itself be a failure. Must be called
- * once.
- */
+/** Finishes a call with a failure or with a reply, which may itself be a failure. Call it once. */
 type End<T> = (failure: Failure | undefined, reply?: T | Failure) => undefined;
-
-function credentialsOf({ sessionId, secret }: SessionRef): SessionCredentials {
-  return { session: zxidFromBigint(sessionId), secret };
-}
 
 function isSession({ epoch, counter }: Zxid): boolean {
   return epoch > 0 && counter > 0;

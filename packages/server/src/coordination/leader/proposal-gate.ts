@@ -15,7 +15,8 @@ export interface ProposalGateDependencies {
   readonly isCaughtUp: () => boolean;
 }
 
-const NO_OP = encodeCommand({ kind: 'reap', nodes: [] });
+/** A write that takes a zxid and changes nothing. */
+export const NO_OP = encodeCommand({ kind: 'reap', nodes: [] });
 
 /**
  * This directory holds the decisions that only the leader makes about client writes. Servers of

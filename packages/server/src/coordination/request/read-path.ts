@@ -1,5 +1,6 @@
 import type { RefusalReason, Zxid } from '@zkl/consensus';
 import type { ClusterView } from '../../replica/cluster-view.js';
+import type { RollbackDetector } from '../rollback/rollback-detector.js';
 import type { GiveUp } from './deadline.js';
 import { readTimedOut, rejected, type Failure } from '../../base/failure.js';
 import { LeaderWait, noLeader, type QuorumCheck } from './leader-wait.js';
@@ -9,6 +10,7 @@ export interface ReadPathDependencies {
   readonly view: ClusterView;
   readonly readBarrier: (done: (refusal: RefusalReason | undefined) => void) => void;
   readonly whenApplied: (zxid: Zxid, done: () => void) => () => void;
+  readonly rollbacks: Pick<RollbackDetector, 'isLost'>;
   readonly quorumReachable: QuorumCheck;
   readonly leaderGraceMs: number;
 }
@@ -87,7 +89,8 @@ class PendingRead {
 
   #awaitApplied(): void {
     const { atLeast } = this.#request;
-    if (atLeast === undefined) return this.#settle(undefined);
+    // A lost zxid is logged, and the read sees the later state, as it does after a restore.
+    if (atLeast === undefined || this.#dependencies.rollbacks.isLost(atLeast)) return this.#settle(undefined);
     this.#phase = 'apply';
     this.#stopWaitingForApply = this.#dependencies.whenApplied(atLeast, () => this.#settle(undefined));
     return undefined;

@@ -1,14 +1,20 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
-import type { Zxid } from '@zkl/consensus';
+import { maxZxid, type Zxid } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import type { Permit } from '../../security/auth/permit.js';
+import type { RollbackDetector, SeenZxid } from '../rollback/rollback-detector.js';
 import type { GiveUp } from '../request/deadline.js';
 import { rejected, type Failure } from '../../base/failure.js';
 
 /** A session id, and the secret that proves the client's right to use the session. */
-export interface SessionCredentials {
+export interface SessionCredentials extends SeenZxid {
   readonly session: Zxid;
   readonly secret: Uint8Array;
+}
+
+/** The zxid that a server must have applied before it can verify these credentials. */
+export function awaitedBy({ session, lastSeen }: SessionCredentials): Zxid {
+  return maxZxid(session, lastSeen);
 }
 
 /** The call that presents a session's secret, for the audit log. */
@@ -20,7 +26,7 @@ export interface SessionCall {
 /** The server components needed to verify a session's secret. */
 export interface SessionAccessDependencies {
   readonly table: Pick<ZnodeStateMachine, 'session'>;
-  readonly whenApplied: (zxid: Zxid, done: () => void) => () => void;
+  readonly rollbacks: Pick<RollbackDetector, 'whenChecked' | 'sessionFailure'>;
 }
 
 /**
@@ -35,7 +41,8 @@ export type AccessVerdict =
 /**
  * Verifies session credentials against this server's session table. It first waits until this
  * server has applied the write that opened the session, because a client may open a session on one
- * server and then use it on another that lags behind.
+ * server and then use it on another that lags behind. If the cluster has lost that write, or a
+ * later one that the client has seen in the session, the session counts as expired.
  */
 export class SessionAccess {
   readonly #dependencies: SessionAccessDependencies;
@@ -63,7 +70,11 @@ export class SessionAccess {
     };
     const late = (): void => settle({ kind: 'refused', failure: rejected('NOT_SYNCED') });
     let timer: NodeJS.Timeout | undefined;
-    const stop = this.#dependencies.whenApplied(credentials.session, () => settle(this.#verdict(credentials, call)));
+    const { rollbacks } = this.#dependencies;
+    const seen = { lastSeen: awaitedBy(credentials), history: credentials.history };
+    const stop = rollbacks.whenChecked(seen, (isLost) =>
+      settle(isLost ? { kind: 'refused', failure: rollbacks.sessionFailure(seen) } : this.#verdict(credentials, call)),
+    );
     if (!settled) timer = setTimeout(late, Math.max(0, deadlineMs - performance.now()));
     return (why) => {
       stop();

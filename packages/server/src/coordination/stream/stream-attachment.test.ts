@@ -15,9 +15,11 @@ it('a session does not end with the connection of somebody who does not know its
         },
       },
       toucher: { touch: () => () => undefined },
-      whenApplied: (_zxid: unknown, done: () => void) => {
-        done();
-        return () => undefined;
+      rollbacks: {
+        whenChecked: (_seen: unknown, done: (isLost: boolean) => void) => {
+          done(false);
+          return () => undefined;
+        },
       },
       quorumReachable: () => true,
     } as unknown as AttachmentDependencies,
@@ -25,13 +27,19 @@ it('a session does not end with the connection of somebody who does not know its
     undefined,
   );
   attachment.begin({
-    credentials: { session: { epoch: 1, counter: 1 }, secret: new Uint8Array(32) },
+    credentials: {
+      session: { epoch: 1, counter: 1 },
+      secret: new Uint8Array(32),
+      lastSeen: ZXID_ZERO,
+      history: undefined,
+    },
     attachment: 1,
     lastSeen: ZXID_ZERO,
     layout: 1,
     codes: 0,
     history: new Uint8Array(0),
     endsWithConnection: true,
+    handlesRollback: false,
   });
   expect(attachment.endsWithConnection).toBe(false);
   verdicts[0]!({ kind: 'refused', failure: rejected('AUTH_FAILED') });

@@ -1,6 +1,7 @@
 import { compareZxid, ZXID_ZERO, type Zxid } from '@zkl/consensus';
 import { rejected, type Failure } from '../../base/failure.js';
 import type { Permit } from '../../security/auth/permit.js';
+import type { RollbackDetector } from '../rollback/rollback-detector.js';
 import type { AccessVerdict, SessionAccess, SessionCredentials } from '../session/session-access.js';
 import { touchBatchDelayMs, type SessionToucher, type TouchOutcome } from '../session/session-toucher.js';
 
@@ -28,13 +29,15 @@ export interface StreamHello {
   readonly history: Uint8Array;
   /** True if the session should expire as soon as the client's side of the connection closes. */
   readonly endsWithConnection: boolean;
+  /** True if the client acts on `Failure.rolledBack`. */
+  readonly handlesRollback: boolean;
 }
 
 /** The server components needed to attach a session to a stream. */
 export interface AttachmentDependencies {
   readonly access: SessionAccess;
   readonly toucher: SessionToucher;
-  readonly whenApplied: (zxid: Zxid, done: () => void) => () => void;
+  readonly rollbacks: Pick<RollbackDetector, 'whenChecked' | 'sessionFailure' | 'streamFailure' | 'isLost'>;
   /** Whether this server can reach enough members to form a quorum. */
   readonly quorumReachable: () => boolean;
 }
@@ -69,7 +72,7 @@ export class StreamAttachment {
   #hello: StreamHello | undefined;
   /** The session's stored timeout, or 0 until the secret is verified. */
   #timeoutMs = 0;
-  #cancel: () => void = () => undefined;
+  #cancel: (() => void) | undefined;
   #timer: NodeJS.Timeout | undefined;
   #state: 'new' | 'attaching' | 'attached' | 'ended' = 'new';
   /** The number of the newest ping received from the client. */
@@ -112,9 +115,11 @@ export class StreamAttachment {
     // Wait until this server has applied the last zxid that the client saw, so that the client
     // never reads older state than before. A server without a quorum learns of no commits, even for
     // entries on its own disk, so a timeout is reported as NO_QUORUM in that case.
-    const { quorumReachable, whenApplied } = this.#dependencies;
+    const { quorumReachable, rollbacks } = this.#dependencies;
     this.#within(APPLY_WAIT_MS, () => rejected(quorumReachable() ? 'NOT_SYNCED' : 'NO_QUORUM'));
-    this.#cancel = whenApplied(hello.lastSeen, () => this.#onSynced());
+    const cancel = rollbacks.whenChecked(hello, (isLost) => (isLost ? this.#onLost(hello) : this.#onSynced()));
+    // After a synchronous callback, `#cancel` already belongs to the next step.
+    this.#cancel ??= cancel;
     return undefined;
   }
 
@@ -126,7 +131,14 @@ export class StreamAttachment {
   end(): void {
     this.#state = 'ended';
     clearTimeout(this.#timer);
-    this.#cancel();
+    this.#cancel?.();
+  }
+
+  #onLost(hello: StreamHello): void {
+    const { rollbacks } = this.#dependencies;
+    const failure = hello.credentials === undefined ? rollbacks.streamFailure(hello) : rollbacks.sessionFailure(hello);
+    if (failure === undefined) this.#attached(0);
+    else this.#fail(failure);
   }
 
   #onSynced(): void {

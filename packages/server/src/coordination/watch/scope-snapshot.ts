@@ -1,4 +1,4 @@
-import type { Zxid } from '@zkl/consensus';
+import { sameZxid, type Zxid } from '@zkl/consensus';
 import { ChangeView, type Stat, type ZnodeStateMachine } from '@zkl/state-machine';
 import type { ChangeSource } from './change-source.js';
 import { inScope, parentOf, type WatchSpec } from './watch-spec.js';
@@ -131,7 +131,7 @@ export class ScopeSnapshot {
   #refresh(path: string): void {
     const before = this.#found.get(path);
     const now = this.#read(path);
-    if (before !== undefined && (now === undefined || before.stat.czxid.counter !== now.stat.czxid.counter)) {
+    if (before !== undefined && (now === undefined || !sameZxid(before.stat.czxid, now.stat.czxid))) {
       this.#found.delete(path);
       this.bytes -= weigh(before);
     }

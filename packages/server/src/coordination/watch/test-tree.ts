@@ -4,6 +4,7 @@ import { encodeCommand, type Command } from '@zkl/wire';
 import type { SnapshotLimits } from './shared-snapshots.js';
 import type { EventBatch } from './shared-events.js';
 import type { SnapshotPiece, Watcher, WatchSink } from './watcher.js';
+import { EpochGaps } from '../rollback/epoch-gaps.js';
 import { WatchHub, type WatchStart } from './watch-hub.js';
 import { ALL_TYPES, type WatchScope } from './watch-spec.js';
 
@@ -12,13 +13,15 @@ export class TestTree {
   readonly history: ChangeHistory;
   readonly state: ZnodeStateMachine;
   readonly hub: WatchHub;
-  readonly #epoch = 1;
+  readonly #gaps = new EpochGaps();
+  #epoch = 1;
   #counter = 0;
 
   constructor(history: ChangeHistoryOptions = {}, limits: Partial<SnapshotLimits & { watchesMax: number }> = {}) {
     this.history = new ChangeHistory(history);
     this.state = new ZnodeStateMachine({ history: this.history });
     this.hub = new WatchHub({
+      isLost: (zxid) => this.#gaps.contains(zxid),
       source: this.history,
       tree: this.state,
       limits: { watchesMax: 100_000, snapshotBytesMax: 1 << 26, snapshotsBytesMax: 1 << 28, ...limits },
@@ -40,7 +43,7 @@ export class TestTree {
     const firstCounter = this.#counter + 1;
     this.#counter += operations.length;
     const before = this.state.appliedZxid;
-    return this.state.apply({
+    const results = this.state.apply({
       epoch: this.#epoch,
       firstCounter,
       count: operations.length,
@@ -50,6 +53,14 @@ export class TestTree {
       prevCounter: before.counter,
       payload: joinOperations(operations, bytes),
     } as Parameters<ZnodeStateMachine['apply']>[0]);
+    if (this.#gaps.onApplied(this.zxid)) this.hub.resetLost();
+    return results;
+  }
+
+  /** Makes the next write the first of a new epoch. */
+  nextEpoch(): void {
+    this.#epoch += 1;
+    this.#counter = 0;
   }
 
   create(path: string, text = ''): void {

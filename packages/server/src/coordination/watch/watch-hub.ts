@@ -14,6 +14,8 @@ import { Watcher, type ResetReason, type WatchSink } from './watcher.js';
 export interface WatchHubDependencies {
   readonly source: ChangeSource;
   readonly tree: SnapshotState;
+  /** Whether a zxid was lost in a rollback. A watch that starts from such a zxid is reset. */
+  readonly isLost: (zxid: Zxid) => boolean;
   readonly limits: SnapshotLimits & { readonly watchesMax: number };
 }
 
@@ -66,6 +68,7 @@ export class WatchHub {
   readonly counts: WatchCounts = { events: 0, resets: 0, fellBehind: 0 };
   readonly #source: ChangeSource;
   readonly #tree: SnapshotState;
+  readonly #isLost: (zxid: Zxid) => boolean;
   readonly #watchesMax: number;
   readonly #snapshots: SharedSnapshots;
   /** Delivers new changes to the watches that are up to date. */
@@ -80,9 +83,10 @@ export class WatchHub {
   #workDue = false;
   #pumping = false;
 
-  constructor({ source, tree, limits }: WatchHubDependencies) {
+  constructor({ source, tree, isLost, limits }: WatchHubDependencies) {
     this.#source = source;
     this.#tree = tree;
+    this.#isLost = isLost;
     this.#watchesMax = limits.watchesMax;
     this.#snapshots = new SharedSnapshots(source, tree, limits);
     const onDelivered = (watcher: Watcher, changes: number): void => {
@@ -148,7 +152,7 @@ export class WatchHub {
     this.#all.add(watcher);
     const cursor = start.from === undefined ? this.#source.end : this.#source.positionAfter(start.from);
     if (start.withSnapshot) this.#reset(watcher, 'requested');
-    else if (cursor === undefined) this.#reset(watcher, 'historyGone');
+    else if (cursor === undefined || this.#isLost(watcher.after)) this.#reset(watcher, 'historyGone');
     else if (this.#mayHaveMissed(start.spec, cursor)) this.#catchUpFrom(watcher, cursor);
     else {
       watcher.state = 'synced';
@@ -173,6 +177,24 @@ export class WatchHub {
     clearInterval(this.#timer);
     this.#timer = undefined;
     this.#progress.clear();
+  }
+
+  /**
+   * Resets the watches that wait for a future zxid which has turned out to be lost. Call it before
+   * `pump`, because an event would move the client's position past that zxid.
+   */
+  resetLost(): void {
+    for (const watcher of [...this.#all].filter(({ after }) => this.#isLost(after))) {
+      if (watcher.state === 'synced') {
+        this.#live.index.delete(watcher);
+        this.#reset(watcher, 'historyGone');
+        watcher.sink.fellBehind(watcher);
+      } else if (watcher.state === 'behind') {
+        // A catch-up cannot be interrupted. The client opens the watch again, and gets the reset.
+        this.remove(watcher);
+        watcher.sink.fail(watcher, 'NOT_SYNCED');
+      }
+    }
   }
 
   /** Resumes a watch after backpressure, when its client is reading again. */

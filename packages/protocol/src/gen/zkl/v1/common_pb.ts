@@ -12,7 +12,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file zkl/v1/common.proto.
  */
 export const file_zkl_v1_common: GenFile = /*@__PURE__*/
-  fileDesc("ChN6a2wvdjEvY29tbW9uLnByb3RvEgZ6a2wudjEiZAoOUmVzcG9uc2VIZWFkZXISDAoEenhpZBgBIAEoBBIRCglzZXJ2ZXJfaWQYAiABKA0SEQoJbGVhZGVyX2lkGAMgASgNEg0KBWVwb2NoGAQgASgNEg8KB2hpc3RvcnkYBSABKAwiWwoHV3JpdGVJZBIRCgljbGllbnRfaWQYASABKAkSEgoKcmVxdWVzdF9pZBgCIAEoBBIYChBhbnN3ZXJlZF90aHJvdWdoGAMgASgEEg8KB2hpc3RvcnkYBCABKAwiMAoKU2Vzc2lvblJlZhISCgpzZXNzaW9uX2lkGAEgASgEEg4KBnNlY3JldBgCIAEoDCJfCgtSZWFkT3B0aW9ucxIoCgtjb25zaXN0ZW5jeRgBIAEoDjITLnprbC52MS5Db25zaXN0ZW5jeRIVCg1hdF9sZWFzdF96eGlkGAIgASgEEg8KB2hpc3RvcnkYAyABKAwiygEKBFN0YXQSDQoFY3p4aWQYASABKAQSDQoFbXp4aWQYAiABKAQSDQoFY3RpbWUYAyABKAQSDQoFbXRpbWUYBCABKAQSDwoHdmVyc2lvbhgFIAEoBRIQCghjdmVyc2lvbhgGIAEoBRIQCghhdmVyc2lvbhgHIAEoBRIXCg9lcGhlbWVyYWxfb3duZXIYCCABKAQSEwoLZGF0YV9sZW5ndGgYCSABKA0SFAoMbnVtX2NoaWxkcmVuGAogASgNEg0KBXB6eGlkGAsgASgEIq4BCgtFcnJvckRldGFpbBIMCgRjb2RlGAEgASgJEg4KBm51bWJlchgCIAEoERIgCgdvdXRjb21lGAMgASgOMg8uemtsLnYxLk91dGNvbWUSEQoJcmV0cnlhYmxlGAQgASgIEgwKBHBhdGgYBSABKAkSEQoJbGVhZGVyX2lkGAYgASgNEgwKBHp4aWQYByABKAQSDAoEaGludBgIIAEoCRIPCgdoaXN0b3J5GAkgASgMKl8KC0NvbnNpc3RlbmN5EhsKF0NPTlNJU1RFTkNZX1VOU1BFQ0lGSUVEEAASHAoYQ09OU0lTVEVOQ1lfTElORUFSSVpBQkxFEAESFQoRQ09OU0lTVEVOQ1lfTE9DQUwQAipNCgdPdXRjb21lEhcKE09VVENPTUVfVU5TUEVDSUZJRUQQABIUChBPVVRDT01FX1JFSkVDVEVEEAESEwoPT1VUQ09NRV9VTktOT1dOEAJiBnByb3RvMw");
+  fileDesc("ChN6a2wvdjEvY29tbW9uLnByb3RvEgZ6a2wudjEiZAoOUmVzcG9uc2VIZWFkZXISDAoEenhpZBgBIAEoBBIRCglzZXJ2ZXJfaWQYAiABKA0SEQoJbGVhZGVyX2lkGAMgASgNEg0KBWVwb2NoGAQgASgNEg8KB2hpc3RvcnkYBSABKAwiWwoHV3JpdGVJZBIRCgljbGllbnRfaWQYASABKAkSEgoKcmVxdWVzdF9pZBgCIAEoBBIYChBhbnN3ZXJlZF90aHJvdWdoGAMgASgEEg8KB2hpc3RvcnkYBCABKAwiSAoKU2Vzc2lvblJlZhISCgpzZXNzaW9uX2lkGAEgASgEEg4KBnNlY3JldBgCIAEoDBIWCg5sYXN0X3NlZW5fenhpZBgDIAEoBCJfCgtSZWFkT3B0aW9ucxIoCgtjb25zaXN0ZW5jeRgBIAEoDjITLnprbC52MS5Db25zaXN0ZW5jeRIVCg1hdF9sZWFzdF96eGlkGAIgASgEEg8KB2hpc3RvcnkYAyABKAwiygEKBFN0YXQSDQoFY3p4aWQYASABKAQSDQoFbXp4aWQYAiABKAQSDQoFY3RpbWUYAyABKAQSDQoFbXRpbWUYBCABKAQSDwoHdmVyc2lvbhgFIAEoBRIQCghjdmVyc2lvbhgGIAEoBRIQCghhdmVyc2lvbhgHIAEoBRIXCg9lcGhlbWVyYWxfb3duZXIYCCABKAQSEwoLZGF0YV9sZW5ndGgYCSABKA0SFAoMbnVtX2NoaWxkcmVuGAogASgNEg0KBXB6eGlkGAsgASgEIsMBCgtFcnJvckRldGFpbBIMCgRjb2RlGAEgASgJEg4KBm51bWJlchgCIAEoERIgCgdvdXRjb21lGAMgASgOMg8uemtsLnYxLk91dGNvbWUSEQoJcmV0cnlhYmxlGAQgASgIEgwKBHBhdGgYBSABKAkSEQoJbGVhZGVyX2lkGAYgASgNEgwKBHp4aWQYByABKAQSDAoEaGludBgIIAEoCRIPCgdoaXN0b3J5GAkgASgMEhMKC3JvbGxlZF9iYWNrGAogASgIKl8KC0NvbnNpc3RlbmN5EhsKF0NPTlNJU1RFTkNZX1VOU1BFQ0lGSUVEEAASHAoYQ09OU0lTVEVOQ1lfTElORUFSSVpBQkxFEAESFQoRQ09OU0lTVEVOQ1lfTE9DQUwQAipNCgdPdXRjb21lEhcKE09VVENPTUVfVU5TUEVDSUZJRUQQABIUChBPVVRDT01FX1JFSkVDVEVEEAESEwoPT1VUQ09NRV9VTktOT1dOEAJiBnByb3RvMw");
 
 /**
  * ResponseHeader describes the server and the point in the log that a response comes from.
@@ -135,6 +135,14 @@ export type SessionRef = Message<"zkl.v1.SessionRef"> & {
    * @generated from field: bytes secret = 2;
    */
   secret: Uint8Array;
+
+  /**
+   * The highest zxid that the client has received in this session, or 0. If the cluster has lost
+   * that write in a rollback, the call fails with SESSION_EXPIRED and is no heartbeat.
+   *
+   * @generated from field: uint64 last_seen_zxid = 3;
+   */
+  lastSeenZxid: bigint;
 };
 
 /**
@@ -333,6 +341,14 @@ export type ErrorDetail = Message<"zkl.v1.ErrorDetail"> & {
    * @generated from field: bytes history = 9;
    */
   history: Uint8Array;
+
+  /**
+   * The cluster has lost a write that the client has seen, because its data was replaced by an
+   * older copy. Give up all sessions, cached data and remembered zxids.
+   *
+   * @generated from field: bool rolled_back = 10;
+   */
+  rolledBack: boolean;
 };
 
 /**

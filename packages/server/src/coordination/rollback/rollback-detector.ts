@@ -1,0 +1,194 @@
+/**
+ * If the data directories of a quorum are replaced by older copies, the cluster loses acknowledged
+ * writes and no server can notice. Clients can: they only ever see committed zxids, so a zxid that
+ * a client has seen and that the log lacks proves the rollback. Such a client may hold a lock that
+ * the cluster has forgotten, or cache data that is gone.
+ *
+ * Any caller can make up a zxid. A verdict therefore affects only the call that presented the zxid.
+ * In particular, a session is not closed: its client is told that it has expired, and stops sending
+ * heartbeats.
+ */
+import { compareZxid, formatZxid, maxZxid, ZXID_ZERO, type RefusalReason, type Zxid } from '@zkl/consensus';
+import type { ZnodeStateMachine } from '@zkl/state-machine';
+import { rejected, type Failure } from '../../base/failure.js';
+import type { Logger } from '../../base/logger.js';
+import type { ClusterView } from '../../replica/cluster-view.js';
+import { EpochGaps } from './epoch-gaps.js';
+
+/** The server components that `RollbackDetector` needs. */
+export interface RollbackDetectorDependencies {
+  readonly state: Pick<ZnodeStateMachine, 'appliedZxid' | 'sessionCount'>;
+  readonly view: Pick<ClusterView, 'ready' | 'epoch' | 'otherThan' | 'onChange'>;
+  readonly whenApplied: (zxid: Zxid, done: () => void) => () => void;
+  readonly readBarrier: (done: (refusal: RefusalReason | undefined) => void) => void;
+  /** Has the leader commit a write that changes nothing. */
+  readonly writeNothing: (done: (isApplied: boolean) => void) => void;
+  readonly logger: Pick<Logger, 'warn'>;
+  /** Overrides `STREAM_DELAY_MS`. */
+  readonly streamDelayMs?: number | undefined;
+}
+
+/** A zxid that a client has seen, and the cluster UUID that the client expects, if any. */
+export interface SeenZxid {
+  readonly lastSeen: Zxid;
+  readonly history: Uint8Array | undefined;
+}
+
+const LOG_EVERY_MS = 60_000;
+/** More than twice the longest delay between an SDK's attempts to reconnect. */
+const STREAM_DELAY_MS = 3_000;
+/** Limit on the lost zxids whose first presentation is remembered. Then all are forgotten. */
+const DELAYED_MAX = 16_384;
+
+/** Checks the zxids that clients present against the log. */
+export class RollbackDetector {
+  readonly #dependencies: RollbackDetectorDependencies;
+  readonly #gaps = new EpochGaps();
+  /** When each lost zxid was first presented on a stream without a session. */
+  readonly #delayedSinceMs = new Map<string, number>();
+  /** The highest zxid that was presented before it was applied, and may belong to a past epoch. */
+  #awaited: Zxid = ZXID_ZERO;
+  #writtenInEpoch = 0;
+  #loggedAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(dependencies: RollbackDetectorDependencies) {
+    this.#dependencies = dependencies;
+    const onChange = (): void => {
+      dependencies.view.onChange(onChange);
+      this.#revealGap();
+    };
+    dependencies.view.onChange(onChange);
+  }
+
+  /** Call it after each applied block. Returns true if `isLost` may be true for more zxids. */
+  onApplied(): boolean {
+    if (!this.#gaps.onApplied(this.#dependencies.state.appliedZxid)) return false;
+    if (this.#gaps.contains(this.#awaited)) this.#log(this.#awaited);
+    this.#awaited = ZXID_ZERO;
+    return true;
+  }
+
+  /** Call it after a snapshot has replaced the state. */
+  onRestored(): void {
+    this.#gaps.onRestored(this.#dependencies.state.appliedZxid);
+  }
+
+  /**
+   * A gap appears only with the first write of the next epoch. This requests such a write, once per
+   * epoch, if a client waits for a zxid that an idle cluster would never pass.
+   */
+  #revealGap(): void {
+    const { state, view, writeNothing } = this.#dependencies;
+    const { epoch, ready } = view;
+    if (!ready || this.#writtenInEpoch === epoch || this.#awaited.epoch >= epoch) return;
+    if (compareZxid(this.#awaited, state.appliedZxid) <= 0) return;
+    this.#writtenInEpoch = epoch;
+    writeNothing((isApplied) => {
+      if (!isApplied) this.#writtenInEpoch = 0;
+    });
+  }
+
+  /**
+   * Whether the log has skipped `zxid`, which is logged. A zxid in the future is not lost, because
+   * a read or a watch may wait for one.
+   */
+  isLost(zxid: Zxid): boolean {
+    const { state, view } = this.#dependencies;
+    if (this.#gaps.contains(zxid)) {
+      this.#log(zxid);
+      return true;
+    }
+    if (view.ready && zxid.epoch >= view.epoch) return false;
+    if (compareZxid(zxid, state.appliedZxid) <= 0) return false;
+    const isOutdated = view.ready && this.#awaited.epoch >= view.epoch;
+    this.#awaited = isOutdated ? zxid : maxZxid(this.#awaited, zxid);
+    this.#revealGap();
+    return false;
+  }
+
+  /**
+   * Waits until this server has applied a zxid that a client has seen, or knows that it is lost.
+   * Calls `done` at most once, possibly synchronously. The returned function cancels the wait.
+   */
+  whenChecked(seen: SeenZxid, done: (isLost: boolean) => void): () => void {
+    const { state, whenApplied, readBarrier } = this.#dependencies;
+    const { lastSeen } = seen;
+    const isAhead = (): boolean => compareZxid(lastSeen, state.appliedZxid) > 0;
+    const isLost = this.isLost(lastSeen);
+    if (!isAhead()) {
+      done(isLost);
+      return () => undefined;
+    }
+    let isOver = false;
+    const stop = whenApplied(lastSeen, () => {
+      isOver = true;
+      done(this.isLost(lastSeen));
+    });
+    const cancel = (): void => {
+      isOver = true;
+      stop();
+    };
+    // A copy may use an epoch for the second time, and then has no gap. But after a read barrier
+    // this server has applied all that any client saw before, unless it saw another cluster.
+    if (this.#isOfThisCluster(seen)) {
+      readBarrier((refusal) => {
+        if (isOver || refusal !== undefined || !isAhead()) return;
+        cancel();
+        this.#log(lastSeen);
+        done(true);
+      });
+    }
+    return cancel;
+  }
+
+  /** The failure for a call in a session whose client has seen a lost zxid. */
+  sessionFailure(seen: SeenZxid): Failure {
+    return this.#failure('SESSION_EXPIRED', seen, 'Give up the locks of this session, and open a new one.');
+  }
+
+  /**
+   * The failure for a stream without a session whose client has seen a lost zxid, or undefined if
+   * the stream may open.
+   *
+   * The SDKs of releases 0.1 and 0.2 ignore `rolledBack`, so their streams must open eventually.
+   * But they keep one zxid for all their streams, and the first reply would replace the lost one.
+   * A delay lets their sessions present it first.
+   */
+  streamFailure(seen: SeenZxid & { readonly handlesRollback: boolean }): Failure | undefined {
+    const { state } = this.#dependencies;
+    const mustReject =
+      (seen.handlesRollback && this.#isOfThisCluster(seen)) ||
+      compareZxid(seen.lastSeen, state.appliedZxid) > 0 ||
+      (state.sessionCount > 0 && this.#isDelayed(seen.lastSeen));
+    return mustReject ? this.#failure('NOT_SYNCED', seen, 'If this error persists, restart the client.') : undefined;
+  }
+
+  #isDelayed(zxid: Zxid): boolean {
+    const key = formatZxid(zxid);
+    const nowMs = performance.now();
+    const sinceMs = this.#delayedSinceMs.get(key) ?? nowMs;
+    if (this.#delayedSinceMs.size >= DELAYED_MAX) this.#delayedSinceMs.clear();
+    this.#delayedSinceMs.set(key, sinceMs);
+    return nowMs - sinceMs < (this.#dependencies.streamDelayMs ?? STREAM_DELAY_MS);
+  }
+
+  #isOfThisCluster({ history }: SeenZxid): boolean {
+    return history !== undefined && history.byteLength > 0 && this.#dependencies.view.otherThan(history) === undefined;
+  }
+
+  #failure(code: Failure['code'], seen: SeenZxid, advice: string): Failure {
+    const message = `The client has seen zxid ${formatZxid(seen.lastSeen)}, which the cluster has lost: its data was replaced by an older copy. ${advice}`;
+    return rejected(code, { message, rolledBack: this.#isOfThisCluster(seen) });
+  }
+
+  #log(lost: Zxid): void {
+    const nowMs = performance.now();
+    if (nowMs - this.#loggedAtMs < LOG_EVERY_MS) return;
+    this.#loggedAtMs = nowMs;
+    const zxid = formatZxid(lost);
+    this.#dependencies.logger.warn(
+      { event: 'rollback_detected', zxid },
+      `a client presented zxid ${zxid}, which is not in the log. If data directories were replaced by copies, acknowledged writes are lost: restart all clients, and use zkl-server restore for copies`,
+    );
+  }
+}

@@ -1,0 +1,20 @@
+import { expect, it } from 'vitest';
+import { until } from '../../testing/peer-cluster.js';
+import { RecordingSink, TestTree } from './test-tree.js';
+
+it('resets a watch from a zxid that the log has skipped, or skips later', async () => {
+  const tree = new TestTree();
+  const [waiting, late, intact] = [new RecordingSink(), new RecordingSink(), new RecordingSink()];
+  const watch = (sink: RecordingSink, counter: number) =>
+    tree.watch(sink, 'node', '/a', { from: { epoch: 1, counter } });
+  tree.create('/a');
+  const watchers = [watch(waiting, 5)];
+  tree.nextEpoch();
+  tree.set('/a', 'x');
+  tree.hub.pump();
+  watchers.push(watch(late, 2), watch(intact, 1));
+  await until(() => [waiting, late, intact].every(({ log }) => log.length > 0));
+  for (const watcher of watchers) tree.hub.remove(watcher);
+  expect([waiting.log, late.log]).toEqual([['reset historyGone 1: /a'], ['reset historyGone 1: /a']]);
+  expect(intact.log).toEqual(['1 set /a']);
+});

@@ -1,0 +1,25 @@
+import { expect, it } from 'vitest';
+import { ScopeSnapshot } from './scope-snapshot.js';
+import { TestTree } from './test-tree.js';
+import { ALL_TYPES } from './watch-spec.js';
+
+it('lists a parent before its child if both are recreated, the child with the same counter', () => {
+  const tree = new TestTree();
+  for (const path of ['/a', '/other', '/another', '/a/b']) tree.create(path);
+  const spec = {
+    scope: 'subtree',
+    path: '/a',
+    types: ALL_TYPES,
+    withData: false,
+    withStat: true,
+    withPrevious: false,
+  } as const;
+  const snapshot = new ScopeSnapshot(spec, tree.history, tree.state, 1 << 20);
+  // A deadline in the past allows one step, which finds /a/b.
+  snapshot.gather(Number.NEGATIVE_INFINITY);
+  tree.nextEpoch();
+  for (const path of ['/a/b', '/a']) tree.apply({ kind: 'delete', path, expectedVersion: -1 });
+  for (const path of ['/a', '/a/b']) tree.create(path);
+  snapshot.gather(Number.POSITIVE_INFINITY);
+  expect(snapshot.entries.map(({ path }) => path)).toEqual(['/a', '/a/b']);
+});
