@@ -43,7 +43,7 @@ function send(...pieces: Buffer[]): { readonly socket: Socket; received: string 
   return connection;
 }
 
-/** Resolves with what was received, once the server has read all frames or closed the connection. */
+/** Resolves once the server has read all frames or closed the connection. */
 async function sendFrames(...frames: Buffer[]): Promise<{ readonly received: string }> {
   const connection = send(h2.OPENING, ...frames, h2.frame(h2.PING, 0, 0, Buffer.from('all read')));
   await until('the frames to be read', () => connection.socket.closed || connection.received.includes('all read'));

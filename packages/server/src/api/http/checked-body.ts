@@ -39,7 +39,7 @@ export function checkBody(request: UniversalServerRequest, rules: BodyRules): vo
     (contentType.includes('json') ? checkJson : checkBinary)(schema, message);
     return message;
   };
-  request.body = (async function* (): AsyncGenerator<Uint8Array, void> {
+  request.body = (async function* (): AsyncGenerator<Uint8Array, void, void> {
     authorize();
     if (protocol === undefined) return yield await checked(await readAll(body, announcedBytes, bytesMax), true);
     const cutter = new FrameCutter(bytesMax);
