@@ -1,5 +1,5 @@
 // Input that is cheap to send and costly to keep, from a client without a grant or with `read`
-// only. Each input has a fixed size, and exhausts this server's small heap if its limit is removed.
+// only. Each input has a fixed size, and the server must keep serving within a small heap.
 import { connect, type Socket } from 'node:net';
 import { gzipSync } from 'node:zlib';
 import { create, toBinary } from '@bufbuild/protobuf';
