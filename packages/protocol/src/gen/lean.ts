@@ -258,6 +258,7 @@ const registry = /*@__PURE__*/ describeOutline({
     SessionRef: {
       sessionId: 4,
       secret: 12,
+      lastSeenZxid: 4,
     },
     AttachHello: {
       session: "SessionRef",
@@ -267,6 +268,7 @@ const registry = /*@__PURE__*/ describeOutline({
       codes: 13,
       history: 12,
       endsWithConnection: 8,
+      handlesRollback: 8,
     },
     AttachWelcome: {
       header: "ResponseHeader",
@@ -294,6 +296,7 @@ const registry = /*@__PURE__*/ describeOutline({
       zxid: 4,
       hint: 9,
       history: 12,
+      rolledBack: 8,
     },
     AttachLeader: {
       leaderId: 13,

@@ -12,7 +12,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file zkl/v1/common.proto.
  */
 export const file_zkl_v1_common: GenFile = /*@__PURE__*/
-  fileDesc("ChN6a2wvdjEvY29tbW9uLnByb3RvEgZ6a2wudjEiegoOUmVzcG9uc2VIZWFkZXISDAoEenhpZBgBIAEoBBIRCglzZXJ2ZXJfaWQYAiABKA0SEQoJbGVhZGVyX2lkGAMgASgNEg0KBWVwb2NoGAQgASgNEg8KB2hpc3RvcnkYBSABKAwSFAoMbWVtYmVyc196eGlkGAYgASgEIlsKB1dyaXRlSWQSEQoJY2xpZW50X2lkGAEgASgJEhIKCnJlcXVlc3RfaWQYAiABKAQSGAoQYW5zd2VyZWRfdGhyb3VnaBgDIAEoBBIPCgdoaXN0b3J5GAQgASgMIjAKClNlc3Npb25SZWYSEgoKc2Vzc2lvbl9pZBgBIAEoBBIOCgZzZWNyZXQYAiABKAwiXwoLUmVhZE9wdGlvbnMSKAoLY29uc2lzdGVuY3kYASABKA4yEy56a2wudjEuQ29uc2lzdGVuY3kSFQoNYXRfbGVhc3RfenhpZBgCIAEoBBIPCgdoaXN0b3J5GAMgASgMIsoBCgRTdGF0Eg0KBWN6eGlkGAEgASgEEg0KBW16eGlkGAIgASgEEg0KBWN0aW1lGAMgASgEEg0KBW10aW1lGAQgASgEEg8KB3ZlcnNpb24YBSABKAUSEAoIY3ZlcnNpb24YBiABKAUSEAoIYXZlcnNpb24YByABKAUSFwoPZXBoZW1lcmFsX293bmVyGAggASgEEhMKC2RhdGFfbGVuZ3RoGAkgASgNEhQKDG51bV9jaGlsZHJlbhgKIAEoDRINCgVwenhpZBgLIAEoBCKuAQoLRXJyb3JEZXRhaWwSDAoEY29kZRgBIAEoCRIOCgZudW1iZXIYAiABKBESIAoHb3V0Y29tZRgDIAEoDjIPLnprbC52MS5PdXRjb21lEhEKCXJldHJ5YWJsZRgEIAEoCBIMCgRwYXRoGAUgASgJEhEKCWxlYWRlcl9pZBgGIAEoDRIMCgR6eGlkGAcgASgEEgwKBGhpbnQYCCABKAkSDwoHaGlzdG9yeRgJIAEoDCpfCgtDb25zaXN0ZW5jeRIbChdDT05TSVNURU5DWV9VTlNQRUNJRklFRBAAEhwKGENPTlNJU1RFTkNZX0xJTkVBUklaQUJMRRABEhUKEUNPTlNJU1RFTkNZX0xPQ0FMEAIqTQoHT3V0Y29tZRIXChNPVVRDT01FX1VOU1BFQ0lGSUVEEAASFAoQT1VUQ09NRV9SRUpFQ1RFRBABEhMKD09VVENPTUVfVU5LTk9XThACYgZwcm90bzM");
+  fileDesc("ChN6a2wvdjEvY29tbW9uLnByb3RvEgZ6a2wudjEiegoOUmVzcG9uc2VIZWFkZXISDAoEenhpZBgBIAEoBBIRCglzZXJ2ZXJfaWQYAiABKA0SEQoJbGVhZGVyX2lkGAMgASgNEg0KBWVwb2NoGAQgASgNEg8KB2hpc3RvcnkYBSABKAwSFAoMbWVtYmVyc196eGlkGAYgASgEIlsKB1dyaXRlSWQSEQoJY2xpZW50X2lkGAEgASgJEhIKCnJlcXVlc3RfaWQYAiABKAQSGAoQYW5zd2VyZWRfdGhyb3VnaBgDIAEoBBIPCgdoaXN0b3J5GAQgASgMIkgKClNlc3Npb25SZWYSEgoKc2Vzc2lvbl9pZBgBIAEoBBIOCgZzZWNyZXQYAiABKAwSFgoObGFzdF9zZWVuX3p4aWQYAyABKAQiXwoLUmVhZE9wdGlvbnMSKAoLY29uc2lzdGVuY3kYASABKA4yEy56a2wudjEuQ29uc2lzdGVuY3kSFQoNYXRfbGVhc3RfenhpZBgCIAEoBBIPCgdoaXN0b3J5GAMgASgMIsoBCgRTdGF0Eg0KBWN6eGlkGAEgASgEEg0KBW16eGlkGAIgASgEEg0KBWN0aW1lGAMgASgEEg0KBW10aW1lGAQgASgEEg8KB3ZlcnNpb24YBSABKAUSEAoIY3ZlcnNpb24YBiABKAUSEAoIYXZlcnNpb24YByABKAUSFwoPZXBoZW1lcmFsX293bmVyGAggASgEEhMKC2RhdGFfbGVuZ3RoGAkgASgNEhQKDG51bV9jaGlsZHJlbhgKIAEoDRINCgVwenhpZBgLIAEoBCLDAQoLRXJyb3JEZXRhaWwSDAoEY29kZRgBIAEoCRIOCgZudW1iZXIYAiABKBESIAoHb3V0Y29tZRgDIAEoDjIPLnprbC52MS5PdXRjb21lEhEKCXJldHJ5YWJsZRgEIAEoCBIMCgRwYXRoGAUgASgJEhEKCWxlYWRlcl9pZBgGIAEoDRIMCgR6eGlkGAcgASgEEgwKBGhpbnQYCCABKAkSDwoHaGlzdG9yeRgJIAEoDBITCgtyb2xsZWRfYmFjaxgKIAEoCCpfCgtDb25zaXN0ZW5jeRIbChdDT05TSVNURU5DWV9VTlNQRUNJRklFRBAAEhwKGENPTlNJU1RFTkNZX0xJTkVBUklaQUJMRRABEhUKEUNPTlNJU1RFTkNZX0xPQ0FMEAIqTQoHT3V0Y29tZRIXChNPVVRDT01FX1VOU1BFQ0lGSUVEEAASFAoQT1VUQ09NRV9SRUpFQ1RFRBABEhMKD09VVENPTUVfVU5LTk9XThACYgZwcm90bzM");
 
 /**
  * ResponseHeader describes the server and the point in the log that a response comes from.
@@ -143,6 +143,14 @@ export type SessionRef = Message<"zkl.v1.SessionRef"> & {
    * @generated from field: bytes secret = 2;
    */
   secret: Uint8Array;
+
+  /**
+   * The highest zxid that the client has received in this session, or 0. If the cluster has lost
+   * that write in a rollback, the call fails with SESSION_EXPIRED and is no heartbeat.
+   *
+   * @generated from field: uint64 last_seen_zxid = 3;
+   */
+  lastSeenZxid: bigint;
 };
 
 /**
@@ -341,6 +349,14 @@ export type ErrorDetail = Message<"zkl.v1.ErrorDetail"> & {
    * @generated from field: bytes history = 9;
    */
   history: Uint8Array;
+
+  /**
+   * The cluster has lost a write that the client has seen, because its data was replaced by an
+   * older copy. Give up all sessions, cached data and remembered zxids.
+   *
+   * @generated from field: bool rolled_back = 10;
+   */
+  rolledBack: boolean;
 };
 
 /**
