@@ -32,7 +32,7 @@ describe('a run that is stepped by hand', () => {
   });
 
   it('the same with production nodes', async () => {
-    const cluster = prepareSeed(NODE_LEVEL, 1, { override: { ...QUIET, lateServers: 0 } });
+    const cluster = prepareSeed(NODE_LEVEL, 1, { members: false, override: { ...QUIET, lateServers: 0 } });
     const events = cluster.events();
     expect(await runEvents(events, () => leaderOf(cluster) === undefined)).toBe(true);
     const first = cluster.servers.find(({ isLeading }) => isLeading)!;

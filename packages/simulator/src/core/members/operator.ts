@@ -51,7 +51,7 @@ export class Operator {
     return hasAllPods && ids.length - voters.length <= voters.length % 2;
   }
 
-  /** Whether the other servers that count are a quorum in every list that is or may be in effect. */
+  /** Whether the other servers that count are a quorum in every list that may be in effect. */
   canLose(victim: CoreServer): boolean {
     const { servers } = this.#around;
     const remains = (id: ServerId): boolean => id !== victim.id && servers[id - 1]!.counts;
@@ -153,7 +153,7 @@ export class Operator {
       return this.requests.change(leader, voters, [...ids.filter((id) => !voters.includes(id)), ...added]);
     }
     if (random.chance(0.15)) return this.requests.transfer(leader, random.pick([...voters, undefined]));
-    // Most changes draw the voters from the servers that count, because the others are often refused.
+    // Most changes draw the voters from the servers that count, because others are often refused.
     const counting = [leader.id, ...peers.flatMap(({ id, counts }) => (counts ? id : []))];
     const pool = random.shuffled(random.chance(0.7) ? ids.filter((id) => counting.includes(id)) : ids);
     if (pool.length === 0) return;

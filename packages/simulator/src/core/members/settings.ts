@@ -24,7 +24,7 @@ const SERVERS_MAX = 9;
 
 /**
  * Draws the initial size and the settings for membership changes, or returns undefined if the
- * members are fixed. It uses its own random stream, so the other settings of the seed do not change.
+ * members are fixed. It uses its own random stream, so the seed's other settings do not change.
  */
 export function drawMembers(
   seed: number,
