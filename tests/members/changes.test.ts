@@ -20,7 +20,8 @@ describe('a cluster whose members change', () => {
     await changing.run(2);
     await changing.untilMembers([1], [2]);
     const { membersZxid } = await changing.rpc(1).listMembers({});
-    await until('the idle stream to report the list', () => stream.leaders.at(-1)?.membersZxid === membersZxid);
+    stream.ping();
+    await until('the pong to report the list', () => stream.leaders.at(-1)?.membersZxid === membersZxid);
     expect((await changing.rpc(2).getLimits({})).header?.membersZxid).toBe(membersZxid);
     const metrics = await (await fetch(`${cluster.url(1)}/metrics`)).text();
     for (const name of ['members', 'observers']) expect(metrics).toMatch(new RegExp(`^zkl_${name}(\\{.*\\})? 1$`, 'm'));
@@ -42,7 +43,10 @@ describe('a cluster whose members change', () => {
     await changing.untilMembers([3, 4, 5]);
     await changing.rpc(2).removeMembers({ serverIds: [1, 2] });
     await cluster.log.untilLoggedBy('not_a_member', 1, 2);
-    expect(await (await fetch(`${cluster.url(2)}/readyz`)).text()).toContain('was removed from the cluster');
+    expect(await changing.rpc(2).status({})).toMatchObject({
+      serving: false,
+      notServing: expect.stringContaining('was removed') as string,
+    });
     expect((await changing.rpc(1).listMembers({})).members.map(({ serverId }) => serverId)).toEqual([3, 4, 5]);
 
     await cluster.kill([1, 2, 3]);

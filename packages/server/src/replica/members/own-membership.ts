@@ -73,20 +73,26 @@ export class OwnMembership {
 
   /** Call it with each status of the node, after the membership was updated. */
   onStatus({ role, caughtUp }: NodeStatus): void {
-    const { membership, view, memory, logger } = this.#dependencies;
+    const { membership, node, view, memory } = this.#dependencies;
     const { selfId, committed } = membership;
     if (caughtUp && this.#isListedAsConfigured) this.#settle();
     if (caughtUp && membership.isSettled) this.#logList();
     view.membersZxid = committed === undefined ? 0n : zxidToBigint(committed.zxid);
-    const isMember = role === 'leading' || membership.members.has(selfId) || membership.committedMembers.has(selfId);
+    const isStranger =
+      role !== 'leading' && !membership.members.has(selfId) && !membership.committedMembers.has(selfId);
     const asStranger = memory.isSettled && (caughtUp || this.#withheld === REMOVED) ? REMOVED : JOINING;
-    const withheld = membership.isRestoring ? RESTORING : isMember ? undefined : asStranger;
-    if (withheld === REMOVED && this.#withheld !== REMOVED) {
-      const message =
-        'this server was removed from the cluster and rejects clients: stop it, or restart it to join again';
-      logger.warn({ event: 'not_a_member' }, message);
-    }
+    const withheld = membership.isRestoring ? RESTORING : isStranger ? asStranger : undefined;
+    const isNew = withheld !== this.#withheld;
     view.withhold('membership', (this.#withheld = withheld));
+    // The list that admits this server may be committed and still on its way here.
+    if (isNew && withheld === REMOVED) node.readBarrier(() => this.#logIfRemoved());
+  }
+
+  #logIfRemoved(): void {
+    if (this.#withheld !== REMOVED) return;
+    const message =
+      'this server was removed from the cluster and rejects clients: stop it, or restart it to join again';
+    this.#dependencies.logger.warn({ event: 'not_a_member' }, message);
   }
 
   get #isListedAsConfigured(): boolean {

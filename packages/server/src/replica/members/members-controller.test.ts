@@ -1,0 +1,129 @@
+import type { MemberChange, ServerId } from '@zkl/consensus';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { silentLogger } from '../../base/logger.js';
+import { resolveOptions } from '../../options/resolve-options.js';
+import type { RemoteIdentity } from '../../peer/handshake.js';
+import { Membership } from '../membership.js';
+import { logList, memberListOf } from '../test-member-lists.js';
+import { MembersController, type MembersControllerDependencies } from './members-controller.js';
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+const ANNOUNCE = { kind: 'announce', address: 'localhost:7002', wantsVote: true } as const;
+const JOINER = { id: 0, incarnation: 'joiner', info: { valueBytesPossible: 100 } } as RemoteIdentity;
+
+/** The controller of leader 1, whose changes are recorded and take effect at once. */
+function lead() {
+  const options = resolveOptions({ host: 'localhost', peerSecret: '0123456789abcdef' });
+  const membership = new Membership(1, options.members);
+  const changes: MemberChange[] = [];
+  const facts = {
+    counting: [] as ServerId[],
+    agreeing: [] as ServerId[],
+    silentMs: new Map<ServerId, number>(),
+    isDeposed: false,
+    respondsAtAddress: 'joiner',
+    limits: { valueBytesMax: 100 },
+  };
+  const node = {
+    get status() {
+      return { role: 'leading', serving: true, peers: facts.counting.map((id) => ({ id, counts: true })) };
+    },
+    silentMs: (id: ServerId) => facts.silentMs.get(id) ?? 0,
+    readBarrier: (done: (refusal?: string) => void) => done(facts.isDeposed ? 'noQuorum' : undefined),
+    changeMembers: async (change: MemberChange) => {
+      changes.push(change);
+      logList(
+        membership,
+        memberListOf(
+          [[...change.voters]],
+          change.members.map(({ id }) => id),
+        ),
+      );
+    },
+  };
+  const controller = new MembersController({
+    ...{ options, membership, node, logger: silentLogger },
+    state: { rules: { level: 3, limits: facts.limits } },
+    transport: { incarnationOf: () => undefined, probe: async () => facts.respondsAtAddress },
+    identity: { mismatchWith: () => undefined, hasConflict: false },
+    agreeing: () => facts.agreeing,
+  } as unknown as MembersControllerDependencies);
+  controller.begin();
+  const votersAfter = async (ms: number): Promise<readonly ServerId[]> => {
+    await vi.advanceTimersByTimeAsync(ms);
+    return membership.voters;
+  };
+  return { controller, membership, facts, changes, votersAfter };
+}
+
+it('runs no timer in a cluster that has never changed', () => {
+  lead();
+  expect(vi.getTimerCount()).toBe(0);
+});
+
+it('promotes observers only when they count and their digests agree', async () => {
+  const { membership, facts, votersAfter } = lead();
+  logList(membership, memberListOf([[1]], [2, 3]));
+  Object.assign(facts, { counting: [2, 3], agreeing: [1, 2] });
+  expect(await votersAfter(1_000)).toEqual([1]);
+  Object.assign(facts, { counting: [2], agreeing: [1, 2, 3] });
+  expect(await votersAfter(1_000)).toEqual([1]);
+  facts.counting = [2, 3];
+  expect(await votersAfter(1_000)).toEqual([1, 2, 3]);
+});
+
+it('replaces a voter by its silence alone, and never the leader itself', async () => {
+  const { membership, facts, votersAfter } = lead();
+  logList(membership, memberListOf([[1, 2, 3]], [4]));
+  Object.assign(facts, { counting: [2, 4], agreeing: [1, 2, 4] });
+  facts.silentMs.set(1, 120_000).set(3, 59_999);
+  expect(await votersAfter(120_000)).toEqual([1, 2, 3]);
+  facts.silentMs.set(3, 60_000);
+  expect(await votersAfter(1_000)).toEqual([1, 2, 4]);
+});
+
+it.each([
+  { counting: [2, 3], promotedAfterMs: 200 },
+  { counting: [2], promotedAfterMs: 2_700 },
+])('ends a restore after $promotedAfterMs ms when $counting count', async ({ counting, promotedAfterMs }) => {
+  const { controller, membership, facts, votersAfter } = lead();
+  membership.update({ zxid: { epoch: 1, counter: 0 }, list: memberListOf([[1]], [2, 3]), isCommitted: true });
+  expect(await votersAfter(10_000)).toEqual([1]);
+  expect(await controller.handle({ kind: 'remove', ids: [3] })).toMatchObject({ kind: 'retry' });
+  facts.counting = counting;
+  expect(await votersAfter(promotedAfterMs - 200)).toEqual([1]);
+  expect(await votersAfter(200)).toEqual([1, 2, 3]);
+});
+
+it('confirms a repeated removal only as the current leader, and with the final list', async () => {
+  const { controller, membership, facts } = lead();
+  const remove = () => controller.handle({ kind: 'remove', ids: [3] });
+  logList(membership, memberListOf([[1, 2]]), false);
+  expect(await remove()).toMatchObject({ kind: 'retry' });
+  logList(membership, memberListOf([[1, 2]]));
+  expect(await remove()).toMatchObject({ kind: 'done' });
+  facts.isDeposed = true;
+  expect(await remove()).toMatchObject({ kind: 'retry' });
+});
+
+it('admits only the process at the announced address, and only with sufficient limits', async () => {
+  const { controller, facts, changes } = lead();
+  facts.respondsAtAddress = 'another';
+  expect(await controller.handle(ANNOUNCE, JOINER)).toMatchObject({ kind: 'retry' });
+  facts.respondsAtAddress = 'joiner';
+  facts.limits.valueBytesMax = 101;
+  expect(await controller.handle(ANNOUNCE, JOINER)).toMatchObject({ kind: 'refused' });
+  expect(changes).toEqual([]);
+  facts.limits.valueBytesMax = 100;
+  expect(await controller.handle(ANNOUNCE, JOINER)).toEqual({ kind: 'done', id: 2 });
+});
+
+it('gives servers that join at the same time different ids', async () => {
+  const { controller } = lead();
+  const replies = ['localhost:7002', 'localhost:7003'].map((address) =>
+    controller.handle({ ...ANNOUNCE, address }, JOINER),
+  );
+  expect(await Promise.all(replies)).toMatchObject([{ id: 2 }, { id: 3 }]);
+});
