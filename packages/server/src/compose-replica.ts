@@ -43,6 +43,7 @@ export function composeReplica(context: RunContext): Replica {
   const node = new ConsensusNode<Result>({
     id: serverId,
     voters: membership.initialIds,
+    joinsExisting: () => identity.mustNotBootstrap,
     logStore,
     transport,
     stateMachine: dependencies.aroundState?.(digested, state) ?? digested,
@@ -72,6 +73,7 @@ export function composeReplica(context: RunContext): Replica {
   const core: ReplicaCore = { options, logger, logStore, membership, state, transport, node, levelMax };
   const identity: ClusterIdentity = composeIdentity(core, {
     delays: dependencies.bounds?.identity,
+    resync: context.resync,
     digests: () => digested.ring.points,
     onConflict: (reason) => view.withhold('conflict', reason),
     onFatal,

@@ -40,6 +40,8 @@ export interface BootstrapGuardOptions {
  *   as soon as server 3 stops.
  * - Once it has seen a peer with committed data that is not serving. Otherwise, if two of three
  *   disks are lost and the third server is stopped, the two would start without its data.
+ * - Once it has seen a peer whose log has a member list, whoever dialled. The configured members may
+ *   then be a majority of their own list without being one of the cluster.
  * - With a recovering member, which has data but was never admitted as a voter. Otherwise, if that
  *   is server 3, and server 2 loses its disk after committing a write with server 1, servers 2 and
  *   3 would continue without the write. The election also prevents this, except with an older
@@ -67,10 +69,11 @@ export class BootstrapGuard {
   /**
    * Loads what this still empty directory learned in earlier runs.
    *
-   * @throws ServerError if the server must join an existing cluster but has no peers.
+   * @param acceptsNewMembers - Whether the cluster may have members that are not configured.
+   * @throws ServerError if the server must join an existing cluster but can have no peers.
    */
-  recall(): void {
-    if (this.#options.isExisting === true && this.#options.membership.ids.length === 1) {
+  recall(acceptsNewMembers = false): void {
+    if (this.#options.isExisting === true && this.#options.membership.ids.length === 1 && !acceptsNewMembers) {
       throw new ServerError(
         'CONFIGURATION',
         'the data directory is empty and initialClusterState is "existing", but there is no other member to copy data from: check dataDir and members, or restore a backup',
@@ -96,8 +99,8 @@ export class BootstrapGuard {
   }
 
   /**
-   * Called when this empty server has dialled a member and received its handshake info. Returns
-   * true if there is a new reason not to bootstrap.
+   * Called with the handshake info of a member that this empty server has dialled, or of a peer
+   * that has a logged member list. Returns true if there is a new reason not to bootstrap.
    */
   onFound(theirs: ServerInfo, belongs: boolean): boolean {
     const mustDisconnect = belongs && this.#restored.onFound(theirs);
@@ -118,7 +121,7 @@ export class BootstrapGuard {
     else this.#serving.delete(theirs.id);
     // Only committed data blocks a bootstrap. Uncommitted data was never acknowledged and may be
     // lost.
-    if (belongs && holdsIdleData(theirs)) this.#data.add(theirs.id);
+    if (belongs && (holdsIdleData(theirs) || theirs.membersZxid !== undefined)) this.#data.add(theirs.id);
     const after = this.#noted();
     if (before[LISTS] === after[LISTS] && before[DATA] === after[DATA]) return false;
     // If the disk is full, this still applies in memory. The log store reports other disk failures
@@ -139,6 +142,14 @@ export class BootstrapGuard {
     const { reason } = this;
     if (reason === undefined) return undefined;
     return new PeerError(this.#lists.size > 0 ? 'MEMBERS_DIFFER' : 'WAITS_FOR_DATA', reason);
+  }
+
+  /**
+   * Whether the cluster is known to exist. The election must then respect that too, because refused
+   * connections do not stop a server that is a quorum by itself.
+   */
+  get knowsOfCluster(): boolean {
+    return this.#options.isExisting === true || (this.#data.size > 0 && !this.#options.isForced);
   }
 
   /** Why this server must not bootstrap a cluster, or undefined if it may. */

@@ -44,6 +44,7 @@ function identityOf(...rounds: ReadonlyMap<number, HandshakeInfo>[]) {
   const identity = new ClusterIdentity({
     options: {
       serverId: 3,
+      ownAddress: members.get(3),
       dataFolder: 'data',
       timing: { electionTimeoutMs: 5 },
       limits: {
@@ -70,6 +71,9 @@ function identityOf(...rounds: ReadonlyMap<number, HandshakeInfo>[]) {
     disconnect: (from) => void parted.push(from),
     onFatal: (reason) => void ended.push(reason),
     onConflict: () => undefined,
+    admits: () => true,
+    redialMaxMs: 1,
+    resync: () => undefined,
   });
   return { identity, logStore, state, forgotten, ended, parted, questions, digests };
 }

@@ -9,12 +9,14 @@ import { VERSION } from '../../base/version.js';
 import { MemberListConflict } from './member-list-conflict.js';
 import { MismatchTracker } from './mismatch-tracker.js';
 import { describeEmptyDirectories } from './empty-directories.js';
-import { checkMembers, hasData, hasLogged, isFresh, uuidInLog, uuidInSnapshot } from './recovered-log.js';
+import { checkMembers, hasData, hasLogged, isFresh } from './recovered-log.js';
 import { BootstrapGuard } from './bootstrap-guard.js';
 import { hexOf, newClusterUuid, newDataIncarnation } from './ids.js';
 import type { HandshakeInfo } from '../../peer/handshake-info.js';
+import { ReportedLists } from './reported-lists.js';
 import { StartupCheck } from './startup-check.js';
-import { findMismatch, describeUuid, sharesState, type Mismatch, type ServerInfo } from './find-mismatch.js';
+import { StoredUuid } from './stored-uuid.js';
+import { findMismatch, sharesState, type Mismatch, type ServerInfo } from './find-mismatch.js';
 import type { ClusterIdentityOptions } from './identity-options.js';
 
 /** How often to check whether another cluster still lists this server as a member. */
@@ -24,15 +26,14 @@ const CHECK_AGAIN_MS = 1_000;
  * Keeps servers with unrelated data from forming one cluster. Consensus assumes that all logs share
  * one origin, but an operator can start a server with another cluster's data directory, an outdated
  * copy, or a wrong member list. Each cluster's data therefore has a random UUID, which peers
- * compare in the handshake along with their member lists and epochs.
- *
- * The UUID is the first write in the log. It is also stored in the directory's metadata (under the
- * key `history`), because the log is eventually purged. See docs/internals/protocol.md.
+ * compare in the handshake along with their member lists and epochs. See docs/internals/protocol.md.
  */
 export class ClusterIdentity implements HandshakeHooks {
   readonly #options: ClusterIdentityOptions;
+  readonly #uuid: StoredUuid;
   readonly #mismatches: MismatchTracker;
   readonly #bootstrap: BootstrapGuard;
+  readonly #lists: ReportedLists;
   readonly #startup: StartupCheck;
   readonly #conflict: MemberListConflict;
   #conflictReason: string | undefined;
@@ -48,19 +49,20 @@ export class ClusterIdentity implements HandshakeHooks {
   readonly #emptyDigest: string;
   #recovered: RecoveredLog | undefined;
   #fatalError: ServerError | undefined;
-  #uuid: string | undefined;
-  #parentUuid: string | undefined;
   #dataIncarnation = '';
   #isRecheckDue = false;
 
   constructor(options: ClusterIdentityOptions) {
     this.#options = options;
+    this.#uuid = new StoredUuid(options);
     const { serverId: id, initialClusterState } = options.options;
     this.#mismatches = new MismatchTracker(id, () => performance.now(), options.delays);
     const [isForced, isExisting] = [initialClusterState === 'always', initialClusterState === 'existing'];
     const own = { id, membership: options.membership, logStore: options.logStore };
     this.#bootstrap = new BootstrapGuard({ ...own, isForced, isExisting, onRestored: options.onRestored });
+    this.#lists = new ReportedLists(options.membership);
     this.#startup = new StartupCheck(options, {
+      lists: this.#lists,
       mismatchWith: (theirs) => this.mismatchWith(theirs),
       fatalError: () => this.#fatalError,
     });
@@ -72,23 +74,31 @@ export class ClusterIdentity implements HandshakeHooks {
 
   /** The cluster UUID in hex, once it is committed and stored on this server's disk. */
   get history(): string | undefined {
-    return this.#uuid;
+    return this.#uuid.id;
   }
 
-  /** Whether this server or one of its peers has a member list in its log. */
+  /** Whether this server's log, or that of a peer of its cluster, has a member list. */
   get hasSeenList(): boolean {
-    return this.#options.membership.zxid !== undefined || this.isListBehind;
+    return this.#lists.exists;
   }
 
   /** Whether a peer has reported a later member list than this server has. */
   get isListBehind(): boolean {
-    const own = this.#options.membership.zxid ?? ZXID_ZERO;
-    return [...this.#peerInfos.values()].some(({ membersZxid = ZXID_ZERO }) => compareZxid(membersZxid, own) > 0);
+    return this.#lists.isBehind(this.status?.applied);
+  }
+
+  /** Whether this server, while it is empty, must wait for a leader that has data. */
+  get mustNotBootstrap(): boolean {
+    return this.#bootstrap.knowsOfCluster;
   }
 
   /** Whether another cluster lists this server as a member. */
   get hasConflict(): boolean {
-    return this.#conflictReason !== undefined;
+    return this.#conflict.isOpen;
+  }
+
+  onStatus({ caughtUp }: NodeStatus): void {
+    if (caughtUp) this.#startup.onCaughtUp();
   }
 
   /** The write that a leader with an empty log proposes first. It assigns the cluster UUID. */
@@ -106,21 +116,24 @@ export class ClusterIdentity implements HandshakeHooks {
   async beforeVoting(found: RecoveredLog): Promise<string | undefined> {
     const { logStore, membership } = this.#options;
     const holdsData = hasData(found);
-    if (holdsData) await this.#loadUuid(found);
-    else this.#bootstrap.recall();
+    const hasConfiguredMembers = found.memberLists === undefined && membership.initialIds.length > 0;
+    if (holdsData && hasConfiguredMembers) checkMembers(logStore.notes?.get('members'), membership.initialIds);
+    if (holdsData) await this.#uuid.load(found);
+    else this.#bootstrap.recall(this.#options.options.acceptsNewMembers);
     const dataIncarnation = logStore.notes?.get('life') ?? '';
     this.#dataIncarnation =
       dataIncarnation === '' || found.damage !== undefined || isFresh(found) ? newDataIncarnation() : dataIncarnation;
     this.#recovered = found;
     this.#conflict.recall(!holdsData);
     this.#checkConflict();
-    const forgotten = membership.members.size > 1 ? await this.#startup.run(found, dataIncarnation) : undefined;
+    const forgotten = await this.#startup.run(found, dataIncarnation);
     // If the directory has no data, a cluster UUID in its metadata belongs to data that are gone:
     // clear it.
     const past = holdsData ? this.#bootstrap.forget() : { history: undefined, parent: undefined, candidate: undefined };
     if (forgotten !== undefined) await logStore.noteDamage?.(forgotten);
     if (forgotten !== undefined) this.#dataIncarnation = newDataIncarnation();
-    await logStore.note?.({ ...past, members: membership.initialIds.join(','), life: this.#dataIncarnation });
+    const members = membership.initialIds.join(',') || logStore.notes?.get('members');
+    await logStore.note?.({ ...past, members, life: this.#dataIncarnation });
     return forgotten;
   }
 
@@ -129,10 +142,12 @@ export class ClusterIdentity implements HandshakeHooks {
     // The peers are checked again only now, after the snapshot is installed, because closing the
     // connection that carries the snapshot would force a second transfer.
     if (this.#isRecheckDue) this.#recheckPeers();
-    if (this.#uuid !== undefined) return;
+    if (this.#uuid.id !== undefined) return;
     const { historyId, parentId } = this.#options.state.rules;
     if (historyId === undefined) return;
-    this.#storeUuid(hexOf(historyId), parentId === undefined ? undefined : hexOf(parentId));
+    this.#uuid.store(hexOf(historyId), parentId === undefined ? undefined : hexOf(parentId), () =>
+      this.#recheckPeers(),
+    );
   }
 
   /**
@@ -141,7 +156,7 @@ export class ClusterIdentity implements HandshakeHooks {
    */
   async keepCandidate(id: Uint8Array): Promise<boolean> {
     const candidate = hexOf(id);
-    if (this.#uuid !== undefined) return this.#uuid === candidate;
+    if (this.#uuid.id !== undefined) return this.#uuid.id === candidate;
     await this.#options.logStore.note?.({ candidate });
     return true;
   }
@@ -162,11 +177,8 @@ export class ClusterIdentity implements HandshakeHooks {
    * feature level 1 do not contain the UUID.
    */
   async beforeSnapshot(theirs: HandshakeInfo | undefined): Promise<void> {
-    if (theirs?.history === undefined || this.#uuid !== undefined) return;
-    await this.#options.logStore.note?.({ history: theirs.history, parent: theirs.parent, candidate: undefined });
-    this.#uuid = theirs.history;
-    this.#parentUuid = theirs.parent;
-    this.#passUuidToState();
+    if (theirs?.history === undefined || this.#uuid.id !== undefined) return;
+    await this.#uuid.adopt(theirs.history, theirs.parent);
     this.#isRecheckDue = true;
   }
 
@@ -209,13 +221,13 @@ export class ClusterIdentity implements HandshakeHooks {
       address: formatAddress(options.ownAddress),
       isQuery,
       logRecovered: found !== undefined,
-      serving: status?.serving === true && this.#conflictReason === undefined,
+      serving: status?.serving === true && this.#conflictReason === undefined && !membership.isRestoring,
       empty: !hasLogged(status, found),
       currentEpoch: Math.max(found?.hardState.currentEpoch ?? 0, status?.epoch ?? 0),
       committed: maxZxid(status?.applied ?? ZXID_ZERO, found?.committedZxid ?? ZXID_ZERO),
-      history: this.#uuid,
-      parent: this.#parentUuid,
-      candidate: this.#candidate,
+      history: this.#uuid.id,
+      parent: this.#uuid.parent,
+      candidate: this.#uuid.candidate,
       epochs: logStore.epochMarks ?? [],
       digests: levelPrepared > 0 ? [] : this.#options.digests().filter(({ digest }) => digest !== this.#emptyDigest),
       dataIncarnation: this.#dataIncarnation,
@@ -225,13 +237,20 @@ export class ClusterIdentity implements HandshakeHooks {
   }
 
   onPeerInfo(from: ServerId, theirs: HandshakeInfo, isOutgoing: boolean): PeerError | undefined {
-    const refusal = this.#compare({ ...theirs, id: from }, isOutgoing);
+    const peer = { ...theirs, id: from };
+    const refusal = this.#compare(peer, isOutgoing);
     if (isOutgoing && theirs.logRecovered) this.#recordPeer(from, theirs, refusal === undefined);
     if (isOutgoing && refusal === undefined) this.#adoptUuid(from, theirs);
-    if (!isOutgoing && refusal?.code === 'MEMBERS_DIFFER') this.#onOtherMemberList({ ...theirs, id: from });
+    // Without a peer secret anybody passes the handshake, so a stranger's member list proves nothing.
+    const hasList = theirs.membersZxid !== undefined && this.#options.admits(from, theirs);
+    if (refusal === undefined && hasList) this.#lists.onPeerInfo(theirs);
+    if (refusal === undefined && this.#recovered !== undefined && (isOutgoing || this.#lists.exists))
+      this.#startup.onPeerInfo(peer);
+    const isClaim = refusal?.code === 'MEMBERS_DIFFER' || (hasList && refusal?.code === 'OTHER_HISTORY');
+    if (!isOutgoing && isClaim) this.#onOtherMemberList(peer);
     if (!this.#isEmpty) return refusal;
-    if (isOutgoing && this.#bootstrap.onFound({ ...theirs, id: from }, refusal === undefined))
-      this.#disconnectEmptyPeers();
+    if ((isOutgoing || hasList) && this.#bootstrap.onFound(peer, refusal === undefined))
+      this.#disconnectEmptyPeers(peer);
     return refusal ?? this.#bootstrap.refuse(theirs);
   }
 
@@ -240,8 +259,9 @@ export class ClusterIdentity implements HandshakeHooks {
    * snapshot has no other way to learn it, because that snapshot does not contain it.
    */
   #adoptUuid(from: ServerId, theirs: HandshakeInfo): void {
-    if (this.#uuid !== undefined || theirs.history === undefined) return;
-    if (sharesState(this.localInfo(from, false), theirs)) this.#storeUuid(theirs.history, theirs.parent);
+    if (this.#uuid.id !== undefined || theirs.history === undefined) return;
+    if (sharesState(this.localInfo(from, false), theirs))
+      this.#uuid.store(theirs.history, theirs.parent, () => this.#recheckPeers());
   }
 
   #onOtherMemberList(theirs: ServerInfo): void {
@@ -289,8 +309,10 @@ export class ClusterIdentity implements HandshakeHooks {
    * Disconnects from peers that have no data either, with which this server could otherwise
    * bootstrap an empty cluster.
    */
-  #disconnectEmptyPeers(): void {
-    this.#options.logger.error({ event: 'begins_nothing' }, this.#bootstrap.reason);
+  #disconnectEmptyPeers({ serving, membersZxid }: HandshakeInfo): void {
+    // Finding a serving cluster with a member list is the normal start of a server that joins.
+    if (!serving || membersZxid === undefined)
+      this.#options.logger.error({ event: 'begins_nothing' }, this.#bootstrap.reason);
     for (const [id, theirs] of this.#peerInfos) {
       const why = this.#bootstrap.refuse(theirs);
       if (why !== undefined) this.#options.disconnect(id, why);
@@ -301,15 +323,6 @@ export class ClusterIdentity implements HandshakeHooks {
     return this.#options.status();
   }
 
-  /**
-   * A UUID that is not final here: applied but not stored yet, or logged but not known to be
-   * committed.
-   */
-  get #candidate(): string | undefined {
-    const { historyId } = this.#options.state.rules;
-    return historyId === undefined ? this.#options.logStore.notes?.get('candidate') : hexOf(historyId);
-  }
-
   #compare(theirs: ServerInfo, isOutgoing: boolean): PeerError | undefined {
     const difference = this.mismatchWith(theirs);
     if (difference === undefined) {
@@ -318,9 +331,10 @@ export class ClusterIdentity implements HandshakeHooks {
     }
     const { code, message } = difference;
     // If one server has no UUID, digests decide, and they are missing until the log is replayed.
-    const needsDigests = code === 'OTHER_HISTORY' && (this.#uuid === undefined || theirs.history === undefined);
+    const needsDigests = code === 'OTHER_HISTORY' && (this.#uuid.id === undefined || theirs.history === undefined);
     const isTooEarly = needsDigests && this.#isReplaying;
-    if (this.status?.serving === true || isTooEarly) this.#mismatches.clear(theirs.id);
+    const isServing = this.status?.serving === true && !this.#options.membership.isRestoring;
+    if (isServing || isTooEarly) this.#mismatches.clear(theirs.id);
     else if (isOutgoing && this.#mismatches.onDifference(difference, theirs, this.#isEmpty)) this.#exit(difference);
     return new PeerError(code, message);
   }
@@ -341,46 +355,6 @@ export class ClusterIdentity implements HandshakeHooks {
   }
 
   /**
-   * Checks the stored member list, and loads the cluster UUID from the metadata, the snapshot or
-   * the log.
-   */
-  async #loadUuid(found: RecoveredLog): Promise<void> {
-    const { logStore, membership } = this.#options;
-    const { notes } = logStore;
-    if (membership.zxid === undefined) checkMembers(notes?.get('members'), membership.initialIds);
-    this.#uuid = notes?.get('history');
-    this.#parentUuid = notes?.get('parent');
-    if (this.#uuid === undefined) {
-      const named = uuidInSnapshot(this.#options.state) ?? (await uuidInLog(logStore, found));
-      if (named?.isCommitted === true) {
-        ({ id: this.#uuid, parent: this.#parentUuid } = named);
-        await logStore.note?.({ history: named.id, parent: named.parent });
-      } else if (named !== undefined) await logStore.note?.({ candidate: named.id });
-    }
-    this.#passUuidToState();
-  }
-
-  /** Stores the committed cluster UUID, and only then starts reporting it to peers. */
-  #storeUuid(history: string, parent: string | undefined): void {
-    const { logStore, logger } = this.#options;
-    // If the UUID was a candidate here, every member stored it before it was proposed, and the
-    // peers need no second check.
-    const isKeptByAll = logStore.notes?.get('candidate') === history;
-    void (logStore.note?.({ history, parent, candidate: undefined }) ?? Promise.resolve()).then(
-      () => {
-        if (this.#uuid !== undefined) return;
-        this.#uuid = history;
-        this.#parentUuid = parent;
-        this.#passUuidToState();
-        logger.info({ event: 'history', history }, `this server's data belongs to ${describeUuid(history)}`);
-        if (!isKeptByAll) this.#recheckPeers();
-      },
-      // The log store reports its own disk failures, which stop the server.
-      () => undefined,
-    );
-  }
-
-  /**
    * Checks the peers again, since those that connected before the UUID was known here may belong to
    * another cluster.
    */
@@ -390,12 +364,5 @@ export class ClusterIdentity implements HandshakeHooks {
       const why = this.#compare({ ...theirs, id }, true);
       if (why !== undefined) this.#options.disconnect(id, why);
     }
-  }
-
-  #passUuidToState(): void {
-    if (this.#uuid === undefined) return;
-    const id = Buffer.from(this.#uuid, 'hex');
-    const parent = this.#parentUuid === undefined ? undefined : Buffer.from(this.#parentUuid, 'hex');
-    this.#options.state.recall({ historyId: id, parentId: parent });
   }
 }

@@ -8,12 +8,14 @@ import type { ReplicaCore } from '../replica-core.js';
 import { composeIdentity } from './compose-identity.js';
 
 function identityWith(core: Partial<Record<keyof ReplicaCore, unknown>>) {
-  const base = { options: { serverId: 3 }, logger: silentLogger, logStore: {}, node: {}, levelMax: 1 };
-  const all = { ...base, membership: new Membership(3, new Map()), state: new ZnodeStateMachine(), ...core };
+  const base = { options: { serverId: 3 }, logger: silentLogger, logStore: {}, levelMax: 1 };
+  const node = { onStatus: () => undefined, status: { leader: 2 } };
+  const all = { ...base, node, membership: new Membership(3, new Map()), state: new ZnodeStateMachine(), ...core };
   return composeIdentity(all as ReplicaCore, {
     digests: () => [],
     onFatal: () => undefined,
     onConflict: () => undefined,
+    resync: () => undefined,
   });
 }
 
@@ -35,7 +37,6 @@ it('a delayed message from a former leader does not replace the candidate of the
   const handlers = new PeerHandlers();
   identityWith({
     logStore: { note: async (changes: unknown) => void stored.push(changes) },
-    node: { status: { leader: 2 } },
     transport: {
       on: handlers.on.bind(handlers),
       sendControl: (to: number, message: ControlMessage) => void sent.push([to, message]),

@@ -8,7 +8,7 @@ import { UuidAssigner, type UuidAssignerDependencies } from './uuid-assigner.js'
 /** Connects a `ClusterIdentity` to the consensus node and the transport. */
 export function composeIdentity(
   { options, logger, logStore, membership, state, levelMax, node, transport }: ReplicaCore,
-  dependencies: Pick<ClusterIdentityOptions, 'delays' | 'digests' | 'onConflict' | 'onFatal'>,
+  dependencies: Pick<ClusterIdentityOptions, 'delays' | 'digests' | 'onConflict' | 'onFatal' | 'resync'>,
 ): ClusterIdentity {
   const throttle = new LogThrottle();
   const identity = new ClusterIdentity({
@@ -23,6 +23,8 @@ export function composeIdentity(
     remembered: (server) => node.remembered(server),
     forget: (server) => node.forget(server),
     queryPeers: (timeoutMs) => transport.queryPeers(timeoutMs),
+    admits: (id, info) => transport.admits(id, info),
+    redialMaxMs: transport.redialMaxMs,
     disconnect: (peer, reason) => transport.disconnect(peer, reason),
     // Release 0.1 (protocol version 1) treats the UUID command as an empty write and does not store
     // the UUID. Once that write is purged, such a server could not prove that it belongs here.
@@ -34,6 +36,7 @@ export function composeIdentity(
       for (const id of membership.peers) transport.disconnect(id, new PeerError('WAITS_FOR_DATA', reason));
     },
   });
+  node.onStatus((status) => identity.onStatus(status));
   transport.on('keepCandidate', (from, candidate) => {
     // A delayed message from a former leader must not replace the current leader's candidate.
     if (node.status.leader !== from) return;

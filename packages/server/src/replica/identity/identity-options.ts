@@ -7,6 +7,7 @@ import type { StatePoint } from '../../peer/digest-codec.js';
 import type { PeerError } from '../../peer/peer-error.js';
 import type { HandshakeInfo } from '../../peer/handshake-info.js';
 import type { Membership } from '../membership.js';
+import type { ResyncOptions } from '../resync.js';
 import type { IdentityDelays } from './identity-delays.js';
 
 /** What `ClusterIdentity` needs from the rest of the server. */
@@ -28,6 +29,12 @@ export interface ClusterIdentityOptions {
   /** Drops the record of a peer's acks, because the peer has a new data directory. */
   readonly forget: (server: ServerId) => void;
   readonly queryPeers: (timeoutMs: number) => Promise<ReadonlyMap<ServerId, HandshakeInfo>>;
+  /** Whether a server that has passed the handshake with this info may become a peer. */
+  readonly admits: (id: ServerId, info: HandshakeInfo) => boolean;
+  /** The longest pause between a peer's attempts to connect. */
+  readonly redialMaxMs: number;
+  /** Restarts this server's layers, because its directory has turned out to be an older copy. */
+  readonly resync: (options: ResyncOptions) => void;
   readonly disconnect: (from: ServerId, why: PeerError) => void;
   /**
    * Whether a new cluster led by this server gets a UUID. It gets none while a peer runs release

@@ -27,9 +27,10 @@ export interface MemberListConflictOptions {
  * and two clients could hold the same lock.
  *
  * The evidence is incoming connections from servers whose member list includes all of this server's
- * members. Since another cluster could have this address by mistake, the evidence counts only if
+ * members, or whose logged list includes this server: it is then an initial member that has lost
+ * its disk. Since another cluster could have this address by mistake, the evidence counts only if
  * this server has nothing to lose: no client has stored anything, or it started empty a moment ago.
- * The conflict survives a restart, and blocks clients while a majority of the larger list reports
+ * The conflict survives a restart, and blocks clients while a majority of the other list reports
  * it.
  */
 export class MemberListConflict {
@@ -63,9 +64,10 @@ export class MemberListConflict {
    * Called when a server with a different member list connects. Returns true if the conflict has
    * lasted long enough for this server to exit.
    */
-  onDialled({ id, members }: ServerInfo): boolean {
+  onDialled({ id, members, membersZxid }: ServerInfo): boolean {
     const own = this.#options;
-    if (!members.includes(own.id) || !own.membership.ids.every((member) => members.includes(member))) return false;
+    const claimed = membersZxid === undefined ? [own.id, ...own.membership.ids] : [own.id];
+    if (!claimed.every((member) => members.includes(member))) return false;
     const now = own.nowMs();
     const list = members.join(',');
     if (!this.isOpen) {
@@ -96,7 +98,7 @@ export class MemberListConflict {
     if (this.#sinceMs === undefined) return undefined;
     const { id, membership } = this.#options;
     const list = this.#list.replaceAll(',', ', ');
-    return `server ${id} has the members ${membership.ids.join(', ')}, but a cluster with the members ${list} lists it as a member, so it rejects clients. Start it with that member list and an empty data directory, and keep the old directory in case clients have written to it. If it does not belong to that cluster, correct the address in that cluster's list`;
+    return `server ${id} has the members ${membership.ids.join(', ')}, but a cluster with the members ${list} lists it as a member, so it rejects clients. Start it with that member list and an empty data directory, and keep the old directory in case clients have written to it. If that cluster has added members since it was bootstrapped, set initialClusterState to "existing" instead of changing members. If it does not belong to that cluster, correct the address in that cluster's list`;
   }
 
   #keep(list: string | undefined): void {

@@ -4,25 +4,41 @@ import type { Mismatch, ServerInfo } from './find-mismatch.js';
 import type { ClusterIdentityOptions } from './identity-options.js';
 import { LogThrottle } from './log-throttle.js';
 import { hasData, isFresh } from './recovered-log.js';
+import type { ReportedLists } from './reported-lists.js';
 
 /** How long to wait before asking again whether a serving peer still has different limits. */
 const QUERY_AGAIN_MS = 1_000;
+/** The wait for incoming handshakes checks this many times whether it can end early. */
+const WAIT_STEPS = 20;
 
 type Responses = ReadonlyMap<ServerId, HandshakeInfo>;
 
 /** What `StartupCheck` needs from `ClusterIdentity`. */
 interface Identity {
+  readonly lists: ReportedLists;
   readonly mismatchWith: (theirs: ServerInfo) => Mismatch | undefined;
   /** Set once a lasting mismatch means that this server must exit. */
   readonly fatalError: () => Error | undefined;
 }
 
-/** Queries the peers before this server first votes, to find out whether it is safe to do so. */
+/**
+ * Queries the peers before this server first votes, to find out whether it is safe to do so.
+ *
+ * Once members can change, the directory may not name the servers that know better: an older copy
+ * lacks the leader that joined later, and a lost disk leaves only the configured members. Those
+ * servers dial this one, so their handshakes count too.
+ */
 export class StartupCheck {
   readonly #options: ClusterIdentityOptions;
   readonly #identity: Identity;
   readonly #throttle = new LogThrottle();
   #waitsFor: string | undefined;
+  /** The directory as it was at the start. Undefined if it cannot be an older copy, or is repaired. */
+  #found: { readonly log: RecoveredLog; readonly dataIncarnation: string } | undefined;
+  /** The peers that have completed a handshake in this run. */
+  readonly #seen = new Set<ServerId>();
+  #outdated: string | undefined;
+  #isVoting = false;
 
   constructor(options: ClusterIdentityOptions, identity: Identity) {
     this.#options = options;
@@ -37,6 +53,7 @@ export class StartupCheck {
   /** Resolves when the start may continue, with a reason if the directory is an outdated copy. */
   async run(found: RecoveredLog, dataIncarnation: string): Promise<string | undefined> {
     const { options, queryPeers } = this.#options;
+    if (found.damage === undefined && !isFresh(found)) this.#found = { log: found, dataIncarnation };
     let hasWaited = false;
     for (;;) {
       const responses = await queryPeers(options.timing.electionTimeoutMs);
@@ -48,9 +65,55 @@ export class StartupCheck {
         hasWaited = [...responses.values()].every(({ logRecovered }) => logRecovered);
       } else {
         this.#waitsFor = undefined;
-        return this.#findOutdatedCopy(found, dataIncarnation, responses);
+        for (const [id, theirs] of responses) {
+          // A peer from another cluster remembers a different server that has the same id.
+          if (this.#identity.mismatchWith({ ...theirs, id }) === undefined) this.onPeerInfo({ ...theirs, id });
+        }
+        await this.#waitForHandshakes(found);
+        this.#isVoting = true;
+        return this.#outdated;
       }
     }
+  }
+
+  /**
+   * Called for a handshake with a peer of this cluster. Only the first one of a run is evidence,
+   * because afterwards the peer also remembers what this server has acknowledged since its start.
+   */
+  onPeerInfo(theirs: ServerInfo): void {
+    if (!theirs.logRecovered || this.#seen.has(theirs.id)) return;
+    this.#seen.add(theirs.id);
+    // Without a member list in any log, the query has already asked everybody.
+    if (this.#outdated !== undefined || (this.#isVoting && !this.#identity.lists.exists)) return;
+    const reason = (this.#outdated = this.#findOutdatedCopy(theirs));
+    if (reason !== undefined && this.#isVoting) this.#options.resync({ reason, setAside: false, damage: reason });
+  }
+
+  /** Called when this server has caught up with a leader, so its directory lacks nothing. */
+  onCaughtUp(): void {
+    this.#found = undefined;
+  }
+
+  /** Gives running servers the time to dial this one again, if they may know more than it does. */
+  async #waitForHandshakes(found: RecoveredLog): Promise<void> {
+    const { options, redialMaxMs } = this.#options;
+    const stepMs = Math.max(options.timing.electionTimeoutMs, 2 * redialMaxMs) / WAIT_STEPS;
+    for (let step = 0; step < WAIT_STEPS && this.#lacksEvidence(found); step++) {
+      await new Promise((resolve) => setTimeout(resolve, stepMs));
+    }
+  }
+
+  #lacksEvidence(found: RecoveredLog): boolean {
+    const { options, membership } = this.#options;
+    const { lists } = this.#identity;
+    if (!lists.exists) {
+      // A single server that has lost its data may be the one from which a cluster has grown.
+      const mayBootstrap = !hasData(found) && options.initialClusterState === 'auto';
+      return options.acceptsNewMembers && membership.ids.length === 1 && (mayBootstrap || found.damage !== undefined);
+    }
+    if (this.#found === undefined || this.#outdated !== undefined) return false;
+    if (lists.isBehind()) return lists.peers.some((id) => !this.#seen.has(id));
+    return this.#seen.size === 0;
   }
 
   /**
@@ -95,21 +158,18 @@ export class StartupCheck {
    * record about an earlier data incarnation no longer applies. A record about a later one does:
    * it shows that this directory is a copy from before a disk was replaced.
    */
-  #findOutdatedCopy(found: RecoveredLog, dataIncarnation: string, responses: Responses): string | undefined {
+  #findOutdatedCopy({ id, remembered }: ServerInfo): string | undefined {
+    if (this.#found === undefined || remembered === undefined) return undefined;
     const { logger, options } = this.#options;
-    const { acceptedEpoch } = found.hardState;
-    if (found.damage !== undefined || isFresh(found)) return undefined;
-    for (const [id, theirs] of responses) {
-      const { remembered } = theirs;
-      if (remembered === undefined || remembered.dataIncarnation < dataIncarnation) continue;
-      // A peer from another cluster remembers a different server that has the same id.
-      if (this.#identity.mismatchWith({ ...theirs, id }) !== undefined) continue;
-      if (!hasForgotten({ acceptedEpoch, lastZxid: found.lastZxid }, remembered)) continue;
-      const reason = `server ${id} has seen this server acknowledge more than its data directory holds: ${options.dataFolder} is an older copy`;
-      const message = `${reason}. This server does not vote until a leader has repaired it`;
-      logger.error({ event: 'older_copy', peer: id }, message);
-      return reason;
-    }
-    return undefined;
+    const { log, dataIncarnation } = this.#found;
+    if (remembered.dataIncarnation < dataIncarnation) return undefined;
+    if (!hasForgotten({ acceptedEpoch: log.hardState.acceptedEpoch, lastZxid: log.lastZxid }, remembered))
+      return undefined;
+    const reason = `server ${id} has seen this server acknowledge more than its data directory holds: ${options.dataFolder} is an older copy`;
+    logger.error(
+      { event: 'older_copy', peer: id },
+      `${reason}. This server does not vote until a leader has repaired it`,
+    );
+    return reason;
   }
 }
