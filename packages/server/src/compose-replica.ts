@@ -14,7 +14,6 @@ import { Witness } from './replica/digests/witness.js';
 import { handshakeHooks } from './replica/handshake-hooks.js';
 import type { ClusterIdentity } from './replica/identity/cluster-identity.js';
 import { composeIdentity, composeUuidAssigner } from './replica/identity/compose-identity.js';
-import { isReceived, isRestored } from './replica/identity/restored-cluster.js';
 import { composeLevels } from './replica/levels/compose-levels.js';
 import type { FeatureLevels } from './replica/levels/feature-levels.js';
 import { LevelGate } from './replica/levels/level-gate.js';
@@ -52,8 +51,6 @@ export function composeReplica(context: RunContext): Replica {
     timing: { tickMs: timing.tickMs, heartbeatMs: timing.heartbeatMs, electionTimeoutMs: timing.electionTimeoutMs },
     limits: { blockBytesMax, pendingBytesMax, snapshotEveryBytes, snapshotBytesPerSecond },
     emptyFolderVotes: options.initialClusterState === 'always' ? 'always' : 'auto',
-    isReceived: (last) => isReceived(last, logStore),
-    isRestored,
     beforeVoting: (found) => {
       recallMembers(core);
       levels.recall();

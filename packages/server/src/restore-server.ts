@@ -11,7 +11,14 @@ import { bootstrapRestoredData } from './backup/restore/bootstrap-restored-data.
 import { findSource, type FoundSource } from './backup/restore/find-source.js';
 import { OldServers } from './backup/restore/old-servers.js';
 import { parseUntil } from './backup/restore/parse-until.js';
-import { checkRequest, checkSource, ownerWarnings, restoreError, warningsOf } from './backup/restore/restore-checks.js';
+import {
+  checkMembership,
+  checkRequest,
+  checkSource,
+  ownerWarnings,
+  restoreError,
+  warningsOf,
+} from './backup/restore/restore-checks.js';
 import { restoreEpoch } from './backup/restore/restore-epoch.js';
 import type { RestoreReport, RestoreRequest } from './backup/restore/restore-types.js';
 import type { Source } from './backup/restore/source.js';
@@ -46,6 +53,7 @@ export async function restore(options: ServerOptions, request: RestoreRequest): 
   let outcome = 'Nothing was restored, and no data was changed';
   try {
     checkRequest(request);
+    await checkMembership(options);
     const until = request.until === undefined ? undefined : parseUntil(request.until, Date.now());
     found = await findSource(request.from, options, until);
     target = await RestoreTarget.open(options.dataFolder, options);
@@ -76,7 +84,8 @@ async function prepare(
     await servers.check();
     stoppedAtMs = performance.now();
   }
-  const { state, kind, path } = source;
+  const { state, kind, path, highestId } = source;
+  const sourceLevel = state.rules.level;
   const { appliedZxid, timeMs, sessionCount } = state;
   onProgress?.(`Read ${path} up to ${formatZxid(appliedZxid)}, written at ${new Date(timeMs).toISOString()}.`);
   if (source.isUntilIdle) onProgress?.('warning: --until has no effect, because the source has no later write.');
@@ -89,7 +98,7 @@ async function prepare(
   const epoch = restoreEpoch(Math.max(source.epochMax, replacedEpoch, afterEpoch ?? 0), Date.now());
   const history = hexOf(randomId(HISTORY_ID_BYTES));
   const parent = copy ? undefined : source.history;
-  await target.prepare(bootstrapRestoredData(state, { history, parent, epoch }, options));
+  await target.prepare(bootstrapRestoredData(state, { history, parent, epoch, highestId }, options));
 
   const seconds = Math.ceil((safeAtMs - performance.now()) / 1_000);
   if (seconds > 0) onProgress?.(`Waiting ${seconds} s, until the sessions and locks of the old cluster have expired.`);
@@ -112,6 +121,7 @@ async function prepare(
         epoch,
         isEpochKnown,
         isCopy: copy,
+        levels: [sourceLevel, state.rules.level],
         unreached: hasClients ? servers.unreached : [],
       }),
       ...(await ownerWarnings(target.folder)),

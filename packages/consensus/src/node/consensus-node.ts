@@ -172,8 +172,6 @@ export class ConsensusNode<R> {
         inflightBytes: this.#limits.inflightBytes,
         appendBytes: this.#limits.blockBytesMax,
         emptyFolderVotes: this.#options.emptyFolderVotes ?? 'auto',
-        isReceived: this.#options.isReceived,
-        isRestored: this.#options.isRestored,
       },
       {
         ...recovered.hardState,

@@ -102,18 +102,9 @@ export interface NodeOptions<R> {
    * only in a cluster in which no server has data.
    */
   readonly emptyFolderVotes?: 'auto' | 'always' | undefined;
-  /**
-   * For a restored cluster, whose epochs are all above 1: returns whether a log that ends at `last`
-   * was received from a leader. If so, the cluster has already started, even if this server has
-   * adopted no epoch, and servers with empty data directories cannot elect this server. Default:
-   * false.
-   */
+  /** @deprecated It has no effect: a restore writes a member list with one voter instead. */
   readonly isReceived?: ((last: Zxid) => boolean) | undefined;
-  /**
-   * Returns whether a log that ends at `last`, on any server, may have been created by a restore
-   * rather than by a leader. Among servers that have a log, those with empty data directories elect
-   * only such a restored one. Default: false.
-   */
+  /** @deprecated It has no effect, like `isReceived`. */
   readonly isRestored?: ((last: Zxid) => boolean) | undefined;
   /**
    * Called after the log is recovered and before this server joins the protocol. If peers remember

@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto';
 import { compareZxid, endOf, sameZxid, ZXID_ZERO, type Block, type CopySource, type Zxid } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
-import { formatAddress } from '../options/members.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 import { VERSION } from '../base/version.js';
 import type { Membership } from '../replica/membership.js';
@@ -82,7 +81,8 @@ function headOf({ options, membership, state }: BackupOrigin, snapshotZxid: Zxid
     history: historyId && Buffer.from(historyId).toString('hex'),
     parentHistory: parentId && Buffer.from(parentId).toString('hex'),
     serverId: options.serverId,
-    members: [...membership.members].map(([id, address]) => ({ id, address: formatAddress(address) })),
+    members: membership.committedList.members.map(({ id, address }) => ({ id, address })),
+    memberList: membership.committed,
     firstLimits: state.firstLimits,
     limits,
     maxSessionTimeoutMs: options.timing.maxSessionTimeoutMs,

@@ -1,4 +1,4 @@
-import type { Zxid } from '@zkl/consensus';
+import { memberListFault, type LoggedMemberList, type Zxid } from '@zkl/consensus';
 import {
   LEVEL_MAX,
   LEVEL_PLANS,
@@ -25,7 +25,10 @@ export interface BackupHead {
   readonly history?: string | undefined;
   readonly parentHistory?: string | undefined;
   readonly serverId: number;
+  /** The members of `memberList` or, without one, the configured members. */
   readonly members: readonly { readonly id: number; readonly address: string }[];
+  /** The last committed member list. Absent if the log has none, as always below feature level 3. */
+  readonly memberList?: LoggedMemberList | undefined;
   /**
    * The limits used to replay the part of the log from before feature level 1, which does not
    * record them.
@@ -65,6 +68,14 @@ const limits = z.object({
   valueBytesMax: count.min(1).max(VALUE_BYTES_LIMIT_MAX),
   sessionsMax: count.min(1).max(SESSIONS_LIMIT_MAX),
 });
+const memberList = z
+  .object({
+    voters: z.array(z.array(count)),
+    members: z.array(z.object({ id: count, address: z.string(), wantsVote: z.boolean() })),
+    removed: z.array(count),
+    highestId: count,
+  })
+  .refine((list) => memberListFault(list) === undefined);
 const logHead = z.object({ history, after: zxid });
 const backupHead = z.object({
   release: name,
@@ -75,6 +86,7 @@ const backupHead = z.object({
   parentHistory: history,
   serverId: count,
   members: z.array(z.object({ id: count, address: z.string() })),
+  memberList: z.optional(z.object({ zxid, list: memberList })),
   firstLimits: limits,
   limits,
   maxSessionTimeoutMs: count,

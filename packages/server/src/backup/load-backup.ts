@@ -8,6 +8,7 @@ import {
   sameZxid,
   ZXID_ZERO,
   type Block,
+  type LoggedMemberList,
   type Zxid,
 } from '@zkl/consensus';
 import { BackupError, unusable } from './backup-error.js';
@@ -25,6 +26,8 @@ export type Until = { readonly zxid: Zxid } | { readonly timeMs: number };
 export interface LoadedBackup extends RestoredFile {
   /** The highest zxid in the file or directory, even if it is after `until`. */
   readonly latestZxid: Zxid;
+  /** The last member list in the file or directory, even if it is after `until`. */
+  readonly latestList: LoggedMemberList | undefined;
   /** Sentences for the operator about what could not be verified. */
   readonly warnings: readonly string[];
 }
@@ -47,7 +50,7 @@ async function loadFile(path: string, until: Until | undefined): Promise<LoadedB
   const { head } = restored;
   if (isAfter(head, until))
     throw unusable(`${path} contains the state at ${show(head)}, and cannot restore an earlier one`);
-  return { ...restored, latestZxid: head.zxid, warnings: [] };
+  return { ...restored, latestZxid: head.zxid, latestList: head.memberList, warnings: [] };
 }
 
 async function loadFolder(folder: string, until: Until | undefined): Promise<LoadedBackup> {
@@ -73,7 +76,8 @@ async function loadFolder(folder: string, until: Until | undefined): Promise<Loa
   }
   const warnings =
     digests.mismatch === undefined ? [] : [`The restored state is not verified: ${digests.mismatch.message}.`];
-  return { ...restored, warnings, latestZxid: maxZxid(await latestIn(files), restored.state.appliedZxid) };
+  const { latestZxid, latestList } = await latestIn(files);
+  return { ...restored, warnings, latestList, latestZxid: maxZxid(latestZxid, restored.state.appliedZxid) };
 }
 
 /** Throws if the last digests differ from the replayed state. @throws BackupError */
@@ -143,22 +147,29 @@ export function writesWanted(block: Block, until: Until | undefined): number {
   return 'zxid' in until && until.zxid.epoch === block.epoch ? until.zxid.counter - block.firstCounter + 1 : 0;
 }
 
-async function latestIn({ backups, logs }: FollowFiles): Promise<Zxid> {
-  let latest = [...backups, ...logs].map(({ zxid }) => zxid).reduce(maxZxid, ZXID_ZERO);
-  const onBlock = (block: Block): boolean => {
-    latest = maxZxid(latest, endOf(block));
-    return true;
-  };
-  for (const { path } of logs.filter(({ chain }, at) => logs[at + 1]?.chain !== chain)) {
-    try {
-      const head = await withFrames(path, beginLog);
-      await withFrames(path, (frames) => decodeLog(frames, head, { onBlock }));
-    } catch (error) {
-      // Ignore damage in a part of the log that the restore does not need.
-      if (!(error instanceof BackupError)) throw error;
-    }
+async function latestIn(files: FollowFiles): Promise<Pick<LoadedBackup, 'latestZxid' | 'latestList'>> {
+  const { backups, logs } = files;
+  const newest = backups.at(-1)!;
+  const recent = logsAfter(newest, files);
+  let latestZxid = [...backups, ...logs].map(({ zxid }) => zxid).reduce(maxZxid, ZXID_ZERO);
+  let latestList = (await readBackupHead(newest.path).catch(ignoreDamage))?.memberList;
+  for (const log of logs.filter((one, at) => recent.includes(one) || logs[at + 1]?.chain !== one.chain)) {
+    const onBlock = (block: Block): boolean => {
+      const [zxid, list] = [endOf(block), recent.includes(log) ? block.members : undefined];
+      latestZxid = maxZxid(latestZxid, zxid);
+      if (list !== undefined && compareZxid(zxid, latestList?.zxid ?? ZXID_ZERO) > 0) latestList = { zxid, list };
+      return true;
+    };
+    await withFrames(log.path, beginLog)
+      .then((head) => withFrames(log.path, (frames) => decodeLog(frames, head, { onBlock })))
+      .catch(ignoreDamage);
   }
-  return latest;
+  return { latestZxid, latestList };
+}
+
+/** For damage in a part of the directory that the restore does not need. */
+function ignoreDamage(error: unknown): undefined {
+  if (!(error instanceof BackupError)) throw error;
 }
 
 /** The zxid of a write, and its time in milliseconds since 1970. */

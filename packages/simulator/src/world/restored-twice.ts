@@ -1,4 +1,5 @@
-import { FileLogStore, MemoryDisk } from '@zkl/log-store';
+import { encodeSnapshotPrefix } from '@zkl/consensus';
+import { FileLogStore, MemoryDisk, type RestoredData } from '@zkl/log-store';
 import { bootstrapRestoredData, resolveOptions, restoreEpoch } from '@zkl/server/testing';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import type { Events } from '../shared/run-events.js';
@@ -83,7 +84,7 @@ function* restore(
       random: () => random.below(2 ** 32),
     });
     await store.open();
-    await store.installSnapshot(data.zxid, oneByOne(data.chunks));
+    await store.installSnapshot(data.zxid, snapshotOf(data));
     await store.note(data.notes);
     await store.write({ blocks: [], hardState: data.hardState });
     await store.raiseFormat(data.format);
@@ -94,6 +95,7 @@ function* restore(
   empty.start();
 }
 
-async function* oneByOne(chunks: Iterable<Uint8Array>): AsyncIterable<Uint8Array> {
+async function* snapshotOf({ memberList, chunks }: RestoredData): AsyncIterable<Uint8Array> {
+  yield encodeSnapshotPrefix(memberList!);
   for (const chunk of chunks) yield await Promise.resolve(chunk);
 }

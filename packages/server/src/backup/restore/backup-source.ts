@@ -4,15 +4,14 @@ import { backupsIn } from '../backup-file.js';
 import { BackupError, loadBackup, readBackupHead, type BackupHead, type Until } from '../index.js';
 import { ServerError } from '../../base/server-error.js';
 import { hexOf } from '../../replica/identity/ids.js';
-import { parseAddress } from '../../options/members.js';
-import type { Source } from './source.js';
+import { oldMembersOf, type Source } from './source.js';
 
 /** What follows the cluster id and UUID in a name that `zkl backup save` has chosen. */
 const TIME_AND_ZXID = /\d{8}T\d{6}Z-[0-9a-f]{16}\.zklb$/;
 
 /** Reads and verifies a backup file, or a directory of `zkl backup follow`. */
 export async function readBackupSource(kind: 'backup' | 'followFolder', path: string, until?: Until): Promise<Source> {
-  const { head, state, latestZxid, warnings } = await loadBackup(path, until);
+  const { head, state, latestZxid, latestList, warnings } = await loadBackup(path, until);
   const { historyId } = state.rules;
   const beside = kind === 'backup' ? await latestEpochIn(dirname(path), head.clusterId) : 0;
   return {
@@ -24,8 +23,7 @@ export async function readBackupSource(kind: 'backup' | 'followFolder', path: st
     committedZxid: state.appliedZxid,
     isUntilIdle: until !== undefined && compareZxid(state.appliedZxid, latestZxid) === 0,
     epochMax: Math.max(latestZxid.epoch, beside),
-    memberIds: head.members.map(({ id }) => id),
-    members: new Map(head.members.map(({ id, address }) => [id, parseAddress(address)])),
+    ...oldMembersOf([{ members: head.members, highestId: 0 }, ...(latestList === undefined ? [] : [latestList.list])]),
     maxSessionTimeoutMs: head.maxSessionTimeoutMs,
     warnings,
   };

@@ -1,11 +1,11 @@
-import { joinOperations } from '@zkl/consensus';
+import { joinOperations, type LoggedMemberList, type ServerId } from '@zkl/consensus';
 import type { RestoredData } from '@zkl/log-store';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
-import { encodeCommand, LEVEL_WITHOUT_POLICY } from '@zkl/wire';
+import { encodeCommand, LEVEL_OF_MEMBERS, LEVEL_WITHOUT_POLICY } from '@zkl/wire';
 import { ServerError } from '../../base/server-error.js';
 import { idsOf } from '../../replica/identity/recovered-log.js';
 import { newDataIncarnation } from '../../replica/identity/ids.js';
-import { ORIGIN_NOTE } from '../../replica/identity/restored-cluster.js';
+import { formatAddress } from '../../options/members.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 
 /** Number of sessions that one write expires. */
@@ -19,6 +19,8 @@ export interface RestoredIdentity {
   readonly history: string;
   readonly parent: string | undefined;
   readonly epoch: number;
+  /** The highest server id that the old cluster has assigned. Default: 0. */
+  readonly highestId?: ServerId | undefined;
 }
 
 /**
@@ -34,9 +36,9 @@ export function bootstrapRestoredData(
 ): RestoredData {
   const { history, parent, epoch } = begun;
   const name = { id: Buffer.from(history, 'hex'), parent: parent === undefined ? parent : Buffer.from(parent, 'hex') };
-  // Raise the feature level to at least 1, where snapshots store the cluster UUID and servers of
-  // release 0.1 are rejected.
-  const level = Math.max(state.rules.level, LEVEL_WITHOUT_POLICY);
+  const memberList = memberListOf(begun, options);
+  // From level 1 on, snapshots store the cluster UUID, and servers of release 0.1 are rejected.
+  const level = Math.max(state.rules.level, memberList === undefined ? LEVEL_WITHOUT_POLICY : LEVEL_OF_MEMBERS);
   const writes = [encodeCommand({ kind: 'raiseLevel', level, limits: state.rules.limits, history: name })];
   const sessions = Array.from(state.sessions(), ({ id }) => id);
   for (let at = 0; at < sessions.length; at += SESSIONS_PER_WRITE) {
@@ -52,11 +54,31 @@ export function bootstrapRestoredData(
   return {
     zxid: state.appliedZxid,
     chunks: state.snapshot(),
-    // Keep currentEpoch 0: servers with empty data directories may vote only for a server that has
-    // not adopted an epoch yet.
-    hardState: { acceptedEpoch: epoch, currentEpoch: 0 },
-    notes: { history, parent, members: idsOf(options).join(','), life: newDataIncarnation(), [ORIGIN_NOTE]: 'yes' },
+    memberList,
+    // A single server adopts its first epoch when it starts, which marks the directory as used.
+    hardState: { acceptedEpoch: epoch, currentEpoch: options.members.size > 1 ? epoch : 0 },
+    notes: { history, parent, members: idsOf(options).join(','), life: newDataIncarnation() },
     format: level + 1,
     segmentBytes: options.limits.logSegmentBytes,
+  };
+}
+
+/**
+ * The restored server is the only voter, so it leads without help from servers that lack the data.
+ * The other members are observers. The counter 0 in the list's zxid marks the restore as
+ * unfinished: the leader rejects clients until it has promoted them.
+ *
+ * A single server needs a list only if it has `join`, since it may then restart without `members`.
+ */
+function memberListOf(
+  { epoch, highestId = 0 }: RestoredIdentity,
+  options: ServerOptions,
+): LoggedMemberList | undefined {
+  const ids = idsOf(options);
+  if (ids.length === 1 && options.join.length === 0) return undefined;
+  const members = ids.map((id) => ({ id, address: formatAddress(options.members.get(id)!), wantsVote: true }));
+  return {
+    zxid: { epoch, counter: ids.length > 1 ? 0 : 1 },
+    list: { voters: [[options.serverId]], members, removed: [], highestId: Math.max(highestId, ...ids) },
   };
 }

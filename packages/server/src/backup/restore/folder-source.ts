@@ -6,8 +6,9 @@ import type { ClusterLimits } from '@zkl/wire';
 import { writesWanted, type Until } from '../load-backup.js';
 import { ServerError } from '../../base/server-error.js';
 import { hexOf } from '../../replica/identity/ids.js';
+import { isUnfinishedOldRestore } from '../../replica/identity/recovered-log.js';
 import { limitsOf } from '../../replica/levels/feature-levels.js';
-import type { Source } from './source.js';
+import { oldMembersOf, type Source } from './source.js';
 
 /**
  * Replays the data directory of a stopped server. The tail of its log is kept even if it is not
@@ -44,11 +45,29 @@ export async function readFolderSource(path: string, configured: ClusterLimits, 
     committedZxid: minZxid(folder.committedZxid, state.appliedZxid),
     isUntilIdle: until !== undefined && !isCut && damage === '',
     epochMax: folder.epochMax,
-    memberIds: folder.notes.get('members')?.split(',').map(Number) ?? [],
-    members: new Map(),
+    ...oldMembersOf(folder.memberLists.map(({ list }) => list)),
+    ...(folder.memberLists.length === 0 && { memberIds: folder.notes.get('members')?.split(',').map(Number) ?? [] }),
     maxSessionTimeoutMs: 0,
-    warnings: damage === '' ? [] : [`${path} is damaged: ${damage}`],
+    warnings: [...(damage === '' ? [] : [`${path} is damaged: ${damage}`]), ...missingWritesWarnings(path, folder)],
   };
+}
+
+/** Warns if the cluster may have acknowledged writes without this directory. */
+function missingWritesWarnings(path: string, { identity, hardState, notes, memberLists }: StoppedFolder): string[] {
+  if (isUnfinishedOldRestore(notes, hardState?.currentEpoch)) {
+    return [
+      `${path} was restored by release 0.2, and has never served. ` +
+        'If another server has served since that restore, it has later writes: restore from its directory instead.',
+    ];
+  }
+  const last = memberLists.at(-1);
+  // No write is acknowledged until the list that a restore wrote is replaced.
+  if (last === undefined || last.zxid.counter === 0 || identity === undefined) return [];
+  if (last.list.voters.every((set) => set.includes(identity.serverId))) return [];
+  return [
+    `Server ${identity.serverId} was not a voter, so ${path} may lack acknowledged writes. ` +
+      "If a voter's directory has survived, compare the two with zkl-server inspect.",
+  ];
 }
 
 /**
@@ -83,11 +102,12 @@ async function replay(folder: StoppedFolder, state: ZnodeStateMachine, until: Un
 }
 
 /**
- * Returns the cluster UUID that clients last saw. If the directory was restored but never elected a
- * leader, that is the UUID from before that restore.
+ * Returns the cluster UUID that clients last saw. If the directory was restored but has never
+ * served, that is the UUID from before that restore.
  */
-function knownHistory({ notes, hardState }: StoppedFolder, state: ZnodeStateMachine): string | undefined {
-  const isUnused = hardState?.currentEpoch === 0 && hardState.acceptedEpoch === state.appliedZxid.epoch;
+function knownHistory({ notes, hardState, memberLists }: StoppedFolder, state: ZnodeStateMachine): string | undefined {
+  const hasNeverLed = hardState?.currentEpoch === 0 && hardState.acceptedEpoch === state.appliedZxid.epoch;
+  const isUnused = hasNeverLed || memberLists.at(-1)?.zxid.counter === 0;
   const { historyId } = state.rules;
   return (isUnused ? notes.get('parent') : undefined) ?? notes.get('history') ?? (historyId && hexOf(historyId));
 }

@@ -7,7 +7,7 @@ import { WatchedFiles } from '../../base/watched-files.js';
 import type { HandshakeInfo } from '../../peer/handshake-info.js';
 import { describeUuid } from '../../replica/identity/find-mismatch.js';
 import { silentLogger } from '../../base/logger.js';
-import { formatAddress, type MemberAddress, type Members } from '../../options/members.js';
+import { formatAddress, type MemberAddress } from '../../options/members.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import { dialPeer } from '../../peer/dial.js';
 import { INCARNATION_BYTES } from '../../peer/handshake-codec.js';
@@ -19,6 +19,8 @@ import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/empty-handshake-hooks.js';
 import { ServerTls } from '../../security/tls/server-tls.js';
 
 const PROBE_EVERY_MS = 1_000;
+/** For an address in `join`. No server has this id, so any server there refuses the probe. */
+const UNKNOWN_ID = 0;
 /**
  * How long to wait for a server that is just starting to find out whether its data directory is
  * empty.
@@ -55,10 +57,11 @@ export class OldServers {
     this.#isStrict = isStrict;
     this.#signal = signal;
     this.add(options.members);
+    this.add(options.join.map((address) => [UNKNOWN_ID, address]));
   }
 
   /** Adds members to check. Returns true if any address is new. */
-  add(members: Members): boolean {
+  add(members: Iterable<readonly [ServerId, MemberAddress]>): boolean {
     const { size } = this.#members;
     for (const [id, address] of members) {
       const key = formatAddress(address);
@@ -81,11 +84,11 @@ export class OldServers {
     const running: string[] = [];
     for (const [at, [id, address]] of asked.entries()) {
       const answer = answers[at];
-      const who = `server ${id} at ${formatAddress(address)}`;
+      const who = `${id === UNKNOWN_ID ? 'the server' : `server ${id}`} at ${formatAddress(address)}`;
       if (answer instanceof PeerError && (NOT_RUNNING.has(answer.code) || (!this.#isStrict && isUnclear(answer)))) {
         if (address !== members.get(serverId)) unreached.push(who);
       } else if (answer instanceof PeerError || !answer?.logRecovered || !answer.empty || answer.serving) {
-        running.push(`${who} ${describe(answer)}`);
+        running.push(`${who} ${describe(answer, id)}`);
       }
     }
     this.unreached = unreached;
@@ -137,9 +140,9 @@ function isUnclear({ code, cause }: PeerError): boolean {
   return code === 'HANDSHAKE_TIMEOUT' || (code === 'TLS_FAILED' && cause !== undefined);
 }
 
-function describe(answer: ProbeResult): string {
+function describe(answer: ProbeResult, id: ServerId): string {
   if (answer instanceof PeerError) {
-    return answer.code === 'UNKNOWN_SERVER'
+    return answer.code === 'UNKNOWN_SERVER' || (answer.code === 'WRONG_SERVER' && id === UNKNOWN_ID)
       ? 'is still running'
       : `seems to be running, but cannot be queried: ${answer.message}`;
   }
@@ -154,7 +157,8 @@ function probeIdentityOf(options: ServerOptions): LocalIdentity {
     const hasFiles = options.tls.mode !== 'off' && options.tls.mode !== 'auto';
     const tls = hasFiles ? new ServerTls(options, silentLogger, files) : undefined;
     return {
-      ...peerSecurityOf(options, silentLogger, files, tls),
+      // Even a single server has peers here, because the old cluster may have had more members.
+      ...peerSecurityOf(options, silentLogger, files, tls, true),
       id: options.serverId,
       clusterId: options.clusterId,
       secret: options.peerSecret ?? '',

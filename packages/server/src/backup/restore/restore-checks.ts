@@ -1,12 +1,14 @@
 import { stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { LogStoreError } from '@zkl/log-store';
+import { LogStoreError, readStoppedFolder } from '@zkl/log-store';
 import { OtherLimitsError, SnapshotDamagedError } from '@zkl/state-machine';
+import { LEVEL_OF_MEMBERS } from '@zkl/wire';
 import { BackupError } from '../index.js';
 import { ServerError } from '../../base/server-error.js';
 import { toServerError } from '../../base/to-server-error.js';
 import { idsOf } from '../../replica/identity/recovered-log.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
+import { formatAddress } from '../../options/members.js';
 import { limitsToRaise } from '../../options/message-sizes.js';
 import type { RestoreRequest } from './restore-types.js';
 import type { Source } from './source.js';
@@ -29,6 +31,17 @@ export function checkRequest({ from, afterEpoch = 0, wait = true, copy = false }
   if (typeof wait !== 'boolean' || typeof copy !== 'boolean') refuse('wait and copy must be true or false');
   if (Number.isInteger(afterEpoch) && afterEpoch >= 0 && afterEpoch <= EPOCH_MAX) return;
   refuse(`--after-epoch must be an integer from 0 to ${EPOCH_MAX}: a zxid or a fencing token divided by 2^32`);
+}
+
+/** Rejects the options of a server that joined, since they do not say which cluster to create. */
+export async function checkMembership({ isInitial, serverId, ownAddress, dataFolder }: ServerOptions): Promise<void> {
+  if (isInitial) return;
+  const folder = await readStoppedFolder(dataFolder).catch(() => undefined);
+  const id = folder?.identity?.serverId ?? (serverId || 1);
+  refuse(
+    `the option members must list the servers of the restored cluster, including this one: add --server-id ${id} --members ${id}=${formatAddress(ownAddress)}. ` +
+      'Append the other servers to --members, or let them join after the restore',
+  );
 }
 
 /**
@@ -56,6 +69,8 @@ export function warningsOf(
     readonly epoch: number;
     readonly isEpochKnown: boolean;
     readonly isCopy: boolean;
+    /** The feature levels of the source and of the restored cluster. */
+    readonly levels: readonly [number, number];
     readonly unreached: readonly string[];
   },
 ): string[] {
@@ -66,11 +81,21 @@ export function warningsOf(
       `The members were ${before}, and are ${now} now. If that is a mistake, restore again with --members.`,
     );
   }
-  // A data directory stores member ids but no addresses, so members missing from the options could
-  // not be probed.
+  // Without a member list, a data directory stores member ids but no addresses, so members missing
+  // from the options could not be probed.
   const unasked = source.memberIds.filter((id) => !options.members.has(id) && !source.members.has(id));
   if (!found.isCopy && unasked.length > 0) {
     warnings.push(`These former members could not be checked: ${unasked.join(', ')}. Make sure that each is stopped.`);
+  }
+  const [sourceLevel, level] = found.levels;
+  const mayHaveGrown = sourceLevel >= LEVEL_OF_MEMBERS && options.acceptsNewMembers;
+  if (!found.isCopy && source.kind !== 'dataFolder' && mayHaveGrown) {
+    warnings.push(
+      'Servers that joined after this backup could not be checked. If any did, make sure that each is stopped.',
+    );
+  }
+  if (sourceLevel < LEVEL_OF_MEMBERS && level >= LEVEL_OF_MEMBERS) {
+    warnings.push(`The feature level rose from ${sourceLevel} to ${level}. All servers must run release 0.3 or later.`);
   }
   if (found.unreached.length > 0) {
     warnings.push(

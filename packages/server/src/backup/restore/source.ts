@@ -1,6 +1,6 @@
 import type { ServerId, Zxid } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
-import type { Members } from '../../options/members.js';
+import { parseAddress, type Members } from '../../options/members.js';
 
 /** The state and metadata that a restore has read, from any kind of source. */
 export interface Source {
@@ -18,11 +18,26 @@ export interface Source {
   /** The highest epoch found in the source, including the part that is not restored. */
   readonly epochMax: number;
   /**
-   * This and the next two fields describe the old cluster. Each is empty or 0 if the source does
+   * This and the next three fields describe the old cluster. Each is empty or 0 if the source does
    * not record it.
    */
   readonly memberIds: readonly ServerId[];
   readonly members: Members;
+  readonly highestId: ServerId;
   readonly maxSessionTimeoutMs: number;
   readonly warnings: readonly string[];
+}
+
+interface OldList {
+  readonly members: readonly { readonly id: ServerId; readonly address: string }[];
+  readonly highestId: ServerId;
+}
+
+/** Describes the old cluster by its member lists, oldest first. A member of any may be running. */
+export function oldMembersOf(lists: readonly OldList[]): Pick<Source, 'memberIds' | 'members' | 'highestId'> {
+  return {
+    memberIds: lists.at(-1)?.members.map(({ id }) => id) ?? [],
+    members: new Map(lists.flatMap(({ members }) => members.map(({ id, address }) => [id, parseAddress(address)]))),
+    highestId: Math.max(0, ...lists.map(({ highestId }) => highestId)),
+  };
 }

@@ -44,6 +44,15 @@ export function isFresh(found: RecoveredLog): boolean {
   return !hasData(found) && found.hardState.acceptedEpoch === 0;
 }
 
+/**
+ * Whether release 0.2 restored this directory for a cluster of several, and it has adopted no epoch
+ * since. It must not become the only voter: the other servers may have received its data, elected a
+ * leader and served without it.
+ */
+export function isUnfinishedOldRestore(notes: LogStore['notes'], currentEpoch: number | undefined): boolean {
+  return notes?.has('restored-here') === true && notes.get('members')?.includes(',') === true && currentEpoch === 0;
+}
+
 /** A cluster UUID, in hex, that a server found in its own snapshot or log. */
 export interface FoundUuid {
   readonly id: string;
