@@ -45,7 +45,6 @@ describe.concurrent('the first transfer of restored data', () => {
     expect(others.map((server) => server.status()).filter(({ caughtUp, znodes }) => caughtUp && znodes === 1)).toEqual(
       [],
     );
-    // All have promised an epoch, and the others have adopted none.
     await site.kill();
     await site.serve([1, 2, 3], EXISTING);
     expect(await site.list()).toEqual(['/kept']);
@@ -64,22 +63,22 @@ describe.concurrent('the first transfer of restored data', () => {
     expect(await site.list()).toEqual(['/kept']);
   });
 
-  it.for(['founder', 'guest'])('does not let a lost disk elect a %s that missed writes', async (third, { expect }) => {
+  it.for(['before', 'after'])('does not let a lost disk elect a server that stopped %s the promotion', async (when, { expect }) => {
     await using cleanup = new Cleanup();
     const site = await restoredSite(cleanup);
-    await (third === 'guest' ? site.serve([1, 2], EXISTING) : site.start(1));
+    await (when === 'after' ? site.serve([1, 2], EXISTING) : site.start(1));
     await killWithSnapshot(site);
-    // It counts as if it had come in time to be a founder.
-    if (third === 'founder') await site.serve([2], { initialClusterState: 'always' });
+    if (when === 'before') await site.serve([2], EXISTING);
     await site.create('/written');
     await site.kill();
     await site.wipe([2]);
     const [empty] = await Promise.all([site.start(2, EXISTING), site.start(3, EXISTING)]);
     await delay(ELECTION_MS);
     expect(empty.status()).toMatchObject({ epoch: 0, standing: 'fresh' });
-    // A guest has no vote, so the majority is lost.
-    if (third === 'guest') return;
-    await site.serve([1]);
+    // Server 3 never had a vote, so the majority is lost.
+    await site.wipe([2, 3]);
+    await site.restore(1, site.path(1));
+    await site.serve([1, 2, 3], EXISTING);
     expect(await site.list()).toEqual(['/kept', '/written']);
   });
 });
