@@ -27,7 +27,12 @@ describe.concurrent('after a membership change', () => {
 
     await changing.run(2);
     await changing.untilMembers([1], [2]);
-    await until('server 2 to take over', () => client.cluster.removeMembers([1]).then(() => true, () => false));
+    await until('server 2 to take over', () =>
+      client.cluster.removeMembers([1]).then(
+        () => true,
+        () => false,
+      ),
+    );
     await changing.untilMembers([2]);
     await client.create('/late');
     await cluster.stop([1]);

@@ -63,22 +63,25 @@ describe.concurrent('the first transfer of restored data', () => {
     expect(await site.list()).toEqual(['/kept']);
   });
 
-  it.for(['before', 'after'])('does not let a lost disk elect a server that stopped %s the promotion', async (when, { expect }) => {
-    await using cleanup = new Cleanup();
-    const site = await restoredSite(cleanup);
-    await (when === 'after' ? site.serve([1, 2], EXISTING) : site.start(1));
-    await killWithSnapshot(site);
-    if (when === 'before') await site.serve([2], EXISTING);
-    await site.create('/written');
-    await site.kill();
-    await site.wipe([2]);
-    const [empty] = await Promise.all([site.start(2, EXISTING), site.start(3, EXISTING)]);
-    await delay(ELECTION_MS);
-    expect(empty.status()).toMatchObject({ epoch: 0, standing: 'fresh' });
-    // Server 3 never had a vote, so the majority is lost.
-    await site.wipe([2, 3]);
-    await site.restore(1, site.path(1));
-    await site.serve([1, 2, 3], EXISTING);
-    expect(await site.list()).toEqual(['/kept', '/written']);
-  });
+  it.for(['before', 'after'])(
+    'does not let a lost disk elect a server that stopped %s the promotion',
+    async (when, { expect }) => {
+      await using cleanup = new Cleanup();
+      const site = await restoredSite(cleanup);
+      await (when === 'after' ? site.serve([1, 2], EXISTING) : site.start(1));
+      await killWithSnapshot(site);
+      if (when === 'before') await site.serve([2], EXISTING);
+      await site.create('/written');
+      await site.kill();
+      await site.wipe([2]);
+      const [empty] = await Promise.all([site.start(2, EXISTING), site.start(3, EXISTING)]);
+      await delay(ELECTION_MS);
+      expect(empty.status()).toMatchObject({ epoch: 0, standing: 'fresh' });
+      // Server 3 never had a vote, so the majority is lost.
+      await site.wipe([2, 3]);
+      await site.restore(1, site.path(1));
+      await site.serve([1, 2, 3], EXISTING);
+      expect(await site.list()).toEqual(['/kept', '/written']);
+    },
+  );
 });

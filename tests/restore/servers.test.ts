@@ -69,7 +69,7 @@ describe.concurrent('a restored cluster', () => {
     expect(await site.list()).toEqual(['/kept']);
   });
 
-  it('keeps an empty server that has promised from electing an old one', async ({ expect }) => {
+  it('keeps an empty server whose transfer failed from electing an old one', async ({ expect }) => {
     await using cleanup = new Cleanup();
     const site = await threeWithData(cleanup);
     await site.kill();
@@ -79,12 +79,13 @@ describe.concurrent('a restored cluster', () => {
     const store = await openDataFolder(site.path(2), { serverId: 2, clusterId: 'zkl' });
     const install = vi.spyOn(store, 'installSnapshot').mockRejectedValue(new Error('the transfer breaks'));
     await using empty = await createServerIn({ openStore: () => Promise.resolve(store) }, site.optionsOf(2));
-    await until('its promise', () => install.mock.calls.length > 0);
+    await until('the transfer', () => install.mock.calls.length > 0);
     await Promise.all([site.kill(), empty.stop({ graceful: false })]);
 
     site.log.lines.length = 0;
-    await Promise.all([site.start(2, EXISTING), site.start(3)]);
-    await site.logged(/joined a quorum|joins no other cluster.*holds cluster UUID/);
+    const [waiting, old] = await Promise.all([site.start(2, EXISTING), site.start(3)]);
+    await until('their connection', () => old.status().notServing?.includes('server 2 cannot vote'));
+    expect(waiting.status().standing).toBe('fresh');
     expect(site.log.events('serving')).toEqual([]);
     await site.kill([2]);
     await site.start(1);

@@ -58,7 +58,12 @@ describe('format 1', () => {
     [{ zxid: { epoch: 9, counter: 9 } }, /does not end at 0x900000009/],
     [{ level: 99, release: '9.0.0' }, /level 99.*use release 9.0.0/],
     [{ clusterId: '\u001b[2J' }, /header is malformed/],
-    [{ memberList: { zxid: { epoch: 1, counter: 1 }, list: { voters: [[2]], members: [], removed: [], highestId: 2 } } }, /header is malformed/],
+    [
+      {
+        memberList: { zxid: { epoch: 1, counter: 1 }, list: { voters: [[2]], members: [], removed: [], highestId: 2 } },
+      },
+      /header is malformed/,
+    ],
   ])('refuses right checksums around a head with %j', async (wrong, told) => {
     const { head, state } = await readBackup(BACKUP);
     const pieces: Buffer[] = [];

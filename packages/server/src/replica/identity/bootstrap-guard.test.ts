@@ -97,6 +97,14 @@ describe('servers without data begin no cluster', () => {
     expect(later.reason).toMatch(/run "zkl-server restore" .* instead, start all servers with new data directories$/);
   });
 
+  it('after release 0.2 has found a restored server', () => {
+    const logStore = { notes: new Map([['restored-elsewhere', '3 aa']]) };
+    const guard = new BootstrapGuard({ id: 1, membership: { ids: [1, 2, 3] }, logStore, isForced: false });
+    guard.recall();
+    expect(guard.refuse(blank(2, [1, 2, 3]))?.message).toContain('has seen data on server 3:');
+    expect(guard.forget()).toHaveProperty('restored-elsewhere', undefined);
+  });
+
   it('unless the operator says that empty folders vote', () => {
     const founding = folderOf([1, 2, 3], true)();
     founding.onFound(blank(3, [1, 2, 3], WITH_DATA), true);

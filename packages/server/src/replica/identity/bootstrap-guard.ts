@@ -4,7 +4,6 @@ import { PeerError } from '../../peer/peer-error.js';
 import type { HandshakeInfo } from '../../peer/handshake-info.js';
 import type { Membership } from '../membership.js';
 import type { ServerInfo } from './find-mismatch.js';
-import { RESTORED_NOTE, RestoredCluster } from './restored-cluster.js';
 
 /**
  * Metadata keys for what an empty server has learned about its peers, so that it survives a
@@ -12,6 +11,8 @@ import { RESTORED_NOTE, RestoredCluster } from './restored-cluster.js';
  */
 const LISTS = 'lists-elsewhere';
 const DATA = 'data-elsewhere';
+/** Written by release 0.2: the id of a server with restored data, and its cluster UUID. */
+const RESTORED = 'restored-elsewhere';
 
 /** What `BootstrapGuard` needs to know about this server. */
 export interface BootstrapGuardOptions {
@@ -25,11 +26,6 @@ export interface BootstrapGuardOptions {
    * false.
    */
   readonly isExisting?: boolean | undefined;
-  /**
-   * Called when a peer with restored data is found. All current peer connections must then be
-   * closed.
-   */
-  readonly onRestored?: ((reason: string) => void) | undefined;
 }
 
 /**
@@ -46,7 +42,7 @@ export interface BootstrapGuardOptions {
  *   is server 3, and server 2 loses its disk after committing a write with server 1, servers 2 and
  *   3 would continue without the write. The election also prevents this, except with an older
  *   release.
- * - If `initialClusterState` is `existing`, or once it has found a restored server.
+ * - If `initialClusterState` is `existing`.
  *
  * The guard works by refusing connections to other empty servers, which need each other only to
  * bootstrap. It stores what it has learned in the data directory, so a restart changes nothing. To
@@ -59,11 +55,9 @@ export class BootstrapGuard {
   /** The peers that were serving in a cluster of several when they last responded. */
   readonly #serving = new Set<ServerId>();
   readonly #data = new Set<ServerId>();
-  readonly #restored: RestoredCluster;
 
   constructor(options: BootstrapGuardOptions) {
     this.#options = options;
-    this.#restored = new RestoredCluster(options.id, options.logStore);
   }
 
   /**
@@ -79,13 +73,13 @@ export class BootstrapGuard {
         'the data directory is empty and initialClusterState is "existing", but there is no other member to copy data from: check dataDir and members, or restore a backup',
       );
     }
-    this.#restored.recall();
     const { notes } = this.#options.logStore;
     for (const entry of entriesOf(notes?.get(LISTS))) {
       const [id = '', list = ''] = entry.split('=');
       if (list !== this.#options.membership.ids.join(',')) this.#lists.set(Number(id), list);
     }
-    for (const id of entriesOf(notes?.get(DATA))) this.#data.add(Number(id));
+    const restored = entriesOf(notes?.get(RESTORED)).slice(0, 1);
+    for (const id of [...entriesOf(notes?.get(DATA)), ...restored]) this.#data.add(Number(id));
   }
 
   /**
@@ -95,7 +89,7 @@ export class BootstrapGuard {
   forget(): Record<string, undefined> {
     this.#lists.clear();
     this.#data.clear();
-    return { [LISTS]: undefined, [DATA]: undefined, [RESTORED_NOTE]: undefined };
+    return { [LISTS]: undefined, [DATA]: undefined, [RESTORED]: undefined };
   }
 
   /**
@@ -103,11 +97,6 @@ export class BootstrapGuard {
    * that has a logged member list. Returns true if there is a new reason not to bootstrap.
    */
   onFound(theirs: ServerInfo, belongs: boolean): boolean {
-    const mustDisconnect = belongs && this.#restored.onFound(theirs);
-    if (this.#restored.reason !== undefined) {
-      if (mustDisconnect) this.#options.onRestored?.(this.#restored.reason);
-      return false;
-    }
     const before = this.#noted();
     const list = theirs.members.join(',');
     const own = this.#options.membership.ids.join(',');
@@ -132,7 +121,6 @@ export class BootstrapGuard {
 
   /** Why this empty server must not connect to that peer, or undefined if it may. */
   refuse(theirs: HandshakeInfo): PeerError | undefined {
-    if (this.#restored.reason !== undefined) return this.#restored.refuse(theirs);
     if (!theirs.logRecovered || theirs.currentEpoch > 0) return undefined;
     if (!theirs.empty) {
       if (this.#options.isForced) return undefined;
@@ -154,7 +142,6 @@ export class BootstrapGuard {
 
   /** Why this server must not bootstrap a cluster, or undefined if it may. */
   get reason(): string | undefined {
-    if (this.#restored.reason !== undefined) return this.#restored.reason;
     const { id, membership, isForced, isExisting } = this.#options;
     const [other] = this.#lists;
     if (other !== undefined) {

@@ -9,7 +9,7 @@ import { VERSION } from '../../base/version.js';
 import { MemberListConflict } from './member-list-conflict.js';
 import { MismatchTracker } from './mismatch-tracker.js';
 import { describeEmptyDirectories } from './empty-directories.js';
-import { checkMembers, hasData, hasLogged, isFresh } from './recovered-log.js';
+import { checkMembers, hasData, hasLogged, isFresh, isUnfinishedOldRestore } from './recovered-log.js';
 import { BootstrapGuard } from './bootstrap-guard.js';
 import { hexOf, newClusterUuid, newDataIncarnation } from './ids.js';
 import type { HandshakeInfo } from '../../peer/handshake-info.js';
@@ -21,6 +21,9 @@ import type { ClusterIdentityOptions } from './identity-options.js';
 
 /** How often to check whether another cluster still lists this server as a member. */
 const CHECK_AGAIN_MS = 1_000;
+
+const UNFINISHED_OLD_RESTORE =
+  'this data directory was restored by release 0.2, and has never served. If other servers have served since that restore, start them. Otherwise stop all servers, and run "zkl-server restore" with this directory as the source';
 
 /**
  * Keeps servers with unrelated data from forming one cluster. Consensus assumes that all logs share
@@ -59,7 +62,7 @@ export class ClusterIdentity implements HandshakeHooks {
     this.#mismatches = new MismatchTracker(id, () => performance.now(), options.delays);
     const [isForced, isExisting] = [initialClusterState === 'always', initialClusterState === 'existing'];
     const own = { id, membership: options.membership, logStore: options.logStore };
-    this.#bootstrap = new BootstrapGuard({ ...own, isForced, isExisting, onRestored: options.onRestored });
+    this.#bootstrap = new BootstrapGuard({ ...own, isForced, isExisting });
     this.#lists = new ReportedLists(options.membership);
     this.#startup = new StartupCheck(options, {
       lists: this.#lists,
@@ -188,15 +191,21 @@ export class ClusterIdentity implements HandshakeHooks {
       this.#conflictReason ??
       this.#startup.waitsFor ??
       (this.#isEmpty ? this.#bootstrap.reason : undefined) ??
-      this.#emptyDirectoriesReason
+      this.#noLeaderReason
     );
   }
 
-  get #emptyDirectoriesReason(): string | undefined {
+  get #noLeaderReason(): string | undefined {
     if (this.status !== undefined && this.status.role !== 'looking') return undefined;
+    const currentEpoch = this.#recovered && this.#currentEpoch;
+    if (isUnfinishedOldRestore(this.#options.logStore.notes, currentEpoch)) return UNFINISHED_OLD_RESTORE;
     const { serverId } = this.#options.options;
     const all = new Map(this.#peerInfos).set(serverId, this.localInfo(serverId, false));
     return describeEmptyDirectories([...all].map(([id, told]) => ({ ...told, id })));
+  }
+
+  get #currentEpoch(): number {
+    return Math.max(this.#recovered?.hardState.currentEpoch ?? 0, this.status?.epoch ?? 0);
   }
 
   localInfo(to: ServerId, isQuery: boolean): HandshakeInfo {
@@ -223,7 +232,7 @@ export class ClusterIdentity implements HandshakeHooks {
       logRecovered: found !== undefined,
       serving: status?.serving === true && this.#conflictReason === undefined && !membership.isRestoring,
       empty: !hasLogged(status, found),
-      currentEpoch: Math.max(found?.hardState.currentEpoch ?? 0, status?.epoch ?? 0),
+      currentEpoch: this.#currentEpoch,
       committed: maxZxid(status?.applied ?? ZXID_ZERO, found?.committedZxid ?? ZXID_ZERO),
       history: this.#uuid.id,
       parent: this.#uuid.parent,
@@ -309,10 +318,12 @@ export class ClusterIdentity implements HandshakeHooks {
    * Disconnects from peers that have no data either, with which this server could otherwise
    * bootstrap an empty cluster.
    */
-  #disconnectEmptyPeers({ serving, membersZxid }: HandshakeInfo): void {
-    // Finding a serving cluster with a member list is the normal start of a server that joins.
-    if (!serving || membersZxid === undefined)
-      this.#options.logger.error({ event: 'begins_nothing' }, this.#bootstrap.reason);
+  #disconnectEmptyPeers({ id: peer, serving, membersZxid, isRestoring }: ServerInfo): void {
+    const { logger } = this.#options;
+    // Finding a cluster that is being restored, or serves with a member list, is a normal start.
+    if (isRestoring)
+      logger.info({ event: 'waits_for_restored' }, `server ${peer} has restored data; waiting for a copy`);
+    else if (!serving || membersZxid === undefined) logger.error({ event: 'begins_nothing' }, this.#bootstrap.reason);
     for (const [id, theirs] of this.#peerInfos) {
       const why = this.#bootstrap.refuse(theirs);
       if (why !== undefined) this.#options.disconnect(id, why);

@@ -1,8 +1,6 @@
-import { PeerError } from '../../peer/peer-error.js';
 import type { ReplicaCore } from '../replica-core.js';
 import { ClusterIdentity } from './cluster-identity.js';
 import type { ClusterIdentityOptions } from './identity-options.js';
-import { LogThrottle } from './log-throttle.js';
 import { UuidAssigner, type UuidAssignerDependencies } from './uuid-assigner.js';
 
 /** Connects a `ClusterIdentity` to the consensus node and the transport. */
@@ -10,7 +8,6 @@ export function composeIdentity(
   { options, logger, logStore, membership, state, levelMax, node, transport }: ReplicaCore,
   dependencies: Pick<ClusterIdentityOptions, 'delays' | 'digests' | 'onConflict' | 'onFatal' | 'resync'>,
 ): ClusterIdentity {
-  const throttle = new LogThrottle();
   const identity = new ClusterIdentity({
     ...dependencies,
     options,
@@ -29,12 +26,6 @@ export function composeIdentity(
     // Release 0.1 (protocol version 1) treats the UUID command as an empty write and does not store
     // the UUID. Once that write is purged, such a server could not prove that it belongs here.
     assignsUuid: () => transport.speaks(2) && transport.connectedSpeak(2),
-    onRestored: (reason) => {
-      if (throttle.isDue(reason)) logger.info({ event: 'waits_for_restored' }, reason);
-      // Release 0.1 reports no cluster UUID and cannot hold restored data, so stop talking to it.
-      transport.speakFrom(2);
-      for (const id of membership.peers) transport.disconnect(id, new PeerError('WAITS_FOR_DATA', reason));
-    },
   });
   node.onStatus((status) => identity.onStatus(status));
   transport.on('keepCandidate', (from, candidate) => {

@@ -16,12 +16,3 @@ it('is silent where all are empty, or none is', () => {
   expect(describeEmptyDirectories(both(true))).toBeUndefined();
   expect(describeEmptyDirectories(both(false))).toBeUndefined();
 });
-
-it('advises no second restore after one', () => {
-  expect(
-    describeEmptyDirectories([
-      { id: 1, empty: false, currentEpoch: 0 },
-      { id: 2, empty: true },
-    ]),
-  ).toBeUndefined();
-});

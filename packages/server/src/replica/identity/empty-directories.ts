@@ -4,11 +4,6 @@ import type { ServerId } from '@zkl/consensus';
 export interface ReportedLog {
   readonly id: ServerId;
   readonly empty: boolean;
-  /**
-   * 0 if the server has adopted no epoch, as after a restore. Empty servers may vote for such a
-   * server.
-   */
-  readonly currentEpoch?: number;
 }
 
 /**
@@ -20,7 +15,7 @@ export function describeEmptyDirectories(servers: readonly ReportedLog[]): strin
     `server${those.length === 1 ? '' : 's'} ${those.map(({ id }) => id).join(', ')}`;
   const empty = servers.filter((server) => server.empty).sort((a, b) => a.id - b.id);
   const holding = servers.filter((server) => !server.empty).sort((a, b) => a.id - b.id);
-  if (empty.length === 0 || holding.every(({ currentEpoch }) => currentEpoch === 0)) return undefined;
+  if (empty.length === 0 || holding.length === 0) return undefined;
   const folders = empty.length === 1 ? 'its data directory is' : 'their data directories are';
   return (
     `${named(empty)} cannot vote: ${folders} empty, while there is data on ${named(holding)}. ` +

@@ -48,6 +48,4 @@ export interface ClusterIdentityOptions {
    * ends.
    */
   readonly onConflict: (reason: string | undefined) => void;
-  /** Called when this empty server finds a peer with restored data. See `RestoredCluster`. */
-  readonly onRestored?: ((reason: string) => void) | undefined;
 }
