@@ -55,7 +55,7 @@ async function measureSaves(
   print: Print,
 ): Promise<void> {
   await using client = createClient({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
-  await fill(client, options);
+  await fillTree(client, options);
   await writeDuring(client, options, sleep(options.seconds * 500));
   print(`${options.znodes} znodes of ${options.valueBytes} bytes, ${options.rate} writes/s asked for`);
   for (let round = 0; round < options.rounds; round++) {
@@ -74,7 +74,11 @@ async function measureSaves(
   }
 }
 
-async function fill(client: Client, { znodes, valueBytes }: BenchBackupOptions): Promise<void> {
+/** Creates this many znodes, spread over 1,000 parents. */
+export async function fillTree(
+  client: Client,
+  { znodes, valueBytes }: Pick<BenchBackupOptions, 'znodes' | 'valueBytes'>,
+): Promise<void> {
   const value = new Uint8Array(valueBytes);
   await Promise.all(Array.from({ length: FOLDERS }, (_, index) => client.create(`/f${index}`, '')));
   let next = 0;

@@ -1,6 +1,7 @@
 /** `npm run bench -- <what>`: measures clusters of server processes on this machine. */
 import { Command, InvalidArgumentError } from 'commander';
 import { benchBackup } from './bench-backup.js';
+import { benchMembers } from './bench-members.js';
 import { benchNames } from './bench-names.js';
 import { benchProfile } from './bench-profile.js';
 import { benchRestart } from './bench-restart.js';
@@ -54,6 +55,15 @@ program
   .option('--rate <n>', 'writes a second', positive, 5_000)
   .option('--rounds <n>', 'restarts of each server', positive, 5)
   .action((options: Parameters<typeof benchRolling>[0]) => benchRolling(options, print));
+program
+  .command('members')
+  .description('what clients notice of membership changes and leadership transfers; time to add a server')
+  .option('--rate <n>', 'writes a second', positive, 20_000)
+  .option('--changes <n>', 'removals and promotions of a voter', positive, 5)
+  .option('--transfers <n>', 'of leadership', positive, 20)
+  .option('--znodes <n>', 'that the new server receives', positive, 1_000_000)
+  .option('--value-bytes <n>', 'of each znode and write', positive, 100)
+  .action((options: Parameters<typeof benchMembers>[0]) => benchMembers(options, print));
 program
   .command('names')
   .description('from a right name in DNS to a server that serves; needs namespaces of Linux')

@@ -15,6 +15,8 @@ export interface ClientsReport {
   readonly writes: number;
   /** What went wrong: a call that failed, a write that was lost or done twice, a change that a watch left out. */
   readonly faults: readonly string[];
+  /** How often the watch started over from the current state, after its first event. */
+  readonly resets: number;
 }
 
 /**
@@ -43,6 +45,8 @@ export class Clients {
   #holding: locks.Holding | undefined;
   #watching: Promise<void> | undefined;
   #writes = 0;
+  #resets = 0;
+  #hasEvents = false;
 
   private constructor(clients: readonly sdk.Client[], watcher: sdk.Client) {
     this.#clients = clients;
@@ -88,7 +92,7 @@ export class Clients {
     }
     if (this.#holding?.signal.aborted !== false) this.#faults.push('the lock was lost');
     await this.#comeToEndOfWatch();
-    return { writes: this.#writes, faults: this.#faults };
+    return { writes: this.#writes, faults: this.#faults, resets: this.#resets };
   }
 
   async close(): Promise<void> {
@@ -158,6 +162,8 @@ export class Clients {
   }
 
   #onEvent(event: sdk.WatchEvent): void {
+    if (event.type === 'reset' && this.#hasEvents) this.#resets++;
+    this.#hasEvents = true;
     if (event.type === 'reset') {
       for (const { path, stat } of event.nodes) this.#told.set(path, stat.version);
       return;

@@ -29,6 +29,7 @@ export class MixedCluster implements AsyncDisposable {
   readonly endpoints: readonly string[];
   readonly #members: Readonly<Record<string, string>>;
   readonly #folder: string;
+  readonly #args: readonly string[];
   readonly #client: Client;
   readonly #running = new Map<number, Running>();
   /** A test that is given up leaves no servers behind. */
@@ -36,17 +37,18 @@ export class MixedCluster implements AsyncDisposable {
     for (const { child } of this.#running.values()) child.kill('SIGKILL');
   };
 
-  private constructor(members: Readonly<Record<string, string>>, folder: string) {
+  private constructor(members: Readonly<Record<string, string>>, folder: string, args: readonly string[]) {
     process.once('exit', this.#onExit);
+    this.#args = args;
     this.#members = members;
     this.#folder = folder;
     this.endpoints = Object.values(members);
     this.#client = createClient({ endpoints: this.endpoints, discover: false });
   }
 
-  /** Three servers, serving. */
-  static async start(program: ServerProgram): Promise<MixedCluster> {
-    const cluster = new MixedCluster(await membersOf(3), await mkdtemp(join(tmpdir(), 'zkl-upgrade-')));
+  /** Three servers, serving. They get `args` at every start. */
+  static async start(program: ServerProgram, args: readonly string[] = []): Promise<MixedCluster> {
+    const cluster = new MixedCluster(await membersOf(3), await mkdtemp(join(tmpdir(), 'zkl-upgrade-')), args);
     try {
       await Promise.all(cluster.ids.map((id) => cluster.spawn(id, program)));
       for (const id of cluster.ids) await cluster.counts(id);
@@ -72,7 +74,7 @@ export class MixedCluster implements AsyncDisposable {
     const members = Object.entries(this.#members).map(([member, address]) => `${member}=${address}`);
     const own = ['--server-id', `${id}`, '--members', members.join(), '--data-folder', this.dataFolder(id)];
     const environment = Object.entries(process.env).filter(([name]) => !name.startsWith('ZKL_'));
-    const child = spawn(process.execPath, [program.file, ...own, '--log-format', 'json', ...args], {
+    const child = spawn(process.execPath, [program.file, ...own, '--log-format', 'json', ...this.#args, ...args], {
       stdio: ['ignore', log.fd, log.fd],
       env: Object.fromEntries(environment),
     });

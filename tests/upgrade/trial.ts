@@ -56,7 +56,8 @@ export async function changeReleases({ releases, sdk, rate, onChange }: TrialOpt
   }
 }
 
-async function changeServer(
+/** Stops one server, and waits until it counts again with the program of another release. */
+export async function changeServer(
   cluster: MixedCluster,
   clients: Clients,
   serverId: number,

@@ -1,5 +1,5 @@
 import { ClusterError } from './cluster/errors.js';
-import { CLUSTER_FOLDER } from './cluster/cluster-file.js';
+import { CLUSTER_FOLDER, readClusterFile } from './cluster/cluster-file.js';
 import type { ProcessCluster } from './cluster/process-cluster.js';
 import { openProcessCluster, startProcessCluster } from './cluster/start-process-cluster.js';
 import { Connection } from './commands/context.js';
@@ -11,7 +11,6 @@ import { columnsOf, Output } from './output/output.js';
 import { createStyle, wantsColors } from './output/style.js';
 import { fitLines } from './output/wrap.js';
 
-const SIZE = 3;
 /** The first of three easily remembered ports. If they are taken, free ports are used instead. */
 const PORT_BASE = 7001;
 
@@ -25,14 +24,14 @@ interface Served {
 async function serve(signal: AbortSignal): Promise<Served> {
   try {
     return {
-      cluster: await startProcessCluster({ size: SIZE, folder: CLUSTER_FOLDER, signal, ...(await ports()) }),
+      cluster: await startProcessCluster({ folder: CLUSTER_FOLDER, signal, ...(await ports()) }),
       started: true,
     };
   } catch (error) {
     if (!(error instanceof ClusterError)) throw error;
     if (error.code === 'CLUSTER_RUNNING') return { cluster: await openProcessCluster(CLUSTER_FOLDER), started: false };
     if (error.code !== 'PORT_IN_USE') throw error;
-    return { cluster: await startProcessCluster({ size: SIZE, folder: CLUSTER_FOLDER, signal }), started: true };
+    return { cluster: await startProcessCluster({ folder: CLUSTER_FOLDER, signal }), started: true };
   }
 }
 
@@ -61,7 +60,9 @@ async function run(signal: AbortSignal): Promise<number> {
   const colors = wantsColors({ isTTY: stdout.isTTY, environment: env });
   const style = createStyle(colors);
   const say = (text: string): boolean => stdout.write(`${fitLines(text, columnsOf(stdout))}\n`);
-  say(style.quiet(`zkl: three servers on this machine, with their data in ./${CLUSTER_FOLDER}`));
+  const size = (await readClusterFile(CLUSTER_FOLDER))?.members.length ?? 3;
+  const servers = size === 3 ? 'three servers' : size === 1 ? 'one server' : `${size} servers`;
+  say(style.quiet(`zkl: ${servers} on this machine, with their data in ./${CLUSTER_FOLDER}`));
   const { cluster, started } = await serve(signal);
   try {
     if (!started) say('the servers are already running: this shell uses them, and leaves them running on exit');

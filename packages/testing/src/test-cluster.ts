@@ -51,8 +51,11 @@ const TIMING = { tickMs: 5, heartbeatMs: 20, electionTimeoutMs: 250 };
  */
 const LIMITS = { historyChangesMax: 10_000, historyBytesMax: 4 * 1024 * 1024 };
 const SERVERS_MAX = 9;
+/** The limit on all servers, including those that are added later. */
+const SERVER_IDS_MAX = 31;
 
 const hostOf = (id: ServerId): string => `server-${id}.test`;
+const endpointOf = (id: ServerId): string => `${hostOf(id)}:${7_000 + id}`;
 
 /**
  * Starts a cluster of real servers in this process. They run the same code as `zkl-server`, on an
@@ -75,7 +78,7 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
   if (!Number.isInteger(servers) || servers < 1 || servers > SERVERS_MAX) {
     throw new TestClusterError('BAD_ARGUMENTS', `servers = ${servers}: must be an integer from 1 to ${SERVERS_MAX}`);
   }
-  const hosts = Array.from({ length: servers }, (_, index) => hostOf(index + 1));
+  const hosts = Array.from({ length: SERVER_IDS_MAX }, (_, index) => hostOf(index + 1));
   const certificates = options.tls === true ? await makeTestCertificates(hosts) : undefined;
   const cluster = new TestCluster(servers, options, certificates);
   try {
@@ -89,8 +92,10 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
 
 /** An in-process cluster. Create it with {@link startTestCluster}. */
 export class TestCluster implements AsyncDisposable {
-  /** The servers, ordered by id: 1, 2, 3, ... */
-  readonly servers: readonly TestServer[];
+  readonly #servers: TestServer[];
+  readonly #options: TestClusterOptions;
+  /** The initial members. */
+  readonly #members: Readonly<Record<string, string>>;
   readonly #network = new MemoryNetwork();
   readonly #clients = new Set<Client>();
   readonly #stopWarning = warnOfFakeTimers();
@@ -102,24 +107,14 @@ export class TestCluster implements AsyncDisposable {
     this.#certificates = certificates;
     this.#timeoutMs = options.timeoutMs ?? 10_000;
     const ids = Array.from({ length: size }, (_, index) => index + 1);
-    const endpointOf = (id: ServerId): string => `${hostOf(id)}:${7_000 + id}`;
-    const members = Object.fromEntries(ids.map((id) => [id, endpointOf(id)]));
-    this.servers = ids.map((id) => {
-      const server: CreateServerOptions = {
-        logger: false,
-        initialClusterState: 'always',
-        insecurePeers: true,
-        ...options.server,
-        ...(certificates && {
-          tls: { mode: 'required', peers: 'required', ...certificates.server, ...options.server?.tls },
-        }),
-        timing: { ...TIMING, ...options.server?.timing },
-        limits: { ...LIMITS, ...options.server?.limits },
-        serverId: id,
-        members,
-      };
-      return new TestServer(id, endpointOf(id), server, this.#network, options.surroundings?.(id));
-    });
+    this.#options = options;
+    this.#members = Object.fromEntries(ids.map((id) => [id, endpointOf(id)]));
+    this.#servers = ids.map((id) => this.#newServer(id));
+  }
+
+  /** The servers, ordered by id: 1, 2, 3, ... Those that were removed from the cluster stay here. */
+  get servers(): readonly TestServer[] {
+    return this.#servers;
   }
 
   /** The endpoints of the servers, for clients of this cluster. */
@@ -194,6 +189,22 @@ export class TestCluster implements AsyncDisposable {
     });
   }
 
+  /**
+   * Starts a new server with the next id, and resolves with it when it has joined and is serving.
+   * It becomes a voter later, if that makes the number of voters odd. To remove a server, call
+   * `client.cluster.removeMembers`, and then stop it.
+   *
+   * @throws {@link TestClusterError} `WRONG_STATE` if the cluster has had 31 servers.
+   */
+  async addServer(): Promise<TestServer> {
+    const id = this.#servers.length + 1;
+    if (id > SERVER_IDS_MAX)
+      throw new TestClusterError('WRONG_STATE', `a test cluster can have at most ${SERVER_IDS_MAX} servers`);
+    const joining = { join: this.endpoints, advertise: endpointOf(id), initialClusterState: 'existing' } as const;
+    this.#servers.push(this.#newServer(id, joining));
+    return this.restart(id);
+  }
+
   /** Kills the leader. Resolves with the killed server once a new leader has been elected. */
   async killLeader(): Promise<TestServer> {
     const killed = await this.leader();
@@ -261,5 +272,25 @@ export class TestCluster implements AsyncDisposable {
     await Promise.all(this.servers.filter(({ state }) => state !== 'down').map((server) => server.kill()));
     this.#network.close();
     await this.#certificates?.remove();
+  }
+
+  #newServer(id: ServerId, own: CreateServerOptions = {}): TestServer {
+    const { server: given, surroundings } = this.#options;
+    const certificates = this.#certificates;
+    const options: CreateServerOptions = {
+      logger: false,
+      initialClusterState: 'always',
+      insecurePeers: true,
+      // No server can join without a secret.
+      ...(given?.peerSecretFile === undefined && { peerSecret: 'the secret of a test cluster' }),
+      ...given,
+      ...(certificates && { tls: { mode: 'required', peers: 'required', ...certificates.server, ...given?.tls } }),
+      timing: { ...TIMING, ...given?.timing },
+      limits: { ...LIMITS, ...given?.limits },
+      serverId: id,
+      members: this.#members,
+      ...own,
+    };
+    return new TestServer(id, endpointOf(id), options, this.#network, surroundings?.(id));
   }
 }

@@ -85,6 +85,7 @@ export class TestServer {
       {
         ...this.#surroundings,
         clock,
+        storedServerId: () => Promise.resolve(this.id),
         openStore: () => Promise.resolve(this.#disk.open()),
         listen: (onConnection) => Promise.resolve(this.#listen(onConnection)),
         connect: (address) => asSocket(this.#network.connect(this.id, `${address.host}:${address.port}`)),

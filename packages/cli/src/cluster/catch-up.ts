@@ -1,4 +1,5 @@
 import type { ServerStatus } from '@zkl/client-sdk';
+import { newestList, voterIdsOf } from './member-list.js';
 import { type LogLine, readLogTail } from './server-log.js';
 import type { ProcessCluster, WaitingOptions } from './process-cluster.js';
 import { nextLogStart } from './server-process.js';
@@ -19,7 +20,7 @@ export interface CatchUp {
    * was serving.
    */
   readonly target: bigint | undefined;
-  /** Whether a majority of the servers, including this one, was responding. */
+  /** Whether a majority of the voters was responding. */
   readonly hasMajority: boolean;
   /** When it first responded to a status request; `caughtUpMs` is when it had applied `target`. */
   readonly answeredMs: number;
@@ -54,7 +55,9 @@ export async function restartAndCatchUp(
     const { status } = members.find((member) => member.id === id) ?? {};
     if (!status) return undefined;
     answered ??= { status, atMs: performance.now() - start };
-    hasMajority = members.filter((member) => member.status).length > members.length / 2;
+    const list = newestList(members);
+    const voters = list === undefined ? members.map((member) => member.id) : voterIdsOf(list);
+    hasMajority = members.filter((member) => member.status && voters.includes(member.id)).length > voters.length / 2;
     // A majority may never serve, for example if its data directories are empty.
     const isElecting = hasMajority && !status.serving && performance.now() - start < answered.atMs + ELECTION_MS;
     if (target === undefined) return isElecting ? undefined : status;

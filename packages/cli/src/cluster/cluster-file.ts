@@ -12,6 +12,17 @@ export const CLUSTER_FILE = 'cluster.json';
 /** Maximum size of a local cluster. More servers would only compete for the same disk. */
 export const CLUSTER_SIZE_MAX = 15;
 
+/** @throws ClusterError INVALID_OPTION unless a local cluster can have this many servers. */
+export function requireClusterSize(size: number): void {
+  if (Number.isInteger(size) && size >= 1 && size <= CLUSTER_SIZE_MAX) return;
+  const hint = 'Use an odd number: 3 servers tolerate one failure, and 5 tolerate two.';
+  throw new ClusterError(
+    'INVALID_OPTION',
+    `a local cluster must have 1 to ${CLUSTER_SIZE_MAX} servers, not ${size}`,
+    hint,
+  );
+}
+
 const processSchema = z.strictObject({ pid: z.int().positive(), startTime: z.string().min(1) });
 
 const memberSchema = z.strictObject({
@@ -21,6 +32,7 @@ const memberSchema = z.strictObject({
   dataFolder: z.string().min(1),
   logFile: z.string().min(1),
   process: processSchema.nullable(),
+  isJoining: z.literal(true).optional(),
 });
 
 const clusterSchema = z
@@ -32,6 +44,7 @@ const clusterSchema = z
     folder: folderIdentitySchema.optional(),
     tls: z.strictObject({ caFile: z.string(), certFile: z.string(), keyFile: z.string() }).optional(),
     policyFile: z.string().min(1).optional(),
+    isResized: z.literal(true).optional(),
     members: z.array(memberSchema).min(1).max(CLUSTER_SIZE_MAX),
   })
   .refine(
@@ -51,9 +64,11 @@ const clusterSchema = z
  *   Absent in files written by early versions.
  * - `tls`, `policyFile`: the certificate files of the caller `ops`, and the policy, relative to the
  *   directory. Present only if the cluster uses them.
+ * - `isResized`: the servers' logs may contain a member list, with their addresses.
  * - `members[]`: `id`, `host` and `port` (one port for clients and peers), `dataFolder` and
  *   `logFile` (relative, so that the directory can be moved), and `process`: the process id and
- *   start time, or null if the server was stopped.
+ *   start time, or null if the server was stopped. `isJoining` marks the new servers of a resize
+ *   that has not finished.
  */
 export type ClusterFile = z.infer<typeof clusterSchema>;
 

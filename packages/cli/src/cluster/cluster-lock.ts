@@ -13,10 +13,11 @@ const WAIT_MS = 10_000;
  * restart servers at the same time would overwrite each other's changes to `cluster.json`. If the
  * lock's holder has died, the lock is taken over.
  *
+ * @param name - The lock file, for work that must not block other changes to `cluster.json`.
  * @throws ClusterError CLUSTER_LOCKED if a running process holds the lock for more than 10 s.
  */
-export async function withClusterLock<T>(folder: string, work: () => Promise<T>): Promise<T> {
-  const path = join(folder, LOCK_FILE);
+export async function withClusterLock<T>(folder: string, work: () => Promise<T>, name = LOCK_FILE): Promise<T> {
+  const path = join(folder, name);
   const self = await identifyProcess(process.pid);
   if (!self) throw new Error('cannot determine the start time of this process');
   const release = await acquire(path, self);

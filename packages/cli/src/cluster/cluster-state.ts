@@ -78,14 +78,21 @@ export class ClusterState {
    * Replaces members by id, under the lock. `change` receives the freshly read file. In a copied
    * directory the file is left unchanged.
    */
-  async update(change: (file: ClusterFile) => Promise<readonly ClusterFileMember[]>): Promise<void> {
-    await withClusterLock(this.folder, async () => {
-      const file = await this.refresh();
+  update(change: (file: ClusterFile) => Promise<readonly ClusterFileMember[]>): Promise<void> {
+    return this.replace(async (file) => {
       const changed = new Map((await change(file)).map((member) => [member.id, member]));
+      return { ...file, members: file.members.map((member) => changed.get(member.id) ?? member) };
+    });
+  }
+
+  /** Like {@link ClusterState.update}, but replaces the whole file. */
+  async replace(change: (file: ClusterFile) => Promise<ClusterFile>): Promise<void> {
+    await withClusterLock(this.folder, async () => {
+      const changed = await change(await this.refresh());
       if (this.origin) return;
-      const members = file.members.map((member) => changed.get(member.id) ?? member);
-      this.#found = { file: { ...file, folder: await identifyFolder(this.folder), members }, origin: undefined };
-      await writeClusterFile(this.folder, this.file);
+      const file = { ...changed, folder: await identifyFolder(this.folder) };
+      await writeClusterFile(this.folder, file);
+      this.#found = { file, origin: undefined };
     });
   }
 

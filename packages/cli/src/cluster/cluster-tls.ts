@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
@@ -18,7 +17,6 @@ export interface ClusterTls {
 /** Paths are relative to the cluster directory, so that the directory can be moved. */
 export const TLS_FOLDER = 'tls';
 const CLIENT_FILES: ClusterTls = { caFile: 'tls/ca.pem', certFile: 'tls/ops.pem', keyFile: 'tls/ops.key' };
-const SECRET_FILE = 'tls/peer.secret';
 const POLICY_FILE = 'policy.yaml';
 
 const FIRST_POLICY = `# The access policy. Servers reload this file within 10 s of a change.
@@ -32,8 +30,8 @@ cluster:
 `;
 
 /**
- * Creates missing certificates and the peer secret, renews old certificates, and returns the
- * cluster file with their paths added.
+ * Creates missing certificates, renews old ones, and returns the cluster file with their paths
+ * added.
  *
  * @throws ClusterError INVALID_OPTION if the certificates cannot be created.
  */
@@ -43,10 +41,9 @@ export async function withTls(folder: string, cluster: ClusterFile, wantsPolicy:
       ? new ClusterError('INVALID_OPTION', cause.message, cause.hint, { cause })
       : cause;
   });
-  // Without a peer secret, any user of this machine could pose as a server and bypass the policy.
-  await writeIfMissing(resolve(folder, SECRET_FILE), `${randomBytes(32).toString('hex')}\n`, 0o600);
   if (!wantsPolicy) return { ...cluster, tls: CLIENT_FILES };
-  await writeIfMissing(resolve(folder, POLICY_FILE), FIRST_POLICY, 0o644);
+  const policy = resolve(folder, POLICY_FILE);
+  if (!existsSync(policy)) await writeFile(policy, FIRST_POLICY, { mode: 0o644, flush: true });
   return { ...cluster, tls: CLIENT_FILES, policyFile: POLICY_FILE };
 }
 
@@ -56,14 +53,13 @@ export function clientTlsOf(folder: string, { tls }: ClusterFile): ClusterTls | 
   return tls && { caFile: at(tls.caFile), certFile: at(tls.certFile), keyFile: at(tls.keyFile) };
 }
 
-/** The `zkl-server` flags for one member's certificate, peer secret and policy. */
+/** The `zkl-server` flags for one member's certificate and policy. */
 export function tlsArgs(folder: string, { tls, policyFile }: ClusterFile, id: number): string[] {
   if (tls === undefined) return [];
   const own = resolve(folder, TLS_FOLDER, `server-${id}`);
   return [
     ...['--tls-mode', 'required', '--tls-peers', 'required', '--tls-ca-file', resolve(folder, tls.caFile)],
     ...['--tls-cert-file', `${own}.pem`, '--tls-key-file', `${own}.key`],
-    ...['--peer-secret-file', resolve(folder, SECRET_FILE)],
     ...(policyFile === undefined ? [] : ['--auth-policy-file', resolve(folder, policyFile)]),
   ];
 }
@@ -72,8 +68,13 @@ export function tlsArgs(folder: string, { tls, policyFile }: ClusterFile, id: nu
 export function tlsFilesOf(folder: string, { tls, policyFile, members }: ClusterFile): string[] {
   if (tls === undefined) return [];
   const pairs = ['ca', 'ops', ...members.map(({ id }) => `server-${id}`)].map((name) => `${TLS_FOLDER}/${name}`);
-  const files = [...pairs.flatMap((pair) => [`${pair}.pem`, `${pair}.key`]), SECRET_FILE];
+  const files = pairs.flatMap((pair) => [`${pair}.pem`, `${pair}.key`]);
   return [...files, ...(policyFile === POLICY_FILE ? [policyFile] : [])].map((file) => resolve(folder, file));
+}
+
+/** The certificate and key of one server; none if the cluster does not use TLS. */
+export function serverTlsFilesOf(folder: string, { tls }: ClusterFile, id: number): string[] {
+  return tls === undefined ? [] : ['pem', 'key'].map((type) => resolve(folder, TLS_FOLDER, `server-${id}.${type}`));
 }
 
 async function ensureCertificates(folder: string, { members }: ClusterFile): Promise<void> {
@@ -81,8 +82,4 @@ async function ensureCertificates(folder: string, { members }: ClusterFile): Pro
   for (const { id, host } of members)
     await ensureCertificate({ folder, authority, use: 'server', names: [host, 'localhost'], fileName: `server-${id}` });
   await ensureCertificate({ folder, authority, use: 'client', names: ['zkl:ops'], fileName: 'ops' });
-}
-
-async function writeIfMissing(file: string, text: string, mode: number): Promise<void> {
-  if (!existsSync(file)) await writeFile(file, text, { mode, flush: true });
 }

@@ -11,4 +11,5 @@ export { compareDigests, type DigestComparison, lagOf, type MemberStatus } from 
 export type { ClusterMember } from './members.js';
 export { ProcessCluster, type ServerArgs, type StopOptions, type WaitingOptions } from './process-cluster.js';
 export type { ProcessEnd } from './process-end.js';
+export type { Resized, ResizeOptions } from './resize.js';
 export { openProcessCluster, type ProcessClusterOptions, startProcessCluster } from './start-process-cluster.js';

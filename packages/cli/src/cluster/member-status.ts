@@ -1,4 +1,4 @@
-import type { Client, ServerStatus } from '@zkl/client-sdk';
+import type { Client, ClusterMembers, ServerStatus } from '@zkl/client-sdk';
 import type { ClusterFileMember } from './cluster-file.js';
 import { addressOf } from './members.js';
 import { isRunning } from './process-identity.js';
@@ -12,6 +12,8 @@ export interface MemberStatus {
   readonly process: 'running' | 'stopped' | 'dead';
   /** Undefined if the server does not respond. */
   readonly status: ServerStatus | undefined;
+  /** The member list according to this server; undefined if it does not report one. */
+  readonly memberList?: ClusterMembers | undefined;
   /** Why the status request failed, if the process is running. */
   readonly error: string | undefined;
 }
@@ -35,7 +37,8 @@ export async function readMemberStatus(
     const status = await client.cluster.status({ endpoint: address, timeoutMs });
     if (status.serverId !== member.id)
       throw new Error(`a different server (id ${status.serverId}) is listening on ${address}`);
-    return { ...base, process: 'running', status, error: undefined };
+    const memberList = await client.cluster.members({ endpoint: address, timeoutMs }).catch(() => undefined);
+    return { ...base, process: 'running', status, memberList, error: undefined };
   } catch (error) {
     return { ...base, process: 'running', status: undefined, error: (error as Error).message };
   }

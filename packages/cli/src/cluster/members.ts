@@ -35,10 +35,11 @@ export function toMember(folder: string, member: ClusterFileMember): ClusterMemb
 
 /** The members of a new cluster: ids from 1, a port each. */
 export function newMembers(host: string, ports: readonly number[]): ClusterFileMember[] {
-  return ports.map((port, index) => {
-    const name = `server-${index + 1}`;
-    return { id: index + 1, host, port, dataFolder: name, logFile: `${name}.log`, process: null };
-  });
+  return ports.map((port, index) => newMember(index + 1, host, port));
+}
+
+export function newMember(id: number, host: string, port: number): ClusterFileMember {
+  return { id, host, port, dataFolder: `server-${id}`, logFile: `server-${id}.log`, process: null };
 }
 
 /**
@@ -49,7 +50,11 @@ export function newMembers(host: string, ports: readonly number[]): ClusterFileM
  *   and that server must not vote until it has caught up.
  */
 export function serverArgs(folder: string, cluster: ClusterFile, member: ClusterFileMember, isNew: boolean): string[] {
-  const members = cluster.members.map((other) => `${other.id}=${addressOf(other)}`).join(',');
+  // Until the log has a member list, all servers must be given the same ids, so a joining server is
+  // left out. Afterwards `--members` only tells the servers of addresses that have changed.
+  const joined = cluster.members.filter(({ isJoining }) => isJoining !== true);
+  const members = joined.map((other) => `${other.id}=${addressOf(other)}`).join(',');
+  const state = isNew && member.isJoining !== true ? 'always' : cluster.isResized && 'existing';
   return [
     ...(cluster.configFile === null ? [] : ['--config', cluster.configFile]),
     ...['--server-id', String(member.id)],
@@ -58,7 +63,8 @@ export function serverArgs(folder: string, cluster: ClusterFile, member: Cluster
     ...['--data-folder', join(resolve(folder), member.dataFolder)],
     ...['--log-format', 'json'],
     ...tlsArgs(folder, cluster, member.id),
-    ...(isNew ? ['--initial-cluster-state', 'always'] : []),
+    ...(member.isJoining ? ['--advertise', addressOf(member)] : []),
+    ...(state ? ['--initial-cluster-state', state] : []),
   ];
 }
 

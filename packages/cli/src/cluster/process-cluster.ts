@@ -9,9 +9,11 @@ import { ClusterError } from './errors.js';
 import { describeExit, describeWait } from './exit-meaning.js';
 import { readMemberStatus, type MemberStatus } from './member-status.js';
 import { addressOf, serverArgs, serverEnvironment, toMember, type ClusterMember } from './members.js';
+import { SECRET_FILES, secretArgs } from './peer-secret.js';
 import { isPortFree } from './ports.js';
 import type { ProcessEnd } from './process-end.js';
 import { isRunning, signalProcess } from './process-identity.js';
+import { resizeCluster, type Resized, type ResizeOptions } from './resize.js';
 import { endProcess, endOf, nextLogStart, spawnServer, waitUntilGone, type SpawnedServer } from './server-process.js';
 import { waitUntil } from './wait-until.js';
 
@@ -28,6 +30,8 @@ export interface WaitingOptions {
 
 /** Options of {@link ProcessCluster.stop}. */
 export interface StopOptions {
+  /** The servers to stop. Default: all. */
+  readonly ids?: readonly number[] | undefined;
   /** Kill the processes immediately (SIGKILL), without a leadership handover. Default: false. */
   readonly force?: boolean | undefined;
   /** How long a server may take to shut down before it is killed. Default 10,000. */
@@ -114,6 +118,10 @@ export class ProcessCluster implements AsyncDisposable {
 
   get clusterId(): string {
     return this.#state.file.clusterId;
+  }
+
+  get isResized(): boolean {
+    return this.#state.file.isResized === true;
   }
 
   /** The servers, sorted by id, with their process ids as of the last read of the cluster file. */
@@ -238,6 +246,17 @@ export class ProcessCluster implements AsyncDisposable {
   }
 
   /**
+   * Adds servers, or removes those with the highest ids and deletes their data, while the cluster
+   * serves. Starts servers that are down, and resolves when all serve and promotions are done. It
+   * can be repeated after a failure, with any size.
+   *
+   * @throws ClusterError, or ZklError if the cluster refuses a removal.
+   */
+  resize(size: number, options: ResizeOptions = {}): Promise<Resized> {
+    return resizeCluster(this, this.#state, size, options);
+  }
+
+  /**
    * The status of all servers, queried in parallel and sorted by id. A server that is down does not
    * cause an error.
    */
@@ -277,18 +296,19 @@ export class ProcessCluster implements AsyncDisposable {
   }
 
   /**
-   * Stops all running servers in parallel, and keeps their data. Resolves with their ids once the
+   * Stops the running servers in parallel, and keeps their data. Resolves with their ids once the
    * processes have exited.
    */
   async stop(options: StopOptions = {}): Promise<readonly number[]> {
-    const running = await runningMembers(await this.#state.refresh());
+    const all = await runningMembers(await this.#state.refresh());
+    const running = all.filter(({ id }) => options.ids?.includes(id) ?? true);
     const graceMs = options.force ? 0 : (options.graceMs ?? STOP_GRACE_MS);
     await Promise.all(
       running.map(async ({ id, process }) => {
         if (process) await endProcess(process, `server ${id}`, graceMs);
       }),
     );
-    await this.#forget(this.#state.file.members.map(({ id }) => id));
+    await this.#forget(options.ids ?? this.#state.file.members.map(({ id }) => id));
     return running.map(({ id }) => id);
   }
 
@@ -299,7 +319,7 @@ export class ProcessCluster implements AsyncDisposable {
   async destroy(): Promise<void> {
     await this.stop({ force: true });
     const files = this.members.flatMap(({ dataFolder, logFile }) => [dataFolder, logFile, `${logFile}.1`]);
-    files.push(...tlsFilesOf(this.folder, this.#state.file));
+    files.push(...tlsFilesOf(this.folder, this.#state.file), ...SECRET_FILES.map((file) => join(this.folder, file)));
     await Promise.all(
       [...files, join(this.folder, CLUSTER_FILE)].map((path) => rm(path, { recursive: true, force: true })),
     );
@@ -348,7 +368,8 @@ export class ProcessCluster implements AsyncDisposable {
     const logFile = join(this.folder, member.logFile);
     const logStart = await nextLogStart(logFile);
     const more = typeof this.#serverArgs === 'function' ? this.#serverArgs(this.member(member.id)) : this.#serverArgs;
-    const args = [...serverArgs(this.folder, this.#state.file, member, isNew), ...more];
+    const secret = secretArgs(this.folder, this.#state.file, [...more, ...Object.keys(this.#environment)]);
+    const args = [...serverArgs(this.folder, this.#state.file, member, isNew), ...secret, ...more];
     const spawned = await spawnServer({ args, environment: this.#environment, logFile, program: this.#program });
     this.#started.set(member.id, { spawned, logStart });
     return { ...member, process: { ...spawned.identity } };

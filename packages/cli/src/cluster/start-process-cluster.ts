@@ -1,14 +1,17 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { CLUSTER_SIZE_MAX, type ClusterFile, type ClusterFileMember } from './cluster-file.js';
+import type { Member } from '@zkl/client-sdk';
+import { requireClusterSize, type ClusterFile, type ClusterFileMember } from './cluster-file.js';
 import { ClusterState, type Origin, runningMembers } from './cluster-state.js';
 import { withTls } from './cluster-tls.js';
 import { ClusterError } from './errors.js';
 import { identifyFolder, isSamePlace } from './folder-identity.js';
-import { newMembers } from './members.js';
+import { addressOf, newMembers } from './members.js';
+import { ensurePeerSecret, isSecretConfigured } from './peer-secret.js';
 import { findFreePorts, isPortFree } from './ports.js';
 import { ProcessCluster, type ServerArgs, type WaitingOptions } from './process-cluster.js';
+import { waitUntil } from './wait-until.js';
 
 /** Options of {@link startProcessCluster}. */
 export interface ProcessClusterOptions extends WaitingOptions {
@@ -70,12 +73,18 @@ export async function startProcessCluster(options: ProcessClusterOptions): Promi
     const state = await ClusterState.create(options.folder, async (existing, origin) => {
       const file = await plan(options, existing, origin);
       const hasTls = options.tls === true || existing?.tls !== undefined;
-      return hasTls ? withTls(options.folder, { ...existing, ...file }, options.policy === true) : file;
+      const kept = { ...file, ...(existing?.policyFile !== undefined && { policyFile: existing.policyFile }) };
+      const planned = hasTls ? await withTls(options.folder, kept, options.policy === true) : file;
+      // The log of a resized copy lists the original's addresses, which its servers will dial.
+      await ensurePeerSecret(options.folder, planned, origin !== undefined && planned.isResized === true);
+      return planned;
     });
     const cluster = new ProcessCluster(state, { ...options, owned: true });
     try {
       await cluster.spawn();
-      await cluster.serving(undefined, { timeoutMs: options.timeoutMs ?? 60_000, signal: options.signal });
+      const waiting = { timeoutMs: options.timeoutMs ?? 60_000, signal: options.signal };
+      await cluster.serving(undefined, waiting);
+      if (cluster.isResized) await waitUntil(() => hasOwnAddresses(cluster), { what: 'the new addresses', ...waiting });
       return cluster;
     } catch (error) {
       await cluster[Symbol.asyncDispose]();
@@ -94,6 +103,13 @@ export async function openProcessCluster(folder: string): Promise<ProcessCluster
   return new ProcessCluster(await ClusterState.open(folder), { owned: false });
 }
 
+/** Clients follow the member list, so it must not lead them to ports that the servers have left. */
+async function hasOwnAddresses(cluster: ProcessCluster): Promise<true | undefined> {
+  const isOwn = ({ serverId, address }: Member): boolean =>
+    cluster.members.every((member) => member.id !== serverId || member.address === address);
+  return (await cluster.status()).every(({ memberList }) => memberList?.members.every(isOwn)) || undefined;
+}
+
 function checkOptions({ size = 1, portBase = 1, folder }: ProcessClusterOptions): void {
   if (folder === '')
     throw new ClusterError(
@@ -101,14 +117,7 @@ function checkOptions({ size = 1, portBase = 1, folder }: ProcessClusterOptions)
       'the path of the cluster directory is empty',
       'Specify a path, such as .zkl.',
     );
-  if (!Number.isInteger(size) || size < 1 || size > CLUSTER_SIZE_MAX) {
-    const hint = 'Use an odd number: 3 servers tolerate one failure, and 5 tolerate two.';
-    throw new ClusterError(
-      'INVALID_OPTION',
-      `a local cluster must have 1 to ${CLUSTER_SIZE_MAX} servers, not ${size}`,
-      hint,
-    );
-  }
+  requireClusterSize(size);
   if (!Number.isInteger(portBase) || portBase < 1 || portBase + size - 1 > 65_535) {
     const hint = 'Use a port of 1024 or higher, such as 7001.';
     throw new ClusterError(
@@ -140,13 +149,32 @@ async function plan(
     return newCluster(options, configFile);
   if (options.size !== undefined && options.size !== existing.members.length) {
     const what = `${resolve(options.folder)} holds the data of a cluster of ${existing.members.length} servers, not ${options.size}`;
-    const hint = `Start it with --size ${existing.members.length}, remove it with \`zkl cluster destroy\`, or choose another --data-dir.`;
+    const hint = `Start it without --size and run \`zkl cluster resize ${options.size}\`, remove it with \`zkl cluster destroy\`, or choose another --data-dir.`;
     throw new ClusterError('SIZE_MISMATCH', what, hint);
   }
   const members = origin
     ? await settleCopiedPorts(options, existing, origin)
     : await settlePorts(options, existing.members);
-  return { ...existing, configFile, members };
+  const planned = { ...existing, configFile, members };
+  if (existing.isResized) await checkMove(existing, planned, origin);
+  return planned;
+}
+
+/** Refuses the changes of address that servers with a member list in their log cannot make. */
+async function checkMove(before: ClusterFile, planned: ClusterFile, origin: Origin | undefined): Promise<void> {
+  if (origin !== undefined && (await isSecretConfigured(planned))) {
+    throw new ClusterError(
+      'CLUSTER_COPIED',
+      `this copy of the resized cluster in ${origin.path} has the original's peer secret, and would connect to its servers`,
+      'Start it with a --config file that sets no peer secret.',
+    );
+  }
+  const taken = planned.members.find(({ id, port }) =>
+    before.members.some((old) => old.port === port && old.id !== id),
+  );
+  if (taken === undefined) return;
+  const what = `server ${taken.id} cannot move to ${addressOf(taken)}, which the member list has for another server`;
+  throw new ClusterError('INVALID_OPTION', what, 'Choose a --port-base whose ports the cluster has not been using.');
 }
 
 async function newCluster(options: ProcessClusterOptions, configFile: string | null): Promise<ClusterFile> {

@@ -7,13 +7,14 @@ import { startProcessCluster } from '../cluster/start-process-cluster.js';
 import type { ServerRow } from '../output/server-row.js';
 import type { CommandSpec } from './command.js';
 import type { Context } from './context.js';
+import { showMembers, unpinFrom } from './member-commands.js';
 import { integerIn, serverId } from './option-parsers.js';
 import { showRows } from './session-commands.js';
 
 /** A row of the table for one member. */
-export function rowOf({ id, address, pid, status, process, error }: MemberStatus): ServerRow {
+export function rowOf({ id, address, pid, status, memberList, process, error }: MemberStatus): ServerRow {
   const absence = process === 'running' ? error : process;
-  return { id, address, pid: status ? pid : undefined, status, absence: status ? undefined : absence };
+  return { id, address, pid: status ? pid : undefined, status, memberList, absence: status ? undefined : absence };
 }
 
 /** The commands that run a cluster's processes on this machine. */
@@ -51,6 +52,20 @@ export const clusterCommands: readonly CommandSpec[] = [
       showRows(context.output, 'cluster status', (await cluster.status()).map(rowOf));
       noteOrigin(context, cluster);
     },
+  },
+  {
+    name: 'cluster resize',
+    args: '<size>',
+    summary: 'add or remove servers while the cluster serves',
+    teaches:
+      'A new server joins as an observer, receives the data from the leader, and is promoted ' +
+      'when that makes the number of voters odd. Shrinking removes the servers with the highest ' +
+      'ids, stops them and deletes their data. Sessions, locks and watches continue. Servers ' +
+      'that are down are started. If the command is interrupted, run it again, with any size.',
+    examples: ['cluster resize 5', 'cluster resize 3'],
+    isWrite: true,
+    unknownHint: 'Run `cluster resize` again, with any size.',
+    run: resize,
   },
   {
     name: 'cluster stop',
@@ -134,6 +149,16 @@ async function showStarted({ output }: Context, cluster: ProcessCluster, elapsed
   showRows(output, 'cluster start', (await cluster.status()).map(rowOf));
   output.note(`up in ${(elapsedMs / 1000).toFixed(1)} s · data and logs in ${cluster.folder}`);
   if (cluster.tls) output.note(`applications connect to ${cluster.connectionString}`);
+}
+
+async function resize(context: Context, [wanted = '']: readonly string[]): Promise<void> {
+  const { connection, output, signal } = context;
+  const size = integerIn('the size', 1, CLUSTER_SIZE_MAX)(wanted);
+  await using cluster = await connection.cluster();
+  const onStep = (text: string): void => output.note(output.style.quiet(`${text} ...`));
+  const { added, removed, memberList } = await cluster.resize(size, { signal, onStep });
+  await unpinFrom(context, removed);
+  await showMembers(context, 'cluster resize', memberList, { added, removed });
 }
 
 async function logs(

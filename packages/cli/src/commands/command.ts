@@ -34,6 +34,8 @@ export interface CommandSpec {
    * false.
    */
   readonly isWrite?: boolean;
+  /** What to do after an unknown outcome. Default: read before writing again. */
+  readonly unknownHint?: string;
   /** Treat unknown options as arguments, for a command with its own grammar. Default: false. */
   readonly takesAnyWord?: boolean;
   /** Resolves with the exit code, or with nothing for 0. */

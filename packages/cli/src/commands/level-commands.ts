@@ -136,7 +136,8 @@ export function describeLevel({ level: now, levelMax, plan, members, risesInMs }
   const lines = [`feature level ${now}; can be raised to ${levelMax}`];
   if (prepared.length > 0) {
     const ids = prepared.map(({ serverId }) => serverId).join(', ');
-    lines.push(`being raised to ${next}: server ${ids} cannot be downgraded`);
+    const to = Math.max(...prepared.map(({ levelPrepared }) => levelPrepared));
+    lines.push(`being raised to ${to}: server ${ids} cannot be downgraded`);
   } else if (plan === 'hold')
     lines.push('on hold: the feature level stays the same until `level --release-hold` or `level --now`');
   else if (missing.length === 0) {

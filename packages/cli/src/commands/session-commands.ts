@@ -1,3 +1,4 @@
+import { changedList } from '../cluster/member-list.js';
 import { CommandError } from '../output/explain-error.js';
 import { formatCluster, jsonServer } from '../output/cluster-table.js';
 import type { ServerRow } from '../output/server-row.js';
@@ -6,6 +7,9 @@ import type { CommandSpec } from './command.js';
 import { callOptions, type Context, timed } from './context.js';
 import { serverId } from './option-parsers.js';
 import { isUp } from '../shell/pinned-server.js';
+
+/** How long a server that has reported its status may take to report its member list. */
+const MEMBERS_TIMEOUT_MS = 2_000;
 
 /** The commands about the connection, the cluster as a whole, and the shell itself. */
 export const sessionCommands: readonly CommandSpec[] = [
@@ -71,11 +75,18 @@ async function status(context: Context): Promise<void> {
   const { connection, output } = context;
   const client = await connection.client();
   const reports = await client.cluster.statusAll(callOptions(context));
-  const rows = reports.map((report): ServerRow => {
-    const { address, serverId: id } = report;
-    if (report.kind === 'ok') return { id, address, status: report.status, absence: undefined };
-    return { id, address, status: undefined, absence: report.error.message };
-  });
+  const all = await Promise.all(
+    reports.map(async (report): Promise<ServerRow> => {
+      const { address, serverId: id } = report;
+      if (report.kind === 'failed') return { id, address, status: undefined, absence: report.error.message };
+      const asked = { endpoint: address, signal: context.signal, timeoutMs: MEMBERS_TIMEOUT_MS };
+      const memberList = await client.cluster.members(asked).catch(() => undefined);
+      return { id, address, status: report.status, memberList, absence: undefined };
+    }),
+  );
+  // A shell keeps the addresses that its local cluster had when the shell connected.
+  const list = connection.settings.endpoints === undefined ? changedList(all) : undefined;
+  const rows = all.filter((row) => row.status ?? list?.members.some(({ address }) => address === row.address) ?? true);
   const errors = reports.flatMap((report) => (report.kind === 'failed' ? report.error : []));
   const failures = errors.length === reports.length ? errors : [];
   // If every server rejected this client, throw that error: a table would show them all as down.

@@ -12,6 +12,7 @@ import { electCommand } from './elect-command.js';
 import { levelCommands } from './level-commands.js';
 import { listCommand } from './list-command.js';
 import { lockCommand } from './lock-command.js';
+import { memberCommands } from './member-commands.js';
 import { ownSessionCommand } from './own-session-command.js';
 import { registerCommands } from './register-commands.js';
 import { sessionCommands } from './session-commands.js';
@@ -39,11 +40,12 @@ export const commandTable: readonly CommandSpec[] = [
   ...jobCommands,
   ...sessionCommands.filter(({ name }) => name !== 'exit'),
   ...authCommands,
+  ...memberCommands,
   ...levelCommands,
   ...backupCommands,
-  ...clusterCommands.slice(0, 2),
+  ...clusterCommands.slice(0, 3),
   ...clusterFaultCommands,
-  ...clusterCommands.slice(2),
+  ...clusterCommands.slice(3),
   ...certCommands,
   helpCommand(() => commandTable),
   ...sessionCommands.filter(({ name }) => name === 'exit'),

@@ -1,4 +1,5 @@
-import type { ServerStatus } from '@zkl/client-sdk';
+import type { ClusterMembers, ServerStatus } from '@zkl/client-sdk';
+import { changedList, newestList, voterIdsOf } from '../cluster/member-list.js';
 import { compareDigests, lagOf } from '../cluster/member-status.js';
 import type { ServerRow } from './server-row.js';
 import { groupByHistory, type HistoryGroup } from './history-groups.js';
@@ -9,7 +10,7 @@ import { formatTable } from './table.js';
 import { wrap } from './wrap.js';
 import { counterOf, epochOf, formatZxid, hexZxid } from './zxid.js';
 
-const head = ['id', 'address', 'pid', 'role', 'epoch', 'logged', 'committed', 'applied', 'digest', 'lag'];
+const head = ['id', 'address', 'pid', 'role', 'member', 'epoch', 'logged', 'committed', 'applied', 'digest', 'lag'];
 
 /** The columns to drop on a narrow terminal, in this order. */
 const optional = ['committed', 'logged', 'pid', 'digest', 'address', 'epoch', 'applied'];
@@ -60,7 +61,7 @@ function nameOf({ history, clusterId }: HistoryGroup): string {
 function formatGroup(rows: readonly ServerRow[], members: number, style: Style, columns: number | undefined): string {
   const statuses = statusesOf(rows);
   const table = tableOf(rows, statuses, style, columns);
-  const lines = [...summary(members, statuses), ...securityNotes(statuses)].map(([text, how]) =>
+  const lines = [...summary(members, statuses, changedList(rows)), ...securityNotes(statuses)].map(([text, how]) =>
     style[how](wrap(text, columns ?? Infinity)),
   );
   return [table, style.quiet('zxids as epoch:counter'), ...lines].join('\n');
@@ -74,7 +75,7 @@ function tableOf(
 ): string {
   return formatTable(
     head,
-    rows.map((row) => cells(row, statuses, style)),
+    rows.map((row) => cells(row, statuses, style, changedList(rows))),
     style,
     { columns, optional },
   );
@@ -83,8 +84,10 @@ function tableOf(
 /** The JSON form of one row of the table. */
 export function jsonServer(row: ServerRow, rows: readonly ServerRow[]): JsonObject {
   const { id, address, pid, status, absence } = row;
-  if (!status) return { id, address, pid, role: 'down', serving: false, reason: absence };
-  const group = groupByHistory(rows).find((each) => each.rows.includes(row));
+  const groups = groupByHistory(rows);
+  const group = groups.find((each) => each.rows.includes(row));
+  const member = membershipOf(id, newestList((groups.length === 1 ? groups[0] : group)?.rows ?? []));
+  if (!status) return { id, address, pid, role: 'down', member, serving: false, reason: absence };
   const statuses = statusesOf(group?.rows ?? []);
   const comparison = compareDigests(statuses);
   return {
@@ -93,6 +96,7 @@ export function jsonServer(row: ServerRow, rows: readonly ServerRow[]): JsonObje
       address,
       pid,
       role: status.role,
+      member,
       serving: status.serving,
       epoch: status.epoch,
       leader: status.leaderId || null,
@@ -124,15 +128,26 @@ export function statusesOf(rows: readonly ServerRow[]): ServerStatus[] {
   return rows.flatMap(({ status }) => status ?? []);
 }
 
-function cells({ id, address, pid, status, absence }: ServerRow, all: readonly ServerStatus[], style: Style): string[] {
+function membershipOf(id: number | undefined, list: ClusterMembers | undefined): string | undefined {
+  if (id === undefined || list === undefined) return undefined;
+  return list.members.find(({ serverId }) => serverId === id)?.role ?? 'no';
+}
+
+function cells(
+  { id, address, pid, status, absence }: ServerRow,
+  all: readonly ServerStatus[],
+  style: Style,
+  list: ClusterMembers | undefined,
+): string[] {
+  const member = membershipOf(id, list) ?? '';
   const front = [id === undefined ? '?' : String(id), address];
-  if (!status) return [...front, '', style.bad(absenceWord(absence)), '', '', '', '', '', ''];
+  if (!status) return [...front, '', style.bad(absenceWord(absence)), member, '', '', '', '', '', ''];
   const { role, serving, epoch, lastLoggedZxid, committedZxid, appliedZxid } = status;
   const shown = serving ? role : `${role}, not serving`;
   return [
     ...[...front, pid === undefined ? '' : String(pid)],
     role === 'leading' && serving ? style.good(shown) : serving ? shown : style.warn(shown),
-    ...[String(epoch), brief(lastLoggedZxid), brief(committedZxid), brief(appliedZxid)],
+    ...[member, String(epoch), brief(lastLoggedZxid), brief(committedZxid), brief(appliedZxid)],
     (compareDigests(all)?.digests.get(status.serverId) ?? '').slice(0, 8),
     lag(status, all),
   ];
@@ -150,27 +165,34 @@ function lag(status: ServerStatus, all: readonly ServerStatus[]): string {
 }
 
 /** The summary lines below the table, each with its style. */
-function summary(members: number, statuses: readonly ServerStatus[]): [text: string, how: keyof Style][] {
+function summary(
+  size: number,
+  statuses: readonly ServerStatus[],
+  list: ClusterMembers | undefined,
+): [text: string, how: keyof Style][] {
   const leader = statuses.find(({ role, serving }) => role === 'leading' && serving);
   // The leader may be unreachable from here, for example through a tunnel to one follower.
   const follower = statuses.find(
     ({ serving, leaderId }) => serving && leaderId !== 0 && statuses.every(({ serverId }) => serverId !== leaderId),
   );
-  const serving = statuses.filter((status) => status.serving).length;
-  const needed = Math.floor(members / 2) + 1;
+  const ids = list && voterIdsOf(list);
+  const voters = statuses.filter(({ serverId }) => ids?.includes(serverId) ?? true);
+  const serving = voters.filter((status) => status.serving).length;
+  const needed = Math.floor((ids?.length ?? size) / 2) + 1;
+  const all = ids === undefined ? `${size} servers` : `${ids.length} voters`;
   const lines: [string, keyof Style][] = [
     leader
       ? [
-          `server ${leader.serverId} leads in epoch ${leader.epoch}; ${serving} of ${members} servers are serving, quorum is ${needed}`,
+          `server ${leader.serverId} leads in epoch ${leader.epoch}; ${serving} of ${all} are serving, quorum is ${needed}`,
           'plain',
         ]
       : follower
         ? [
-            `server ${follower.serverId} follows server ${follower.leaderId}, whose status is not available from here; ${statuses.length} of ${members} servers respond`,
+            `server ${follower.serverId} follows server ${follower.leaderId}, whose status is not available from here; ${voters.length} of ${all} respond`,
             'warn',
           ]
         : [
-            `no leader: writes and linearizable reads wait; ${statuses.length} of ${members} servers respond, quorum is ${needed}`,
+            `no leader: writes and linearizable reads wait; ${voters.length} of ${all} respond, quorum is ${needed}`,
             'bad',
           ],
   ];
@@ -186,7 +208,9 @@ function summary(members: number, statuses: readonly ServerStatus[]): [text: str
       ]);
   }
   for (const { serverId, notServing } of statuses) {
-    if (notServing !== '') lines.push([`server ${serverId} is not serving: ${notServing}`, 'bad']);
+    if (membershipOf(serverId, list) === 'no')
+      lines.push([`server ${serverId} is not a member: stop it, or restart it to rejoin`, 'warn']);
+    else if (notServing !== '') lines.push([`server ${serverId} is not serving: ${notServing}`, 'bad']);
   }
   for (const { serverId, writesRefused } of statuses) {
     if (writesRefused !== '') lines.push([`server ${serverId} refuses writes: ${writesRefused}`, 'bad']);

@@ -15,6 +15,8 @@ export const EXIT_USAGE = 2;
 export const EXIT_UNKNOWN = 3;
 export const EXIT_INTERRUPTED = 130;
 
+const READ_FIRST = 'Read before writing again: a blind retry could apply the write twice.';
+
 /** A command was invoked incorrectly. `message` says what is wrong, and `hint` how to fix it. */
 export class UsageError extends Error {
   override readonly name = 'UsageError';
@@ -50,9 +52,12 @@ export interface Explanation {
   readonly json: JsonObject;
 }
 
-/** @param isWrite - Whether the command was one that changes something in the cluster. */
-export function explainError(error: unknown, isWrite: boolean): Explanation {
-  if (isZklError(error)) return explainZklError(error, isWrite);
+/**
+ * @param isWrite - Whether the command was one that changes something in the cluster.
+ * @param unknownHint - What to do if the outcome of that change is unknown.
+ */
+export function explainError(error: unknown, isWrite: boolean, unknownHint = READ_FIRST): Explanation {
+  if (isZklError(error)) return explainZklError(error, isWrite, unknownHint);
   if (error instanceof ClusterError)
     return plain(error.code, error.message, error.hint, wrongUsage.has(error.code) ? EXIT_USAGE : EXIT_FAILED);
   if (error instanceof UsageError) return plain('USAGE', error.message, error.hint, EXIT_USAGE);
@@ -86,9 +91,9 @@ function plain(code: string, happened: string, hint: string | undefined, exitCod
   };
 }
 
-function explainZklError(error: ZklError, isWrite: boolean): Explanation {
+function explainZklError(error: ZklError, isWrite: boolean, unknownHint: string): Explanation {
   const { code, outcome, retryable, path, zxid } = error;
-  const hint = hintOf(error, isWrite);
+  const hint = isWrite && outcome === 'unknown' ? unknownHint : hintOf(error);
   const effect = isWrite ? effectOf(error) : undefined;
   const exitCode = exitCodeOf(error, isWrite);
   const json = {
@@ -137,15 +142,13 @@ const hints: Readonly<Record<string, string>> = {
   QUOTA_EXCEEDED: 'Inspect the quota with `quota <path>`, and change it with `quota set`.',
   TOO_MANY_NODES: 'Delete smaller subtrees one at a time.',
   NO_QUORUM:
-    'A majority of the servers must be up. Check them with `status`, and start one with `cluster restart <id>`.',
+    'A majority of the voters must be up. Check them with `status`, and start one with `cluster restart <id>`.',
   NOT_SYNCED: 'Check with `status` that a quorum of the servers is serving, then try again.',
   CONNECTION_LOSS: 'Check that the servers are running (`zkl cluster status`) and that --endpoints is correct.',
   TIMEOUT: 'Check the servers with `status` and try again, or increase --timeout.',
 };
 
-function hintOf(error: ZklError, isWrite: boolean): string | undefined {
-  if (isWrite && error.outcome === 'unknown')
-    return 'Read before writing again: a blind retry could apply the write twice.';
+function hintOf(error: ZklError): string | undefined {
   return hints[error.code] ?? (error.retryable ? 'Try again.' : undefined);
 }
 

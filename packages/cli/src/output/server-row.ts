@@ -1,4 +1,4 @@
-import type { ServerStatus } from '@zkl/client-sdk';
+import type { ClusterMembers, ServerStatus } from '@zkl/client-sdk';
 
 /** One row of the status table: a server's process and its reported status. */
 export interface ServerRow {
@@ -7,6 +7,8 @@ export interface ServerRow {
   readonly address: string;
   readonly pid?: number | undefined;
   readonly status: ServerStatus | undefined;
+  /** The member list according to this server; undefined if it did not report one. */
+  readonly memberList?: ClusterMembers | undefined;
   /** Why there is no status: `stopped`, `dead`, or the error of the status request. */
   readonly absence: string | undefined;
 }

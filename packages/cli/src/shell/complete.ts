@@ -47,7 +47,8 @@ async function candidatesFor(
     return flags.filter((flag) => flag.startsWith(prefix)).map((flag) => `${flag} `);
   }
   if (spec.completes === 'command') return nextWords(table, argument, prefix);
-  if (argument.length > 0) return [];
+  // Of the commands that take a server, only `members remove` takes several.
+  if (argument.length > 0 && !(spec.completes === 'server' && spec.args?.includes('...'))) return [];
   const longer = nextWords(table, before, prefix);
   if (spec.completes === 'path') return [...longer, ...(await pathsWith(prefix, client))];
   return spec.completes === 'server' ? serversWith(prefix, client) : longer;

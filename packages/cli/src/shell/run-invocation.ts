@@ -13,6 +13,10 @@ export async function runCommand(
   try {
     return (await spec.run(context, args, options)) ?? EXIT_OK;
   } catch (error) {
-    return showError(context.output, error, { command: spec.name, isWrite: spec.isWrite ?? false });
+    return showError(context.output, error, {
+      command: spec.name,
+      isWrite: spec.isWrite ?? false,
+      unknownHint: spec.unknownHint,
+    });
   }
 }

@@ -9,9 +9,9 @@ import type { Output } from '../output/output.js';
 export function showError(
   output: Output,
   error: unknown,
-  about: { readonly command?: string; readonly isWrite: boolean },
+  about: { readonly command?: string; readonly isWrite: boolean; readonly unknownHint?: string | undefined },
 ): number {
-  const explanation = explainError(error, about.isWrite);
+  const explanation = explainError(error, about.isWrite, about.unknownHint);
   output.error({ command: about.command, ...explanation.json }, () => formatExplanation(explanation, output.style));
   return explanation.exitCode;
 }

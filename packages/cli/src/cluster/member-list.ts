@@ -1,0 +1,23 @@
+import type { ClusterMembers } from '@zkl/client-sdk';
+
+/** The newest of the member lists that the servers of one cluster report. */
+export function newestList(
+  reports: readonly { readonly memberList?: ClusterMembers | undefined }[],
+): ClusterMembers | undefined {
+  return reports
+    .flatMap(({ memberList }) => memberList ?? [])
+    .reduce<ClusterMembers | undefined>(
+      (newest, list) => (newest === undefined || list.membersZxid > newest.membersZxid ? list : newest),
+      undefined,
+    );
+}
+
+/** The newest member list, if the members have ever changed. Until then, every server is a voter. */
+export function changedList(reports: Parameters<typeof newestList>[0]): ClusterMembers | undefined {
+  const list = newestList(reports);
+  return list?.membersZxid === 0n ? undefined : list;
+}
+
+export function voterIdsOf({ members }: ClusterMembers): number[] {
+  return members.filter(({ role }) => role === 'voter').map(({ serverId }) => serverId);
+}

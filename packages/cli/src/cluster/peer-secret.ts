@@ -1,0 +1,48 @@
+import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { resolve } from 'node:path';
+import { decodeText } from '../input/decode-text.js';
+import type { ClusterFile } from './cluster-file.js';
+
+/** Relative to the cluster directory: for a cluster without TLS, and for one with it. */
+export const SECRET_FILES = ['peer.secret', 'tls/peer.secret'] as const;
+
+/** The absolute path of the peer secret that the cluster provides. The file may not exist. */
+export function secretFileOf(folder: string, { tls }: ClusterFile): string {
+  return resolve(folder, SECRET_FILES[tls === undefined ? 0 : 1]);
+}
+
+/** Whether the user's configuration file sets the peer secret. With TLS, the cluster always does. */
+export async function isSecretConfigured({ configFile, tls }: ClusterFile): Promise<boolean> {
+  if (configFile === null || tls !== undefined) return false;
+  // The servers report a file that cannot be read.
+  const bytes = await readFile(configFile).catch(() => new Uint8Array(0));
+  return /^[^#\n]*peerSecret/m.test(decodeText(bytes) ?? '');
+}
+
+/**
+ * Provides the peer secret, without which no server can join, and any user of this machine could
+ * pose as a server. No server may be running: all of them must have the same secret.
+ *
+ * @param isRenewed - Replace an existing secret.
+ */
+export async function ensurePeerSecret(folder: string, cluster: ClusterFile, isRenewed = false): Promise<void> {
+  const file = secretFileOf(folder, cluster);
+  if (await isSecretConfigured(cluster)) return rm(file, { force: true });
+  if (existsSync(file) && !isRenewed) return;
+  await writeFile(`${file}.tmp`, `${randomBytes(32).toString('hex')}\n`, { mode: 0o600, flush: true });
+  await rename(`${file}.tmp`, file);
+}
+
+/**
+ * The `zkl-server` flags for the peer secret. A cluster that release 0.2 started has none until all
+ * of its servers are restarted together.
+ *
+ * @param settings - The server's other flags and the names of its variables, which may set a secret.
+ */
+export function secretArgs(folder: string, cluster: ClusterFile, settings: readonly string[]): string[] {
+  const file = secretFileOf(folder, cluster);
+  const hasOwn = settings.some((name) => /^(?:--peer-secret|ZKL_PEER_SECRET)/.test(name));
+  return cluster.tls !== undefined || (existsSync(file) && !hasOwn) ? ['--peer-secret-file', file] : [];
+}

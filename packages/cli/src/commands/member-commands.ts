@@ -1,0 +1,122 @@
+import { isZklError, type ClusterMembers } from '@zkl/client-sdk';
+import { formatMembers, jsonMembers } from '../output/members-table.js';
+import type { CommandSpec } from './command.js';
+import { callOptions, timed, type Context } from './context.js';
+import { serverId } from './option-parsers.js';
+
+/** How long to wait for the leader's view before another server's is shown, in milliseconds. */
+const LEADER_TIMEOUT_MS = 2_000;
+
+/** The commands that show and change the members of a cluster. */
+export const memberCommands: readonly CommandSpec[] = [
+  {
+    name: 'members',
+    summary: 'show the voters and observers, and how many failures the cluster tolerates',
+    teaches:
+      'A write needs a majority of the voters. An observer has the data and serves clients, but ' +
+      'has no vote. A member counts once it is synchronized with the leader. To add a server, ' +
+      'start it with --join: it begins as an observer, and is promoted when that makes the ' +
+      'number of voters odd. Without a leader, this command shows only the member list.',
+    examples: ['members'],
+    run: async (context) => showMembers(context, 'members', await readMembers(context)),
+  },
+  {
+    name: 'members remove',
+    args: '<servers...>',
+    summary: 'remove servers from the cluster, in one change',
+    teaches:
+      'The change needs a majority of the old voters and of the remaining ones. Clients move to ' +
+      'other servers and keep their sessions. Stop the removed servers afterwards: one that is ' +
+      'started again rejoins. The command can be repeated safely. For a local cluster, use ' +
+      '`cluster resize`, which also stops the servers.',
+    examples: ['members remove 3', 'members remove 4 5'],
+    completes: 'server',
+    isWrite: true,
+    unknownHint: 'Check with `members`, and do not stop the servers yet. The command can be repeated safely.',
+    run: remove,
+  },
+  {
+    name: 'lead',
+    args: '[server]',
+    summary: 'transfer leadership to a voter; without an id, to the most up-to-date one',
+    teaches:
+      'The leader holds back new writes until its successor has the whole log. The successor ' +
+      'then starts a new epoch without an election. Clients only see a short delay.',
+    examples: ['lead 2', 'lead'],
+    completes: 'server',
+    isWrite: true,
+    unknownHint: 'Check with `members` which server is the leader.',
+    run: lead,
+  },
+];
+
+/** Prints the member list, with these fields added to its JSON form. */
+export async function showMembers(
+  { connection, output }: Context,
+  command: string,
+  list: ClusterMembers,
+  fields: Readonly<Record<string, readonly number[]>> = {},
+): Promise<void> {
+  // A resized local cluster gives each server the safe option at its next start.
+  await using local = connection.settings.endpoints === undefined ? await connection.cluster() : undefined;
+  const members = list.members.map((member) => ({
+    ...member,
+    mayBootstrap: member.mayBootstrap && local?.isResized !== true,
+  }));
+  const shown = { ...list, members };
+  output.answer({ command, ...fields, ...jsonMembers(shown) }, () =>
+    formatMembers(shown, output.style, output.columns),
+  );
+}
+
+/** The leader's view of the members if it responds, because only the leader knows their health. */
+async function readMembers(context: Context): Promise<ClusterMembers> {
+  const { cluster } = await context.connection.client();
+  const list = await cluster.members(callOptions(context));
+  if (list.leaderId === 0 || list.leaderId === list.serverId) return list;
+  try {
+    return await cluster.members({ serverId: list.leaderId, signal: context.signal, timeoutMs: LEADER_TIMEOUT_MS });
+  } catch (error) {
+    if (!isZklError(error) || error.code === 'ABORTED') throw error;
+    return list;
+  }
+}
+
+async function remove(context: Context, words: readonly string[]): Promise<void> {
+  const ids = [...new Set(words.map(serverId))];
+  const { cluster } = await context.connection.client();
+  const before = (await readMembers(context)).members.map((member) => member.serverId);
+  // Also for ids that are not listed: an earlier removal of them may not be committed yet.
+  await cluster.removeMembers(ids, callOptions(context));
+  await unpinFrom(context, ids);
+  const removed = ids.filter((id) => before.includes(id));
+  const notMembers = ids.filter((id) => !before.includes(id));
+  context.output.answer({ command: 'members remove', removed, notMembers }, () =>
+    [
+      ...(removed.length === 0 ? [] : [`removed server ${removed.join(', ')}, which can now be stopped`]),
+      ...notMembers.map((id) => `server ${id} is not a member`),
+    ].join('\n'),
+  );
+}
+
+/** Frees a shell that `connect` has pinned to one of these removed servers. */
+export async function unpinFrom(context: Context, removed: readonly number[]): Promise<void> {
+  const { connection, output, shell } = context;
+  if (shell?.pinned === undefined || !removed.includes(shell.pinned)) return;
+  await (await connection.client()).connect({ serverId: null, ...callOptions(context) });
+  output.note(`server ${shell.pinned} was removed, so this shell uses the other servers`);
+  shell.pinned = undefined;
+}
+
+async function lead(context: Context, [wanted]: readonly string[]): Promise<void> {
+  const id = wanted === undefined ? undefined : serverId(wanted);
+  const { cluster } = await context.connection.client();
+  const { leaderId: before } = await cluster.members(callOptions(context));
+  const { result: leader, elapsedMs } = await timed(() => cluster.transferLeadership(id, callOptions(context)));
+  const object = { command: 'lead', leader, previousLeader: before || null, elapsedMs: Math.round(elapsedMs) };
+  context.output.answer(object, () =>
+    leader === before
+      ? `server ${leader} is already the leader`
+      : `server ${leader} is the leader, after ${elapsedMs.toFixed(0)} ms`,
+  );
+}

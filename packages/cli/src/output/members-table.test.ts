@@ -1,0 +1,67 @@
+import type { ClusterMembers, Member, ServerStatus } from '@zkl/client-sdk';
+import { describe, expect, test } from 'vitest';
+import { formatCluster, jsonServer } from './cluster-table.js';
+import { formatMembers, jsonMembers } from './members-table.js';
+import type { ServerRow } from './server-row.js';
+import { createStyle } from './style.js';
+
+const style = createStyle(false);
+
+function member(serverId: number, fields: Partial<Member> = {}): Member {
+  const health = { counts: true, lagBytes: 0, silentMs: 0 };
+  const usual = { role: 'voter', wantsVote: true, connected: true, mayBootstrap: false, health } as const;
+  return { serverId, address: `db${serverId}:7001`, ...usual, ...fields };
+}
+
+function listOf(members: readonly Member[], fields: Partial<ClusterMembers> = {}): ClusterMembers {
+  const about = { clusterId: 'zkl', serverId: 1, leaderId: 1, epoch: 2, history: undefined };
+  return { ...about, members, membersZxid: 9n, changing: false, failuresTolerated: 0, ...fields };
+}
+
+describe('the table of members', () => {
+  test('shows who counts, the lag, and what the operator should do', () => {
+    const list = listOf([
+      member(1, { mayBootstrap: true }),
+      member(2, { health: { counts: true, lagBytes: 12_345, silentMs: 0 } }),
+      member(3, { connected: false, health: { counts: false, lagBytes: 0, silentMs: 41_000 } }),
+      member(4, { role: 'observer' }),
+    ]);
+    const text = formatMembers(list, style);
+    expect(text).toMatch(/voter, leader.*yes[^]*12,345 bytes[^]*no, silent for 41 s[^]*observer/);
+    expect(text).toContain('3 voters and 1 observer; the cluster stops serving if one more voter fails');
+    expect(text).toContain('server 4 becomes a voter when');
+    expect(text).toContain('restart server 1 with --initial-cluster-state existing');
+    expect(
+      Math.max(
+        ...formatMembers(list, style, 40)
+          .split('\n')
+          .map(({ length }) => length),
+      ),
+    ).toBeLessThanOrEqual(40);
+  });
+
+  test('claims nothing about health without a leader', () => {
+    const list = listOf([member(1, { health: undefined })], { leaderId: 0, failuresTolerated: undefined });
+    expect(formatMembers(list, style)).not.toContain('counts');
+    expect(formatMembers(list, style)).toContain('there is no leader');
+    expect(jsonMembers(list)).toMatchObject({ leader: null, failuresTolerated: null, members: [{ counts: null }] });
+  });
+});
+
+test('the status counts the voters of the newest member list, and marks the other servers', () => {
+  const newest = listOf([member(1), member(2), member(3), member(4, { role: 'observer' })]);
+  const row = (id: number, memberList: ClusterMembers, serving = true): ServerRow => {
+    const status = {
+      ...{ serverId: id, role: id === 1 ? 'leading' : 'following', serving, epoch: 2, leaderId: 1, digests: [] },
+      ...{ lastLoggedZxid: 1n, committedZxid: 1n, appliedZxid: 1n, digestZxid: 1n, snapshotZxid: 0n, digest: 'a' },
+      ...{ writesRefused: '', notServing: '' },
+    } as unknown as ServerStatus;
+    return { id, address: `db${id}:7001`, status, memberList, absence: undefined };
+  };
+  const stale = listOf([member(5)], { membersZxid: 3n });
+  const down = { id: 3, address: 'db3:7001', status: undefined, absence: 'dead' };
+  const rows = [row(5, stale, false), row(1, newest), row(2, newest), down, row(4, newest)];
+  expect(formatCluster(rows, style)).toContain('2 of 3 voters are serving, quorum is 2');
+  expect(formatCluster(rows, style)).toContain('server 5 is not a member');
+  expect(rows.map((each) => jsonServer(each, rows)['member'])).toEqual(['no', 'voter', 'voter', 'voter', 'observer']);
+});

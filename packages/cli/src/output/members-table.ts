@@ -1,0 +1,85 @@
+import type { ClusterMembers, Member } from '@zkl/client-sdk';
+import { voterIdsOf } from '../cluster/member-list.js';
+import type { JsonObject } from './output.js';
+import type { Style } from './style.js';
+import { formatTable } from './table.js';
+import { wrap } from './wrap.js';
+import { hexZxid } from './zxid.js';
+
+const head = ['id', 'address', 'role', 'counts', 'lag'];
+
+/** Formats the member list, and below it how many failures the cluster tolerates. */
+export function formatMembers(list: ClusterMembers, style: Style, columns?: number): string {
+  const rows = list.members.map((member) => cells(member, list, style));
+  const table = formatTable(head, rows, style, { columns, optional: ['lag', 'address'] });
+  const lines = [tolerance(list), ...notes(list)].map(([text, how]) => style[how](wrap(text, columns ?? Infinity)));
+  return [table, ...lines].join('\n');
+}
+
+/** The JSON form of the member list. What only the leader knows is null if another server reported. */
+export function jsonMembers(list: ClusterMembers): JsonObject {
+  return {
+    server: list.serverId,
+    leader: list.leaderId || null,
+    epoch: list.epoch,
+    membersZxid: hexZxid(list.membersZxid),
+    changing: list.changing,
+    failuresTolerated: list.failuresTolerated ?? null,
+    members: list.members.map(({ serverId, health, ...member }) => ({
+      id: serverId,
+      ...member,
+      counts: health?.counts ?? null,
+      lagBytes: health?.lagBytes ?? null,
+      silentMs: health?.silentMs ?? null,
+    })),
+  };
+}
+
+function cells({ serverId, address, role, connected, health }: Member, list: ClusterMembers, style: Style): string[] {
+  const front = [String(serverId), address, serverId === list.leaderId ? `${role}, ${style.good('leader')}` : role];
+  if (health === undefined) return [...front, '', ''];
+  if (!connected) return [...front, style.bad(`no, silent for ${Math.round(health.silentMs / 1_000)} s`), ''];
+  const lag = health.lagBytes === 0 ? '-' : `${health.lagBytes.toLocaleString('en')} bytes`;
+  return [...front, health.counts ? 'yes' : style.warn('no, catching up'), lag];
+}
+
+type Line = [text: string, how: keyof Style];
+
+function tolerance(list: ClusterMembers): Line {
+  const { members, failuresTolerated, leaderId, serverId } = list;
+  const voters = voterIdsOf(list).length;
+  const observers = members.length - voters;
+  const size = `${counted(voters, 'voter')}${observers === 0 ? '' : ` and ${counted(observers, 'observer')}`}`;
+  if (failuresTolerated === 0) return [`${size}; the cluster stops serving if one more voter fails`, 'warn'];
+  if (failuresTolerated !== undefined)
+    return [`${size}; the cluster tolerates the loss of ${counted(failuresTolerated, 'voter')}`, 'good'];
+  if (leaderId === 0) return [`${size}, according to server ${serverId}; there is no leader`, 'bad'];
+  const why =
+    leaderId === serverId
+      ? 'the leader does not report their health: it is not serving yet, or runs an earlier release'
+      : `only the leader, server ${leaderId}, reports their health`;
+  return [`${size}, according to server ${serverId}; ${why}`, 'warn'];
+}
+
+function notes(list: ClusterMembers): Line[] {
+  const idsOf = (test: (member: Member) => boolean): number[] =>
+    list.members.filter(test).map(({ serverId }) => serverId);
+  const spare = idsOf(({ role, wantsVote, health }) => role === 'observer' && wantsVote && health?.counts === true);
+  const unsafe = idsOf(({ mayBootstrap }) => mayBootstrap);
+  const lines: Line[] = [];
+  if (list.changing) lines.push(['a membership change is in progress', 'warn']);
+  else if (spare.length === 1 && voterIdsOf(list).length % 2 === 1)
+    lines.push([`server ${spare[0]} becomes a voter when another server joins, or when a voter is lost`, 'plain']);
+  if (unsafe.length > 0) {
+    const risk = 'it may bootstrap a second cluster if it loses its data directory';
+    lines.push([
+      `restart server ${unsafe.join(', ')} with --initial-cluster-state existing: without that, ${risk}`,
+      'warn',
+    ]);
+  }
+  return lines;
+}
+
+function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+}
