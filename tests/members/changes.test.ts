@@ -76,6 +76,27 @@ describe('a cluster whose members change', () => {
     await cluster.untilConverged();
   });
 
+  it('takes back an empty initial member by a snapshot from a leader that it does not know', async () => {
+    await using cleanup = new Cleanup();
+    const limits = { snapshotEveryBytes: 64 << 10, logSegmentBytes: 4096, logRetainedBytes: 0 };
+    const changing = await ChangingCluster.start(cleanup, 2, { limits });
+    const { cluster } = changing;
+    await changing.run(3);
+    await changing.untilMembers([1, 2, 3]);
+    await cluster.server(2).leave();
+    await cluster.wipe([2]);
+    await changing.rpc(1).transferLeadership({ serverId: 3 });
+    const client = cluster.client({ endpoints: [cluster.members[3]!] });
+    for (let count = 0; count < 8; count += 1) await client.create(`/${count}`, new Uint8Array(32 << 10));
+    await until('a snapshot', () => cluster.server(3).status().snapshotZxid);
+
+    await changing.run(2);
+    await changing.untilMembers([1, 2, 3]);
+    await cluster.untilConverged();
+    expect(cluster.log.events('member_added', 3)).toMatchObject([{ peer: 2 }]);
+    expect(cluster.server(2).status().snapshotZxid).toBeDefined();
+  });
+
   it('follows a member to its new address, and restarts from its logs alone', async () => {
     await using cleanup = new Cleanup();
     const changing = await ChangingCluster.start(cleanup, 3);

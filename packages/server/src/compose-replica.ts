@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto';
-import { ConsensusNode } from '@zkl/consensus';
+import { ConsensusNode, type NodeOptions } from '@zkl/consensus';
 import { ChangeHistory, ZnodeStateMachine, type Result } from '@zkl/state-machine';
 import { LEVEL_MAX } from '@zkl/wire';
 import { dataBytesByMemory } from './options/memory.js';
@@ -30,7 +30,7 @@ import { addressesOf, clockOf, transportOptionsOf } from './server-dependencies.
  */
 export function composeReplica(context: RunContext): Replica {
   const { options, logger, logStore, dependencies, onFatal } = context;
-  const { serverId, limits, timing } = options;
+  const { serverId } = options;
   const membership = new Membership(serverId, options.members);
   const { history, state } = createState(options);
   const digested = new DigestedState(state);
@@ -38,19 +38,12 @@ export function composeReplica(context: RunContext): Replica {
   const dataBytesMax = dataLimitOf(options);
   const hooks = handshakeHooks(() => ({ identity, levels, digests, transport }));
   const transport: TcpPeerTransport = createTransport(context, membership, { hooks, dataBytesMax });
-  const { blockBytesMax, pendingBytesMax, snapshotEveryBytes, snapshotBytesPerSecond } = limits;
   const node = new ConsensusNode<Result>({
-    id: serverId,
+    ...nodeOptionsOf(context),
     voters: membership.initialIds,
     joinsExisting: () => identity.mustNotBootstrap,
-    logStore,
     transport,
     stateMachine: dependencies.aroundState?.(digested, state) ?? digested,
-    clock: clockOf(dependencies),
-    random: Math.random,
-    timing: { tickMs: timing.tickMs, heartbeatMs: timing.heartbeatMs, electionTimeoutMs: timing.electionTimeoutMs },
-    limits: { blockBytesMax, pendingBytesMax, snapshotEveryBytes, snapshotBytesPerSecond },
-    emptyFolderVotes: options.initialClusterState === 'always' ? 'always' : 'auto',
     beforeVoting: (found) => {
       recallMembers(core);
       levels.recall();
@@ -58,7 +51,6 @@ export function composeReplica(context: RunContext): Replica {
       return identity.beforeVoting(found);
     },
     firstWrite: () => identity.firstWrite(),
-    onFatal,
   });
   const view = new ClusterView({
     // The UUID is the log's first write, so it is applied before any client write is answered.
@@ -92,9 +84,7 @@ export function composeReplica(context: RunContext): Replica {
     agreeing: () => digests.agreeing,
   });
   // The identity comes first, because later observers read the cluster UUID.
-  digested.observe(identity);
-  digested.observe(levels);
-  digested.observe(digests);
+  for (const observer of [identity, levels, digests]) digested.observe(observer);
 
   return {
     ...core,
@@ -108,6 +98,27 @@ export function composeReplica(context: RunContext): Replica {
     levelGate: new LevelGate({ level: () => state.rules.level, members: () => levels.allMembers }),
     leaderTasks: [uuidAssigner, levels, members.controller],
     quorumReachable: () => membership.isQuorum((id) => id === serverId || transport.isConnected(id)),
+  };
+}
+
+/** The options of the consensus node that depend on no other component. */
+function nodeOptionsOf({
+  options,
+  logStore,
+  dependencies,
+  onFatal,
+}: RunContext): Omit<NodeOptions<Result>, 'voters' | 'transport' | 'stateMachine'> {
+  const { tickMs, heartbeatMs, electionTimeoutMs } = options.timing;
+  const { blockBytesMax, pendingBytesMax, snapshotEveryBytes, snapshotBytesPerSecond } = options.limits;
+  return {
+    id: options.serverId,
+    logStore,
+    clock: clockOf(dependencies),
+    random: Math.random,
+    timing: { tickMs, heartbeatMs, electionTimeoutMs },
+    limits: { blockBytesMax, pendingBytesMax, snapshotEveryBytes, snapshotBytesPerSecond },
+    emptyFolderVotes: options.initialClusterState === 'always' ? 'always' : 'auto',
+    onFatal,
   };
 }
 

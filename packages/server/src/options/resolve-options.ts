@@ -15,7 +15,7 @@ export interface ServerOptions extends Omit<
   ParsedOptions,
   'serverId' | 'members' | 'join' | 'dataDir' | 'host' | 'port' | 'peerSecret' | 'tls'
 > {
-  /** 0 for a joining server, until it has read its id from its data directory or from the leader. */
+  /** 0 for a joining server, until it has its id from its data directory or from the leader. */
   readonly serverId: ServerId;
   /** The initial members. Empty if only `join` is given. */
   readonly members: Members;
@@ -223,8 +223,8 @@ function contradictions(options: ServerOptions, origins: OptionOrigins): OptionP
 }
 
 /**
- * Whether other machines can open peer connections. A single-server cluster without a secret accepts
- * none, whatever address it listens on.
+ * Whether other machines can open peer connections. A single-server cluster without a secret
+ * accepts none, whatever address it listens on.
  */
 function reachableFromElsewhere(options: ServerOptions): boolean {
   return options.members.size > 1 && offLoopback(options).length > 0;

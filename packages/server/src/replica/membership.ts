@@ -87,7 +87,7 @@ export class Membership {
     return this.#latest === undefined || (this.#latest.isCommitted && !this.#quorums.isJoint);
   }
 
-  /** Whether the latest list is the one that a restore wrote, with the restored server as sole voter. */
+  /** Whether the latest list is that of a restore, in which only the restored server votes. */
   get isRestoring(): boolean {
     return this.#latest?.zxid.counter === 0;
   }

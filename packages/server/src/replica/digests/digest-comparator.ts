@@ -90,7 +90,7 @@ export class DigestComparator {
   readonly #id: ServerId;
   readonly #membership: Membership;
   readonly #own: Pick<Witness, 'isWitness'>;
-  /** The voters that lack a complete log or a digest, with the step at which that was first seen. */
+  /** The voters that lack a complete log or a digest, with the step at which that began. */
   #missing = new Map<ServerId, number>();
   #hasSteppedDown = false;
   readonly #answers = new Map<ServerId, DigestAnswer>();
