@@ -16,6 +16,13 @@ import {
   type DigestMessage,
 } from '../../../packages/server/src/peer/digest-codec.js';
 import { decodeControlMessage, encodeControlMessage } from '../../../packages/server/src/peer/control-codec.js';
+import {
+  decodeMemberReply,
+  decodeMemberRequest,
+  encodeMemberReply,
+  encodeMemberRequest,
+} from '../../../packages/server/src/peer/member-request-codec.js';
+import type { MemberReply, MemberRequest } from '../../../packages/server/src/peer/member-request.js';
 import { u32, zxid } from '../../../packages/wire/src/testing/arbitraries.js';
 import { codeOf, must, type FuzzTarget } from '../engine/target.js';
 import { sealFrames } from './peer.js';
@@ -118,5 +125,55 @@ const states: FuzzTarget = {
   },
 };
 
-/** What servers say of themselves and of their states. */
-export const peerControlTargets: readonly FuzzTarget[] = [about, words, states];
+/** A target for one direction of a request connection. */
+function memberFrames<M extends { readonly kind: string }>(
+  name: string,
+  messages: fc.Arbitrary<M>,
+  encode: (message: M) => Buffer,
+  decode: (cursor: FrameCursor) => M,
+): FuzzTarget {
+  const read = (frame: Uint8Array): M => decode(new FrameCursor(Buffer.from(frame.slice(4))));
+  return {
+    name,
+    covers: [codec('member-request-codec')],
+    valid: messages.map((message) => new Uint8Array(encode(message))),
+    seal: sealFrames,
+    run: (input) => {
+      if (input.length < FRAME_BYTES_MIN) return 'no frame';
+      try {
+        const message = read(input);
+        must(isDeepStrictEqual(read(encode(message)), message), 'a message that changes when it is encoded again');
+        return message.kind;
+      } catch (error) {
+        return codeOf(error, PeerError);
+      }
+    },
+  };
+}
+
+const text = fc.string({ maxLength: 20 });
+const serverId = fc.integer({ min: 1, max: 65_535 });
+const memberRequests = memberFrames<MemberRequest>(
+  'peer-member-requests',
+  fc.oneof(
+    fc.record({ kind: fc.constant('announce' as const), address: text, wantsVote: fc.boolean() }),
+    fc.record({ kind: fc.constant('remove' as const), ids: fc.array(serverId, { maxLength: 5 }) }),
+    fc.record({ kind: fc.constant('lead' as const), id: fc.option(serverId, { nil: undefined }) }),
+  ),
+  encodeMemberRequest,
+  decodeMemberRequest,
+);
+const memberReplies = memberFrames<MemberReply>(
+  'peer-member-replies',
+  fc.oneof(
+    fc.record({ kind: fc.constant('done' as const), id: serverId }),
+    fc.record({ kind: fc.constant('redirect' as const), address: text }),
+    fc.record({ kind: fc.constantFrom('retry' as const, 'unknown' as const), message: text }),
+    fc.record({ kind: fc.constant('refused' as const), code: fc.constant('UNIMPLEMENTED' as const), message: text }),
+  ),
+  encodeMemberReply,
+  decodeMemberReply,
+);
+
+/** What servers say of themselves and of their states, and what they ask of the leader. */
+export const peerControlTargets: readonly FuzzTarget[] = [about, words, states, memberRequests, memberReplies];

@@ -105,6 +105,19 @@ describe('servers without data begin no cluster', () => {
     expect(guard.forget()).toHaveProperty('restored-elsewhere', undefined);
   });
 
+  it('once they have seen a logged member list, even on a server that is serving', () => {
+    const run = folderOf([1, 2, 3]);
+    const serving = { ...WITH_DATA, serving: true, membersZxid: { epoch: 1, counter: 3 } };
+    const guard = run();
+    guard.onFound(blank(3, [3, 4, 5], serving), false);
+    expect([guard.knowsOfCluster, guard.reason]).toEqual([false, undefined]);
+    guard.onFound(blank(3, [3, 4, 5], serving), true);
+    const later = run();
+    expect(later.knowsOfCluster).toBe(true);
+    expect(later.refuse(blank(2, [1, 2, 3]))).toMatchObject({ code: 'WAITS_FOR_DATA' });
+    expect(later.refuse(blank(3, [3, 4, 5], serving))).toBeUndefined();
+  });
+
   it('unless the operator says that empty folders vote', () => {
     const founding = folderOf([1, 2, 3], true)();
     founding.onFound(blank(3, [1, 2, 3], WITH_DATA), true);

@@ -190,6 +190,16 @@ const EMPTY: RecoveredLog = {
 };
 
 describe('a server without data', () => {
+  it('learns of a logged member list and of the cluster at the same moment', async () => {
+    const { identity } = identityOf();
+    const grown = info({ membersZxid: zxid(1, 5), currentEpoch: 1 });
+    identity.onPeerInfo(4, grown, false);
+    await identity.beforeVoting(EMPTY);
+    expect([identity.hasSeenList, identity.mustNotBootstrap]).toEqual([false, false]);
+    identity.onPeerInfo(4, grown, false);
+    expect([identity.hasSeenList, identity.mustNotBootstrap]).toEqual([true, true]);
+  });
+
   it('waits for one that still reads its own, and then until that one can be seen', async () => {
     const reading = new Map([[1, info({ logRecovered: false, serving: false, empty: true })]]);
     const known = new Map([[1, info({ serving: false })]]);

@@ -250,11 +250,13 @@ export class ClusterIdentity implements HandshakeHooks {
     const refusal = this.#compare(peer, isOutgoing);
     if (isOutgoing && theirs.logRecovered) this.#recordPeer(from, theirs, refusal === undefined);
     if (isOutgoing && refusal === undefined) this.#adoptUuid(from, theirs);
-    // Without a peer secret anybody passes the handshake, so a stranger's member list proves nothing.
-    const hasList = theirs.membersZxid !== undefined && this.#options.admits(from, theirs);
+    // Until the log is recovered, a peer of another cluster cannot be told from one of this.
+    if (this.#recovered === undefined) return refusal;
+    // Without a peer secret anybody passes the handshake, so a stranger proves nothing.
+    const isAdmitted = this.#options.admits(from, theirs);
+    const hasList = isAdmitted && theirs.membersZxid !== undefined;
     if (refusal === undefined && hasList) this.#lists.onPeerInfo(theirs);
-    if (refusal === undefined && this.#recovered !== undefined && (isOutgoing || this.#lists.exists))
-      this.#startup.onPeerInfo(peer);
+    if (refusal === undefined && (isOutgoing || (isAdmitted && this.#lists.exists))) this.#startup.onPeerInfo(peer);
     const isClaim = refusal?.code === 'MEMBERS_DIFFER' || (hasList && refusal?.code === 'OTHER_HISTORY');
     if (!isOutgoing && isClaim) this.#onOtherMemberList(peer);
     if (!this.#isEmpty) return refusal;
@@ -274,7 +276,7 @@ export class ClusterIdentity implements HandshakeHooks {
   }
 
   #onOtherMemberList(theirs: ServerInfo): void {
-    if (this.#isEmpty || this.#recovered === undefined) return;
+    if (this.#isEmpty) return;
     const isOver = this.#conflict.onDialled(theirs);
     this.#checkConflict();
     if (!isOver || this.#conflictReason === undefined || this.#fatalError !== undefined) return;

@@ -1,0 +1,153 @@
+// Lost disks, older copies and copied configurations in a cluster whose members have changed.
+import { cp, rm, writeFile, mkdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { Cleanup } from '../support/cleanup.js';
+import { freePort } from '../support/ports.js';
+import { until } from '../support/until.js';
+import { newAuthority } from '../tls/support.js';
+import { ChangingCluster } from './changing-cluster.js';
+
+/** A cluster that has grown from one server to three, with a znode `/kept`. */
+async function grown(
+  cleanup: Cleanup,
+  options?: Parameters<typeof ChangingCluster.start>[2],
+): Promise<ChangingCluster> {
+  const changing = await ChangingCluster.start(cleanup, 1, options);
+  await changing.cluster.client().create('/kept');
+  for (const id of [2, 3]) await changing.run(id);
+  await changing.untilMembers([1, 2, 3]);
+  return changing;
+}
+
+async function expectDataOn({ cluster }: ChangingCluster, id: number): Promise<void> {
+  expect(await cluster.client({ endpoints: [cluster.members[id]!] }).exists('/kept')).toBeTruthy();
+}
+
+describe('the first server of a grown cluster that loses its disk', () => {
+  it('waits to be dialled instead of bootstrapping, and also waits with "existing"', async () => {
+    await using cleanup = new Cleanup();
+    const changing = await grown(cleanup);
+    const { cluster } = changing;
+    await cluster.wipe([1]);
+    // The wait ends with the first handshake, so a long one costs nothing.
+    await changing.run(1, { dependencies: { bounds: { peers: { redialMaxMs: 5_000 } } } });
+    await cluster.untilConverged();
+    await expectDataOn(changing, 1);
+
+    await cluster.kill();
+    await cluster.wipe([1]);
+    await changing.run(1, { initialClusterState: 'existing' });
+    expect(cluster.server(1).status().notServing).toMatch(/waiting for a leader that has data/);
+    for (const id of [2, 3]) await changing.run(id);
+    await cluster.untilConverged();
+    await expectDataOn(changing, 1);
+  });
+
+  it('rejects clients if it has bootstrapped while the others were down', async () => {
+    await using cleanup = new Cleanup();
+    const changing = await grown(cleanup);
+    const { cluster } = changing;
+    await cluster.kill([2, 3]);
+    await until('the loss of the quorum', () => !cluster.server(1).status().serving);
+    // Servers 2 and 3 were empty when they connected, but that is not why the quorum is lost.
+    expect(cluster.server(1).status().notServing ?? '').not.toMatch(/empty/);
+    await cluster.wipe([1]);
+    await (
+      await changing.run(1)
+    ).ready;
+    await Promise.all([2, 3].map((id) => changing.run(id)));
+    await cluster.log.untilMessage('claimed', 'set initialClusterState to "existing"');
+    expect(cluster.server(1).status().serving).toBe(false);
+    await expectDataOn(changing, 2);
+  });
+});
+
+it('removed initial members without data return through a leader that they do not know', async () => {
+  await using cleanup = new Cleanup();
+  const changing = await ChangingCluster.start(cleanup, 3);
+  const { cluster } = changing;
+  await cluster.client().create('/kept');
+  await changing.run(4);
+  await changing.untilMembers([1, 2, 3], [4]);
+  await changing.rpc(1).removeMembers({ serverIds: [2, 3] });
+  await changing.run(5);
+  await changing.untilMembers([1, 4, 5]);
+  await changing.rpc(1).transferLeadership({ serverId: 4 });
+  await cluster.wipe([2, 3]);
+  await Promise.all([2, 3].map((id) => changing.run(id)));
+  await changing.untilMembers([1, 2, 3, 4, 5]);
+  await expectDataOn(changing, 3);
+});
+
+it('an older copy is recognized by a leader that joined after the copy was made', async () => {
+  await using cleanup = new Cleanup();
+  const changing = await ChangingCluster.start(cleanup, 3);
+  const { cluster } = changing;
+  await cluster.stop([3]);
+  await cp(cluster.path(3), cluster.path('copy'), { recursive: true });
+  for (const id of [3, 4, 5]) await changing.run(id);
+  await changing.untilMembers([1, 2, 3, 4, 5]);
+  await changing.rpc(4).transferLeadership({ serverId: 4 });
+  await changing.rpc(4).removeMembers({ serverIds: [1] });
+  await cluster.kill([1]);
+  await cluster.client({ endpoints: [cluster.members[4]!] }).create('/kept');
+  await cluster.untilConverged();
+
+  // A restart erases what server 2, the only peer that the copy can ask, remembers.
+  await cluster.kill([3]);
+  await changing.run(2);
+  await rm(cluster.path(3), { recursive: true });
+  await cp(cluster.path('copy'), cluster.path(3), { recursive: true });
+  await changing.run(3);
+  await cluster.log.untilLoggedBy('older_copy', 3);
+  expect([4, 5]).toContain(cluster.log.events('older_copy', 3)[0]!['peer']);
+  await cluster.untilConverged();
+  await expectDataOn(changing, 3);
+});
+
+describe('a server that joins', () => {
+  it("cannot take a stopped member's id, or use a directory that is not its own", async () => {
+    await using cleanup = new Cleanup();
+    const changing = await grown(cleanup);
+    const { cluster } = changing;
+    await cluster.kill([3]);
+    await expect(changing.run(4, { serverId: 3 })).rejects.toThrow(/a server without its data cannot move it/);
+    await mkdir(cluster.path(4), { recursive: true });
+    await writeFile(join(cluster.path(4), 'notes.txt'), '');
+    await expect(changing.run(4)).rejects.toMatchObject({ code: 'DATA_FOLDER_FOREIGN' });
+    expect((await changing.rpc(1).listMembers({})).members.map(({ address }) => address)).toEqual(
+      cluster.endpoints.slice(0, 3),
+    );
+
+    await cluster.wipe([3]);
+    expect((await changing.run(3)).status().serverId).toBe(3);
+    await cluster.untilConverged();
+  });
+
+  it('needs a trusted certificate for the address that it advertises', async () => {
+    await using cleanup = new Cleanup();
+    const [ours, other] = [await newAuthority(cleanup), await newAuthority(cleanup)];
+    const modes = { mode: 'optional', peers: 'required' } as const;
+    const changing = await ChangingCluster.start(cleanup, 1, { tls: { ...(await ours.server()), ...modes } });
+    const { cluster } = changing;
+    await expect(changing.run(2, { tls: { mode: 'off' } })).rejects.toThrow(/TLS/);
+    await expect(changing.run(2, { tls: { ...(await other.server()), ...modes } })).rejects.toThrow(/not trusted/);
+    await expect(changing.run(2, { peerSecret: 'the secret of other servers' })).rejects.toThrow(/peer secret/);
+
+    let stop: (() => Promise<void>) | undefined;
+    const misnamed = changing.run(2, {
+      tls: { ...(await ours.server(['db9.example'])), ...modes },
+      advertise: `127.0.0.1:${await freePort()}`,
+      dependencies: { onAddressWait: (how) => (stop = how) },
+    });
+    await cluster.log.untilMessage('waits_to_join', 'db9.example');
+    await until('a way to stop the server', () => stop !== undefined);
+    await Promise.all([expect(misnamed).rejects.toThrow('stopped before it joined'), stop!()]);
+    expect((await changing.rpc(1).listMembers({})).membersZxid).toBe(0n);
+
+    for (const id of [2, 3]) await changing.run(id);
+    await changing.untilMembers([1, 2, 3]);
+    expect(cluster.log.events('peers_in_clear_text')).toEqual([]);
+  });
+});
