@@ -84,7 +84,7 @@ describe.concurrent('a restored cluster', () => {
 
     site.log.lines.length = 0;
     const [waiting, old] = await Promise.all([site.start(2, EXISTING), site.start(3)]);
-    await until('their connection', () => old.status().notServing?.includes('server 2 cannot vote'));
+    await until('their connection', () => old.status().notServing?.includes('Server 2 cannot vote'));
     expect(waiting.status().standing).toBe('fresh');
     expect(site.log.events('serving')).toEqual([]);
     await site.kill([2]);

@@ -41,13 +41,16 @@ describe.concurrent('a restore', () => {
     }
   });
 
-  it('keeps level 2', async ({ expect }) => {
+  it.for([
+    { size: 1, level: 2 },
+    { size: 2, level: 3 },
+  ])('from level 2 into a cluster of $size has level $level', async ({ size, level }, { expect }) => {
     await using cleanup = new Cleanup();
-    const site = await Site.of(cleanup, 2);
+    const site = await Site.of(cleanup, size);
     const { server } = await startGuarded(cleanup, { dataFolder: site.path('old'), dependencies: { levelMax: 2 } });
     await server.stop();
-    expect(await site.restore(1, site.path('old'))).toMatchObject({ level: 2 });
-    await site.serve([1, 2]);
+    expect(await site.restore(1, site.path('old'))).toMatchObject({ level });
+    await site.serve(site.ids);
     expect(await site.list()).toEqual(['/top']);
   });
 
