@@ -26,7 +26,7 @@ export interface ServerDependencies {
   /** The source of time and timers for consensus. Default: the system clock. */
   readonly clock?: Clock | undefined;
   /** Opens the store for the log. Default: files in the data directory. */
-  readonly openStore?: (() => Promise<LogStore>) | undefined;
+  readonly openStore?: ((serverId: ServerId) => Promise<LogStore>) | undefined;
   /** The server id that the store of `openStore` belongs to. Default: none. */
   readonly storedServerId?: (() => Promise<ServerId | undefined>) | undefined;
   /** Replaces the listening socket. Default: TCP. */
@@ -91,7 +91,7 @@ export function openStoreOf(
   logger: Logger,
   onSynced?: (durationMs: number) => void,
 ): Promise<LogStore> {
-  if (openStore !== undefined) return openStore();
+  if (openStore !== undefined) return openStore(options.serverId);
   return openDataFolder(options.dataFolder, {
     serverId: options.serverId,
     clusterId: options.clusterId,

@@ -72,6 +72,7 @@ export class CommittedLog {
   readonly #plant: (block: Block) => Block;
   readonly #blocks = new Map<number, AppliedBlock>();
   readonly #byPath = new Map<string, Change[]>();
+  #restored: { readonly key: number; readonly digest: string } | undefined;
   #position = 0;
   #last: Zxid = ZXID_ZERO;
 
@@ -107,6 +108,19 @@ export class CommittedLog {
     return this.#byPath.keys();
   }
 
+  /** Starts from the state of a restored backup instead of an empty one. Call it before `apply`. */
+  async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    await this.#reference.restore(chunks);
+    this.#last = this.#reference.appliedZxid;
+    this.#position = this.#history.end;
+    this.#restored = { key: this.last, digest: this.#reference.digest };
+  }
+
+  /** The digest of the state at the end of a block, or of the restored state. */
+  digestAt(zxid: Zxid): string | undefined {
+    return keyOf(zxid) === this.#restored?.key ? this.#restored.digest : this.blockAt(zxid)?.digest;
+  }
+
   /** The block that ends there. */
   blockAt(zxid: Zxid): AppliedBlock | undefined {
     return this.#blocks.get(keyOf(zxid));
@@ -123,7 +137,7 @@ export class CommittedLog {
 
   /** True for zero, and where a block ends. */
   isEnd(zxid: Zxid): boolean {
-    return zxid.counter === 0 || this.blockAt(zxid) !== undefined;
+    return zxid.counter === 0 || this.digestAt(zxid) !== undefined;
   }
 
   /** Takes in a block that follows on the last one, and answers what came of it; undefined for one that does not follow. */

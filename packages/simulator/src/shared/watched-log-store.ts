@@ -10,7 +10,7 @@ export interface LogStoreEvents {
   /** From the next start on nothing of what is stored counts. */
   onSetAside?(): void;
   /** From now on earlier releases refuse the folder. */
-  onFormatRaised?(): void;
+  onFormatRaised?(format: number): void;
 }
 
 type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
@@ -87,7 +87,7 @@ export class WatchedLogStore implements LogStore {
 
   async raiseFormat(format: number): Promise<void> {
     // First: it may be on the disk although the process dies before it hears of it.
-    this.#events.onFormatRaised?.();
+    this.#events.onFormatRaised?.(format);
     await this.#store.raiseFormat(format);
   }
 

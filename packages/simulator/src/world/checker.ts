@@ -1,9 +1,10 @@
-import type { Block } from '@zkl/consensus';
+import type { Block, LogWrite } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import type { WatchStep } from '@zkl/client-sdk';
 import type { CommittedLog, SessionLifetime } from '../shared/committed-log.js';
 import type { CallRecord, HoldRecord, RecordedClient, SessionRecord, WatchRecord } from './records.js';
 import type { WorldHistory } from './client-history.js';
+import type { MemberLists } from './members/member-lists.js';
 import type { WorldServer } from './server.js';
 
 /** What checkers see of the run that they watch. */
@@ -11,6 +12,8 @@ export interface WorldView {
   readonly committed: CommittedLog;
   readonly history: WorldHistory;
   readonly servers: readonly WorldServer[];
+  /** Undefined if the members never change. */
+  readonly lists: MemberLists | undefined;
   readonly sessions: ReadonlyMap<number, SessionRecord>;
   /** Sessions that an operator ended: their clients could not know before. */
   readonly forced: ReadonlySet<number>;
@@ -24,6 +27,9 @@ export interface WorldView {
 
 /** Watches one property, at every event that it is told of. */
 export interface WorldChecker {
+  /** A server has opened its data directory. */
+  onOpened?(server: WorldServer): void;
+  onWritten?(server: WorldServer, write: LogWrite): void;
   /** A server has applied a block. `isNew`: nobody had before. */
   onApplied?(server: WorldServer, block: Block, state: ZnodeStateMachine, isNew: boolean): void;
   onRestored?(server: WorldServer, state: ZnodeStateMachine): void;

@@ -11,7 +11,8 @@ import type { CallRecord, HoldRecord, SessionRecord, WatchRecord } from './recor
 import type { WatchStep } from '@zkl/client-sdk';
 import { CLIENTS_FROM, type Party, type WorldNetwork } from './network.js';
 import type { WorldHistory } from './client-history.js';
-import { hostOf } from './shared-options.js';
+import { KnownAddresses } from './members/known-addresses.js';
+import { addressOf } from './shared-options.js';
 import type { WorldSettings } from './settings.js';
 import { plantInChannel } from './planted-channel.js';
 import { DeafToHistories } from './planted-history.js';
@@ -36,6 +37,8 @@ export interface WorldClientSurroundings {
   readonly forced: ReadonlySet<number>;
   /** Replaces the hooks of the client's channels, to imitate the SDK of an earlier release. */
   readonly makeHooks?: (() => ChannelHooks) | undefined;
+  /** The machines whose addresses a client is given when it starts. */
+  seeds(): readonly Party[];
   readonly serverAt: (party: Party) => CallServer | undefined;
   onCall(call: CallRecord): void;
   onWatch(watch: WatchRecord): void;
@@ -65,6 +68,7 @@ export class WorldClient {
   hasWritten = false;
   readonly #actors = new Set<string>();
   readonly #numbers = new Map<string, number>();
+  readonly #known: readonly KnownAddresses[];
   #values = 0;
 
   constructor(slot: number, incarnation: number, around: WorldClientSurroundings) {
@@ -80,7 +84,7 @@ export class WorldClient {
     const { process, party } = this;
     const { bounds } = settings;
     const options = {
-      endpoints: Array.from({ length: settings.servers }, (_, index) => `${hostOf(index + 1)}:7001`),
+      endpoints: around.seeds().map(addressOf),
       timeoutMs: settings.callTimeoutMs,
       attemptTimeoutMs: settings.attemptTimeoutMs,
       stream: !this.isUnary,
@@ -109,8 +113,10 @@ export class WorldClient {
         to,
       );
     };
-    this.client = createClientOver(open, options, bounds.client);
-    this.listener = createClientOver(open, options, bounds.client);
+    const [own, listeners] = [new KnownAddresses(options.endpoints), new KnownAddresses(options.endpoints)];
+    this.#known = settings.watches > 0 ? [own, listeners] : [own];
+    this.client = createClientOver((target) => own.watch(open(target)), options, bounds.client);
+    this.listener = createClientOver((target) => listeners.watch(open(target)), options, bounds.client);
     machine.running = before;
   }
 
@@ -125,6 +131,11 @@ export class WorldClient {
   /** Its program has come to an end, or its process has. */
   get isIdle(): boolean {
     return !this.process.isAlive || this.#actors.size === 0;
+  }
+
+  /** Whether it could still reach the cluster if only these addresses were left. */
+  knowsAnyOf(addresses: readonly string[]): boolean {
+    return !this.process.isAlive || this.#known.every((known) => known.hasAnyOf(addresses));
   }
 
   /** What it still does. */

@@ -1,4 +1,4 @@
-import { endOf, formatZxid, sameZxid, type Block, type ServerId } from '@zkl/consensus';
+import { endOf, formatZxid, sameZxid, type Block, type LogWrite } from '@zkl/consensus';
 import type { WatchStep } from '@zkl/client-sdk';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import { UNITS_PER_MS } from '../shared/event-queue.js';
@@ -17,12 +17,15 @@ import { plantInLeader } from './planted-leader.js';
 import { plantInBlock } from './planted-state.js';
 import { rollBack } from './rollback.js';
 import { installGlobals } from './virtual-globals.js';
-import { Machine } from './virtual-process.js';
+import { Machine, VirtualProcess } from './virtual-process.js';
 import type { WorldChecker, WorldCheckerFactory, WorldView } from './checker.js';
 import type { CallRecord, HoldRecord, SessionRecord, WatchRecord } from './records.js';
 import { WorldClient, type WorldClientSurroundings } from './client.js';
 import { WorldFaults } from './faults.js';
 import { WorldHistory } from './client-history.js';
+import type { MemberLists } from './members/member-lists.js';
+import type { WorldMemberSettings } from './members/settings.js';
+import { WorldMembers } from './members/world-members.js';
 import { WorldNetwork } from './network.js';
 import { WorldReleases } from './upgrades.js';
 import type { WorldServerEvents } from './server-surroundings.js';
@@ -34,6 +37,10 @@ import { WorldSlips } from './slips.js';
 const STEP_MS = 100;
 /** With storage limits below this sum, a few dozen writes purge the log. */
 const PURGED_SOON_BYTES = 20_000;
+/** How long a client may take to fetch a member list that it has been told about. */
+const DISCOVERY_MS = 600;
+/** The client slot of the operator's calls. */
+const OPERATOR_SLOT = 50;
 
 /** One run of whole servers and whole clients, faults, and checkers. */
 export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> implements WorldView {
@@ -49,6 +56,7 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
   readonly #machine: Machine;
   readonly network: WorldNetwork;
   readonly faults: WorldFaults;
+  readonly #members: WorldMembers | undefined;
   readonly #slips: WorldSlips;
   readonly #releases: WorldReleases;
   readonly #watches: WatchRecord[] = [];
@@ -67,9 +75,10 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
       violate: (property: string, message: string): void => this.violate(property, message),
     };
     const { count } = tell;
-    const ids: ServerId[] = Array.from({ length: settings.servers }, (_, index) => index + 1);
-    const around = { ...this.#serverEvents(), settings, machine, trace, network, ids, count };
-    this.servers = ids.map((id) => new WorldServer(id, around));
+    const length = settings.servers + (settings.members?.spareMachines ?? 0);
+    const around = { ...this.#serverEvents(), settings, machine, trace, network, count };
+    this.servers = Array.from({ length }, (_, index) => new WorldServer(index + 1, around));
+    this.#members = settings.members && this.#makeMembers(settings.members);
     this.checkers = checkers.map((create) => create(this));
     this.#clientSurroundings = {
       ...tell,
@@ -81,6 +90,7 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
       committed,
       forced: this.forced,
       history: this.history,
+      seeds: () => this.#present.map(({ id }) => id),
       serverAt: (party) => this.servers[party - 1]?.run,
       onCall: (call) => this.#onCall(call),
       onWatch: (watch) => this.#watches.push(watch),
@@ -99,6 +109,7 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
       clients: this.clients,
       sessions: this.sessions,
       forced: this.forced,
+      machines: this.#members?.operator.machines,
       startClient: (slot) => this.#startClient(slot),
       count,
     });
@@ -110,19 +121,51 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
       clients: this.clients,
       committed,
       releases: this.#releases,
+      members: this.#members,
       ...tell,
+    });
+  }
+
+  get lists(): MemberLists | undefined {
+    return this.#members?.lists;
+  }
+
+  get #present(): WorldServer[] {
+    return this.servers.filter(({ isAbsent }) => !isAbsent);
+  }
+
+  #makeMembers(members: WorldMemberSettings): WorldMembers {
+    const { settings, trace, servers, clients, committed } = this;
+    return new WorldMembers({
+      settings,
+      members,
+      trace,
+      servers,
+      clients,
+      committed,
+      isHeld: () => this.faults.isHeld && !this.faults.isOver,
+      interrupt: (server) => this.faults.interrupt(server),
+      makeClient: () => new WorldClient(OPERATOR_SLOT, 0, this.#clientSurroundings),
+      after: (units, action) => this.#machine.after(units, action),
+      count: (what) => this.count(what),
+      violate: (property, message) => this.violate(property, message),
     });
   }
 
   #serverEvents(): WorldServerEvents<WorldServer> {
     return {
-      onLogged: (server: WorldServer) => this.faults.onLogged(server),
+      onOpened: (server: WorldServer) => this.each((checker) => checker.onOpened?.(server)),
+      onLogged: (server: WorldServer, write: LogWrite) => {
+        this.faults.onLogged(server);
+        this.#members?.onWritten(server, write);
+        this.each((checker) => checker.onWritten?.(server, write));
+      },
       onApplied: (server: WorldServer, block: Block, state: ZnodeStateMachine) => this.#onApplied(server, block, state),
       onRestored: (server: WorldServer, state: ZnodeStateMachine) => {
         if (!server.isForeign) this.each((checker) => checker.onRestored?.(server, state));
       },
       onExit: (server: WorldServer) => this.faults.onExit(server),
-      onPrepared: () => this.#releases.onPrepared(),
+      onPrepared: (format: number) => this.#releases.onPrepared(format),
       onResync: (server: WorldServer) => this.#slips.onResync(server),
       fail: (error: Error) => this.fail(error),
     };
@@ -154,7 +197,10 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
 
   *#phases(): Events {
     const { settings } = this;
+    const operator = this.#members?.operator;
+    if (this.#members !== undefined) yield* this.#prepareMembers(this.#members);
     this.faults.start();
+    operator?.start();
     this.#slips.start();
     this.#releases.start();
     plantInLeader(settings.plantedBugs, this.#machine, this.servers, this.committed);
@@ -163,11 +209,20 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
     this.trace.line(0, 'all faults end');
     this.#slips.end();
     this.#releases.end();
+    operator?.end();
     this.faults.healAll();
     for (const client of this.clients) client.stop();
     yield* this.#settle('after the faults have ended');
     for (const client of this.clients) client.lastCalls();
     yield* this.#settle('after the last calls');
+    if (operator?.isCalm === false) {
+      // Clients have been served since the last change, so they must know the members by now.
+      yield* this.runFor(DISCOVERY_MS * UNITS_PER_MS);
+      operator.stopRemoved();
+      for (const client of this.clients) client.lastCalls();
+      yield* this.runFor(STEP_MS * UNITS_PER_MS);
+      yield* this.#settle('after the removed servers were stopped');
+    }
     yield* this.until(() => this.#hasCaughtUp(), 'a watch has not caught up');
     yield* this.until(() => this.#sessionsAreOver(), 'a session lives on without its client');
     yield* this.until(() => this.#hasCaughtUp(), 'a watch has not caught up with the end of sessions');
@@ -177,11 +232,17 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
     if (act !== undefined) yield* this.#playLastAct(act);
   }
 
+  /** A restore reads the clock, so it needs a process. */
+  *#prepareMembers(members: WorldMembers): Events {
+    this.#machine.running = new VirtualProcess('restore', this.#machine, 1, 1);
+    yield members.prepare();
+  }
+
   /** Release 0.1 notices none of what happens in a last act. */
   get #lastAct(): ((act: LastAct) => Events) | undefined {
     const { beginsTwice, lastAct, logRetainedBytes, segmentBytes, snapshotEveryBytes, levels, upgrades } =
       this.settings;
-    if (upgrades) return undefined;
+    if (upgrades || this.#members !== undefined) return undefined;
     // A server that catches up from a snapshot cannot see the end of the old epoch.
     const rollback = logRetainedBytes >= 1 << 20 ? this.settings.rollback : undefined;
     const otherwise = rollback && ((act: LastAct): Events => rollBack(act, rollback));
@@ -230,14 +291,17 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
   }
 
   #isSettled(): boolean {
-    const statuses = this.servers.map(({ status }) => status);
+    const operator = this.#members?.operator;
+    if (operator?.hasConverged === false) return false;
+    const servers = operator === undefined ? this.servers : [...operator.machines.wanted];
+    const statuses = servers.map(({ status }) => status);
     const leader = statuses.find((status) => status?.role === 'leading' && status.serving);
     if (leader === undefined || !this.clients.every(({ isIdle }) => isIdle)) return false;
     if (this.committed.level < this.#releases.levelToReach) return false;
     return statuses.every((status, index) => {
       if (status?.serving !== true || status.leader !== leader.leader || status.epoch !== leader.epoch) return false;
-      if (status.standing !== 'voter' || this.servers[index]!.harmedInRun !== undefined) return false;
-      if (this.servers[index]!.differs) return false;
+      if (status.standing !== 'voter' || servers[index]!.harmedInRun !== undefined) return false;
+      if (servers[index]!.differs) return false;
       const ends = [status.lastLogged, status.durable, status.applied, this.committed.lastZxid];
       return ends.every((end) => sameZxid(end, leader.lastLogged));
     });
@@ -259,12 +323,12 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
   }
 
   protected describe(): string {
-    const servers = this.servers.map(({ id, status, harmedInRun }) => {
+    const servers = this.#present.map(({ id, status, harmedInRun }) => {
       if (status === undefined) return `${id} is down`;
       const { role, serving, epoch, standing, lastLogged, applied, lookingBecause } = status;
       const at = `${formatZxid(lastLogged)}, applied ${formatZxid(applied)}`;
       const harm = harmedInRun === undefined ? '' : ', harmed';
-      return `${id} ${role}${serving ? ' serving' : ''} ${standing}${harm} epoch ${epoch} at ${at} (${lookingBecause})`;
+      return `${id} ${role}${serving ? ' serving' : ''} ${standing}${harm} epoch ${epoch} at ${at} (${status.notServing || lookingBecause})`;
     });
     const busy = this.clients
       .filter(({ isIdle }) => !isIdle)
@@ -272,13 +336,14 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
     const watches = this.#watches
       .filter(({ isOver }) => !isOver)
       .map(({ name, client, told }) => `${client.name} ${name} was told up to ${told?.toString(16) ?? 'nothing'}`);
-    return [...servers, ...busy, ...watches].join('; ');
+    return [...servers, ...(this.#members ? [this.#members.operator.describe()] : []), ...busy, ...watches].join('; ');
   }
 
   #onApplied(server: WorldServer, block: Block, state: ZnodeStateMachine): void {
     if (server.isForeign) return;
     const isKnown = this.committed.blockAt(endOf(block)) !== undefined;
     const applied = isKnown ? undefined : this.committed.apply(block);
+    if (applied !== undefined) this.#members?.onCommitted(block);
     this.each((checker) => checker.onApplied?.(server, block, state, applied !== undefined));
     for (const session of applied?.ended ?? []) this.each((checker) => checker.onSessionEnded?.(session));
   }

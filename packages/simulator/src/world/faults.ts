@@ -4,6 +4,7 @@ import { UNITS_PER_MS } from '../shared/event-queue.js';
 import type { SessionRecord } from './records.js';
 import type { WorldClient } from './client.js';
 import { CLIENTS_FROM, type Party, type Wire, type WorldNetwork } from './network.js';
+import type { Machines } from './members/machines.js';
 import type { WorldServer } from './server.js';
 import type { WorldFaultWeights, WorldSettings } from './settings.js';
 
@@ -15,6 +16,8 @@ interface WorldFaultSurroundings extends ProcessFaultSurroundings<FaultKind, Wor
   readonly clients: readonly WorldClient[];
   readonly sessions: ReadonlyMap<number, SessionRecord>;
   readonly forced: Set<number>;
+  /** Undefined if the members never change. */
+  readonly machines: Machines | undefined;
   startClient(slot: number): void;
 }
 
@@ -60,6 +63,20 @@ export class WorldFaults extends ProcessFaults<FaultKind, WorldServer, WorldFaul
     });
   }
 
+  /** The server loses power in the middle of a membership change. */
+  interrupt(server: WorldServer): void {
+    this.around.after(0, () => {
+      if (this.isOver || this.isHeld) return;
+      if (this.end(server, () => server.losePower())) this.around.count('change interrupted');
+    });
+  }
+
+  protected override victim(): WorldServer {
+    const { machines, random } = this.around;
+    const victim = super.victim();
+    return machines !== undefined && victim.isAbsent ? random.pick(machines.present) : victim;
+  }
+
   protected strike(kind: FaultKind, index: number): void {
     this.around.trace.add(5, 0, index);
     if (this.#strike(kind)) this.around.count(kind);
@@ -75,11 +92,14 @@ export class WorldFaults extends ProcessFaults<FaultKind, WorldServer, WorldFaul
   #strikeServer(kind: FaultKind, victim: WorldServer): boolean {
     const isLink = (a: Party, b: Party): boolean => isServer(a) && isServer(b) && (a === victim.id || b === victim.id);
     switch (kind) {
-      case 'wipe':
-        if (!this.canLose(victim)) return false;
-        victim.loseDisk();
+      case 'wipe': {
+        const { machines } = this.around;
+        if (!(machines?.canLose(victim) ?? this.canLose(victim))) return false;
+        if (machines === undefined) victim.loseDisk();
+        else machines.loseDisk(victim);
         this.later(() => victim.start());
         return true;
+      }
       case 'breakLink':
         return this.#break(isLink);
       case 'silentLink':

@@ -60,6 +60,8 @@ export async function runManyWorlds(options: RunManyWorldsOptions): Promise<Worl
 
 function* milderSettings(settings: WorldSettings): Iterable<Partial<WorldSettings>> {
   if (settings.safetyMs > 500) yield { safetyMs: Math.floor(settings.safetyMs * 0.7) };
+  if (settings.members !== undefined && settings.members.interruptRate > 0)
+    yield { members: { ...settings.members, interruptRate: 0 } };
   if (settings.servers > 3) yield { servers: settings.servers - 2 };
   if (settings.servers === 3) yield { servers: 1 };
   if (settings.clients > 1) yield { clients: settings.clients - 1 };

@@ -1,5 +1,6 @@
 import type { PlantedBug } from '../shared/planted-bug.js';
 import { USUAL_BOUNDS } from './bounds.js';
+import { FIRST_RELEASE } from './releases.js';
 import { WORLD_WEIGHTS_MAX, type WorldFaultWeights, type WorldSettings } from './settings.js';
 
 /** A bug around sessions, watches, retries, transactions and recipes. */
@@ -52,6 +53,7 @@ const MISTAKEN: Partial<WorldSettings> = { servers: 3, slipEvery: 1_000, faultEv
 const UPGRADED: Partial<WorldSettings> = {
   servers: 3,
   upgrades: true,
+  upgradesFrom: FIRST_RELEASE,
   releaseEvery: 1_000,
   levels: false,
   safetyMs: 6_000,

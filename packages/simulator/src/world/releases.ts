@@ -4,8 +4,8 @@ import type { ServerDependencies } from '@zkl/server/testing';
 import { WatchedLogStore } from '../shared/watched-log-store.js';
 
 /**
- * What each release speaks and knows: 0.1 (version 1 of the peer protocol, no levels), the present one, and a later one that does not know
- * version 1 any more.
+ * The peer protocol versions and the highest feature level of each release: 0.1, 0.2, the present
+ * one, and a later one that has dropped protocol version 1.
  */
 export const RELEASES: readonly Pick<ServerDependencies, 'peerVersions' | 'levelMax' | 'aroundUuidAssigner'>[] = [
   // It gives no history an id, not even a server that is alone.
@@ -14,11 +14,13 @@ export const RELEASES: readonly Pick<ServerDependencies, 'peerVersions' | 'level
     levelMax: 0,
     aroundUuidAssigner: (known) => ({ ...known, allSpeak: () => false }),
   },
-  { peerVersions: { min: 1, max: 2 }, levelMax: 1 },
-  { peerVersions: { min: 2, max: 2 }, levelMax: 1 },
+  { peerVersions: { min: 1, max: 2 }, levelMax: 2 },
+  { peerVersions: { min: 1, max: 3 }, levelMax: 3 },
+  { peerVersions: { min: 2, max: 3 }, levelMax: 3 },
 ];
 export const FIRST_RELEASE = 0;
-export const PRESENT_RELEASE = 1;
+export const SECOND_RELEASE = 1;
+export const PRESENT_RELEASE = 2;
 export const LAST_RELEASE = RELEASES.length - 1;
 
 /**
@@ -44,6 +46,21 @@ export class FirstReleaseStore extends WatchedLogStore implements LogStore {
   }
 
   override async raiseFormat(): Promise<void> {}
+}
+
+/** A data directory as release 0.2 uses it: it refuses one that is prepared for member lists. */
+export class SecondReleaseStore extends WatchedLogStore implements LogStore {
+  override async open(): Promise<RecoveredLog> {
+    const found = await super.open();
+    if (firstReleaseFor(this.format) <= SECOND_RELEASE) return found;
+    await this.close();
+    throw new LogStoreError('FOLDER_FORMAT_UNKNOWN', `the folder has format ${this.format}`);
+  }
+}
+
+/** The earliest release that opens a data directory of this format. */
+export function firstReleaseFor(format: number): number {
+  return RELEASES.findIndex(({ levelMax = 0 }) => levelMax + 1 >= format);
 }
 
 /** Whether a server ended because its release cannot read the folder. */

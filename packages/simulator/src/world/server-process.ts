@@ -13,6 +13,10 @@ export class ServerProcess implements CallServer {
   server: ZklServer | undefined;
   state: ZnodeStateMachine | undefined;
   witness: { readonly isWitness: boolean | undefined } | undefined;
+  /** Whether its id has been in a committed member list while it ran. */
+  wasListed = false;
+  /** Whether it was removed or has asked to leave. It does not announce itself after that. */
+  hasLeft = false;
   readonly number: number;
   readonly knowsHistories: boolean;
 

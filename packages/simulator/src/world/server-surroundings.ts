@@ -1,4 +1,4 @@
-import type { Block, ServerId } from '@zkl/consensus';
+import type { Block, LogWrite } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import type { Trace } from '../shared/trace.js';
 import type { Machine } from './virtual-process.js';
@@ -8,13 +8,15 @@ import type { WorldSettings } from './settings.js';
 /** What a server tells the world. */
 export interface WorldServerEvents<Server> {
   /** Blocks are on its disk. */
-  onLogged(server: Server): void;
+  onLogged(server: Server, write: LogWrite): void;
+  /** It has recovered its log. */
+  onOpened(server: Server): void;
   onApplied(server: Server, block: Block, state: ZnodeStateMachine): void;
   onRestored(server: Server, state: ZnodeStateMachine): void;
   /** The run ended by itself: the process exits, and is started again. */
   onExit(server: Server): void;
-  /** A data folder is prepared for a level: release 0.1 cannot read it any more. */
-  onPrepared(): void;
+  /** A data folder is prepared for a level: earlier releases cannot read it any more. */
+  onPrepared(format: number): void;
   /** Its state has parted from that of the others, and it puts it aside. */
   onResync(server: Server): void;
   fail(error: Error): void;
@@ -26,6 +28,5 @@ export interface WorldServerSurroundings<Server> extends WorldServerEvents<Serve
   readonly machine: Machine;
   readonly trace: Trace;
   readonly network: WorldNetwork;
-  readonly ids: readonly ServerId[];
   count(what: string): void;
 }

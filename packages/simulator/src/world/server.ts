@@ -5,23 +5,23 @@ import type { Result, ZnodeStateMachine } from '@zkl/state-machine';
 import { DurableLog } from '../shared/durable-log.js';
 import { SimulatedDisk } from '../shared/simulated-disk.js';
 import type { WatchedLogStore } from '../shared/watched-log-store.js';
-import { Violation } from '../shared/violation.js';
+import type { Placement } from './members/placement.js';
 import { ObservedState } from './observed-state.js';
-import { FIRST_RELEASE, isFormatUnknown, PRESENT_RELEASE, RELEASES } from './releases.js';
+import { FIRST_RELEASE, PRESENT_RELEASE, RELEASES } from './releases.js';
 import { makeServerStore } from './server-store.js';
 import { beyondBounds, ServerProcess } from './server-process.js';
 import { networkOf } from './server-network.js';
-import { sharedOptions, type ServerSlip } from './shared-options.js';
-import { toldLog } from './told-log.js';
+import { judgeExit } from './server-exit.js';
+import { optionsOf } from './server-options.js';
+import type { ServerSlip } from './shared-options.js';
 import { plantInEndpoint } from './planted-endpoint.js';
 import { comparesNothing, plantInNaming, plantInWitness } from './planted-history.js';
 import { VirtualProcess } from './virtual-process.js';
 import type { WorldServerSurroundings } from './server-surroundings.js';
 
-const EXPECTED_OF_A_BAD_DISK = new Set(['DISK', 'DISK_FULL', 'DAMAGE']);
-
 /** One server: a disk that stays, and a process that comes and goes. */
 export class WorldServer {
+  /** The number of its machine, which decides its address. It is the id of an initial member. */
   readonly id: ServerId;
   readonly around: WorldServerSurroundings<WorldServer>;
   readonly disk: SimulatedDisk;
@@ -35,6 +35,12 @@ export class WorldServer {
   /** The last run before its disk was lost. It counts again once it serves as a voter. */
   harmedInRun: number | undefined;
   slip: ServerSlip | undefined;
+  /** Undefined in a world whose members never change. */
+  placement: Placement | undefined;
+  /** While true, nothing starts a server on this machine. */
+  isAbsent = false;
+  /** The server id in its data directory. */
+  storedId: ServerId | undefined;
   /** What the present run started from. */
   found: RecoveredLog | undefined;
   /** How often a leader has repaired it. */
@@ -52,7 +58,7 @@ export class WorldServer {
     const { settings, machine } = around;
     // The first release notices no slip: its servers do not introduce themselves.
     const isSilent = comparesNothing(settings.plantedBugs);
-    this.installed = this.release = settings.upgrades || isSilent ? FIRST_RELEASE : PRESENT_RELEASE;
+    this.installed = this.release = isSilent ? FIRST_RELEASE : settings.upgrades ? settings.upgradesFrom : PRESENT_RELEASE;
     this.clockRate = 1 + settings.skew * (2 * machine.random.fraction() - 1);
     this.disk = new SimulatedDisk(
       {
@@ -69,6 +75,11 @@ export class WorldServer {
 
   get isRunning(): boolean {
     return this.run !== undefined;
+  }
+
+  /** The id that its data directory or its options give it. */
+  get claimedId(): ServerId | undefined {
+    return this.storedId ?? this.placement?.initialId;
   }
 
   get isPaused(): boolean {
@@ -104,7 +115,7 @@ export class WorldServer {
   }
 
   start(): void {
-    if (this.run !== undefined) return;
+    if (this.run !== undefined || this.isAbsent) return;
     this.tell('starts');
     this.#powerLossIn = 0;
     this.disk.errorsGiven = this.disk.isFull ? 1 : 0;
@@ -145,6 +156,7 @@ export class WorldServer {
     this.losePower();
     this.tell('its disk is lost');
     this.harmedInRun = this.runNumber;
+    this.storedId = undefined;
     this.disk.wipe();
   }
 
@@ -222,21 +234,7 @@ export class WorldServer {
 
   async #begin(run: ServerProcess): Promise<void> {
     try {
-      const server = await createServerIn(this.#surroundings(run), {
-        serverId: this.id,
-        ...sharedOptions(this.around.ids.length, this.slip),
-        peerSecret: 'the secret of a simulated cluster',
-        metrics: false,
-        reflection: false,
-        logger: toldLog(this.around.trace, this.id),
-        timing: {
-          tickMs: 25,
-          upgradeDelayMs: this.around.settings.upgradeDelayMs,
-          heartbeatMs: this.around.settings.heartbeatMs,
-          electionTimeoutMs: this.around.settings.electionTimeoutMs,
-          minSessionTimeoutMs: 100,
-        },
-      });
+      const server = await createServerIn(this.#surroundings(run), optionsOf(this));
       if (this.run !== run) return;
       run.server = server;
       void server.failed.then((error) => this.#onEnded(run, error));
@@ -248,7 +246,11 @@ export class WorldServer {
   #surroundings(run: ServerProcess): ServerDependencies {
     const { network, settings } = this.around;
     return {
-      openStore: async () => this.#makeStore(run),
+      storedServerId: async () => this.storedId,
+      openStore: async (serverId) => {
+        if (this.run === run) this.storedId = serverId;
+        return this.#makeStore(run);
+      },
       settle: (options) => beyondBounds(options, settings),
       bounds: settings.bounds.server,
       ...plantInNaming(settings.plantedBugs),
@@ -300,7 +302,7 @@ export class WorldServer {
             this.durable.end(write);
             if (write.repaired === true) this.repairs++;
             this.around.trace.add(2, this.id, write.blocks.length);
-            if (write.blocks.length > 0) this.around.onLogged(this);
+            if (write.blocks.length > 0) this.around.onLogged(this, write);
           }),
         onInstalling: (zxid: Zxid) => whenAlive(() => this.durable.installing(zxid)),
         onInstalled: (zxid: Zxid) =>
@@ -310,10 +312,10 @@ export class WorldServer {
           }),
         onSnapshotSaved: () => whenAlive(() => this.around.count('snapshot saved')),
         onSetAside: () => whenAlive(() => this.#onSetAside()),
-        onFormatRaised: () =>
+        onFormatRaised: (format) =>
           whenAlive(() => {
             this.around.count('prepared for a level');
-            this.around.onPrepared();
+            this.around.onPrepared(format);
           }),
       },
     );
@@ -338,13 +340,14 @@ export class WorldServer {
     }
     this.tell(`finds its log up to ${formatZxid(lastZxid)}`);
     this.durable.found(lastZxid, hardState);
+    this.around.onOpened(this);
   }
 
   /** The process ended by itself: stopped, or failed. */
   #onEnded(run: ServerProcess, error: Error | undefined): void {
     if (this.run !== run) return;
     this.tell(error === undefined ? 'has stopped' : `ends: ${error.message}`);
-    if (error !== undefined) this.#judge(error);
+    if (error !== undefined) judgeExit(this, error);
     this.#endRun();
     this.disk.device.kill(this.around.machine.random.fraction);
     this.around.onExit(this);
@@ -365,24 +368,6 @@ export class WorldServer {
       this.around.count('power lost in the middle');
       this.losePower();
     }
-  }
-
-  /** A process may end by itself only for a reason: a disk that failed. Anything else is a bug. */
-  #judge(error: Error): void {
-    const code = 'code' in error ? String(error.code) : '';
-    const isDiskBad = this.disk.errorsGiven > 0 || this.disk.isFull;
-    if (error instanceof Violation) this.around.fail(error);
-    else if (this.release === FIRST_RELEASE && isFormatUnknown(error)) {
-      this.around.count('return refused');
-      this.installed = PRESENT_RELEASE;
-    } else if (this.slip !== undefined && code === 'CONFIGURATION') this.around.count(`noticed: ${this.slip.what}`);
-    else if (!EXPECTED_OF_A_BAD_DISK.has(code) || !isDiskBad) {
-      const { cause } = error;
-      const why = cause instanceof Error ? ` because of ${cause.stack ?? cause.message}` : '';
-      this.around.fail(
-        new Violation('no-unexplained-end', `server ${this.id} ended: ${error.stack ?? error.message}${why}`),
-      );
-    } else this.around.count(`ended: ${code}`);
   }
 
   /** The world looks into the process: its clocks are asked for. */

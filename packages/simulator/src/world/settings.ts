@@ -3,7 +3,9 @@ import type { DiskTimes } from '../shared/simulated-disk.js';
 import { Random } from '../shared/random.js';
 import type { DrawOptions } from '../shared/level.js';
 import { drawWorldBounds, type WorldBounds } from './bounds.js';
+import { drawWorldMembers, type WorldMemberSettings } from './members/settings.js';
 import type { WorldNetworkSettings } from './network.js';
+import { FIRST_RELEASE, SECOND_RELEASE } from './releases.js';
 
 /** Kinds of faults at the level of the world, with the weight that each has when one is drawn. */
 export interface WorldFaultWeights {
@@ -65,7 +67,10 @@ export interface RollbackSettings {
 /** Everything about a run but its chance. Times are in units unless the name says otherwise. */
 export interface WorldSettings {
   readonly seed: number;
+  /** The number of initial members. */
   readonly servers: number;
+  /** Undefined if the members never change. */
+  readonly members: WorldMemberSettings | undefined;
   readonly clients: number;
   readonly heartbeatMs: number;
   readonly electionTimeoutMs: number;
@@ -114,8 +119,10 @@ export interface WorldSettings {
   readonly snapshotEveryBytes: number;
   readonly blockBytesMax: number;
   readonly safetyMs: number;
-  /** See `WorldReleases`: servers of several releases side by side, from 0.1 on. */
+  /** See `WorldReleases`: servers of several releases side by side. */
   readonly upgrades: boolean;
+  /** The release with which all servers start then: an index of `RELEASES`. */
+  readonly upgradesFrom: number;
   readonly releaseEvery: number;
   readonly upgradeDelayMs: number;
   /** Whether the cluster rises to levels. */
@@ -142,9 +149,10 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
   const later = new Random(seed, 22);
   const servers = random.pick(SIZES);
   const electionTimeoutMs = random.pick([200, 300, 500]);
-  return {
+  const drawn: WorldSettings = {
     seed,
     servers: options.servers ?? servers,
+    members: undefined,
     clients: random.between(1, 4),
     heartbeatMs: random.between(25, Math.floor(electionTimeoutMs / 4)),
     electionTimeoutMs,
@@ -193,6 +201,7 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
     blockBytesMax: random.pick([200, 4_096, 1 << 16]),
     safetyMs: random.pick([2_000, 4_000, 8_000]),
     upgrades: random.chance(0.3),
+    upgradesFrom: new Random(seed, 2_903).pick([FIRST_RELEASE, SECOND_RELEASE]),
     releaseEvery: UNITS_PER_TICK * later.pick([20, 60]),
     upgradeDelayMs: later.pick([500, 2_000, 60_000]),
     levels: later.chance(0.8),
@@ -201,9 +210,9 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
     lastAct: new Random(seed, 28).pick(['copiedState', 'copiedState', 'restoredTwice', undefined, undefined] as const),
     rollback: drawRollback(seed),
     plantedBugs: options.plantedBugs ?? new Set(),
-    ...(options.mixed === true ? drawMixed(seed, options.servers) : {}),
-    ...options.override,
   };
+  const special = options.mixed === true ? drawMixed(seed, options.servers) : drawWorldMembers(drawn, options);
+  return { ...drawn, ...special, ...options.override };
 }
 
 function drawRollback(seed: number): RollbackSettings | undefined {

@@ -7,6 +7,11 @@ export function hostOf(id: ServerId): string {
   return `10.0.0.${id}`;
 }
 
+/** The address of a machine, as member lists have it. */
+export function addressOf(machine: number): string {
+  return `${hostOf(machine)}:${PORT}`;
+}
+
 /** What is wrong with how a server is started. */
 export interface ServerSlip {
   readonly what: string;
@@ -27,7 +32,7 @@ interface SharedOptions {
 /** The options that must be the same on all servers, but for a slip. */
 export function sharedOptions(servers: number, slip: ServerSlip | undefined): SharedOptions {
   const ids = Array.from({ length: slip?.members ?? servers }, (_, index) => index + 1);
-  const members = Object.fromEntries(ids.map((id) => [id, `${hostOf(id)}:${PORT}`]));
+  const members = Object.fromEntries(ids.map((id) => [id, addressOf(id)]));
   return {
     ...(ids.length === 0 ? {} : { members }),
     ...(slip?.valueBytesMax === undefined ? {} : { limits: { valueBytesMax: slip.valueBytesMax } }),

@@ -7,6 +7,7 @@ import type { Machine } from './virtual-process.js';
 import { makeOtherFolder } from './other-folder.js';
 import type { WorldClient } from './client.js';
 import type { WorldFaults } from './faults.js';
+import type { WorldMembers } from './members/world-members.js';
 import type { WorldNetwork } from './network.js';
 import type { ServerSlip } from './shared-options.js';
 import { FIRST_RELEASE } from './releases.js';
@@ -23,6 +24,7 @@ export interface WorldSlipSurroundings {
   readonly committed: CommittedLog;
   readonly faults: WorldFaults;
   readonly releases: WorldReleases;
+  readonly members: WorldMembers | undefined;
   count(what: string): void;
   violate(property: string, message: string): void;
 }
@@ -30,6 +32,8 @@ export interface WorldSlipSurroundings {
 interface Copy {
   readonly disk: MemoryDisk;
   readonly hardState: HardState;
+  readonly serverId: number | undefined;
+  readonly initialId: number | undefined;
 }
 
 const LOOK_EVERY_MS = 20;
@@ -89,14 +93,22 @@ export class WorldSlips {
       if (this.#isOver) return;
       for (const server of this.#around.servers) server.checkHealth();
       const slip = this.#random.pick(settings.slips);
-      if (this.#isCalm() && this.#strike(slip, this.#random.pick(this.#around.servers))) this.#around.count(slip);
+      if (this.#isCalm() && this.#strike(slip, this.#random.pick(this.#present))) this.#around.count(slip);
       else this.#nextLater();
     });
   }
 
+  get #present(): WorldServer[] {
+    return this.#around.servers.filter(({ isAbsent }) => !isAbsent);
+  }
+
   /** All servers serve and count, and nothing between them is cut. Release 0.1 notices no slip, but for bugs that make all others like it. */
   #isCalm(): boolean {
-    const { servers, network, settings } = this.#around;
+    const { network, settings, members } = this.#around;
+    const servers = this.#present;
+    // A copy from the time when a server was the only voter is a quorum, and cannot be detected.
+    if (members !== undefined && (!members.operator.isCalm || members.lists.committed.voters[0]!.length < 3))
+      return false;
     if (servers.length < 3 || network.isCut || !servers.every((server) => server.isWell)) return false;
     return (
       !settings.upgrades || servers.every(({ release, installed }) => Math.min(release, installed) > FIRST_RELEASE)
@@ -178,15 +190,16 @@ export class WorldSlips {
   /** A copy is made the first time, and put back the next time. */
   #putCopyBack(victim: WorldServer): boolean {
     const copy = this.#copies.get(victim);
-    if (copy === undefined) {
+    const ids = { serverId: victim.storedId, initialId: victim.placement?.initialId };
+    if (copy === undefined || copy.serverId !== ids.serverId || copy.initialId !== ids.initialId) {
       victim.tell('its folder is copied');
-      this.#copies.set(victim, { disk: victim.disk.device.fork(), hardState: victim.durable.hardState });
+      this.#copies.set(victim, { disk: victim.disk.device.fork(), hardState: victim.durable.hardState, ...ids });
       return false;
     }
     // Of a leader the others know the promise at once, and how far its log is durable a moment later.
     if (victim.isLeading && copy.hardState.acceptedEpoch === victim.durable.hardState.acceptedEpoch) return false;
     const known = this.#remembered(victim);
-    if (known === undefined) return false;
+    if (known === undefined || this.#around.members?.operator.machines.canLose(victim) === false) return false;
     const { repairs } = victim;
     this.#copies.delete(victim);
     this.#around.faults.isHeld = true;
@@ -208,7 +221,7 @@ export class WorldSlips {
   #remembered(victim: WorldServer): Remembered | undefined {
     const leader = this.#around.servers.find(({ isLeading }) => isLeading)?.status;
     if (leader === undefined) return undefined;
-    const durable = leader.peers.find(({ id }) => id === victim.id)?.durable ?? ZXID_ZERO;
+    const durable = leader.peers.find(({ id }) => id === victim.storedId)?.durable ?? ZXID_ZERO;
     return { epoch: leader.epoch, durable };
   }
 

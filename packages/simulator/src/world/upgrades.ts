@@ -1,6 +1,6 @@
-import { LEVEL_WITHOUT_POLICY } from '@zkl/wire';
+import { LEVEL_MAX } from '@zkl/wire';
 import { Random } from '../shared/random.js';
-import { FIRST_RELEASE, LAST_RELEASE, PRESENT_RELEASE } from './releases.js';
+import { FIRST_RELEASE, firstReleaseFor, LAST_RELEASE, PRESENT_RELEASE } from './releases.js';
 import type { Machine } from './virtual-process.js';
 import type { WorldFaults } from './faults.js';
 import type { WorldServer } from './server.js';
@@ -13,7 +13,7 @@ export interface WorldReleasesSurroundings {
   readonly faults: WorldFaults;
 }
 
-/** How often it is tried to go back to release 0.1 although there is no way back any more. */
+/** How often it is tried to go back to an earlier release although there is no way back any more. */
 const TRIES_ANYWAY = 0.1;
 const DELAY_WORTH_WAITING_MS = 5_000;
 
@@ -21,13 +21,14 @@ const DELAY_WORTH_WAITING_MS = 5_000;
  * Upgrades, and returns to the release before: an operator installs another release on one server after the
  * other, in any order. It runs from the next start on, which he brings about himself, or a fault does. Two
  * releases at most are side by side, and from when a data folder is prepared for a level there is no way
- * back to release 0.1.
+ * back to a release without that level.
  */
 export class WorldReleases {
   readonly #around: WorldReleasesSurroundings;
   /** Its own: worlds without upgrades stay what they are. */
   readonly #random: Random;
-  #isPrepared = false;
+  /** The earliest release that can open all data directories. */
+  #earliest = FIRST_RELEASE;
   #isFinishing = false;
   #isOver = false;
 
@@ -38,7 +39,7 @@ export class WorldReleases {
 
   /** Whether a data folder is prepared for a level. */
   get isPrepared(): boolean {
-    return this.#isPrepared;
+    return this.#earliest > FIRST_RELEASE;
   }
 
   start(): void {
@@ -58,11 +59,11 @@ export class WorldReleases {
   /** The level that the cluster must reach when nothing strikes it any more. */
   get levelToReach(): number {
     const { levels, upgradeDelayMs } = this.#around.settings;
-    return this.#isFinishing && levels && upgradeDelayMs < DELAY_WORTH_WAITING_MS ? LEVEL_WITHOUT_POLICY : 0;
+    return this.#isFinishing && levels && upgradeDelayMs < DELAY_WORTH_WAITING_MS ? LEVEL_MAX : 0;
   }
 
-  onPrepared(): void {
-    this.#isPrepared = true;
+  onPrepared(format: number): void {
+    this.#earliest = Math.max(this.#earliest, firstReleaseFor(format));
     if (this.#isOver) this.#leaveNobodyBehind();
   }
 
@@ -80,7 +81,7 @@ export class WorldReleases {
     const { machine, settings, servers } = this.#around;
     const release = server.installed + (this.#random.chance(0.6) ? 1 : -1);
     if (release < FIRST_RELEASE || release > LAST_RELEASE) return;
-    if (release === FIRST_RELEASE && this.#isPrepared && !this.#random.chance(TRIES_ANYWAY)) return;
+    if (release < this.#earliest && !this.#random.chance(TRIES_ANYWAY)) return;
     const isNear = (other: number): boolean => Math.abs(other - release) <= 1;
     if (!servers.every((other) => other === server || (isNear(other.release) && isNear(other.installed)))) return;
     server.installed = release;
@@ -90,12 +91,12 @@ export class WorldReleases {
     machine.after(1 + this.#random.below(settings.faultLasts), () => server.start());
   }
 
-  /** Release 0.1 has no word in common with servers that are prepared: an operator reads that, and goes on with the upgrade. */
+  /** Prepared servers refuse earlier releases. The operator reads that, and continues the upgrade. */
   #leaveNobodyBehind(): void {
-    if (!this.#isPrepared && !this.#isFinishing) return;
+    const earliest = this.#isFinishing ? PRESENT_RELEASE : this.#earliest;
     for (const server of this.#around.servers) {
-      if (server.installed === FIRST_RELEASE) server.installed = PRESENT_RELEASE;
-      if (server.release !== FIRST_RELEASE || !server.isRunning) continue;
+      server.installed = Math.max(server.installed, earliest);
+      if (server.release >= earliest || !server.isRunning) continue;
       server.kill();
       server.start();
     }

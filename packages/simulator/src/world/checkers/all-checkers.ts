@@ -2,11 +2,13 @@ import type { WorldCheckerFactory } from '../checker.js';
 import { answersAreHistory } from './answers-are-history.js';
 import { clientKnowsFirst } from './client-knows-first.js';
 import { clientOrder } from './client-order.js';
+import { durableOnQuorum } from './durable-on-quorum.js';
 import { ephemeralsLiveWithSessions } from './ephemerals-live-with-sessions.js';
 import { equalReplicas } from './equal-replicas.js';
 import { eventsComeFirst } from './events-come-first.js';
 import { exactlyOnce } from './exactly-once.js';
 import { historyHolds } from './history-holds.js';
+import { memberChanges } from './member-changes.js';
 import { mirrorIsState } from './mirror-is-state.js';
 import { oneHolder } from './one-holder.js';
 import { realTimeOrder } from './real-time-order.js';
@@ -16,6 +18,8 @@ import { watchesAreSlices } from './watches-are-slices.js';
 /** Every property that a world must have. */
 export const ALL_WORLD_CHECKERS: readonly WorldCheckerFactory[] = [
   equalReplicas,
+  durableOnQuorum,
+  memberChanges,
   answersAreHistory,
   exactlyOnce,
   realTimeOrder,

@@ -9,7 +9,7 @@ import type { WorldServer } from '../server.js';
  */
 export function equalReplicas(world: WorldView): WorldChecker {
   const compare = (server: WorldServer, state: ZnodeStateMachine): void => {
-    const expected = world.committed.blockAt(state.appliedZxid)?.digest;
+    const expected = world.committed.digestAt(state.appliedZxid);
     const differs = state.appliedZxid.counter > 0 && expected !== state.digest;
     const isExpected = server.isParting || server.differs;
     server.differs = differs && isExpected;

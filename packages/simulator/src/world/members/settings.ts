@@ -1,0 +1,80 @@
+import { UNITS_PER_MS, UNITS_PER_TICK } from '../../shared/event-queue.js';
+import { Random } from '../../shared/random.js';
+import type { WorldSettings } from '../settings.js';
+
+/** What the operator can do. `scale` resizes a StatefulSet, and is never mixed with most others. */
+export type MemberAction = 'join' | 'remove' | 'leave' | 'transfer' | 'move' | 'loseMachine' | 'loseDisk' | 'scale';
+
+/** The settings of a world in which the members change. */
+export interface WorldMemberSettings {
+  /** The number of machines on which servers may join, in addition to the initial members. */
+  readonly spareMachines: number;
+  /** Each action is drawn as often as it is listed. */
+  readonly actions: readonly MemberAction[];
+  /** The mean time between two actions, in units. */
+  readonly changeEvery: number;
+  /** The mean time until a removed server is stopped, or a lost one is removed, in units. */
+  readonly cleanUpAfter: number;
+  /** The probability that a server joins with the option `observer`. */
+  readonly observerRate: number;
+  /** The probability that the first server to store a member list loses power right after that. */
+  readonly interruptRate: number;
+  readonly replaceAfterMs: number;
+  /** Whether the run starts with a restored server and empty ones. */
+  readonly isRestored: boolean;
+}
+
+/** The share of seeds in which the members change, unless the caller decides. */
+const CHANGING_RATE = 0.2;
+const MACHINES_MAX = 7;
+const SCALED: readonly MemberAction[] = ['scale', 'scale', 'scale', 'transfer', 'loseDisk'];
+const OPTIONAL: readonly MemberAction[] = ['remove', 'remove', 'leave', 'transfer', 'move', 'loseMachine', 'loseDisk'];
+
+/**
+ * Returns the settings that differ if the members change in this seed, and none otherwise. It uses
+ * its own random stream. The workload is light, so that a run is mostly about its members.
+ */
+export function drawWorldMembers(
+  { seed, bounds }: WorldSettings,
+  options: { readonly members?: boolean | undefined; readonly servers?: number | undefined },
+): Partial<WorldSettings> {
+  const random = new Random(seed, 2_901);
+  const isDrawn = random.chance(CHANGING_RATE);
+  if (!(options.members ?? isDrawn)) return {};
+  const size = random.pick([1, 1, 2, 3, 3, 3, 3, 4, 5]);
+  const servers = options.servers ?? size;
+  const actions: MemberAction[] = ['join', 'join', ...OPTIONAL.filter(() => random.chance(0.7))];
+  const peers = {
+    ...bounds.server.peers,
+    pingIntervalMs: random.pick([100, 100, 200, 500]),
+    redialMaxMs: random.pick([100, 200, 1_000]),
+    connectTimeoutMs: random.pick([300, 2_000]),
+  };
+  return {
+    servers,
+    members: {
+      spareMachines: Math.max(0, Math.min(random.between(2, 4), MACHINES_MAX - servers)),
+      actions: random.chance(0.25) ? SCALED : actions,
+      changeEvery: UNITS_PER_MS * random.pick([100, 300, 300, 800]),
+      cleanUpAfter: UNITS_PER_MS * random.pick([10, 300, 2_000]),
+      observerRate: random.pick([0, 0.3]),
+      interruptRate: random.pick([0, 0, 0.1, 0.3]),
+      replaceAfterMs: random.pick([100, 500, 1_500]),
+      isRestored: random.chance(0.2),
+    },
+    bounds: { ...bounds, server: { ...bounds.server, peers } },
+    slips: random.chance(0.3) ? ['oldCopy'] : [],
+    slipEvery: UNITS_PER_TICK * random.pick([2, 6]),
+    upgrades: false,
+    levels: true,
+    upgradeDelayMs: random.pick([0, 200]),
+    clients: random.pick([1, 1, 2]),
+    actors: 1,
+    thinkMs: random.pick([100, 300]),
+    watches: random.between(0, 1),
+    elections: false,
+    mirrors: false,
+    pinnedShare: 0,
+    safetyMs: random.pick([3_000, 4_000, 6_000]),
+  };
+}

@@ -1,0 +1,29 @@
+import type { Random } from '../../shared/random.js';
+import type { Trace } from '../../shared/trace.js';
+import type { WorldClient } from '../client.js';
+import type { WorldServer } from '../server.js';
+import type { WorldSettings } from '../settings.js';
+import type { MemberLists } from './member-lists.js';
+import type { WorldMemberSettings } from './settings.js';
+
+/** What the parts of a world that change the members share. */
+export interface MemberSurroundings {
+  readonly settings: WorldSettings;
+  readonly members: WorldMemberSettings;
+  /** Whether the servers are the pods of a StatefulSet, which all have the same options. */
+  readonly isScaled: boolean;
+  readonly random: Random;
+  readonly trace: Trace;
+  readonly servers: readonly WorldServer[];
+  readonly clients: readonly WorldClient[];
+  readonly lists: MemberLists;
+  /** Whether the cluster has the feature level for member lists, and no restore is in progress. */
+  readonly mayChange: () => boolean;
+  /** Whether another scenario needs the servers to be left alone. */
+  isHeld(): boolean;
+  /** A new client process for the operator's calls. No fault affects it. */
+  makeClient(): WorldClient;
+  after(units: number, action: () => void): void;
+  count(what: string): void;
+  violate(property: string, message: string): void;
+}

@@ -1,0 +1,23 @@
+import { Violation } from '../shared/violation.js';
+import { isFormatUnknown, PRESENT_RELEASE } from './releases.js';
+import type { WorldServer } from './server.js';
+
+const EXPECTED_OF_A_BAD_DISK = new Set(['DISK', 'DISK_FULL', 'DAMAGE']);
+
+/** A server may exit by itself only because of its disk or its operator. Anything else is a bug. */
+export function judgeExit(server: WorldServer, error: Error): void {
+  const { around, disk, slip, release } = server;
+  const code = 'code' in error ? String(error.code) : '';
+  const isDiskBad = disk.errorsGiven > 0 || disk.isFull;
+  if (error instanceof Violation) around.fail(error);
+  else if (release < PRESENT_RELEASE && isFormatUnknown(error)) {
+    around.count('return refused');
+    server.installed = release + 1;
+  } else if (slip !== undefined && code === 'CONFIGURATION') around.count(`noticed: ${slip.what}`);
+  else if (EXPECTED_OF_A_BAD_DISK.has(code) && isDiskBad) around.count(`ended: ${code}`);
+  else {
+    const { cause } = error;
+    const why = cause instanceof Error ? ` because of ${cause.stack ?? cause.message}` : '';
+    around.fail(new Violation('no-unexplained-end', `server ${server.id} ended: ${error.stack ?? error.message}${why}`));
+  }
+}
