@@ -1,11 +1,9 @@
-import { encodeSnapshotPrefix } from '@zkl/consensus';
-import { FileLogStore, MemoryDisk, type RestoredData } from '@zkl/log-store';
-import { bootstrapRestoredData, resolveOptions, restoreEpoch } from '@zkl/server/testing';
+import { restoreEpoch } from '@zkl/server/testing';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import type { Events } from '../shared/run-events.js';
 import { asClient, UNCHECKED, write, type LastAct } from './last-act.js';
+import { restoredDisk } from './restored-disk.js';
 import type { WorldServer } from './server.js';
-import { sharedOptions } from './shared-options.js';
 
 const WEEK_MS = 7 * 86_400_000;
 /** The time between two restores. The shortest is the default wait of the first one. */
@@ -71,31 +69,8 @@ function* restore(
   empty.loseDisk();
   const clockMs = settings.plantedBugs.has('restore-ignores-the-clock') ? 0 : nowMs;
   const epoch = restoreEpoch(Math.max(knownEpoch, afterEpoch), clockMs);
-  const history = Array.from({ length: 32 }, () => random.below(16).toString(16)).join('');
-  const disk = new MemoryDisk();
-  yield* asClient(act, async () => {
-    const options = resolveOptions({ serverId: server.id, peerSecret: 'x'.repeat(32), ...sharedOptions(3, undefined) });
-    const data = bootstrapRestoredData(state, { history, parent: undefined, epoch }, options);
-    const { segmentBytes } = settings;
-    const store = new FileLogStore({
-      folder: 'data',
-      disk: disk.attach(),
-      segmentBytes,
-      random: () => random.below(2 ** 32),
-    });
-    await store.open();
-    await store.installSnapshot(data.zxid, snapshotOf(data));
-    await store.note(data.notes);
-    await store.write({ blocks: [], hardState: data.hardState });
-    await store.raiseFormat(data.format);
-    await store.close();
-  });
+  const { disk } = yield* asClient(act, () => restoredDisk({ serverId: server.id, state, epoch, settings, random }));
   server.disk.replace(disk);
   server.start();
   empty.start();
-}
-
-async function* snapshotOf({ memberList, chunks }: RestoredData): AsyncIterable<Uint8Array> {
-  yield encodeSnapshotPrefix(memberList!);
-  for (const chunk of chunks) yield await Promise.resolve(chunk);
 }

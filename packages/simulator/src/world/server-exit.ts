@@ -3,6 +3,8 @@ import { isFormatUnknown, PRESENT_RELEASE } from './releases.js';
 import type { WorldServer } from './server.js';
 
 const EXPECTED_OF_A_BAD_DISK = new Set(['DISK', 'DISK_FULL', 'DAMAGE']);
+/** A join is refused while the cluster waits before it raises its feature level. */
+const LEVEL_TOO_LOW = /^cannot join the cluster: .* feature level 3/;
 
 /** A server may exit by itself only because of its disk or its operator. Anything else is a bug. */
 export function judgeExit(server: WorldServer, error: Error): void {
@@ -14,10 +16,13 @@ export function judgeExit(server: WorldServer, error: Error): void {
     around.count('return refused');
     server.installed = release + 1;
   } else if (slip !== undefined && code === 'CONFIGURATION') around.count(`noticed: ${slip.what}`);
+  else if (code === 'CONFIGURATION' && LEVEL_TOO_LOW.test(error.message)) around.count('join refused');
   else if (EXPECTED_OF_A_BAD_DISK.has(code) && isDiskBad) around.count(`ended: ${code}`);
   else {
     const { cause } = error;
     const why = cause instanceof Error ? ` because of ${cause.stack ?? cause.message}` : '';
-    around.fail(new Violation('no-unexplained-end', `server ${server.id} ended: ${error.stack ?? error.message}${why}`));
+    around.fail(
+      new Violation('no-unexplained-end', `server ${server.id} ended: ${error.stack ?? error.message}${why}`),
+    );
   }
 }

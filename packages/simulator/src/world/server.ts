@@ -58,7 +58,11 @@ export class WorldServer {
     const { settings, machine } = around;
     // The first release notices no slip: its servers do not introduce themselves.
     const isSilent = comparesNothing(settings.plantedBugs);
-    this.installed = this.release = isSilent ? FIRST_RELEASE : settings.upgrades ? settings.upgradesFrom : PRESENT_RELEASE;
+    this.installed = this.release = isSilent
+      ? FIRST_RELEASE
+      : settings.upgrades
+        ? settings.upgradesFrom
+        : PRESENT_RELEASE;
     this.clockRate = 1 + settings.skew * (2 * machine.random.fraction() - 1);
     this.disk = new SimulatedDisk(
       {

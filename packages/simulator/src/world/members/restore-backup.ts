@@ -2,7 +2,7 @@ import type { MemberList } from '@zkl/consensus';
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import type { CommittedLog } from '../../shared/committed-log.js';
 import type { Random } from '../../shared/random.js';
-import { oneByOne, restoredDisk } from '../restored-disk.js';
+import { restoredDisk, snapshotOf } from '../restored-disk.js';
 import type { WorldServer } from '../server.js';
 import type { WorldSettings } from '../settings.js';
 
@@ -21,6 +21,6 @@ export async function restoreBackup(
   const { disk, memberList } = await restoredDisk({ serverId: origin.id, state, epoch, settings, random });
   origin.disk.replace(disk);
   origin.storedId = origin.id;
-  await committed.restore(oneByOne(state.snapshot()));
+  await committed.restore(snapshotOf({ chunks: state.snapshot() }));
   return memberList;
 }
