@@ -32,6 +32,10 @@ it('holds every property while the members change, and reaches every kind of cha
   expect(kinds.filter((kind) => !counts.has(kind))).toEqual([]);
 });
 
+it('loses no disk that a member list needs while that list is only in the network', () => {
+  expect(runMany({ from: 1_033_893, seeds: 1, members: true }).failures).toEqual([]);
+});
+
 it('changes the members in a share of the seeds, unless the caller decides', () => {
   const changing = (members?: boolean): number =>
     Array.from({ length: 400 }, (_, seed) => drawSettings(seed, { members })).filter((drawn) => drawn.members).length;

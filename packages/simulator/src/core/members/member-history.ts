@@ -1,4 +1,4 @@
-import { endOf, prevOf, Quorums, ZXID_ZERO, type Block, type ServerId, type Zxid } from '@zkl/consensus';
+import { compareZxid, endOf, prevOf, Quorums, ZXID_ZERO, type Block, type ServerId, type Zxid } from '@zkl/consensus';
 import { keyOf } from '../../shared/zxid-key.js';
 
 /** A member list, or the initial members, and the zxid from which it applies. */
@@ -19,6 +19,8 @@ export class MemberHistory {
   readonly #configurations = new Map<number, Configuration>();
   /** The last configuration that any server has applied. */
   committed: Configuration;
+  /** The last proposed configuration, until a block at or after it is committed. */
+  undecided: Configuration | undefined;
 
   constructor(initial: readonly ServerId[]) {
     this.committed = this.#initial = { zxid: ZXID_ZERO, quorums: Quorums.ofVoters(initial) };
@@ -34,10 +36,12 @@ export class MemberHistory {
     const previous = this.at(prevOf(block));
     const found = block.members === undefined ? previous : { zxid, quorums: Quorums.of(block.members), previous };
     if (found !== this.#initial) this.#configurations.set(keyOf(zxid), found);
+    if (block.members !== undefined) this.undecided = found;
   }
 
   onCommitted(block: Block): void {
     if (block.members !== undefined) this.committed = this.at(endOf(block));
+    if (this.undecided !== undefined && compareZxid(endOf(block), this.undecided.zxid) >= 0) this.undecided = undefined;
   }
 
   /**

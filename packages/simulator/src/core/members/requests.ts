@@ -63,7 +63,8 @@ export class Requests {
   possibleQuorums(): Quorums[] {
     const { servers, history } = this.#around;
     const { committed } = history;
-    const possible = new Set([committed.quorums]);
+    // A proposed list may be on no server, and still arrive after its leader has lost its disk.
+    const possible = new Set([committed.quorums, (history.undecided ?? committed).quorums]);
     for (const { disk, core } of servers) {
       for (const end of core === undefined ? [disk.last] : [disk.last, core.last]) {
         for (let found = history.at(end); compareZxid(found.zxid, committed.zxid) > 0; found = found.previous!) {
