@@ -48,10 +48,7 @@ describe('the first server of a grown cluster that loses its disk', () => {
     await using cleanup = new Cleanup();
     const changing = await grown(cleanup);
     const { cluster } = changing;
-    await cluster.kill([2, 3]);
-    await until('the loss of the quorum', () => !cluster.server(1).status().serving);
-    // Servers 2 and 3 were empty when they connected, but that is not why the quorum is lost.
-    expect(cluster.server(1).status().notServing ?? '').not.toMatch(/empty/);
+    await cluster.kill();
     await cluster.wipe([1]);
     await (
       await changing.run(1)

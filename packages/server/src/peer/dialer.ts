@@ -16,8 +16,8 @@ const STABLE_MS = 1_000;
 
 /**
  * Maintains the outgoing connection to one peer, and reconnects with exponential backoff and jitter
- * when it is lost. At most one attempt is in progress at a time, and none while connected. If the peer
- * has several addresses, they are tried in turn.
+ * when it is lost. At most one attempt is in progress at a time, and none while connected. If the
+ * peer has several addresses, they are tried in turn.
  */
 export class Dialer {
   /**

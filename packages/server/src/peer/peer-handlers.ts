@@ -27,8 +27,8 @@ export interface PeerHandlerArguments extends ControlArguments {
   dataLimit: [from: ServerId, bytes: number];
   digest: [from: ServerId, message: DigestMessage];
   /**
-   * A server sends a member request. Call `reply` once. `from.id` is 0 if it has no id yet. It knows
-   * the peer secret, but its handshake info has not been checked.
+   * A server sends a member request. Call `reply` once. `from.id` is 0 if it has no id yet. It
+   * knows the peer secret, but its handshake info has not been checked.
    */
   memberRequest: [from: RemoteIdentity, request: MemberRequest, reply: (reply: MemberReply) => void];
   /** The peers are about to be pinged. A message sent now shares the ping's socket write. */

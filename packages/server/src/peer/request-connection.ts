@@ -27,7 +27,9 @@ interface Patience {
   readonly signal: AbortSignal;
 }
 
-/** Tries each address once and follows redirects, until a server decides the request. Never rejects. */
+/**
+ * Tries each address once and follows redirects, until a server decides the request. Never rejects.
+ */
 export async function askLeader(
   addresses: readonly MemberAddress[],
   request: MemberRequest,

@@ -36,8 +36,8 @@ export interface BootstrapGuardOptions {
  *   as soon as server 3 stops.
  * - Once it has seen a peer with committed data that is not serving. Otherwise, if two of three
  *   disks are lost and the third server is stopped, the two would start without its data.
- * - Once it has seen a peer whose log has a member list, whoever dialled. The configured members may
- *   then be a majority of their own list without being one of the cluster.
+ * - Once it has seen a peer whose log has a member list, whoever dialled. The configured members
+ *   may then be a majority of their own list without being one of the cluster.
  * - With a recovering member, which has data but was never admitted as a voter. Otherwise, if that
  *   is server 3, and server 2 loses its disk after committing a write with server 1, servers 2 and
  *   3 would continue without the write. The election also prevents this, except with an older

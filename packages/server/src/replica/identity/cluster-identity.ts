@@ -29,7 +29,8 @@ const UNFINISHED_OLD_RESTORE =
  * Keeps servers with unrelated data from forming one cluster. Consensus assumes that all logs share
  * one origin, but an operator can start a server with another cluster's data directory, an outdated
  * copy, or a wrong member list. Each cluster's data therefore has a random UUID, which peers
- * compare in the handshake along with their member lists and epochs. See docs/internals/protocol.md.
+ * compare in the handshake along with their member lists and epochs. See
+ * docs/internals/protocol.md.
  */
 export class ClusterIdentity implements HandshakeHooks {
   readonly #options: ClusterIdentityOptions;

@@ -51,7 +51,7 @@ function start(found: RecoveredLog, input: object, responses: readonly ServerInf
   return {
     check,
     resyncs,
-    handshake(info: ServerInfo): void {
+    handshake: (info: ServerInfo): void => {
       lists.onPeerInfo(info);
       check.onPeerInfo(info);
     },

@@ -33,7 +33,9 @@ export class StartupCheck {
   readonly #identity: Identity;
   readonly #throttle = new LogThrottle();
   #waitsFor: string | undefined;
-  /** The directory as it was at the start. Undefined if it cannot be an older copy, or is repaired. */
+  /**
+   * The directory as it was at the start. Undefined if it cannot be an older copy, or is repaired.
+   */
   #found: { readonly log: RecoveredLog; readonly dataIncarnation: string } | undefined;
   /** The peers that have completed a handshake in this run. */
   readonly #seen = new Set<ServerId>();

@@ -18,7 +18,9 @@ export class StoredUuid {
     this.#options = options;
   }
 
-  /** A UUID that is not final here: applied but not stored, or logged but not known to be committed. */
+  /**
+   * A UUID that is not final here: applied but not stored, or logged but not known to be committed.
+   */
   get candidate(): string | undefined {
     const { historyId } = this.#options.state.rules;
     return historyId === undefined ? this.#options.logStore.notes?.get('candidate') : hexOf(historyId);
