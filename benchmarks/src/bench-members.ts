@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { createClient, type Client } from '@zkl/client-sdk';
-import { untilMembers } from '../../tests/members/member-list.js';
+import { leadersList, untilMembers } from '../../tests/members/member-list.js';
 import { until } from '../../tests/support/until.js';
 import { fillTree } from './bench-backup.js';
 import { withCluster } from './bench-cluster.js';
@@ -53,6 +53,7 @@ async function measureGaps(
     return writes.takeLongestGapMs();
   };
   const show = (name: string, values: readonly number[]): void => {
+    if (values.length === 0) return print(`  ${name.padEnd(32)} not observed`);
     const sorted = values.toSorted((a, b) => a - b);
     const [median, most] = [sorted[sorted.length >> 1]!, sorted.at(-1)!];
     print(`  ${name.padEnd(32)} median ${median.toFixed(0)} ms, maximum ${most.toFixed(0)} ms, of ${values.length}`);
@@ -71,7 +72,12 @@ async function measureGaps(
     removals.push(await gapDuring(() => operator.cluster.removeMembers([follower])));
     // The restarted server rejoins as an observer. Its catch-up is not part of the change of voters.
     await cluster.restart(follower, { timeoutMs: READY_WITHIN_MS });
-    promotions.push(await gapDuring(() => untilMembers(operator, 3)));
+    let wasObserver = false;
+    const gapMs = await gapDuring(async () => {
+      wasObserver = (await leadersList(operator))?.members.some(({ role }) => role === 'observer') === true;
+      await untilMembers(operator, 3);
+    });
+    if (wasObserver) promotions.push(gapMs);
   }
   print(`longest time without an acknowledgement, at ${writes.rate.toFixed(0)} writes/s (${rate} asked for)`);
   show('no change', quiet);

@@ -1,18 +1,29 @@
+import type { Client } from '@zkl/client-sdk';
 import { expect, test, vi } from 'vitest';
 import { startTestCluster } from './index.js';
 
-test.each([false, true])('an idle session follows the cluster to a new server, with tls: %s', async (tls) => {
-  await using cluster = await startTestCluster({ servers: 1, tls, timeoutMs: 60_000 });
-  const client = cluster.client({ timeoutMs: 60_000 });
-  const session = await client.session();
+/** How many addresses a client has. Any public call would make it send a request. */
+function addressCountOf(client: Client): number {
+  const { caller } = client as unknown as { caller: { clusterAccess: { router: { endpoints: unknown[] } } } };
+  return caller.clusterAccess.router.endpoints.length;
+}
+
+test.each([false, true])('idle clients follow the cluster to a new server, with tls: %s', async (tls) => {
+  const timeoutMs = 60_000;
+  await using cluster = await startTestCluster({ servers: 1, tls, timeoutMs });
+  const [plain, withSession] = [cluster.client({ timeoutMs }), cluster.client({ timeoutMs, stream: false })];
+  await plain.create('/plain');
+  const session = await withSession.session({ timeoutMs: 6_000 });
   await session.create('/mine', 'x', { mode: 'ephemeral' });
 
   const added = await cluster.addServer();
-  const operator = cluster.client({ timeoutMs: 60_000 });
-  await vi.waitFor(() => operator.cluster.removeMembers([1]), { timeout: 60_000 });
+  await vi.waitFor(() => expect([plain, withSession].map(addressCountOf)).toEqual([2, 2]), { timeout: timeoutMs });
+  const operator = cluster.client({ timeoutMs });
+  // The removal is refused until the new server is ready to take over the vote.
+  await vi.waitFor(() => operator.cluster.removeMembers([1]), { timeout: timeoutMs });
   await cluster.server(1).stop();
 
   expect(await cluster.leader()).toBe(added);
   await session.set('/mine', 'y');
-  expect((await client.cluster.members()).members).toMatchObject([{ serverId: 2, role: 'voter' }]);
+  expect((await plain.cluster.members()).members).toMatchObject([{ serverId: 2, role: 'voter' }]);
 });

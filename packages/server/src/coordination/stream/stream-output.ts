@@ -61,6 +61,12 @@ const CONTROL_MESSAGE_BYTES = 32;
  */
 const SHARED_BATCH_LOOKBACK = 8;
 
+/**
+ * Idle clients are notified of new members at random times within this period, because each of them
+ * then requests the member list.
+ */
+const MEMBERS_SPREAD_MS = 1_000;
+
 const NO_BYTES = new Uint8Array(0);
 
 /**
@@ -107,6 +113,7 @@ export class StreamOutput implements WatchSink {
   #lastProgress: StepEvents | undefined;
   #pong = 0;
   #leader: StepLeader | undefined;
+  #membersTimer: NodeJS.Timeout | undefined;
   #flushDue = false;
   /**
    * True if a producer found this buffer full. The transport does not know about that and will not
@@ -155,10 +162,12 @@ export class StreamOutput implements WatchSink {
 
   /**
    * Queues a leader update without flushing, so that an election does not wake thousands of idle
-   * clients. The update is sent with the next message.
+   * clients. The update is sent with the next message. New members cannot wait for that, because
+   * the servers that an idle client knows may all be gone by then.
    */
-  leader(leader: StepLeader): void {
+  leader(leader: StepLeader, hasNewMembers: boolean): void {
     this.#leader = leader;
+    if (hasNewMembers) this.#membersTimer ??= setTimeout(this.#flushNow, Math.random() * MEMBERS_SPREAD_MS).unref();
   }
 
   events(watcher: Watcher, batch: EventBatch): void {
@@ -213,7 +222,9 @@ export class StreamOutput implements WatchSink {
     this.#flushDue = false;
     if (this.#ended) return;
     const writer = this.#replies;
-    if (this.#events.length === 0 && this.#replyBytes === 0 && this.#pong === 0) return;
+    if (this.#events.length === 0 && this.#replyBytes === 0 && this.#pong === 0 && !this.#membersTimer) return;
+    clearTimeout(this.#membersTimer);
+    this.#membersTimer = undefined;
     const replies = writer === undefined ? NO_BYTES : writer.bytes.subarray(0, writer.length);
     const step = { events: this.#events, replies, pong: this.#pong, leader: this.#leader };
     // Empty the queue first: if the port closes the stream inside `step`, `end` flushes again.
