@@ -70,7 +70,7 @@ async function measureGaps(
   for (let round = 0; round < changes; round++) {
     const follower = ((await untilMembers(operator, 3)).leaderId % 3) + 1;
     removals.push(await gapDuring(() => operator.cluster.removeMembers([follower])));
-    // The restarted server rejoins as an observer. Its catch-up is not part of the change of voters.
+    // The restarted server rejoins as an observer. Its catch-up is not measured here.
     await cluster.restart(follower, { timeoutMs: READY_WITHIN_MS });
     let wasObserver = false;
     const gapMs = await gapDuring(async () => {

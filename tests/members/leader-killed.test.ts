@@ -96,7 +96,9 @@ test(
       compareDigests(await Promise.all(endpoints.map((endpoint) => client.cluster.status({ endpoint })))),
     );
     expect(digests.equal).toBe(true);
-    console.log(`${round} kills, ${finished} of them proven to be between the steps; ${writes} writes, none lost`);
+    process.stdout.write(
+      `${round} kills, ${finished} of them proven to be between the steps; ${writes} writes, none lost\n`,
+    );
   },
   120_000 + KILLS * 60_000,
 );

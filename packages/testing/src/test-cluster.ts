@@ -112,7 +112,7 @@ export class TestCluster implements AsyncDisposable {
     this.#servers = ids.map((id) => this.#newServer(id));
   }
 
-  /** The servers, ordered by id: 1, 2, 3, ... Those that were removed from the cluster stay here. */
+  /** The servers, ordered by id: 1, 2, 3, ... Removed members stay in this array. */
   get servers(): readonly TestServer[] {
     return this.#servers;
   }

@@ -1,10 +1,10 @@
 import type { ServerStatus } from '@zkl/client-sdk';
 import { newestList, voterIdsOf } from './member-list.js';
 import { type LogLine, readLogTail } from './server-log.js';
-import type { ProcessCluster, WaitingOptions } from './process-cluster.js';
+import type { ProcessCluster } from './process-cluster.js';
 import { nextLogStart } from './server-process.js';
 import { epochOf, formatZxid } from '../output/zxid.js';
-import { waitUntil } from './wait-until.js';
+import { waitUntil, type WaitingOptions } from './wait-until.js';
 
 /** How long a restarted server that completes a majority may take to serve, in milliseconds. */
 const ELECTION_MS = 15_000;

@@ -12,7 +12,7 @@ export function newestList(
     );
 }
 
-/** The newest member list, if the members have ever changed. Until then, every server is a voter. */
+/** The newest member list, if the members have ever changed. Until then, all servers vote. */
 export function changedList(reports: Parameters<typeof newestList>[0]): ClusterMembers | undefined {
   const list = newestList(reports);
   return list?.membersZxid === 0n ? undefined : list;

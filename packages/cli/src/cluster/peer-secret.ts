@@ -13,7 +13,7 @@ export function secretFileOf(folder: string, { tls }: ClusterFile): string {
   return resolve(folder, SECRET_FILES[tls === undefined ? 0 : 1]);
 }
 
-/** Whether the user's configuration file sets the peer secret. With TLS, the cluster always does. */
+/** Whether the user's configuration file sets the peer secret. With TLS, that is ignored. */
 export async function isSecretConfigured({ configFile, tls }: ClusterFile): Promise<boolean> {
   if (configFile === null || tls !== undefined) return false;
   // The servers report a file that cannot be read.
@@ -39,7 +39,7 @@ export async function ensurePeerSecret(folder: string, cluster: ClusterFile, isR
  * The `zkl-server` flags for the peer secret. A cluster that release 0.2 started has none until all
  * of its servers are restarted together.
  *
- * @param settings - The server's other flags and the names of its variables, which may set a secret.
+ * @param settings - The server's other flags and the names of its variables, which may set one.
  */
 export function secretArgs(folder: string, cluster: ClusterFile, settings: readonly string[]): string[] {
   const file = secretFileOf(folder, cluster);

@@ -15,18 +15,11 @@ import type { ProcessEnd } from './process-end.js';
 import { isRunning, signalProcess } from './process-identity.js';
 import { resizeCluster, type Resized, type ResizeOptions } from './resize.js';
 import { endProcess, endOf, nextLogStart, spawnServer, waitUntilGone, type SpawnedServer } from './server-process.js';
-import { waitUntil } from './wait-until.js';
+import { waitUntil, type WaitingOptions } from './wait-until.js';
 
 /** Timeout of one status request. It needs no quorum, so a slower server is unhealthy. */
 const STATUS_TIMEOUT_MS = 1_000;
 const STOP_GRACE_MS = 10_000;
-
-/** A timeout and an abort signal for operations that wait. */
-export interface WaitingOptions {
-  /** Default 30,000. */
-  readonly timeoutMs?: number | undefined;
-  readonly signal?: AbortSignal | undefined;
-}
 
 /** Options of {@link ProcessCluster.stop}. */
 export interface StopOptions {

@@ -11,20 +11,20 @@ import { createClient, type Client, type ClusterMembers } from '@zkl/client-sdk'
 import { requireClusterSize } from './cluster-file.js';
 import { withClusterLock } from './cluster-lock.js';
 import type { ClusterState } from './cluster-state.js';
-import { serverTlsFilesOf, withTls } from './cluster-tls.js';
+import { serverTlsFilesOf, withTls, type ClusterTls } from './cluster-tls.js';
 import { ClusterError } from './errors.js';
 import { newestList, voterIdsOf } from './member-list.js';
-import { newMember } from './members.js';
+import type { MemberStatus } from './member-status.js';
+import { newMember, type ClusterMember } from './members.js';
 import { ensurePeerSecret, isSecretConfigured, secretFileOf } from './peer-secret.js';
 import { findFreePorts, isPortFree } from './ports.js';
-import type { ProcessCluster, WaitingOptions } from './process-cluster.js';
-import { waitUntil } from './wait-until.js';
+import { waitUntil, type WaitingOptions } from './wait-until.js';
 
 /** The feature level from which the member list can change. */
 const LEVEL_OF_MEMBERS = 3;
 const RESIZE_LOCK = 'resize.lock';
 
-/** Options of {@link ProcessCluster.resize}. `timeoutMs` applies to each step; default 60,000. */
+/** Options of `ProcessCluster.resize`. `timeoutMs` applies to each step; default 60,000. */
 export interface ResizeOptions extends WaitingOptions {
   /** Called before each step, with a description for the user. */
   readonly onStep?: ((text: string) => void) | undefined;
@@ -38,9 +38,23 @@ export interface Resized {
   readonly memberList: ClusterMembers;
 }
 
-/** See {@link ProcessCluster.resize}. */
+/** The part of `ProcessCluster` that a resize uses. */
+interface Servers {
+  readonly endpoints: readonly string[];
+  readonly tls: ClusterTls | undefined;
+  member(id: number): ClusterMember;
+  status(): Promise<MemberStatus[]>;
+  spawn(ids?: readonly number[]): Promise<void>;
+  serving(ids: readonly number[] | undefined, options: WaitingOptions): Promise<MemberStatus[]>;
+  leader(options: WaitingOptions): Promise<unknown>;
+  restart(id: number, options: WaitingOptions): Promise<unknown>;
+  stop(options?: { readonly ids: readonly number[] }): Promise<unknown>;
+  close(): Promise<void>;
+}
+
+/** See `ProcessCluster.resize`. */
 export async function resizeCluster(
-  cluster: ProcessCluster,
+  cluster: Servers,
   state: ClusterState,
   size: number,
   options: ResizeOptions,
@@ -50,12 +64,12 @@ export async function resizeCluster(
 }
 
 class Resize {
-  readonly #cluster: ProcessCluster;
+  readonly #cluster: Servers;
   readonly #state: ClusterState;
   readonly #waiting: { readonly timeoutMs: number; readonly signal: AbortSignal | undefined };
   readonly #onStep: (text: string) => void;
 
-  constructor(cluster: ProcessCluster, state: ClusterState, { timeoutMs = 60_000, signal, onStep }: ResizeOptions) {
+  constructor(cluster: Servers, state: ClusterState, { timeoutMs = 60_000, signal, onStep }: ResizeOptions) {
     this.#cluster = cluster;
     this.#state = state;
     this.#waiting = { timeoutMs, signal };

@@ -10,8 +10,8 @@ import { identifyFolder, isSamePlace } from './folder-identity.js';
 import { addressOf, newMembers } from './members.js';
 import { ensurePeerSecret, isSecretConfigured } from './peer-secret.js';
 import { findFreePorts, isPortFree } from './ports.js';
-import { ProcessCluster, type ServerArgs, type WaitingOptions } from './process-cluster.js';
-import { waitUntil } from './wait-until.js';
+import { ProcessCluster, type ServerArgs } from './process-cluster.js';
+import { waitUntil, type WaitingOptions } from './wait-until.js';
 
 /** Options of {@link startProcessCluster}. */
 export interface ProcessClusterOptions extends WaitingOptions {

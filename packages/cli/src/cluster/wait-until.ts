@@ -40,3 +40,10 @@ export async function waitUntil<T>(
     await delay(Math.min(options.intervalMs ?? 20, leftMs), undefined, { signal: options.signal });
   }
 }
+
+/** A timeout and an abort signal for operations that wait. */
+export interface WaitingOptions {
+  /** Default 30,000. */
+  readonly timeoutMs?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+}

@@ -16,7 +16,7 @@ export function formatMembers(list: ClusterMembers, style: Style, columns?: numb
   return [table, ...lines].join('\n');
 }
 
-/** The JSON form of the member list. What only the leader knows is null if another server reported. */
+/** The JSON form of the member list. What only the leader knows is null from other servers. */
 export function jsonMembers(list: ClusterMembers): JsonObject {
   return {
     server: list.serverId,

@@ -123,7 +123,7 @@ export interface ClusterMembers {
   readonly membersZxid: bigint;
   /** Whether a membership change is in progress. */
   readonly changing: boolean;
-  /** How many more voters can fail without a loss of quorum. Undefined unless the leader reports. */
+  /** How many more voters can fail without a loss of quorum. Only the leader reports it. */
   readonly failuresTolerated: number | undefined;
   /** 0 if the server knows of no leader. */
   readonly leaderId: number;
