@@ -27,7 +27,7 @@ export interface BackupHead {
   readonly serverId: number;
   /** The members of `memberList` or, without one, the configured members. */
   readonly members: readonly { readonly id: number; readonly address: string }[];
-  /** The last committed member list. Absent if the log has none, as always below feature level 3. */
+  /** The last committed member list, if the log has one. It has none below feature level 3. */
   readonly memberList?: LoggedMemberList | undefined;
   /**
    * The limits used to replay the part of the log from before feature level 1, which does not
