@@ -1,5 +1,6 @@
 # /etc/zkl/zkl.yaml, the same on every machine. Change the cluster id and the member addresses.
 clusterId: orders
+# The initial members. A machine that joins later keeps them, and adds `advertise: db4.example:7001`.
 members:
   1: db1.example:7001
   2: db2.example:7001

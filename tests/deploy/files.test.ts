@@ -48,6 +48,15 @@ it('service, budget, members and image fit the StatefulSet', () => {
   expect(`${securityContext?.runAsUser}:${securityContext?.fsGroup}`).toBe(imageSettings().user);
 });
 
+it('the hook gives up in time for the server to stop, and may only read its StatefulSet', () => {
+  const { containers, terminationGracePeriodSeconds } = find(objects, 'StatefulSet')!.spec!.template.spec!;
+  const wait = /--wait (\d+)s$/.exec(containers[0]!.lifecycle!.preStop!.exec!.command!.join(' '))![1];
+  expect(terminationGracePeriodSeconds! - Number(wait)).toBeGreaterThanOrEqual(30);
+  expect(find(objects, 'Role')?.rules).toEqual([
+    { apiGroups: ['apps'], resources: ['statefulsets'], resourceNames: ['zkl'], verbs: ['get'] },
+  ]);
+});
+
 /** The servers' objects after the documented commands that rename a cluster. */
 async function renamedObjects(): Promise<Manifest[]> {
   await using cleanup = new Cleanup();

@@ -2,7 +2,15 @@ import { join } from 'node:path';
 import type { IStatefulSet } from 'kubernetes-models/apps/v1';
 import type { ICronJob, IJob } from 'kubernetes-models/batch/v1';
 import type { IPodDisruptionBudget } from 'kubernetes-models/policy/v1';
-import type { IConfigMap, IPersistentVolumeClaim, IPod, ISecret, IService } from 'kubernetes-models/v1';
+import type { IRole, IRoleBinding } from 'kubernetes-models/rbac.authorization.k8s.io/v1';
+import type {
+  IConfigMap,
+  IPersistentVolumeClaim,
+  IPod,
+  ISecret,
+  IService,
+  IServiceAccount,
+} from 'kubernetes-models/v1';
 import { parseAllDocuments } from 'yaml';
 import { ROOT, run } from './support.js';
 
@@ -13,8 +21,11 @@ export type Manifest =
   | IPersistentVolumeClaim
   | IPod
   | IPodDisruptionBudget
+  | IRole
+  | IRoleBinding
   | ISecret
   | IService
+  | IServiceAccount
   | IStatefulSet;
 
 /** Kubernetes reads YAML 1.1, in which `on` and `no` are no strings. */

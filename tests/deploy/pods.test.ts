@@ -3,6 +3,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writ
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { startApiStandIn, type ApiStandIn } from './api-stand-in.js';
 import { find, kustomize, type Manifest } from './manifests.js';
 import { createNetwork } from './network.js';
 import { canRunPods, Pods, type Namespace, type Pod } from './pods.js';
@@ -13,6 +14,7 @@ const objects: Manifest[] = [];
 const servers: Pod[] = [];
 let folder: string;
 let pods: Pods;
+let api: ApiStandIn;
 
 const namespace: Namespace = {
   // Not the one of the files: its name must stand in one place only.
@@ -51,24 +53,61 @@ function startServer(ordinal: number): Promise<Pod> {
   return pods.start({ ...template.spec!, hostname, subdomain: serviceName!, volumes });
 }
 
-async function startAll(): Promise<void> {
-  while (servers.length < 3) servers.push(await startServer(servers.length));
-  for (const server of servers) await expect.poll(() => server.probe('readinessProbe'), PATIENTLY).toBe(200);
+const ready = (server: Pod) => expect.poll(() => server.probe('readinessProbe'), PATIENTLY).toBe(200);
+const loseVolume = (ordinal: number): void => rmSync(pods.folderOf(`data-coord-${ordinal}`), { recursive: true });
+
+const STAYS = 'this server stays a member';
+
+/** Ends a pod as the kubelet does, and returns the output of its hook. */
+async function terminate(server: Pod): Promise<string> {
+  const output = await server.preStop();
+  expect(await server.stop()).toBe(0);
+  return output;
 }
 
-/** Stops the servers, runs the Job, and starts them again with some volumes empty. */
-async function restore(name: string, emptied: readonly number[]): Promise<void> {
-  expect(await Promise.all(servers.splice(0).map((server) => server.stop()))).toEqual([0, 0, 0]);
+/** Creates or deletes pods, all at once as under the policy Parallel. Returns the hooks' outputs. */
+async function scale(replicas: number): Promise<string[]> {
+  find(objects, 'StatefulSet')!.spec!.replicas = replicas;
+  const outputs = await Promise.all(servers.slice(replicas).map(terminate));
+  servers.splice(replicas);
+  while (servers.length < replicas) servers.push(await startServer(servers.length));
+  for (const server of servers) await ready(server);
+  return outputs;
+}
+
+/** Stops the servers, runs the Job on the volume of one pod, and deletes the other volumes. */
+async function restore(name: string, ordinal: number, replicas = 3): Promise<void> {
+  await scale(0);
   const made = await apply(name);
   expect(made.map(({ kind }) => kind)).toEqual(['ConfigMap', 'Job']);
   const job = find(made, 'Job')!.spec!.template.spec!;
   expect(job.containers[0]?.image).toMatch(/^registry\.example\/zkl:/);
-  await outputOf(await pods.start(job));
-  for (const ordinal of emptied) rmSync(pods.folderOf(`data-coord-${ordinal}`), { recursive: true });
-  await startAll();
+  await outputOf(await pods.start(job, 'coord-restore-x7k2p'));
+  for (const other of [0, 1, 2, 3, 4]) if (other !== ordinal) loseVolume(other);
+  await scale(replicas);
 }
 
 const zkl = (ordinal: number, ...words: string[]) => servers[ordinal]!.exec('zkl', ...words, '--timeout', '60000');
+
+interface Member {
+  readonly id: number;
+  readonly address: string;
+  readonly role: string;
+  readonly counts: boolean | null;
+}
+
+const members = async () => JSON.parse(await zkl(0, 'members', '--json')) as { membersZxid: string; members: Member[] };
+const identityOf = ({ id, address }: Member): string => `${id}=${address}`;
+const idOf = async (ordinal: number) =>
+  (await members()).members.find(({ address }) => address.startsWith(`coord-${ordinal}.`))!.id;
+
+/** Waits until the first `count` pods are the only members, and each one is a voter that counts. */
+async function expectVoters(count: number): Promise<void> {
+  const describeMember = ({ address, role, counts }: Member) => `${address.split('.')[0]} ${role} ${counts}`;
+  await expect
+    .poll(async () => (await members()).members.map(describeMember).sort(), PATIENTLY)
+    .toEqual(Array.from({ length: count }, (_, ordinal) => `coord-${ordinal} voter true`));
+}
 
 describe.skipIf(!succeeds('command -v kubectl') || !canRunPods())('pods (need kubectl, bubblewrap, ip)', () => {
   beforeAll(async () => {
@@ -85,7 +124,10 @@ describe.skipIf(!succeeds('command -v kubectl') || !canRunPods())('pods (need ku
     await run(['bash', '-c', blocksOf('deploy', 'Use another name')[0]!], { cwd: folder });
     edit('cluster/kustomization.yaml', 'coordination', namespace.name);
     await apply('cluster');
-    pods = new Pods({ cleanup, folder, namespace, programs, network: await createNetwork(cleanup) });
+    const path = join(folder, 'api.socket');
+    api = await startApiStandIn(cleanup, { namespace: namespace.name, objects, path });
+    const network = await createNetwork(cleanup);
+    pods = new Pods({ cleanup, folder, namespace, programs, network, api: { standIn: api, path } });
   });
   beforeEach(({ onTestFailed }) => onTestFailed(() => report(servers.map(({ log }) => log()).join('\n'))));
   afterAll(() => cleanup[Symbol.asyncDispose]());
@@ -95,7 +137,7 @@ describe.skipIf(!succeeds('command -v kubectl') || !canRunPods())('pods (need ku
     servers.push(first);
     await expect.poll(() => first.probe('livenessProbe'), PATIENTLY).toBe(200);
     expect(await first.probe('readinessProbe')).toBe(503);
-    await startAll();
+    await scale(3);
     await zkl(0, 'create', '/saved');
     await expect(first.exec('env', 'ZKL_TOKEN_FILE=', 'zkl', 'ls', '/')).rejects.toThrow('NO_AUTH');
   });
@@ -115,7 +157,7 @@ describe.skipIf(!succeeds('command -v kubectl') || !canRunPods())('pods (need ku
 
   it('the Job restores the newest backup', async () => {
     await zkl(0, 'create', '/not-saved');
-    await restore('restore', [1, 2]);
+    await restore('restore', 0);
     expect((await zkl(1, 'ls', '/')).match(/\S*saved\S*/g)).toEqual(['saved', 'saved-later']);
   });
 
@@ -123,7 +165,69 @@ describe.skipIf(!succeeds('command -v kubectl') || !canRunPods())('pods (need ku
     await zkl(2, 'create', '/survived');
     objects.splice(objects.indexOf(find(objects, 'PersistentVolumeClaim')!), 1);
     edit('restore/job.yaml', 'hostname: coord-0', 'hostname: coord-2');
-    await restore('survivor', [0, 1]);
+    await restore('survivor', 2);
     expect(await zkl(0, 'ls', '/')).toContain('survived');
+  });
+
+  it('scales to five voters', async () => {
+    await scale(5);
+    await expectVoters(5);
+  });
+
+  it('a pod that joined keeps its id and its vote when its volume is lost', async () => {
+    const before = (await members()).members.map(identityOf);
+    expect(await terminate(servers[3]!)).toBe(STAYS);
+    loseVolume(3);
+    servers[3] = await startServer(3);
+    await ready(servers[3]);
+    await expectVoters(5);
+    expect((await members()).members.map(identityOf)).toEqual(before);
+  });
+
+  it('scales from five to three, although the leader leaves', async () => {
+    await zkl(0, 'lead', String(await idOf(4)));
+    expect(await scale(3)).not.toContain(STAYS);
+    await expectVoters(3);
+  });
+
+  it('a rolling restart, and scaling to 0 and back, leave the member list as it is', async () => {
+    const { membersZxid } = await members();
+    for (const ordinal of [2, 1, 0]) {
+      expect(await terminate(servers[ordinal]!)).toBe(STAYS);
+      servers[ordinal] = await startServer(ordinal);
+      await ready(servers[ordinal]);
+    }
+    expect(await scale(0)).toEqual([STAYS, STAYS, STAYS]);
+    await scale(3);
+    expect((await members()).membersZxid).toBe(membersZxid);
+  });
+
+  it('scales from three to one, and the pods wait while the API is down', async () => {
+    api.fault = [503, '{}'];
+    const scaled = scale(1);
+    await expect.poll(() => api.statuses.filter((status) => status === 503).length, PATIENTLY).toBeGreaterThan(3);
+    await zkl(0, 'create', '/while-three');
+    api.fault = undefined;
+    await scaled;
+    await expectVoters(1);
+    await zkl(0, 'create', '/while-one');
+  });
+
+  it('scales back up, with kept volumes and with a deleted one', async () => {
+    loseVolume(1);
+    await scale(4);
+    const counting = async () => (await members()).members.filter(({ counts }) => counts).map(({ role }) => role);
+    await expect.poll(async () => (await counting()).sort().join(), PATIENTLY).toBe('observer,voter,voter,voter');
+    expect((await zkl(1, 'ls', '/', '--server', '2')).match(/while-\w+/g)).toEqual(['while-one', 'while-three']);
+  });
+
+  it('the Job restores from a survivor that is not an initial member', async () => {
+    const id = await idOf(3);
+    edit('restore/job.yaml', 'hostname: coord-2', 'hostname: coord-3');
+    edit('cluster/servers.yaml', '3=coord-2', `${id}=coord-3.coord.$(NAMESPACE).svc:7001, 3=coord-2`);
+    await apply('cluster');
+    await restore('survivor', 3, 4);
+    await expectVoters(4);
+    expect(await zkl(0, 'ls', '/')).toContain('while-one');
   });
 });

@@ -7,6 +7,8 @@ import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { IContainer, IPodSpec, IVolume } from 'kubernetes-models/v1';
 import type { Cleanup } from '../support/cleanup.js';
+import { until } from '../support/until.js';
+import type { ApiStandIn } from './api-stand-in.js';
 import { UNSHARE, type Network } from './network.js';
 import { childOf, imageSettings, kill, outputOf, ROOT, start, succeeds, type Started } from './support.js';
 
@@ -32,6 +34,8 @@ export interface Pod extends Started {
   probe(kind: 'readinessProbe' | 'livenessProbe'): Promise<number>;
   /** Brings its Secrets up to date. */
   refresh(): void;
+  /** Runs the preStop hook, and returns its output. */
+  preStop(): Promise<string>;
   /** Sends SIGTERM. @returns The exit code. */
   stop(): Promise<number | null>;
 }
@@ -43,10 +47,17 @@ export interface PodsOptions {
   readonly namespace: Namespace;
   /** What stands at /opt/zkl. */
   readonly programs: string;
+  /** Without it, pods have no address of an API server. `path` is its Unix socket. */
+  readonly api?: { readonly standIn: ApiStandIn; readonly path: string };
 }
 
 /** The one variable that is added: by default a restore waits two minutes. */
 const SHORT_SESSIONS = { ZKL_TIMING_MAX_SESSION_TIMEOUT_MS: '1000' };
+
+const API_VARIABLES = { KUBERNETES_SERVICE_HOST: '127.0.0.1', KUBERNETES_SERVICE_PORT: '6443' };
+/** Makes the stand-in's Unix socket a port on the loopback interface of a pod. */
+const FORWARDER = `net.createServer((socket) => stream.pipeline(socket, net.connect(process.argv[1]), socket, () => {}))
+  .listen(6443, '127.0.0.1', () => console.log('ready'))`;
 
 export class Pods {
   readonly #options: PodsOptions;
@@ -66,7 +77,8 @@ export class Pods {
     return volume;
   }
 
-  async start(spec: IPodSpec): Promise<Pod> {
+  /** @param name - The name of the pod, which for a Job is not its host name. */
+  async start(spec: IPodSpec, name = spec.hostname ?? 'pod'): Promise<Pod> {
     const { cleanup, network, namespace } = this.#options;
     const container = spec.containers[0]!;
     const { address, enter } = await network.addHost();
@@ -75,7 +87,14 @@ export class Pods {
         const volume = spec.volumes?.find((one) => one.name === name) ?? missing(`the volume ${name}`);
         return [readOnly === true ? '--ro-bind' : '--bind', this.#fill(volume, address), mountPath];
       });
-    const within = [...enter, ...this.#sandbox(spec), ...mount(), '--remount-ro', '/'];
+    const within = [
+      ...enter,
+      ...this.#sandbox(spec, name),
+      ...mount(),
+      ...this.#serviceAccount(spec),
+      '--remount-ro',
+      '/',
+    ];
     if (spec.subdomain !== undefined)
       this.#names.set(address, `${spec.hostname}.${spec.subdomain}.${namespace.name}.svc`);
     this.#writeNames();
@@ -91,6 +110,14 @@ export class Pods {
       ended,
       refresh: mount,
       exec: (...words) => outputOf(start([...within, ...words])),
+      preStop: async () => {
+        const forwarder = start([...enter, process.execPath, '--eval', FORWARDER, this.#options.api!.path]);
+        cleanup.add(() => kill(forwarder));
+        await until('the port of the API', () => forwarder.stdout() || undefined, 60_000);
+        const hook = start([...within, ...container.lifecycle!.preStop!.exec!.command!]);
+        cleanup.add(() => kill(hook));
+        return outputOf(hook).finally(() => kill(forwarder));
+      },
       probe: async (kind) => {
         const { path, port } = container[kind]!.httpGet!;
         const url = `http://${address}:${container.ports!.find(({ name }) => name === port)!.containerPort}${path}`;
@@ -106,9 +133,18 @@ export class Pods {
     };
   }
 
-  #sandbox({ hostname = 'pod', securityContext, containers }: IPodSpec): string[] {
-    const { folder, programs, namespace } = this.#options;
-    const variables = { ...environmentOf(containers[0]!, namespace), ...SHORT_SESSIONS };
+  #serviceAccount({ serviceAccountName = 'default', automountServiceAccountToken = true }: IPodSpec): string[] {
+    const directory = automountServiceAccountToken && this.#options.api?.standIn.credentialsOf(serviceAccountName);
+    return directory ? ['--ro-bind', directory, '/var/run/secrets/kubernetes.io/serviceaccount'] : [];
+  }
+
+  #sandbox({ hostname = 'pod', securityContext, containers }: IPodSpec, name: string): string[] {
+    const { folder, programs, namespace, api } = this.#options;
+    const variables = {
+      ...environmentOf(containers[0]!, namespace, name),
+      ...(api && API_VARIABLES),
+      ...SHORT_SESSIONS,
+    };
     return [
       ...'bwrap --unshare-user --unshare-pid --unshare-uts --as-pid-1 --die-with-parent --cap-drop ALL'.split(' '),
       ...['--hostname', hostname, '--uid', `${securityContext?.runAsUser}`, '--gid', `${securityContext?.runAsGroup}`],
@@ -136,13 +172,14 @@ export class Pods {
   }
 }
 
-function environmentOf({ envFrom = [], env = [] }: IContainer, namespace: Namespace): Data {
+function environmentOf({ envFrom = [], env = [] }: IContainer, namespace: Namespace, pod: string): Data {
+  const fields: Data = { 'metadata.namespace': namespace.name, 'metadata.name': pod };
   const own: Record<string, string> = {};
   for (const { configMapRef: { name = '', optional = false } = {} } of envFrom)
     Object.assign(own, namespace.configMap(name) ?? (optional ? {} : missing(`the ConfigMap ${name}`)));
   for (const { name, value = '', valueFrom } of env) {
     const expanded = value.replaceAll(/\$\((\w+)\)/g, (all, earlier: string) => own[earlier] ?? all);
-    own[name] = valueFrom?.fieldRef?.fieldPath === 'metadata.namespace' ? namespace.name : expanded;
+    own[name] = fields[valueFrom?.fieldRef?.fieldPath ?? ''] ?? expanded;
   }
   return { ...imageSettings().env, ...own };
 }

@@ -1,4 +1,5 @@
-# A headless Service for the DNS names of the servers, which must resolve before any is ready.
+# A headless Service for the DNS names of the servers, which must resolve before a pod is ready
+# and while it terminates.
 apiVersion: v1
 kind: Service
 metadata:
@@ -22,13 +23,34 @@ spec:
   selector:
     matchLabels: { app.kubernetes.io/name: zkl }
 ---
+# The preStop hook reads the StatefulSet, to distinguish a scale-down from a restart.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: zkl
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: zkl
+rules:
+  - { apiGroups: [apps], resources: [statefulsets], resourceNames: [zkl], verbs: [get] }
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: zkl
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: zkl }
+subjects:
+  - { kind: ServiceAccount, name: zkl }
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: zkl
 spec:
   serviceName: zkl
-  # Must equal the number of servers in ZKL_MEMBERS. A running cluster cannot be scaled.
+  # Start with the pods in ZKL_MEMBERS, and scale afterwards. `kubectl apply` scales to this number.
   replicas: 3
   # Start all pods at once: the first cannot become ready without a quorum.
   podManagementPolicy: Parallel
@@ -40,8 +62,10 @@ spec:
     spec:
       # Service variables would start with ZKL_, like the server's options.
       enableServiceLinks: false
-      automountServiceAccountToken: false
-      terminationGracePeriodSeconds: 30
+      serviceAccountName: zkl
+      automountServiceAccountToken: true
+      # The hook's --wait, plus 30 s for the server to stop. Both normally take a second or two.
+      terminationGracePeriodSeconds: 300
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -73,15 +97,21 @@ spec:
           env:
             - name: NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+            - name: POD_NAME
+              valueFrom: { fieldRef: { fieldPath: metadata.name } }
             # A distinct cluster id, because a stale pod IP may reach a cluster in another
             # namespace.
             - { name: ZKL_CLUSTER_ID, value: $(NAMESPACE) }
+            # The initial members. Further pods join through them, so scaling needs no change here.
             - name: ZKL_MEMBERS
               value: >-
                 1=zkl-0.zkl.$(NAMESPACE).svc:7001,
                 2=zkl-1.zkl.$(NAMESPACE).svc:7001,
                 3=zkl-2.zkl.$(NAMESPACE).svc:7001
-            # Use the id of the member whose host starts with this pod's name.
+            # For an initial member, this must equal its address in ZKL_MEMBERS.
+            - name: ZKL_ADVERTISE
+              value: $(POD_NAME).zkl.$(NAMESPACE).svc:7001
+            # Use the id of the member whose host starts with this pod's name, if there is one.
             - { name: ZKL_SERVER_ID, value: hostname }
             - { name: ZKL_ADMIN_ADDRESS, value: '*:7070' }
             - { name: ZKL_PEER_SECRET_FILE, value: /secrets/peer.secret }
@@ -92,9 +122,14 @@ spec:
             - { name: ZKL_TLS_CA_FILE, value: /secrets/ca.pem }
             - { name: ZKL_AUTH_POLICY_FILE, value: /secrets/policy.yaml }
             - { name: ZKL_REQUIRE_POLICY, value: 'true' }
-            # For `kubectl exec zkl-0 -- zkl status`.
+            # For the hook, which needs the right `operate`, and `kubectl exec zkl-0 -- zkl status`.
             - { name: ZKL_CA_FILE, value: /secrets/ca.pem }
             - { name: ZKL_TOKEN_FILE, value: /secrets/ops.token }
+          lifecycle:
+            # In a scale-down, this keeps the server running until it is removed from the cluster.
+            preStop:
+              exec:
+                command: [zkl, kubernetes, pre-stop, --wait, 270s]
           terminationMessagePolicy: FallbackToLogsOnError
           ports:
             - { name: zkl, containerPort: 7001 }

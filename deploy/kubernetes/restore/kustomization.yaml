@@ -30,3 +30,7 @@ replacements:
       - select: { kind: Job }
         fieldPaths: ['spec.template.spec.volumes.[name=data].persistentVolumeClaim.claimName']
         options: { delimiter: '-', index: 1 }
+      # The Job's pod has a generated name, so it cannot use POD_NAME.
+      - select: { kind: Job }
+        fieldPaths: ['spec.template.spec.containers.0.env.[name=ZKL_ADVERTISE].value']
+        options: { delimiter: '.', index: 0 }

@@ -69,7 +69,7 @@ export class PodRunner {
       if (!claims.every(isUsable)) return;
       const binding = { apiVersion: 'v1', kind: 'Binding', metadata: { name, uid }, target: { name: 'node' } };
       await this.#kubectl(`create -f - <<<'${JSON.stringify(binding)}'`);
-      return this.running.set(name, await this.#pods.start(spec!));
+      return this.running.set(name, await this.#pods.start(spec!, name));
     }
     if (pod === undefined) return;
     pod.refresh();

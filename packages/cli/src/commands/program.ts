@@ -120,6 +120,7 @@ const GROUP_SUMMARIES: Readonly<Record<string, string>> = {
   backup: 'save and verify backups',
   cert: 'create and inspect certificates',
   cluster: 'manage a local cluster',
+  kubernetes: "hooks for the servers' pods",
 };
 
 function groupOf(program: Command, groups: Map<string, Command>, name: string): Command {

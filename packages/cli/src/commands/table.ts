@@ -9,6 +9,7 @@ import { helpCommand } from './help-command.js';
 import { historyCommand } from './history-command.js';
 import { jobCommands } from './job-commands.js';
 import { electCommand } from './elect-command.js';
+import { kubernetesCommand } from './kubernetes-command.js';
 import { levelCommands } from './level-commands.js';
 import { listCommand } from './list-command.js';
 import { lockCommand } from './lock-command.js';
@@ -47,6 +48,7 @@ export const commandTable: readonly CommandSpec[] = [
   ...clusterFaultCommands,
   ...clusterCommands.slice(3),
   ...certCommands,
+  kubernetesCommand,
   helpCommand(() => commandTable),
   ...sessionCommands.filter(({ name }) => name === 'exit'),
 ];

@@ -1,0 +1,106 @@
+import { readFile } from 'node:fs/promises';
+import type { IncomingMessage } from 'node:http';
+import { get } from 'node:https';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { UsageError } from '../output/explain-error.js';
+
+/** Where Kubernetes mounts the credentials of a pod's service account. */
+const SERVICE_ACCOUNT_DIRECTORY = '/var/run/secrets/kubernetes.io/serviceaccount';
+const SILENCE_MAX_MS = 5_000;
+/** Kubernetes stores no larger objects. */
+const RESPONSE_BYTES_MAX = 4 * 1024 * 1024;
+
+/** The API server, and the pod's credentials for it. */
+export interface KubernetesApi {
+  readonly host: string;
+  readonly port: number;
+  readonly namespace: string;
+  readonly ca: string;
+  readonly token: string;
+}
+
+/** The ordinals of the pods that a StatefulSet should have: `replicas` of them, from `start`. */
+export interface Ordinals {
+  readonly start: number;
+  readonly replicas: number;
+}
+
+/** The API server has refused the pod's credentials, or they lack the permission. */
+export class AccessDenied extends Error {
+  override readonly name = 'AccessDenied';
+}
+
+/**
+ * Finds the API server in the pod's environment. There is no default address, and no kubeconfig is
+ * read, so outside a pod nothing is contacted.
+ *
+ * @throws UsageError
+ */
+export async function apiOfPod(
+  variables: NodeJS.ProcessEnv,
+  directory = SERVICE_ACCOUNT_DIRECTORY,
+): Promise<KubernetesApi> {
+  const { KUBERNETES_SERVICE_HOST: host = '', KUBERNETES_SERVICE_PORT: port = '' } = variables;
+  if (host === '' || !/^[1-9]\d*$/.test(port) || Number(port) > 65_535) {
+    throw new UsageError(
+      'KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT do not give the address of an API server',
+      'This command runs in a pod, as its preStop hook. Elsewhere, use `zkl members remove`.',
+    );
+  }
+  const read = async (name: string): Promise<string> => {
+    try {
+      return (await readFile(join(directory, name), 'utf8')).trim();
+    } catch (error) {
+      const hint = 'Set serviceAccountName and automountServiceAccountToken: true in the pod.';
+      throw new UsageError(`cannot read the pod's service account: ${(error as Error).message}`, hint);
+    }
+  };
+  const [namespace, ca, token] = await Promise.all([read('namespace'), read('ca.crt'), read('token')]);
+  return { host, port: Number(port), namespace, ca, token };
+}
+
+const count = z.int().nonnegative();
+const statefulSetSchema = z.object({
+  spec: z.object({ replicas: count, ordinals: z.object({ start: count.optional() }).optional() }),
+});
+
+/**
+ * Reads which pods a StatefulSet should have. One that was deleted has none.
+ *
+ * @throws AccessDenied, or another Error if a later attempt may succeed.
+ */
+export async function readOrdinals(api: KubernetesApi, name: string, signal?: AbortSignal): Promise<Ordinals> {
+  const path = `/apis/apps/v1/namespaces/${encodeURIComponent(api.namespace)}/statefulsets/${name}`;
+  const failure = `cannot read the StatefulSet ${name} from the Kubernetes API`;
+  const { status, body } = await fetchText(api, path, signal).catch((error: Error) => {
+    throw new Error(`${failure}: ${error.message}`);
+  });
+  if (status === 404) return { start: 0, replicas: 0 };
+  if (status !== 200) throw new (status === 401 || status === 403 ? AccessDenied : Error)(`${failure}: HTTP ${status}`);
+  try {
+    const { replicas, ordinals } = statefulSetSchema.parse(JSON.parse(body)).spec;
+    return { start: ordinals?.start ?? 0, replicas };
+  } catch {
+    throw new Error(`${failure}: the response has no valid spec.replicas`);
+  }
+}
+
+async function fetchText(
+  { host, port, ca, token }: KubernetesApi,
+  path: string,
+  signal: AbortSignal | undefined,
+): Promise<{ status: number | undefined; body: string }> {
+  const headers = { authorization: `Bearer ${token}`, accept: 'application/json' };
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    const request = get({ host, port, path, ca, headers, signal, agent: false, timeout: SILENCE_MAX_MS }, resolve);
+    request.on('error', reject);
+    request.on('timeout', () => request.destroy(new Error(`no response within ${SILENCE_MAX_MS / 1_000} s`)));
+  });
+  let body = '';
+  for await (const text of response.setEncoding('utf8') as AsyncIterable<string>) {
+    body += text;
+    if (body.length > RESPONSE_BYTES_MAX) throw new Error('the response is too large');
+  }
+  return { status: response.statusCode, body };
+}
