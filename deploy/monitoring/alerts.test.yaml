@@ -39,9 +39,39 @@ tests:
         alertname: ZklServerAway
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: three }
-            exp_annotations: { summary: 'three: a server is down or not counted in the quorum' }
+            exp_annotations: { summary: 'three: a member is down or has not caught up' }
           - exp_labels: { severity: warning, cluster_id: five }
-            exp_annotations: { summary: 'five: a server is down or not counted in the quorum' }
+            exp_annotations: { summary: 'five: a member is down or has not caught up' }
+  - interval: 1m
+    name: an observer is silent; an observer is in sync; a removed server has an outdated list
+    input_series:
+      - { series: 'zkl_members{cluster_id="silent",server_id="1"}', values: '3x20' }
+      - { series: 'zkl_members_counting{cluster_id="silent",server_id="1"}', values: '3x20' }
+      - { series: 'zkl_observers{cluster_id="silent",server_id="1"}', values: '1x20' }
+      - { series: 'zkl_observers_counting{cluster_id="silent",server_id="1"}', values: '0x20' }
+      - { series: 'zkl_members{cluster_id="well",server_id="1"}', values: '3x20' }
+      - { series: 'zkl_members_counting{cluster_id="well",server_id="1"}', values: '3x20' }
+      - { series: 'zkl_observers{cluster_id="well",server_id="1"}', values: '1x20' }
+      - { series: 'zkl_observers_counting{cluster_id="well",server_id="1"}', values: '1x20' }
+      - { series: 'zkl_members{cluster_id="well",server_id="2"}', values: '3x20' }
+      - { series: 'zkl_members_counting{cluster_id="well",server_id="2"}', values: '0x20' }
+      - { series: 'zkl_observers{cluster_id="well",server_id="2"}', values: '1x20' }
+      - { series: 'zkl_observers_counting{cluster_id="well",server_id="2"}', values: '0x20' }
+      - { series: 'zkl_members{cluster_id="shrunk",server_id="1"}', values: '3x20' }
+      - { series: 'zkl_members_counting{cluster_id="shrunk",server_id="1"}', values: '3x20' }
+      - { series: 'zkl_observers{cluster_id="shrunk",server_id="1"}', values: '0x20' }
+      - { series: 'zkl_observers_counting{cluster_id="shrunk",server_id="1"}', values: '0x20' }
+      - { series: 'zkl_members{cluster_id="shrunk",server_id="5"}', values: '5x20' }
+      - { series: 'zkl_members_counting{cluster_id="shrunk",server_id="5"}', values: '0x20' }
+      - { series: 'zkl_observers{cluster_id="shrunk",server_id="5"}', values: '0x20' }
+      - { series: 'zkl_observers_counting{cluster_id="shrunk",server_id="5"}', values: '0x20' }
+    alert_rule_test:
+      - { eval_time: 6m, alertname: ZklNextLossStops }
+      - eval_time: 6m
+        alertname: ZklServerAway
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster_id: silent }
+            exp_annotations: { summary: 'silent: a member is down or has not caught up' }
   - interval: 1m
     name: five elections in ten minutes; then a restore
     input_series:

@@ -12,20 +12,23 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations: { summary: '{{ $labels.cluster_id }}: no leader, writes fail' }
-      # Only the leader reports zkl_members_counting. The other servers report 0.
+      # Only the leader reports the *_counting metrics; the other servers report 0. They are compared
+      # with the leader's own member list, because a removed or isolated server has an outdated one.
       - alert: ZklNextLossStops
         expr: >-
-          max by (cluster_id) (zkl_members_counting > 0)
-          <= floor(max by (cluster_id) (zkl_members) / 2) + 1
-          and max by (cluster_id) (zkl_members) > 2
+          max by (cluster_id) (
+          (zkl_members_counting > 0) <= floor(zkl_members / 2) + 1 and zkl_members > 2)
         for: 5m
         labels: { severity: critical }
         annotations: { summary: '{{ $labels.cluster_id }}: one more server failure loses the quorum' }
       - alert: ZklServerAway
-        expr: max by (cluster_id) (zkl_members_counting > 0) < max by (cluster_id) (zkl_members)
+        expr: >-
+          max by (cluster_id) (
+          (zkl_members_counting < zkl_members or zkl_observers_counting < zkl_observers)
+          and zkl_members_counting > 0)
         for: 5m
         labels: { severity: warning }
-        annotations: { summary: '{{ $labels.cluster_id }}: a server is down or not counted in the quorum' }
+        annotations: { summary: '{{ $labels.cluster_id }}: a member is down or has not caught up' }
       - alert: ZklStateDiverged
         expr: zkl_state_diverged == 1
         labels: { severity: critical }
