@@ -7,8 +7,11 @@ const SERVERS_MAX = 9;
 
 export type ServerVerb = 'kill' | 'start' | 'freeze' | 'wake' | 'part' | 'join';
 
-/** What can be done to a cluster. `bugs` names all planted bugs that are on from then on. */
-export type Deed = `${ServerVerb}.${number}` | `${'cut' | 'mend'}.${number}-${number}` | `bugs.${string}`;
+/**
+ * What can be done to a cluster. `bugs` names all planted bugs that are on from then on. `voters`
+ * asks the leader for a membership change, with one digit for each new voter.
+ */
+export type Deed = `${ServerVerb | 'voters'}.${number}` | `${'cut' | 'mend'}.${number}-${number}` | `bugs.${string}`;
 
 export interface Action {
   readonly at: number;
@@ -93,7 +96,8 @@ export function wholeNumber(name: string, text: string, min: number, max: number
   throw new BadLink(`"${name}" must be an integer from ${min} to ${max}`);
 }
 
-const DEED = /^(?:(?:kill|start|freeze|wake|part|join)\.[1-9]|(?:cut|mend)\.([1-9])-(?!\1)[1-9]|bugs\.[a-z+-]{0,300})$/;
+const DEED =
+  /^(?:(?:kill|start|freeze|wake|part|join)\.[1-9]|(?:cut|mend)\.([1-9])-(?!\1)[1-9]|voters\.[1-9]{1,9}|bugs\.[a-z+-]{0,300})$/;
 
 function parseActions(text: string): Action[] {
   const parts = text === '' ? [] : text.split(',');

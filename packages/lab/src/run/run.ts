@@ -1,4 +1,4 @@
-import { CommittedLost, ConsensusFault } from '@zkl/consensus';
+import { CommittedLost, ConsensusFault, ZXID_ZERO, type ServerId } from '@zkl/consensus';
 import {
   ALL_CHECKERS,
   CoreCluster,
@@ -29,6 +29,7 @@ export class Run {
   #setup: Setup;
   #bugs = '';
   #actionsDone = 0;
+  #changes = 0;
   #end = 0;
   #isOver = false;
   #isHandledLate = false;
@@ -40,6 +41,8 @@ export class Run {
     const settings = settingsOf(setup, this.#switches);
     const stranger = setup.actions.flatMap(({ deed }) => serversOf(deed)).find((id) => id > serverCount(settings));
     if (stranger !== undefined) throw new BadLink(`this cluster has no server ${stranger}`);
+    if (setup.weather === 'storm' && setup.actions.some(({ deed }) => deed.startsWith('voters.')))
+      throw new BadLink('a storm makes its own membership changes');
     this.record = new Recorder(() => this.cluster.queue.now);
     this.cluster = new CoreCluster(settings, [() => this.record, ...(setup.hasRules ? ALL_CHECKERS : [])]);
     this.cluster.network.observer = this.record;
@@ -121,8 +124,9 @@ export class Run {
   }
 
   #do(deed: Deed): void {
-    const [verb, rest] = deed.split('.') as [ServerVerb | 'cut' | 'mend' | 'bugs', string];
+    const [verb, rest] = deed.split('.') as [ServerVerb | 'cut' | 'mend' | 'bugs' | 'voters', string];
     if (verb === 'bugs') return this.#switchBugs(rest);
+    if (verb === 'voters') return this.#changeVoters([...new Set(serversOf(deed))]);
     const { servers, network, faults } = this.cluster;
     this.#isHandledLate ||= faults.isOver;
     const [id, peer] = serversOf(deed) as [number, number?];
@@ -144,6 +148,16 @@ export class Run {
       case 'join':
       case 'mend':
         return network.mend(ways);
+    }
+  }
+
+  /** The other servers become observers. Without a leader, nothing happens. */
+  #changeVoters(voters: readonly ServerId[]): void {
+    const { servers } = this.cluster;
+    const members = servers.map(({ id }) => ({ id, address: `server-${id}`, wantsVote: true }));
+    for (const server of servers.filter(({ isLeading }) => isLeading)) {
+      const basedOn = server.core?.memberList?.zxid ?? ZXID_ZERO;
+      server.input({ kind: 'changeMembers', ticket: ++this.#changes, change: { basedOn, voters, members } });
     }
   }
 

@@ -43,6 +43,16 @@ const TRUTHS: Record<string, [asked: string[], answer: string, shown: string[]]>
     'It tells the others to forget',
     ['4 is elected', 'Leader 4 forgot F, G, H, I.'],
   ],
+  'Changing the voters': [
+    ['1 observes', '2 observes', '3 follows', '5 leads'],
+    'Two of three are enough',
+    ['Nothing is lost', '3 dead', '5 leads', 'promised ABCDEFGHIJKLMNO'],
+  ],
+  'Changing the voters too late': [
+    ['1 follows', '5 leads', 'promised ABCDE.'],
+    'The change fails',
+    ['No majority is left', '4 votes', '5 votes', 'promised ABCDE'],
+  ],
 };
 
 it.each(LESSONS)('the lesson $title tells the truth', ({ title, link, until, answers, right }) => {
@@ -52,6 +62,15 @@ it.each(LESSONS)('the lesson $title tells the truth', ({ title, link, until, ans
   expect(answers[right]).toBe(answer);
   watch(player, until);
   for (const fact of shown) expect(picture(player).join('\n')).toContain(fact);
+});
+
+it('a change of voters is narrated in two steps, and is rejected in a storm', () => {
+  const { tale } = new Player(parseMoment('#seed=4&do=1500:voters.345&at=2600')).run.record;
+  expect(tale.map(({ text }) => text).filter((text) => /voters|majorities/.test(text))).toEqual([
+    'A write needs two majorities: of 1, 2, 3, 4, 5 and of 3, 4, 5.',
+    'The voters are 3, 4, 5.',
+  ]);
+  expect(() => new Player(parseMoment('#storm=4&do=1400:voters.1'))).toThrow('its own membership changes');
 });
 
 it.each(MISTAKES)('$bugs stops the picture and does harm, and the same hands alone do none', (mistake) => {

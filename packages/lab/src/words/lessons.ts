@@ -110,4 +110,25 @@ export const LESSONS: readonly Lesson[] = [
     right: 1,
     why: 'Followers adopt the leader’s list, never the other way round. So 4 orders them to drop promised writes, and zkl stops with an error.',
   },
+  {
+    title: 'Changing the voters',
+    link: '#seed=4&do=1500:voters.345,2601:kill.1,2601:kill.2,2601:kill.3&at=2600',
+    until: 3900,
+    situation:
+      'The leader has written a change to the list: only 3, 4 and 5 vote. Servers 1 and 2 are observers, which still copy every write.',
+    question: 'Servers 1, 2 and 3 die. Can the last two continue?',
+    answers: ['Two of five are too few', 'Two of three are enough'],
+    right: 1,
+    why: 'Only voters count. The change needed a majority of the old voters and of the new ones, so every later leader knows of it.',
+  },
+  {
+    title: 'Changing the voters too late',
+    link: '#seed=4&do=2101:kill.1,2101:kill.2,2101:kill.3,2102:voters.345&at=2100',
+    until: 3900,
+    situation: 'All five vote. This time 1, 2 and 3 die first, and then the leader is asked for the same change.',
+    question: 'Can the last two continue?',
+    answers: ['The change saves them', 'The change fails'],
+    right: 1,
+    why: 'A change needs a majority of the old voters too: the three might only be cut off, and elect their own leader. So remove servers first, and stop them afterwards.',
+  },
 ];

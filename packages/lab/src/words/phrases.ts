@@ -11,11 +11,12 @@ export function nameWrites(writes: readonly Write[]): string {
 }
 
 /** The word under a server. */
-export function describeRole({ state, role, serving, vote }: ServerView): string {
+export function describeRole({ id, state, role, serving, vote, quorums }: ServerView): string {
   if (state !== 'up') return state;
   if (role === 'looking') return vote === undefined ? 'votes' : `votes for ${vote}`;
   if (role === 'leading') return serving ? 'leads' : 'is elected';
-  return serving ? 'follows' : 'joins';
+  if (!serving) return 'joins';
+  return quorums?.isVoter(id) === false ? 'observes' : 'follows';
 }
 
 /** `Log of server 2: A, B kept; C on disk`. */

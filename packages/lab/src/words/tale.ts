@@ -35,6 +35,7 @@ export function tellChanges(before: Frame, now: Frame): TaleLine[] {
     if (old === view) continue;
     if (old.state !== view.state) tell('major', `Server ${view.id} ${describeState(old, view)}.`);
     else tellRole(old, view, tell);
+    if (view.role === 'leading') tellVoters(old, view, tell);
     if (old.last !== view.last) tellDropped(old, view, tell);
   }
   if (now.promised.length > before.promised.length) {
@@ -69,6 +70,13 @@ function tellRole(old: ServerView, view: ServerView, tell: Tell): void {
   if (old.serving || !view.serving) return;
   if (role === 'leading') tell('major', `Server ${id} leads${epoch > 1 ? `: epoch ${epoch} starts` : ''}.`);
   else tell('minor', `Server ${id} follows ${view.leader!}.`);
+}
+
+function tellVoters(old: ServerView, { quorums }: ServerView, tell: Tell): void {
+  const [before, sets] = [old.quorums, quorums].map((one) => one?.sets.map((set) => set.join(', ')));
+  if (before === undefined || sets === undefined || before.join(';') === sets.join(';')) return;
+  if (sets.length > 1) tell('major', `A write needs two majorities: of ${sets.join(' and of ')}.`);
+  else tell('major', `The voters are ${sets.join()}.`);
 }
 
 function tellDropped(old: ServerView, view: ServerView, tell: Tell): void {
