@@ -65,7 +65,7 @@ it.each(LESSONS)('the lesson $title tells the truth', ({ title, link, until, ans
 });
 
 it('a change of voters is narrated in two steps, and is rejected in a storm', () => {
-  const { tale } = new Player(parseMoment('#seed=4&do=1500:voters.345&at=2600')).run.record;
+  const { tale } = new Player(parseMoment('#seed=4&do=1540:voters.345&at=2600')).run.record;
   expect(tale.map(({ text }) => text).filter((text) => /voters|majorities/.test(text))).toEqual([
     'A write needs two majorities: of 1, 2, 3, 4, 5 and of 3, 4, 5.',
     'The voters are 3, 4, 5.',

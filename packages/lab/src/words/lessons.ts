@@ -112,7 +112,7 @@ export const LESSONS: readonly Lesson[] = [
   },
   {
     title: 'Changing the voters',
-    link: '#seed=4&do=1500:voters.345,2601:kill.1,2601:kill.2,2601:kill.3&at=2600',
+    link: '#seed=4&do=1540:voters.345,2601:kill.1,2601:kill.2,2601:kill.3&at=2600',
     until: 3900,
     situation:
       'The leader has written a change to the list: only 3, 4 and 5 vote. Servers 1 and 2 are observers, which still copy every write.',
