@@ -76,7 +76,7 @@ test(
         return found !== undefined && found.epoch > epoch && !found.changing && found;
       });
       // A final list from a later epoch shows that the survivors had the joint list, and not the
-    // final one. They may also elect a server that lacks the joint list, which undoes the change.
+      // final one. They may also elect a server that lacks the joint list, which undoes the change.
       const isRemoved = !list.members.some(({ serverId }) => serverId === removed);
       if (isRemoved && list.membersZxid >> 32n > epoch) finished++;
       expect(list.members.filter(({ role }) => role === 'voter')).toHaveLength(isRemoved ? SIZE - 1 : SIZE);
