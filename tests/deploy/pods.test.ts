@@ -65,7 +65,7 @@ async function terminate(server: Pod): Promise<string> {
   return output;
 }
 
-/** Creates or deletes pods, all at once as under the policy Parallel. Returns the hooks' outputs. */
+/** Creates or deletes pods all at once, as the policy Parallel does. Returns the hooks' output. */
 async function scale(replicas: number): Promise<string[]> {
   find(objects, 'StatefulSet')!.spec!.replicas = replicas;
   const outputs = await Promise.all(servers.slice(replicas).map(terminate));

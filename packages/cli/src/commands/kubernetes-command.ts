@@ -7,7 +7,7 @@ import { Connection, type Context } from './context.js';
 import { duration } from './option-parsers.js';
 
 const WAIT_MS = 60_000;
-/** How many of the remaining pods are tried first. The client learns the other members from them. */
+/** How many of the remaining pods are tried first. They report the other members. */
 const FIRST_PODS = 3;
 
 /** The preStop hook of the servers' pods. */

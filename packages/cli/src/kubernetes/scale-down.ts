@@ -1,6 +1,6 @@
 /**
- * Removes the servers of the pods that a StatefulSet gives up. SIGTERM does not say why a pod stops,
- * and a restart must not cost a vote, so the StatefulSet's `replicas` decides.
+ * Removes the servers of the pods that a StatefulSet gives up. SIGTERM does not say why a pod
+ * stops, and a restart must not cost a vote, so the StatefulSet's `replicas` decides.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { isZklError, type Client, type Member } from '@zkl/client-sdk';
