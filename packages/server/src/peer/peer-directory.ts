@@ -55,10 +55,10 @@ export class PeerDirectory {
    * Refuses an empty server at the configured address of a member that has moved. It would take
    * over that member's id, and the two could then vote for different leaders.
    */
-  refuseSecondOwner(id: ServerId, info: HandshakeInfo | undefined): PeerError | undefined {
+  refuseSecondOwner(id: ServerId, info: HandshakeInfo): PeerError | undefined {
     const [logged, configured] = [this.members.get(id), this.#configured.get(id)].map((at) => at && formatAddress(at));
-    if (info?.empty !== true || logged === undefined || logged === configured || info.address !== configured)
-      return undefined;
+    const isEmpty = info.logRecovered && info.empty;
+    if (!isEmpty || logged === undefined || logged === configured || info.address !== configured) return undefined;
     return new PeerError(
       'DUPLICATE_SERVER',
       `server ${id} has moved to ${logged}, so the empty server at ${configured} cannot have its id. If the server at ${logged} is gone permanently, run "zkl members remove ${id}", then restart the empty server`,

@@ -27,6 +27,7 @@ async function serverOf(id: ServerId, options: Partial<TcpPeerTransportOptions> 
     ...EMPTY_HANDSHAKE_HOOKS.localInfo(to, isQuery),
     ...info,
     address: formatAddress(peer.port.address),
+    logRecovered: true,
     empty,
   });
   const hooks = { ...EMPTY_HANDSHAKE_HOOKS, localInfo };
@@ -126,6 +127,15 @@ describe('a server does not connect', () => {
     one.list([one, moved], 1);
     empty.list([one, empty]);
     await untilRefused(empty, one, 'DUPLICATE_SERVER');
+  });
+
+  it('to such a server by dialling it, which would lock out the member when it returns', async () => {
+    const [moved, empty, former] = [await serverOf(2), await serverOf(2, {}, true), await serverOf(9)];
+    const one = await serverOf(1, { configured: mapOf([empty]) });
+    one.list([one, { id: 2, address: former.address }], 1);
+    await untilRefused(one, empty, 'DUPLICATE_SERVER');
+    moved.list([one, moved], 2);
+    await untilLinked(one, moved);
   });
 
   it('to a stranger while no log has a member list', async () => {

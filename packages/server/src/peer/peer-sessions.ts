@@ -34,8 +34,6 @@ export class PeerSessions {
   /** Accepts an authenticated connection for messages, or resolves with the reason to refuse it. */
   async admit(frames: FrameSocket, incoming: IncomingPeer): Promise<PeerError | undefined> {
     const { id, info, incarnation } = incoming;
-    const refusal = this.#directory.refuseSecondOwner(id, info);
-    if (refusal !== undefined) return refusal;
     if (!this.#sessions.has(id) && this.#sessions.size >= 2 * MEMBERS_MAX)
       return new PeerError('OVERLOADED', 'too many servers that are not members are connected: stop the removed ones');
     return this.#open(id).admit(frames, incarnation, () => {
