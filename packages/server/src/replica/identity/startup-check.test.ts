@@ -5,6 +5,7 @@ import { resolveOptions } from '../../options/resolve-options.js';
 import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/empty-handshake-hooks.js';
 import { Membership } from '../membership.js';
 import type { ResyncOptions } from '../resync.js';
+import { logList, memberListOf } from '../test-member-lists.js';
 import type { ServerInfo } from './find-mismatch.js';
 import type { ClusterIdentityOptions } from './identity-options.js';
 import { ReportedLists } from './reported-lists.js';
@@ -50,6 +51,7 @@ function start(found: RecoveredLog, input: object, responses: readonly ServerInf
   const ended = check.run(found, '01').then((reason) => ({ reason, afterMs: Date.now() - startedMs }));
   return {
     check,
+    membership,
     resyncs,
     handshake: (info: ServerInfo): void => {
       lists.onPeerInfo(info);
@@ -98,4 +100,14 @@ it.each([
   ['that must bootstrap', logUpTo(0), { initialClusterState: 'always' }, 0],
 ])('a single server %s waits as long as a grown cluster could need to dial it', async (_, found, input, afterMs) => {
   expect(await start(found, input).result()).toEqual({ reason: undefined, afterMs });
+});
+
+it('lets a damaged log whose last list has one voter wait for a peer with a later list', async () => {
+  const { membership, handshake, result } = start({ ...logUpTo(10), damage: 'a bad block' }, {});
+  logList(membership, memberListOf([[1]], [2]));
+  await vi.advanceTimersByTimeAsync(1_000);
+  handshake(peer(4));
+  const { afterMs } = await result();
+  expect(afterMs).toBeGreaterThanOrEqual(1_000);
+  expect(afterMs).toBeLessThan(2_000);
 });

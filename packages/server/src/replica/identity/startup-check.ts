@@ -108,11 +108,10 @@ export class StartupCheck {
   #lacksEvidence(found: RecoveredLog): boolean {
     const { options, membership } = this.#options;
     const { lists } = this.#identity;
-    if (!lists.exists) {
-      // A single server that has lost its data may be the one from which a cluster has grown.
-      const mayBootstrap = !hasData(found) && options.initialClusterState === 'auto';
-      return options.acceptsNewMembers && membership.ids.length === 1 && (mayBootstrap || found.damage !== undefined);
-    }
+    // An only voter that has lost data may be the server from which a cluster has grown.
+    const mayHaveGrown = options.acceptsNewMembers && membership.voters.join() === String(membership.selfId);
+    if (found.damage !== undefined) return mayHaveGrown && !lists.isBehind();
+    if (!lists.exists) return mayHaveGrown && !hasData(found) && options.initialClusterState === 'auto';
     if (this.#found === undefined || this.#outdated !== undefined) return false;
     if (lists.isBehind()) return lists.peers.some((id) => !this.#seen.has(id));
     return this.#seen.size === 0;
