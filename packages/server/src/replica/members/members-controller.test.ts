@@ -23,6 +23,7 @@ function lead() {
     agreeing: [] as ServerId[],
     silentMs: new Map<ServerId, number>(),
     isDeposed: false,
+    identity: { mismatchWith: () => undefined, hasConflict: false },
     respondsAtAddress: 'joiner',
     limits: { valueBytesMax: 100 },
   };
@@ -47,7 +48,7 @@ function lead() {
     ...{ options, membership, node, logger: silentLogger },
     state: { rules: { level: 3, limits: facts.limits } },
     transport: { incarnationOf: () => undefined, probe: async () => facts.respondsAtAddress },
-    identity: { mismatchWith: () => undefined, hasConflict: false },
+    identity: facts.identity,
     agreeing: () => facts.agreeing,
   } as unknown as MembersControllerDependencies);
   controller.begin();
@@ -126,4 +127,18 @@ it('gives servers that join at the same time different ids', async () => {
     controller.handle({ ...ANNOUNCE, address }, JOINER),
   );
   expect(await Promise.all(replies)).toMatchObject([{ id: 2 }, { id: 3 }]);
+});
+
+it.each(['[fe80::1%eth0]:7002', ''])('refuses the malformed address "%s", and does not reject', async (address) => {
+  const { controller, changes } = lead();
+  const reply = await controller.handle({ ...ANNOUNCE, address }, JOINER);
+  expect(reply).toMatchObject({ kind: 'refused', message: expect.stringContaining('is not an address') as string });
+  expect(changes).toEqual([]);
+});
+
+it('says so if another cluster is the reason that it changes nothing', async () => {
+  const { controller, facts } = lead();
+  facts.identity.hasConflict = true;
+  const reply = await controller.handle(ANNOUNCE, JOINER);
+  expect(reply).toMatchObject({ kind: 'retry', message: expect.stringContaining('another cluster') as string });
 });

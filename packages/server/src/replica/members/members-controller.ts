@@ -20,6 +20,9 @@ const QUEUED_MAX = 64;
  */
 const RESTORE_WAIT_ELECTIONS = 5;
 
+const CONFLICT =
+  'A server of another cluster lists the leader as a member. Stop that server: the leader logs its address as peer_refused.';
+
 type Announcement = Extract<MemberRequest, { kind: 'announce' }>;
 
 /** What `MembersController` needs from the rest of the server. */
@@ -72,7 +75,13 @@ export class MembersController {
     if (request.kind === 'remove')
       return this.#enqueue(() => this.#change(planRemoval(this.#list, request.ids, this.#ready)));
     // The address is checked outside the queue, so that an unreachable one delays no other request.
-    const plan = this.#obstacle ?? this.#planAnnouncement(request, from);
+    let plan: Plan;
+    try {
+      plan = this.#obstacle ?? this.#planAnnouncement(request, from);
+    } catch (error) {
+      // An address that defaults to the option `host` has not been validated, and may be malformed.
+      return refused(`${(error as Error).message}. Set advertise on that server.`);
+    }
     if (plan.kind !== 'done' && plan.kind !== 'change') return plan;
     const isNew = plan.kind === 'change' || from?.id === 0;
     const problem = isNew && from !== undefined ? await this.#probe(request, from) : undefined;
@@ -92,7 +101,8 @@ export class MembersController {
 
   get #obstacle(): LeaderReply | undefined {
     const { identity, membership } = this.#dependencies;
-    if (!this.#isLeading || identity.hasConflict) return retry(NO_LEADER);
+    if (!this.#isLeading) return retry(NO_LEADER);
+    if (identity.hasConflict) return retry(CONFLICT);
     return membership.isSettled ? undefined : retry('Another membership change is in progress.');
   }
 

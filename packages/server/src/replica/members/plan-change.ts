@@ -54,7 +54,7 @@ export function planAnnouncement(list: MemberList, isLogged: boolean, applicant:
     return refused(`Server ${owner.id} has the address ${address}. Remove that member, or use another address.`);
   if (listed !== undefined && owner === undefined && connected === 'none' && !applicant.hasData)
     return refused(
-      `Server ${id} has the address ${listed.address}, and a server without its data cannot move it. Start this server without an id, or remove server ${id} first.`,
+      `Server ${id} has the address ${listed.address}, and a server without its data cannot move it. Start this server without an id: it then joins as a new member.`,
     );
   const members = [...list.members.filter((member) => member !== listed), { id, address, wantsVote }];
   const problem = listed === undefined ? problemOfJoin(members, id) : undefined;
