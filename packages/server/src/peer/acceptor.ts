@@ -3,7 +3,7 @@ import type { Logger } from '../base/logger.js';
 import { HANDSHAKE_FRAME_BYTES_MAX } from './frame.js';
 import { FrameSocket } from './frame-socket.js';
 import { acceptHandshake, afterMagic, type LocalIdentity, type IncomingPeer } from './handshake.js';
-import { isMisconfiguration, PeerError, peerErrorOf } from './peer-error.js';
+import { isMisconfiguration, isRoutine, PeerError, peerErrorOf } from './peer-error.js';
 import type { ResolvedPeerLimits } from './peer-limits.js';
 
 /**
@@ -129,8 +129,7 @@ export class Acceptor {
     if (this.#logged.size >= LOG_MEMORY_MAX) this.#logged.clear();
     this.#logged.set(key, nowMs);
     if (isMisconfiguration(error.code)) this.#logger.error(fields, error.message);
-    // A refusal during startup or shutdown is expected, so it is not a warning.
-    else if (error.code === 'STOPPING') this.#logger.info(fields, error.message);
+    else if (isRoutine(error.code)) this.#logger.info(fields, error.message);
     else this.#logger.warn(fields, error.message);
   }
 }

@@ -3,7 +3,7 @@ import type { Logger } from '../base/logger.js';
 import { formatAddress } from '../options/members.js';
 import { dialPeer, type Dialled, type PeerAddress } from './dial.js';
 import type { LocalIdentity } from './handshake.js';
-import { isMisconfiguration, peerErrorOf, type PeerError } from './peer-error.js';
+import { isMisconfiguration, isRoutine, peerErrorOf, type PeerError } from './peer-error.js';
 import type { ResolvedPeerLimits } from './peer-limits.js';
 
 /**
@@ -37,6 +37,7 @@ export class Dialer {
   #failures = 0;
   #linkedAtMs = 0;
   #dialledAtMs = 0;
+  #quietUntilMs = 0;
   /** The addresses that have failed since all were last tried. */
   readonly #failed = new Set<string>();
   /** The last error code that was logged for each address. */
@@ -64,8 +65,11 @@ export class Dialer {
     this.#onLink = options.onLink;
   }
 
-  start(): void {
-    if (this.#state === 'idle') this.#dialNow();
+  /** @param quietMs - For how long failures that may end by themselves are not worth a warning. */
+  start(quietMs: number): void {
+    if (this.#state !== 'idle') return;
+    this.#quietUntilMs = performance.now() + quietMs;
+    this.#dialNow();
   }
 
   /**
@@ -159,10 +163,11 @@ export class Dialer {
   /** Logs a failed dial. A repeat of the previous error code is logged at debug level only. */
   #log(error: PeerError, address: string): void {
     const fields = { event: 'peer_dial_failed', peer: this.#peer, address, code: error.code };
+    if (performance.now() < this.#quietUntilMs && !isMisconfiguration(error.code))
+      return this.#logger.debug(fields, error.message);
     if (this.#logged.get(address) === error.code) this.#logger.debug(fields, error.message);
     else if (isMisconfiguration(error.code)) this.#logger.error(fields, error.message);
-    // A refusal by a peer that is starting or shutting down is expected, so it is not a warning.
-    else if (error.code === 'STOPPING') this.#logger.info(fields, error.message);
+    else if (isRoutine(error.code)) this.#logger.info(fields, error.message);
     else this.#logger.warn(fields, error.message);
     this.#logged.set(address, error.code);
   }

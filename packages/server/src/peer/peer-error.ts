@@ -94,6 +94,11 @@ export function isMisconfiguration(code: PeerErrorCode): boolean {
   return MISCONFIGURATIONS.has(code);
 }
 
+/** Whether a failure is a normal step of a server's start or shutdown, and needs no warning. */
+export function isRoutine(code: PeerErrorCode): boolean {
+  return code === 'STOPPING' || code === 'NOT_PREPARED';
+}
+
 const MISCONFIGURATIONS: ReadonlySet<PeerErrorCode> = new Set<PeerErrorCode>([
   'CLUSTER_MISMATCH',
   'UNKNOWN_SERVER',

@@ -77,6 +77,17 @@ describe('a new member list', () => {
     expect(one.events.up).toEqual(new Set([2]));
   });
 
+  it('warns of a new member that cannot be reached only after it has had time to start', async () => {
+    const patient = await serverOf(1, { limits: { ...LIMITS, handshakeTimeoutMs: 60_000 } });
+    const impatient = await serverOf(2, { limits: { ...LIMITS, handshakeTimeoutMs: 100, probeTimeoutMs: 50 } });
+    const absent = await serverOf(3);
+    await absent.port.close({ graceMs: 0 });
+    const levels = ({ logger }: Server) => logger.of('peer_dial_failed').map(({ level }) => level);
+    for (const server of [patient, impatient]) server.list([server, absent], 1);
+    await until(() => levels(impatient).includes('warn') && levels(patient).length > 0);
+    expect(levels(patient)).not.toContain('warn');
+  });
+
   it('has a configured address as its fallback', async () => {
     const [two, three] = [await serverOf(2), await serverOf(3)];
     const one = await serverOf(1, { configured: mapOf([two]) });

@@ -26,9 +26,9 @@ export class PeerSessions {
     return this.#sessions.get(peer);
   }
 
-  /** Starts dialling the members that have no session yet. */
-  dialMembers(): void {
-    for (const peer of this.#directory.peers) this.#open(peer);
+  /** Starts dialling the members that have no session yet, without warnings for `quietMs`. */
+  dialMembers(quietMs = 0): void {
+    for (const peer of this.#directory.peers) this.#open(peer, quietMs);
   }
 
   /** Accepts an authenticated connection for messages, or resolves with the reason to refuse it. */
@@ -55,11 +55,11 @@ export class PeerSessions {
     await Promise.all([...this.#stopping]);
   }
 
-  #open(peer: ServerId): PeerSession {
+  #open(peer: ServerId, quietMs = 0): PeerSession {
     const session =
       this.#sessions.get(peer) ?? new PeerSession(peer, () => this.#directory.addressesOf(peer), this.#context);
     this.#sessions.set(peer, session);
-    session.start();
+    session.start(quietMs);
     return session;
   }
 

@@ -22,6 +22,16 @@ describe('ClusterView', () => {
     expect(view.closed).toBeUndefined();
   });
 
+  it('says that a server was removed, and not what delayed its start', () => {
+    const view = new ClusterView({ obstacle: () => 'server 4 cannot vote' });
+    view.open();
+    view.update({ role: 'following', serving: true, caughtUp: true, epoch: 3, leader: 1 });
+    view.update({ role: 'looking', serving: false, caughtUp: false, epoch: 3, leader: undefined });
+    expect(view.obstacle).toBeUndefined();
+    view.withhold('membership', 'This server was removed');
+    expect(view.obstacle).toBe('This server was removed.');
+  });
+
   it('serves nobody from data that are known to be wrong, while the leader is followed that said so', () => {
     const view = new ClusterView();
     const following = { role: 'following', serving: true, caughtUp: true, epoch: 3, leader: 1 } as const;

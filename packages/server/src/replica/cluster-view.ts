@@ -62,13 +62,15 @@ export class ClusterView {
   }
 
   /**
-   * A sentence on why this server is not serving yet. Undefined if it is serving, if the reason is
+   * A sentence on why this server is not serving. Undefined if it is serving, if the reason is
    * unknown, or if it has served before and is only in an ordinary election.
    */
   get obstacle(): string | undefined {
-    if (this.ready || (this.#hasServed && this.#withheld === undefined)) return undefined;
-    const reason = this.#sources.obstacle?.();
-    return reason === undefined ? this.#withheld?.message : `${reason.charAt(0).toUpperCase()}${reason.slice(1)}.`;
+    if (this.ready) return undefined;
+    // The source relies on the peers' handshakes, which are outdated once the cluster has served.
+    const atStart = this.#hasServed ? undefined : this.#sources.obstacle?.();
+    const reason = atStart === undefined ? this.#withheld?.message : `${atStart}.`;
+    return reason && `${reason.charAt(0).toUpperCase()}${reason.slice(1)}`;
   }
 
   /** The error that new clients get, if they are rejected. */

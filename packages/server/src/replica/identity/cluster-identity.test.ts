@@ -9,6 +9,7 @@ import type { ServerOptions } from '../../options/resolve-options.js';
 import type { StatePoint } from '../../peer/digest-codec.js';
 import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/empty-handshake-hooks.js';
 import { Membership } from '../membership.js';
+import { logList, memberListOf } from '../test-member-lists.js';
 import { ClusterIdentity } from './cluster-identity.js';
 import { levelInUuid } from './ids.js';
 import type { HandshakeInfo } from '../../peer/handshake-info.js';
@@ -41,6 +42,7 @@ function identityOf(...rounds: ReadonlyMap<number, HandshakeInfo>[]) {
   const forgotten: number[] = [];
   const ended: Error[] = [];
   const digests: StatePoint[] = [];
+  const membership = new Membership(3, members);
   const identity = new ClusterIdentity({
     options: {
       serverId: 3,
@@ -56,7 +58,7 @@ function identityOf(...rounds: ReadonlyMap<number, HandshakeInfo>[]) {
     } as unknown as ServerOptions,
     logger: silentLogger,
     logStore,
-    membership: new Membership(3, members),
+    membership,
     state,
     digests: () => digests,
     status: () => undefined,
@@ -75,7 +77,7 @@ function identityOf(...rounds: ReadonlyMap<number, HandshakeInfo>[]) {
     redialMaxMs: 1,
     resync: () => undefined,
   });
-  return { identity, logStore, state, forgotten, ended, parted, questions, digests };
+  return { identity, logStore, state, forgotten, ended, parted, questions, digests, membership };
 }
 
 function info(changes: Partial<HandshakeInfo>): HandshakeInfo {
@@ -190,6 +192,15 @@ const EMPTY: RecoveredLog = {
 };
 
 describe('a server without data', () => {
+  it('is named as the reason for a missing leader only if it is a voter', async () => {
+    const { identity, membership } = identityOf();
+    await identity.beforeVoting(WITH_DATA);
+    identity.onPeerInfo(1, info({ empty: true, serving: false }), true);
+    expect(identity.obstacle).toContain('server 1 cannot vote');
+    logList(membership, memberListOf([[2, 3]], [1]));
+    expect(identity.obstacle).toBeUndefined();
+  });
+
   it('learns of a logged member list and of the cluster at the same moment', async () => {
     const { identity } = identityOf();
     const grown = info({ membersZxid: zxid(1, 5), currentEpoch: 1 });

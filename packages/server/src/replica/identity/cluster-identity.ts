@@ -202,7 +202,10 @@ export class ClusterIdentity implements HandshakeHooks {
     if (isUnfinishedOldRestore(this.#options.logStore.notes, currentEpoch)) return UNFINISHED_OLD_RESTORE;
     const { serverId } = this.#options.options;
     const all = new Map(this.#peerInfos).set(serverId, this.localInfo(serverId, false));
-    return describeEmptyDirectories([...all].map(([id, told]) => ({ ...told, id })));
+    const { voters } = this.#options.membership;
+    // A new member starts empty, and no election needs it before it is a voter.
+    const relevant = [...all].filter(([id, { empty }]) => !empty || voters.includes(id));
+    return describeEmptyDirectories(relevant.map(([id, told]) => ({ ...told, id })));
   }
 
   get #currentEpoch(): number {
