@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import type { Block, Message, ServerId } from '@zkl/consensus';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { EMPTY_HANDSHAKE_HOOKS } from './empty-handshake-hooks.js';
 import { dialPeer, type Dialled } from './dial.js';
 import { FrameCursor } from './frame-cursor.js';
@@ -284,9 +284,10 @@ describe('two processes of one id', () => {
 describe('a running transport', () => {
   it('measures round trips', async () => {
     const cluster = await open([1, 2]);
+    // On loopback a pong can arrive before the stepped clock advances, so let time pass in between.
+    cluster.get(1).transport.on('ping', () => queueMicrotask(() => vi.advanceTimersByTime(5)));
     await cluster.start();
-    await until(() => cluster.get(1).transport.roundTripMs(2) !== undefined);
-    expect(cluster.get(1).transport.roundTripMs(2)).toBeGreaterThan(0);
+    await until(() => (cluster.get(1).transport.roundTripMs(2) ?? 0) > 0);
     expect(cluster.get(1).transport.roundTripMs(2)).toBeLessThan(1_000);
     expect(cluster.get(1).transport.roundTripMs(9)).toBeUndefined();
   });
