@@ -4,8 +4,10 @@ import { BackupService, SessionService } from '@zkl/protocol';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { openSession, StreamClient } from '../edge/stream-client.js';
 import { Cleanup } from '../support/cleanup.js';
+import { startCluster } from '../support/cluster.js';
+import { ServerLog } from '../support/server-log.js';
 import { until } from '../support/until.js';
-import { codeOf, startGuarded, type Guarded } from './support.js';
+import { codeOf, startGuarded, transportOf, type Guarded } from './support.js';
 
 const cleanup = new Cleanup();
 let guarded: Guarded;
@@ -20,6 +22,25 @@ it('records who copies the data', async () => {
   expect(guarded.events('audit').filter(({ message }) => message === 'read')).toMatchObject([
     { ...who, method: 'Backup' },
     { ...who, method: 'ReadLog' },
+  ]);
+});
+
+it('records the error of a copy that fails for lack of a quorum', async () => {
+  await using own = new Cleanup();
+  const logger = new ServerLog();
+  const cluster = await startCluster(own, 3, { logger, audit: { level: 'changes' } });
+  const { leaderId } = cluster;
+  const backups = createClient(BackupService, transportOf(own, cluster.server(leaderId).address.port, 'gRPC'));
+  await cluster.stop(cluster.ids.filter((id) => id !== leaderId));
+  expect(await Promise.all([codeOf(backups.backup({})), codeOf(backups.readLog({}))])).toEqual([
+    'NO_QUORUM',
+    'NO_QUORUM',
+  ]);
+  await codeOf(backups.backup({ cancel: true }));
+  const lines = logger.events('audit').filter(({ message }) => message === 'read');
+  expect(lines.map(({ method, code }) => [method, code]).sort()).toEqual([
+    ['Backup', 'NO_QUORUM'],
+    ['ReadLog', 'NO_QUORUM'],
   ]);
 });
 

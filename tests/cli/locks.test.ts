@@ -112,11 +112,39 @@ describe('lock', () => {
     expect(again.token).toBeGreaterThan(held.token);
   });
 
+  test.each([['0'], ['1ms', '--shared']])(
+    'takes a free lock with --wait %s, silently with --quiet',
+    async (...flags) => {
+      const run = await one(['lock', `/l/free/${flags[0]}`, '--quiet', '--wait', ...flags, '--', 'echo', 'ran']);
+      expect(run).toMatchObject({ code: 0, stdout: 'ran\n', stderr: '' });
+    },
+  );
+
+  test('-E is the exit code for a taken lock only, and --quiet keeps errors', async () => {
+    await using other = client();
+    await using session = await other.session();
+    await using _held = await new Lock(session, '/l/cron').acquire();
+    const cron = (path: string, ...flags: string[]) =>
+      one(['lock', path, '-E', '75', ...flags, '--', 'no-such-program']);
+    const [loud, quiet, failed, endless] = await Promise.all([
+      cron('/l/cron', '--wait', '0'),
+      cron('/l/cron', '--wait', '0', '-q'),
+      cron('/l/cron-free', '--wait', '0', '-q'),
+      cron('/l/cron'),
+    ]);
+    expect([loud.code, quiet.code, failed.code, endless.code]).toEqual([75, 75, 1, 2]);
+    expect(loud.stderr).toMatch(/^LOCK_TAKEN/);
+    expect(quiet.stderr).toBe('');
+    expect(failed.stderr).toMatch(/^COMMAND_NOT_STARTED/);
+    expect((await other.exists('/l/cron'))?.numChildren).toBe(1);
+  });
+
   test('shared holders hold it together, and keep the others out', async () => {
     await using one1 = start(['lock', '/l/s', '--shared']);
     await one1.line(({ event }) => event === 'acquired');
     await using two = start(['lock', '/l/s', '--shared']);
     await two.line(({ event }) => event === 'acquired');
+    expect((await one(['lock', '/l/s', '--shared', '--wait', '0', '--', 'true'])).code).toBe(0);
     const taken = await one(['lock', '/l/s', '--wait', '300ms', '--json']);
     expect(taken.json()).toEqual([
       expect.objectContaining({ error: expect.objectContaining({ code: 'LOCK_TAKEN' }) as unknown }),

@@ -25,3 +25,8 @@ it('refuses half a pair, and a token in a connection string', () => {
   expect(() => clientAccess({ keyFile: 'b' }, LOCAL)).toThrow('must be given together');
   expect(() => accessOfQuery('?token=hidden')).toThrow(/^unknown option "token" in --endpoints$/);
 });
+
+it('says how to pass a file that contains the certificate and its key', () => {
+  const hint = expect.stringContaining('pass it twice') as string;
+  expect(() => clientAccess({ certFile: 'bundle.pem' })).toThrow(expect.objectContaining({ hint }) as Error);
+});

@@ -78,7 +78,7 @@ export function clientAccess(access: Access = {}, local?: TlsOptions): Pick<Node
   if ((access.certFile === undefined) !== (access.keyFile === undefined)) {
     throw new UsageError(
       'a client certificate and its key must be given together',
-      'Pass both --cert-file and --key-file.',
+      'Pass both --cert-file and --key-file. If one file contains both, pass it twice.',
     );
   }
   const shown = tokenFile !== undefined ? { tokenFile } : token !== undefined ? { token } : undefined;

@@ -4,7 +4,7 @@ import { LeaderElection } from '@zkl/client-sdk/recipes/leader-election';
 import { CommandError } from '../output/explain-error.js';
 import type { CommandSpec } from './command.js';
 import { timed } from './context.js';
-import { FENCING_TOKEN_VARIABLE, runHeld } from './held-command.js';
+import { applyQuiet, FENCING_TOKEN_VARIABLE, quietOption, runHeld } from './held-command.js';
 import { showHolding } from './lock-command.js';
 import { acrossSessions, sessionTimeoutOption } from './own-session.js';
 
@@ -22,11 +22,12 @@ export const electCommand: CommandSpec = {
     'fencing token that increases with every term.',
   examples: ['elect /leaders/mailer -- ./send-mail.sh'],
   completes: 'path',
-  options: [sessionTimeoutOption],
-  run: async (context, [path = '', ...command], options) => {
+  options: [quietOption, sessionTimeoutOption],
+  run: async (given, [path = '', ...command], options) => {
+    const context = applyQuiet(given, options);
     const { output, signal } = context;
-    const rejoin = (reason: string): void =>
-      output.event({ command: 'elect', event: 'lost', path }, () => `not leading: ${reason}; rejoining the election`);
+    const rejoin = (reason: string, to = output): void =>
+      to.event({ command: 'elect', event: 'lost', path }, () => `not leading: ${reason}; rejoining the election`);
     const lead = (session: Session) =>
       new LeaderElection(session, path, { data: `${hostname()}:${process.pid}` }).lead({ signal });
     for (;;) {
@@ -36,7 +37,8 @@ export const electCommand: CommandSpec = {
         return await runHeld(context, command, term);
       } catch (error) {
         if (signal.aborted || !(error instanceof CommandError) || error.code !== 'HOLD_LOST') throw error;
-        rejoin(error.message);
+        // The command was killed, which --quiet must not hide.
+        rejoin(error.message, given.output);
       }
     }
   },

@@ -1,12 +1,30 @@
 import type { Holding } from '@zkl/client-sdk/recipes/lock';
 import { CommandError } from '../output/explain-error.js';
 import { showError } from '../shell/show-error.js';
+import type { OptionSpec } from './command.js';
 import type { Context } from './context.js';
 import type { GuardedCommand } from './guarded-command.js';
 import { runUserCommand } from './user-command.js';
 
 /** The environment variable that passes the fencing token to a command, as a decimal number. */
 export const FENCING_TOKEN_VARIABLE = 'ZKL_FENCING_TOKEN';
+
+/** The `--quiet` option of `lock` and `elect`. */
+export const quietOption: OptionSpec = {
+  flags: '-q, --quiet',
+  summary: "omit zkl's informational lines; errors and --json are not affected",
+};
+
+/** Returns the context with a quiet output if `--quiet` was given. */
+export function applyQuiet(context: Context, options: Readonly<Record<string, unknown>>): Context {
+  return options.quiet === true ? { ...context, output: context.output.quiet() } : context;
+}
+
+/** Appends why the lock or leadership was lost, such as an expired session or a refusal. */
+export function withCause(what: string, { signal }: Pick<Holding, 'signal'>): string {
+  const reason: unknown = signal.reason;
+  return reason instanceof Error ? `${what} (${reason.message})` : what;
+}
 
 /**
  * Runs a command while holding a lock or leadership, and then releases it. If it is lost, the
@@ -28,7 +46,7 @@ export async function runHeld(
     survivors = command?.end() ?? [];
     if (survivors.length === 0) return;
     // Report this at once: the processes may keep running for hours, alongside the next holder.
-    const what = `the lock or leadership was lost, and zkl has no permission to kill these processes of the command: ${survivors.join(', ')}`;
+    const what = `${withCause('the lock or leadership was lost', holding)}, and zkl has no permission to kill these processes of the command: ${survivors.join(', ')}`;
     showError(output, new CommandError('HOLD_LOST', what, 'Stop them. zkl waits until they have exited.'), {
       isWrite: false,
     });
@@ -46,9 +64,12 @@ export async function runHeld(
     if (holding.signal.aborted)
       throw new CommandError(
         'HOLD_LOST',
-        by === 'SIGKILL' && survivors.length === 0
-          ? 'the lock or leadership was lost, so the command was killed'
-          : 'the lock or leadership was lost while the command was running',
+        withCause(
+          by === 'SIGKILL' && survivors.length === 0
+            ? 'the lock or leadership was lost, so the command was killed'
+            : 'the lock or leadership was lost while the command was running',
+          holding,
+        ),
         'Check how far the command got, then run it again.',
       );
     return code;

@@ -1,14 +1,16 @@
+import { isZklError } from '@zkl/client-sdk';
 import type { Holding } from '@zkl/client-sdk/recipes/lock';
 import { ReadWriteLock } from '@zkl/client-sdk/recipes/read-write-lock';
 import { joinSignals } from '@zkl/client-sdk/signals';
 import { showName } from '../output/bytes.js';
-import { CommandError, EXIT_OK } from '../output/explain-error.js';
+import { CommandError, EXIT_OK, UsageError } from '../output/explain-error.js';
 import type { Output } from '../output/output.js';
 import { JOBS_MAX } from '../shell/jobs.js';
+import { showError } from '../shell/show-error.js';
 import type { CommandSpec } from './command.js';
 import { type Context, timed } from './context.js';
-import { FENCING_TOKEN_VARIABLE, runHeld } from './held-command.js';
-import { duration } from './option-parsers.js';
+import { applyQuiet, FENCING_TOKEN_VARIABLE, quietOption, runHeld, withCause } from './held-command.js';
+import { duration, integerIn } from './option-parsers.js';
 import { aborted, acrossSessions, sessionTimeoutOption, useSession } from './own-session.js';
 
 type Options = Readonly<Record<string, unknown>>;
@@ -29,6 +31,7 @@ export const lockCommand: CommandSpec = {
     '`read-write-lock` recipes.',
   examples: [
     'lock /locks/report -- ./make-report.sh',
+    'lock /locks/report --wait 0 -E 0 --quiet -- ./make-report.sh',
     'lock /locks/report --shared -- cat report',
     'lock /locks/report',
   ],
@@ -37,44 +40,82 @@ export const lockCommand: CommandSpec = {
     { flags: '--shared', summary: 'take a shared (read) lock, which excludes only exclusive holders' },
     {
       flags: '--wait <duration>',
-      summary: 'give up if the lock is not acquired within this time (default: wait forever)',
-      parse: duration('--wait', 2 ** 31 - 1),
+      summary: 'give up if the lock is still taken after this time; 0: do not wait (default: wait forever)',
+      parse: duration('--wait', 2 ** 31 - 1, 0),
     },
+    {
+      flags: '-E, --conflict-exit-code <code>',
+      summary: 'exit with this code if --wait gives up because the lock is taken (default: 1)',
+      parse: integerIn('--conflict-exit-code', 0, 255),
+    },
+    quietOption,
     sessionTimeoutOption,
   ],
-  run: async (context, [path = '', ...command], options) => {
+  run: async (given, [path = '', ...command], options) => {
+    const context = applyQuiet(given, options);
+    if (options.conflictExitCode !== undefined && options.wait === undefined)
+      throw new UsageError(
+        '--conflict-exit-code has no effect without --wait',
+        'Add --wait 0 to skip a lock that is taken.',
+      );
     if (context.shell?.jobs.isFull) throw new CommandError('TOO_MANY_JOBS', `${JOBS_MAX} jobs are already running`);
     const { result: holding, elapsedMs } = await timed(() => acquire(context, path, options));
+    if (holding === undefined) return reportTaken(context.output, path, options);
     showHolding(context.output, 'lock', path, holding, elapsedMs, command.length > 0);
     return command.length > 0 ? runHeld(context, command, holding) : hold(context, path, holding);
   },
 };
 
-async function acquire(context: Context, path: string, options: Options): Promise<Holding> {
+/** Resolves with undefined if the lock is still taken after `--wait`. */
+async function acquire(context: Context, path: string, options: Options): Promise<Holding | undefined> {
   const { output } = context;
+  const isShared = options.shared === true;
   // A cluster that is unreachable from the start is an error, as for every other command.
   await useSession(context, options);
   using limit = joinSignals([context.signal], options.wait as number | undefined);
   const { signal } = limit;
+  let isTaken = false;
   try {
     return await acrossSessions(
       { ...context, signal },
       options,
-      (session) => {
-        const lock = new ReadWriteLock(session, path);
+      async (session) => {
         // The write lock and a plain `Lock` on the same path also exclude each other.
-        return options.shared === true ? lock.acquireRead({ signal }) : lock.acquireWrite({ signal });
+        const lock = new ReadWriteLock(session, path);
+        if (options.wait !== undefined) {
+          // --wait does not limit this attempt, because even a free lock takes a round trip.
+          const once = { signal: context.signal };
+          const holding = await (isShared ? lock.tryAcquireRead(once) : lock.tryAcquireWrite(once));
+          if (holding !== undefined) return holding;
+          isTaken = true;
+        }
+        return isShared ? lock.acquireRead({ signal }) : lock.acquireWrite({ signal });
       },
-      (reason) => output.note(output.style.warn(`still waiting for the lock: ${reason}`)),
+      (reason) => {
+        isTaken = false;
+        output.note(output.style.warn(`still waiting for the lock: ${reason}`));
+      },
     );
   } catch (error) {
-    if (!signal.aborted || context.signal.aborted) throw error;
-    throw new CommandError(
-      'LOCK_TAKEN',
-      `timed out waiting for the lock ${path}`,
-      `List the holder and the waiters: ls -R ${path} --stat`,
-    );
+    if (!signal.aborted || context.signal.aborted || isZklError(error)) throw error;
+    if (isTaken) return undefined;
+    const what = `timed out waiting for the lock ${path}: the cluster is unavailable`;
+    throw new CommandError('TIMEOUT', what, 'Check the servers with `status`.');
   }
+}
+
+/** Reports that the lock is taken, and returns the exit code. */
+function reportTaken(output: Output, path: string, options: Options): number {
+  const error = new CommandError(
+    'LOCK_TAKEN',
+    options.wait === 0 ? `the lock ${path} is taken` : `timed out waiting for the lock ${path}`,
+    `List the holder and the waiters: ls -R ${path} --stat`,
+  );
+  const code = options.conflictExitCode as number | undefined;
+  if (code === undefined) throw error;
+  // A caller that has chosen an exit code expects this outcome, so the message is informational.
+  if (options.quiet !== true || output.json) showError(output, error, { command: 'lock', isWrite: false });
+  return code;
 }
 
 /** Holds the lock as a background job in the shell, and until Ctrl-C otherwise. */
@@ -97,7 +138,8 @@ async function untilLost(path: string, holding: Holding, stopped: AbortSignal): 
   await holding.release().catch((error: unknown) => {
     if (!isLost) throw error;
   });
-  if (isLost && !stopped.aborted) throw new CommandError('HOLD_LOST', `the lock ${path} was lost`, 'Acquire it again.');
+  if (isLost && !stopped.aborted)
+    throw new CommandError('HOLD_LOST', withCause(`the lock ${path} was lost`, holding), 'Acquire it again.');
 }
 
 /** Reports that the lock or leadership was acquired, with its fencing token. */

@@ -38,15 +38,15 @@ const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h
 
 /**
  * Returns a parser that converts a duration (`500ms`, `1.5s`, `10m`, `2h`, `7d`) to milliseconds,
- * up to `maxMs`. The parser throws UsageError.
+ * in `minMs .. maxMs`. Zero needs no unit. The parser throws UsageError.
  */
-export function duration(name: string, maxMs: number): (text: string) => number {
+export function duration(name: string, maxMs: number, minMs = 1): (text: string) => number {
   return (text) => {
-    const [, number, unit = ''] = /^(\d{1,15}(?:\.\d{1,3})?)(ms|s|m|h|d)$/.exec(text) ?? [];
+    const [, number, unit = ''] = /^(\d{1,15}(?:\.\d{1,3})?)(ms|s|m|h|d)$/.exec(text === '0' ? '0ms' : text) ?? [];
     const ms = number === undefined ? Number.NaN : Number(number) * (unitMs[unit] ?? Number.NaN);
-    if (Number.isSafeInteger(ms) && ms >= 1 && ms <= maxMs) return ms;
+    if (Number.isSafeInteger(ms) && ms >= minMs && ms <= maxMs) return ms;
     const hint = 'Use a number with a unit: 500ms, 10s, 5m, 2h, 7d.';
-    throw new UsageError(`${name} must be a duration from 1ms to ${maxMs}ms, not "${text}"`, hint);
+    throw new UsageError(`${name} must be a duration from ${minMs}ms to ${maxMs}ms, not "${text}"`, hint);
   };
 }
 

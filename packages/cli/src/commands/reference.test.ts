@@ -56,14 +56,31 @@ local cluster with TLS, a command without a token or certificate authenticates a
 | code | meaning |
 | --- | --- |
 | 0 | success; also when Ctrl-C stops a command that runs until interrupted: a watch, a held lock or ephemeral znode, a followed log |
-| 1 | failed; no write was applied |
+| 1 | failed; no write was applied, except by a job (see below) |
 | 2 | usage error: an invalid argument, option or path, or an unknown server; nothing was applied |
 | 3 | failed or interrupted, and a write may have been applied: read before you write again |
-| 130 | interrupted by Ctrl-C or SIGTERM; no write was applied |
+| 130 | interrupted by Ctrl-C or SIGTERM; no write was applied, except by a job |
 
 When \`lock\` or \`elect\` runs a command, it exits with that command's exit code. The command receives
-its fencing token in \`${FENCING_TOKEN_VARIABLE}\` as a decimal number. If the lock is lost before the job has
-finished, \`lock\` reports \`HOLD_LOST\` and exits with 1, and \`elect\` rejoins the election.
+its fencing token in \`${FENCING_TOKEN_VARIABLE}\` as a decimal number. A job can exit with any code, so the
+table above does not say whether it ran or what it wrote. These errors of \`zkl\` do:
+
+| error | exit code | meaning |
+| --- | --- | --- |
+| \`LOCK_TAKEN\` | 1, or that of \`-E\` | the lock was still taken after \`--wait\`. The job did not run |
+| \`COMMAND_NOT_STARTED\` | 1 | the command was not found or is not executable. The job did not run |
+| \`HOLD_LOST\` | 1 | the lock was lost, for the cause in the message. The job was killed, and may have done part of its work. \`elect\` rejoins the election instead |
+
+This crontab line skips a run while another one holds the lock. With \`-E\`, \`--quiet\` also omits
+\`LOCK_TAKEN\`, so \`zkl\` prints something only if it fails, for example without a quorum. To tell a
+skipped run from a successful one, choose a code that the job does not use, such as \`-E 75\`.
+
+\`\`\`text
+0 * * * * zkl lock /locks/report --endpoints zkl1:7001,zkl2:7001,zkl3:7001 --wait 0 -E 0 --quiet -- /opt/report.sh
+\`\`\`
+
+The lock prevents overlapping runs. It does not prevent a second run: a machine that starts after
+the first job has finished finds the lock free.
 
 When \`watch\` runs a command and is interrupted, it waits for the job and exits with 0. With
 \`--count\` it exits with the exit code of the last run.
@@ -93,7 +110,7 @@ exited is recognised by the variable \`_ZKL_JOB_<id>\`, so it must keep its envi
 
 A waiting \`lock\` or \`elect\` survives outages of any length: if its session expires, it opens a new
 one and joins the end of the queue. \`lock\` gives up only after \`--wait\`, or if it cannot reach the
-cluster at the start.
+cluster at the start. A free lock is acquired however short \`--wait\` is.
 
 ## Files and pipes
 

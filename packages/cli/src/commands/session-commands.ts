@@ -35,7 +35,8 @@ export const sessionCommands: readonly CommandSpec[] = [
       'state, taken at a zxid that all servers have reached; equal digests mean equal states. ' +
       'This command needs no quorum, so it also works during an outage. Servers with different ' +
       'cluster UUIDs belong to different clusters and are shown in separate tables, each with ' +
-      'its own majority.',
+      'its own majority. The exit code is 0 if any server responds, even if there is no leader, ' +
+      'and 1 if none does. To test for a quorum, run a linearizable read such as `stat /`.',
     examples: ['status'],
     run: status,
   },
@@ -52,7 +53,8 @@ async function connect(context: Context, [wanted]: readonly string[]): Promise<v
   const client = await connection.client();
   const id = wanted === undefined ? null : serverId(wanted);
   if (id !== null && !(await isUp(client, id, signal))) {
-    const hint = 'Check `status`. In a local cluster, start the server with `cluster restart`.';
+    const how = connection.settings.endpoints === undefined ? ' with `cluster restart`' : '';
+    const hint = `Check \`status\`, and start the server${how}.`;
     throw new CommandError('SERVER_DOWN', `server ${id} is not responding`, hint);
   }
   const { result, elapsedMs } = await timed(() => client.connect({ serverId: id, ...callOptions(context) }));

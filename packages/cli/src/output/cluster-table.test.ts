@@ -26,6 +26,14 @@ test.each([undefined, 120, 100, 80, 60, 40])('no line is wider than the terminal
   for (const word of ['id', 'role', 'leading', 'stopped', 'server 1 leads']) expect(text).toContain(word);
 });
 
+test('advises starting or restoring the servers only if a majority is down', () => {
+  const alone = row(1, 'following');
+  const down = [2, 3].map((id) => ({ ...row(id, 'following'), status: undefined }));
+  const text = formatCluster([{ ...alone, status: { ...alone.status!, serving: false } }, ...down], createStyle(false));
+  expect(text).toMatch(/no leader.*\nstart the servers that are down; .* restore/);
+  expect(formatCluster(rows, createStyle(false))).not.toContain('restore');
+});
+
 describe('servers with data of different histories', () => {
   const of = (id: number, role: ServerStatus['role'], history: string | undefined, clusterId = 'zkl'): ServerRow => {
     const plain = row(id, role);

@@ -15,6 +15,9 @@ const head = ['id', 'address', 'pid', 'role', 'member', 'epoch', 'logged', 'comm
 /** The columns to drop on a narrow terminal, in this order. */
 const optional = ['committed', 'logged', 'pid', 'digest', 'address', 'epoch', 'applied'];
 
+const NO_MAJORITY =
+  'start the servers that are down; if their data is permanently lost, restore the cluster from a surviving data directory or a backup: see `zkl-server restore --help`';
+
 /**
  * Formats the table of servers, and a summary: the leader, whether there is a quorum, and whether
  * the states are equal. Servers with different cluster UUIDs are separate clusters, and get
@@ -24,7 +27,7 @@ const optional = ['committed', 'logged', 'pid', 'digest', 'address', 'epoch', 'a
  */
 export function formatCluster(rows: readonly ServerRow[], style: Style, columns?: number): string {
   const groups = groupByHistory(rows);
-  if (groups.length < 2) return formatGroup(rows, rows.length, style, columns);
+  if (groups.length < 2) return formatGroup(rows, rows.length, style, columns, true);
   const silent = rows.filter(({ status }) => status === undefined);
   const first = `THESE SERVERS FORM ${groups.length} SEPARATE CLUSTERS, with different cluster UUIDs: decide which cluster is the right one, and check the addresses and data directories of the other servers`;
   return [
@@ -57,12 +60,21 @@ function nameOf({ history, clusterId }: HistoryGroup): string {
     : `cluster UUID ${history}, cluster ${clusterId}`;
 }
 
-/** @param members - How many servers the cluster has. */
-function formatGroup(rows: readonly ServerRow[], members: number, style: Style, columns: number | undefined): string {
+/**
+ * @param members - How many servers the cluster has.
+ * @param isOnly - Whether it is the only cluster. One of several may be the one to abandon.
+ */
+function formatGroup(
+  rows: readonly ServerRow[],
+  members: number,
+  style: Style,
+  columns: number | undefined,
+  isOnly = false,
+): string {
   const statuses = statusesOf(rows);
   const table = tableOf(rows, statuses, style, columns);
-  const lines = [...summary(members, statuses, changedList(rows)), ...securityNotes(statuses)].map(([text, how]) =>
-    style[how](wrap(text, columns ?? Infinity)),
+  const lines = [...summary(members, statuses, changedList(rows), isOnly), ...securityNotes(statuses)].map(
+    ([text, how]) => style[how](wrap(text, columns ?? Infinity)),
   );
   return [table, style.quiet('zxids as epoch:counter'), ...lines].join('\n');
 }
@@ -169,6 +181,7 @@ function summary(
   size: number,
   statuses: readonly ServerStatus[],
   list: ClusterMembers | undefined,
+  isOnly: boolean,
 ): [text: string, how: keyof Style][] {
   const leader = statuses.find(({ role, serving }) => role === 'leading' && serving);
   // The leader may be unreachable from here, for example through a tunnel to one follower.
@@ -196,6 +209,8 @@ function summary(
             'bad',
           ],
   ];
+  if (isOnly && !leader && !follower && statuses.length > 0 && voters.length < needed)
+    lines.push([NO_MAJORITY, 'warn']);
   const comparison = compareDigests(statuses);
   if (comparison && statuses.length > 1) {
     const at = `at zxid ${formatZxid(comparison.zxid)}`;

@@ -72,3 +72,12 @@ describe('an error tells what happened, whether the write took effect, and what 
     expect(text.split('\n').map((line) => line.trim().split(/\s+/)[0])).toEqual(['BAD_VERSION', 'effect', 'to']);
   });
 });
+
+test.each(['NO_QUORUM', 'CONNECTION_LOSS'] as const)(
+  '%s advises `cluster` commands only for a local cluster',
+  (code) => {
+    const hint = (isLocal: boolean) => explainError(zklError({ code }), false, undefined, isLocal).hint;
+    expect(hint(true)).toMatch(/cluster (restart|status)/);
+    expect(hint(false)).not.toContain('cluster');
+  },
+);

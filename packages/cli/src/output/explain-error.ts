@@ -55,9 +55,10 @@ export interface Explanation {
 /**
  * @param isWrite - Whether the command was one that changes something in the cluster.
  * @param unknownHint - What to do if the outcome of that change is unknown.
+ * @param isLocal - Whether the servers are those of a local cluster, which `zkl cluster` manages.
  */
-export function explainError(error: unknown, isWrite: boolean, unknownHint = READ_FIRST): Explanation {
-  if (isZklError(error)) return explainZklError(error, isWrite, unknownHint);
+export function explainError(error: unknown, isWrite: boolean, unknownHint = READ_FIRST, isLocal = false): Explanation {
+  if (isZklError(error)) return explainZklError(error, isWrite, unknownHint, isLocal);
   if (error instanceof ClusterError)
     return plain(error.code, error.message, error.hint, wrongUsage.has(error.code) ? EXIT_USAGE : EXIT_FAILED);
   if (error instanceof UsageError) return plain('USAGE', error.message, error.hint, EXIT_USAGE);
@@ -91,9 +92,9 @@ function plain(code: string, happened: string, hint: string | undefined, exitCod
   };
 }
 
-function explainZklError(error: ZklError, isWrite: boolean, unknownHint: string): Explanation {
+function explainZklError(error: ZklError, isWrite: boolean, unknownHint: string, isLocal: boolean): Explanation {
   const { code, outcome, retryable, path, zxid } = error;
-  const hint = isWrite && outcome === 'unknown' ? unknownHint : hintOf(error);
+  const hint = isWrite && outcome === 'unknown' ? unknownHint : hintOf(error, isLocal);
   const effect = isWrite ? effectOf(error) : undefined;
   const exitCode = exitCodeOf(error, isWrite);
   const json = {
@@ -141,15 +142,21 @@ const hints: Readonly<Record<string, string>> = {
   TLS_FAILED: 'Check --ca-file, --cert-file and --key-file. `cert show <file>` prints the certificates in a file.',
   QUOTA_EXCEEDED: 'Inspect the quota with `quota <path>`, and change it with `quota set`.',
   TOO_MANY_NODES: 'Delete smaller subtrees one at a time.',
-  NO_QUORUM:
-    'A majority of the voters must be up. Check them with `status`, and start one with `cluster restart <id>`.',
+  NO_QUORUM: 'A majority of the voters must be up. Check them with `status`, and start those that are down.',
   NOT_SYNCED: 'Check with `status` that a quorum of the servers is serving, then try again.',
-  CONNECTION_LOSS: 'Check that the servers are running (`zkl cluster status`) and that --endpoints is correct.',
+  CONNECTION_LOSS: 'Check that the servers are running, and that --endpoints is correct.',
   TIMEOUT: 'Check the servers with `status` and try again, or increase --timeout.',
 };
 
-function hintOf(error: ZklError): string | undefined {
-  return hints[error.code] ?? (error.retryable ? 'Try again.' : undefined);
+const localHints: Readonly<Record<string, string>> = {
+  ...hints,
+  NO_QUORUM:
+    'A majority of the voters must be up. Check them with `status`, and start one with `cluster restart <id>`.',
+  CONNECTION_LOSS: 'Check that the servers are running: `zkl cluster status`.',
+};
+
+function hintOf(error: ZklError, isLocal: boolean): string | undefined {
+  return (isLocal ? localHints : hints)[error.code] ?? (error.retryable ? 'Try again.' : undefined);
 }
 
 function isAbort(error: unknown): boolean {

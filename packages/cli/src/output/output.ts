@@ -26,6 +26,7 @@ export class Output {
   readonly style: Style;
   readonly #streams: OutputStreams;
   #isInLine = false;
+  #isQuiet = false;
 
   constructor(options: { readonly json: boolean; readonly colors: boolean; readonly streams: OutputStreams }) {
     this.json = options.json;
@@ -42,6 +43,13 @@ export class Output {
   /** Returns an output in the same mode, to other streams. */
   to(streams: OutputStreams): Output {
     return new Output({ json: this.json, colors: this.colors, streams });
+  }
+
+  /** Returns an output that omits notes, and events in text mode. It prints results and errors. */
+  quiet(): Output {
+    const output = this.to(this.#streams);
+    output.#isQuiet = true;
+    return output;
   }
 
   /** Prints one result. `text` is called only in text mode. */
@@ -69,12 +77,16 @@ export class Output {
    */
   error(object: JsonObject, text: () => string): void {
     if (this.json) this.#streams.out.write(`${JSON.stringify({ ok: false, ...object })}\n`);
-    else this.note(text());
+    else this.#toStandardError(text());
   }
 
   /** Prints a progress message or hint to standard error. Suppressed with `--json`. */
   note(text: string): void {
-    if (!this.json) this.#streams.error.write(`${fitLines(text, columnsOf(this.#streams.error))}\n`);
+    if (!this.json && !this.#isQuiet) this.#toStandardError(text);
+  }
+
+  #toStandardError(text: string): void {
+    this.#streams.error.write(`${fitLines(text, columnsOf(this.#streams.error))}\n`);
   }
 
   /** Whether results go to a terminal, rather than to a file or pipe. */

@@ -17,6 +17,7 @@ export async function runCommand(
       command: spec.name,
       isWrite: spec.isWrite ?? false,
       unknownHint: spec.unknownHint,
+      isLocal: context.connection.settings.endpoints === undefined,
     });
   }
 }

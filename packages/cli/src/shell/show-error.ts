@@ -9,9 +9,14 @@ import type { Output } from '../output/output.js';
 export function showError(
   output: Output,
   error: unknown,
-  about: { readonly command?: string; readonly isWrite: boolean; readonly unknownHint?: string | undefined },
+  about: {
+    readonly command?: string;
+    readonly isWrite: boolean;
+    readonly unknownHint?: string | undefined;
+    readonly isLocal?: boolean;
+  },
 ): number {
-  const explanation = explainError(error, about.isWrite, about.unknownHint);
+  const explanation = explainError(error, about.isWrite, about.unknownHint, about.isLocal);
   output.error({ command: about.command, ...explanation.json }, () => formatExplanation(explanation, output.style));
   return explanation.exitCode;
 }

@@ -219,6 +219,22 @@ async function queue(session: Session, terms: QueueTerms, options: AcquireOption
   }
 }
 
+/** Joins a queue, and leaves it again unless no entry blocks ours. */
+export async function holdIfFree(
+  session: Session,
+  terms: QueueTerms,
+  signal?: AbortSignal,
+): Promise<Holding | undefined> {
+  const contender = await Contender.join(session, terms, signal);
+  let holding: Holding | undefined;
+  try {
+    if (await untilAborted(contender.isFree(), signal)) holding = contender.hold();
+  } finally {
+    if (holding === undefined) await untilAborted(contender.leave(), signal);
+  }
+  return holding;
+}
+
 /** The error for a holder whose lock was lost before its work was done. */
 export function lostError(path: string, cause?: unknown) {
   return makeError({

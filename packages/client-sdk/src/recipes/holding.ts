@@ -11,7 +11,8 @@ export interface AcquireOptions {
   readonly signal?: AbortSignal | undefined;
   /**
    * Aborts the wait after this many milliseconds, with a `DOMException` named `TimeoutError`.
-   * Default: no timeout.
+   * The time includes the requests to the cluster, so a very short timeout also fails for a free
+   * lock: use `tryAcquire` to avoid waiting. Default: no timeout.
    */
   readonly timeoutMs?: number | undefined;
 }

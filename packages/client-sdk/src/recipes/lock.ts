@@ -21,7 +21,7 @@
 import { checkCallOptions } from '../calls/call-arguments.js';
 import { onlyKnown } from '../options/validate.js';
 import type { Session } from '../api/session.js';
-import { Contender, untilFirst, type QueueTerms } from './contender.js';
+import { holdIfFree, untilFirst, type QueueTerms } from './contender.js';
 import type { AcquireOptions, Holding } from './holding.js';
 
 export type { AcquireOptions, Holding } from './holding.js';
@@ -82,14 +82,8 @@ export class Lock {
   async tryAcquire(): Promise<Holding | undefined> {
     const again = this.#enter();
     if (again !== undefined) return again;
-    const contender = await Contender.join(this.#session, this.#terms, undefined);
-    let holding: Holding | undefined;
-    try {
-      if (await contender.isFree()) holding = this.#remember(contender.hold());
-    } finally {
-      if (holding === undefined) await contender.leave();
-    }
-    return holding;
+    const holding = await holdIfFree(this.#session, this.#terms);
+    return holding && this.#remember(holding);
   }
 
   /** Records a new holding if the lock is re-entrant. Returns the handle for the caller. */

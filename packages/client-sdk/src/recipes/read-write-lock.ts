@@ -9,7 +9,7 @@
  * upgraded to a write lock.
  */
 import type { Session } from '../api/session.js';
-import { untilFirst, type QueueTerms } from './contender.js';
+import { holdIfFree, untilFirst, type QueueTerms } from './contender.js';
 import type { AcquireOptions, Holding } from './holding.js';
 
 export type { AcquireOptions, Holding } from './holding.js';
@@ -28,17 +28,31 @@ export class ReadWriteLock {
   }
 
   /** Acquires a read lock: waits until no writer is ahead in the queue. */
-  acquireRead(options: AcquireOptions = {}): Promise<Holding> {
-    // Any other prefix blocks a reader, including that of a plain `Lock` on the same path.
-    return this.#acquire(READ, (prefix) => prefix !== READ, options);
+  async acquireRead(options: AcquireOptions = {}): Promise<Holding> {
+    return (await untilFirst(this.#session, this.#reader, options)).hold();
   }
 
   /** Acquires the write lock: waits until no reader or writer is ahead in the queue. */
-  acquireWrite(options: AcquireOptions = {}): Promise<Holding> {
-    return this.#acquire(WRITE, undefined, options);
+  async acquireWrite(options: AcquireOptions = {}): Promise<Holding> {
+    return (await untilFirst(this.#session, this.#writer, options)).hold();
   }
 
-  async #acquire(prefix: string, waitsFor: QueueTerms['waitsFor'], options: AcquireOptions): Promise<Holding> {
-    return (await untilFirst(this.#session, { folder: this.path, prefix, waitsFor }, options)).hold();
+  /** Acquires a read lock if no writer is in the queue. Otherwise resolves with undefined. */
+  tryAcquireRead({ signal }: Pick<AcquireOptions, 'signal'> = {}): Promise<Holding | undefined> {
+    return holdIfFree(this.#session, this.#reader, signal);
+  }
+
+  /** Acquires the write lock if the queue is empty. Otherwise resolves with undefined. */
+  tryAcquireWrite({ signal }: Pick<AcquireOptions, 'signal'> = {}): Promise<Holding | undefined> {
+    return holdIfFree(this.#session, this.#writer, signal);
+  }
+
+  get #reader(): QueueTerms {
+    // Any other prefix blocks a reader, including that of a plain `Lock` on the same path.
+    return { folder: this.path, prefix: READ, waitsFor: (prefix) => prefix !== READ };
+  }
+
+  get #writer(): QueueTerms {
+    return { folder: this.path, prefix: WRITE };
   }
 }

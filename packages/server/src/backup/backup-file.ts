@@ -55,6 +55,7 @@ export async function decodeBackup(frames: FrameReader, check?: DigestCheck): Pr
   let frame = await frames.next();
   async function* snapshot(): AsyncGenerator<Uint8Array> {
     for (; frame?.kind === FRAME.snapshot; frame = await frames.next()) yield frame.body;
+    if (frame === undefined) throw frames.truncated();
   }
   await frames.decoding(async () => {
     if (frame?.kind === FRAME.snapshot) await state.restore(snapshot());
@@ -62,7 +63,7 @@ export async function decodeBackup(frames: FrameReader, check?: DigestCheck): Pr
       for (const block of splitRecords(frame.body, state.appliedZxid)) state.apply(block, false);
     }
   });
-  if (frame === undefined) throw frames.damaged('the file is truncated');
+  if (frame === undefined) throw frames.truncated();
   if (frame.kind !== FRAME.foot) throw frames.damaged('a frame has an unexpected type');
   if (!frame.body.equals(frames.sha256)) throw frames.damaged('the file does not match its SHA-256');
   if (!sameZxid(state.appliedZxid, head.zxid))

@@ -44,6 +44,12 @@ describe('format 1', () => {
     }
   });
 
+  it('says that a backup is truncated wherever it ends', async () => {
+    for (let length = 1; length < BACKUP.length; length += length < 32 ? 1 : 13) {
+      await expect(readBackup(BACKUP.subarray(0, length)), `${length} bytes`).rejects.toThrow('the file is truncated');
+    }
+  });
+
   it('reads a log up to a write that was cut off, or left as zeros', async () => {
     const last = await readLog(LOG);
     expect(await readLog(Buffer.concat([LOG, Buffer.alloc(100)]))).toEqual(last);

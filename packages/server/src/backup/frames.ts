@@ -85,6 +85,11 @@ export class FrameReader {
     return new BackupError('BACKUP_DAMAGED', `${this.name} is damaged in ${place}: ${why}`);
   }
 
+  /** Creates the error for a file that ends before a part that it must have. */
+  truncated(): BackupError {
+    return this.damaged('the file is truncated');
+  }
+
   /** Runs `decode`, and reports any error that it throws as damage at the current frame. */
   async decoding<T>(decode: () => Promise<T>): Promise<T> {
     try {
@@ -99,6 +104,7 @@ export class FrameReader {
     const found = await this.#take(OPENING_BYTES);
     const wanted = openingOf(what);
     if (!found.equals(wanted)) {
+      if (found.length > 0 && found.equals(wanted.subarray(0, found.length))) throw this.truncated();
       const isAlike = (at: number): boolean => found.subarray(at, at + 4).equals(wanted.subarray(at, at + 4));
       if (!isAlike(0) && !isAlike(8)) throw unusable(`${this.name} is not a zkl ${what}: ${guess(found)}`);
       const format = found.length === OPENING_BYTES ? found.readUInt32LE(4) : FORMAT;
@@ -107,7 +113,8 @@ export class FrameReader {
     }
     this.#hash.update(found);
     const frame = await this.next();
-    if (frame?.kind !== FRAME.head) throw this.damaged('the file header is missing');
+    if (frame === undefined) throw this.truncated();
+    if (frame.kind !== FRAME.head) throw this.damaged('the file header is missing');
     return frame.body;
   }
 

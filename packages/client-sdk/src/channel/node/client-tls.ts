@@ -103,7 +103,10 @@ export function toClientTls(given: unknown): ClientTls | undefined {
     }
   }
   if ((options.certFile === undefined) !== (options.keyFile === undefined)) {
-    throw badArguments('tls has only one of certFile and keyFile', 'Pass both or neither');
+    throw badArguments(
+      'tls has only one of certFile and keyFile',
+      'Pass both or neither. If one file contains both, pass it twice',
+    );
   }
   return new ClientTls(options);
 }

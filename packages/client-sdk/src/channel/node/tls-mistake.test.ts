@@ -7,3 +7,9 @@ it('asks for the root when caFile has only an intermediate CA', () => {
   const socket = { authorizationError: error } as unknown as TLSSocket;
   expect(explainTlsError(error, socket).message).toContain('add the self-signed root');
 });
+
+it("says where the server's intermediate CA belongs", () => {
+  const error = Object.assign(new Error('unable to verify'), { code: 'UNABLE_TO_VERIFY_LEAF_SIGNATURE' });
+  const socket = { authorizationError: error } as unknown as TLSSocket;
+  expect(explainTlsError(error, socket).message).toContain("append that CA to the server's tls.certFile");
+});

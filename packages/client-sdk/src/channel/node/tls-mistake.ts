@@ -38,7 +38,7 @@ function cureOf({ code = '', message, host = '', cert, reason }: TlsError, isDis
     return `The server's certificate is for ${names}, not for ${host}: connect with one of those names, or set tls.serverName`;
   }
   if (isDistrusted)
-    return `The server's certificate is not signed by a trusted CA (${message}): caFile is missing or contains a different CA`;
+    return `The server's certificate is not signed by a trusted CA (${message}): caFile is missing or contains a different CA. If an intermediate CA issued the certificate, append that CA to the server's tls.certFile`;
   if (!code.startsWith('ERR_SSL_')) return undefined;
   return `The TLS handshake failed (${reason ?? code}): check that a zkl server or an HTTP/2 proxy listens on this port`;
 }

@@ -1,7 +1,14 @@
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
-import type { HandlerContext, ServiceImpl } from '@connectrpc/connect';
+import { ConnectError, type HandlerContext, type ServiceImpl } from '@connectrpc/connect';
 import { endOf, sameZxid } from '@zkl/consensus';
-import { ReadOptionsSchema, type BackupService, type BackupSummarySchema } from '@zkl/protocol';
+import {
+  ErrorDetailSchema,
+  ReadOptionsSchema,
+  type BackupRequest,
+  type BackupService,
+  type BackupSummarySchema,
+  type ReadLogRequest,
+} from '@zkl/protocol';
 import { NEEDS, type Requirement } from '../../security/auth/needs.js';
 import type { BackupOrigin, Page } from '../../backup/backup-pages.js';
 import type { BackupSender } from '../../backup/backup-sender.js';
@@ -31,20 +38,36 @@ export interface BackupServiceDependencies extends Pick<BackupOrigin, 'node'> {
 export function backupService(dependencies: BackupServiceDependencies): ServiceImpl<typeof BackupService> {
   const { unary, backups, node, coordination } = dependencies;
   const refusal = (failure: Failure): Error => toConnectError(failure, unary.leaderId);
-  const admit = (context: HandlerContext, line: Requirement, history: Uint8Array): void => {
-    const permit = permitOf(context);
-    const failure = permit?.check(line) ?? unary.closedTo(history);
-    if (failure !== undefined) throw refusal(failure);
-    permit?.auditRead(line);
-  };
+  /** Authorizes a call, and audits its outcome. A cancellation copies nothing, so it has none. */
+  const audited =
+    <Request extends { readonly history: Uint8Array; readonly cancel?: boolean }, Response>(
+      line: Requirement,
+      serve: (request: Request, context: HandlerContext) => Promise<Response>,
+    ) =>
+    async (request: Request, context: HandlerContext): Promise<Response> => {
+      const permit = permitOf(context);
+      const denied = permit?.check(line);
+      if (denied !== undefined) throw refusal(denied);
+      let code: string | undefined;
+      try {
+        const closed = unary.closedTo(request.history);
+        if (closed !== undefined) throw refusal(closed);
+        return await serve(request, context);
+      } catch (error) {
+        code = ConnectError.from(error).findDetails(ErrorDetailSchema)[0]?.code;
+        code ??= context.signal.aborted ? 'CANCELLED' : 'SYSTEM_ERROR';
+        throw error;
+      } finally {
+        if (request.cancel !== true) permit?.auditRead(line, code);
+      }
+    };
   // Do a linearizable read first, so that a partitioned server cannot serve stale data as a current
   // backup.
   const catchUp = (context: HandlerContext, history: Uint8Array): Promise<unknown> =>
     unary.read(context, create(ReadOptionsSchema, { history }), (header) => header);
   let logReaders = 0;
   return {
-    backup: async ({ transfer, offset, fresh, history, cancel }, context) => {
-      admit(context, NEEDS.backup, history);
+    backup: audited(NEEDS.backup, async ({ transfer, offset, fresh, history, cancel }: BackupRequest, context) => {
       if (cancel) {
         backups.cancel(transfer);
         return {};
@@ -58,9 +81,8 @@ export function backupService(dependencies: BackupServiceDependencies): ServiceI
       const page = await backups.page(transfer, Number(offset));
       if ('code' in page) throw refusal(page);
       return { transfer, data: page.data, ...(page.end && { summary: summaryOf(page.end) }) };
-    },
-    readLog: async (request, context) => {
-      admit(context, NEEDS.readLog, request.history);
+    }),
+    readLog: audited(NEEDS.readLog, async (request: ReadLogRequest, context) => {
       await catchUp(context, request.history);
       if (logReaders >= LOG_READERS_MAX) throw refusal(rejected('THROTTLED'));
       const { appliedZxid, digest, rules } = unary.state;
@@ -81,7 +103,7 @@ export function backupService(dependencies: BackupServiceDependencies): ServiceI
       } finally {
         logReaders -= 1;
       }
-    },
+    }),
   };
 }
 

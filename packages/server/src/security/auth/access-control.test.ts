@@ -11,6 +11,7 @@ import { resolveOptions } from '../../options/resolve-options.js';
 import { AccessControl } from './access-control.js';
 import { checkKeySet, parseKeySet } from './key-set.js';
 import { NEEDS } from './needs.js';
+import { Permit } from './permit.js';
 
 /** The token of `ops` is "foo". */
 const POLICY = `callers: { ops: { token: "sha256:2c26b46b68ffc68ff99b453c1d30413413422d706483bfa0f98a5e886266e7ae" } }
@@ -149,4 +150,16 @@ it.each([[[]], [[{ use: 'enc' }]]])('fails the check of the keys %j, which verif
   onTestFinished(() => rmSync(folder, { recursive: true }));
   writeFileSync(join(folder, 'keys.json'), JSON.stringify({ keys }));
   expect(() => checkKeySet(join(folder, 'keys.json'))).toThrow('no key is usable');
+});
+
+it('audits the names in a certificate that matches no caller', () => {
+  const { control, log } = controlOf(POLICY);
+  for (const names of [['zkl:old', 'old.example'], []]) {
+    const certificate = { names, addresses: [], commonName: 'old', issuer: '', expiresAtMs: Infinity };
+    new Permit(control, { encrypted: true, certificate, address: undefined }).check(NEEDS.backup);
+  }
+  expect(log.filter(({ event }) => event === 'audit')).toMatchObject([
+    { caller: 'anyone', by: 'certificate', certificate: 'zkl:old, old.example' },
+    { caller: 'anyone', by: 'certificate', certificate: 'CN=old' },
+  ]);
 });

@@ -170,9 +170,9 @@ export class Permit {
     this.#issuer.audit.refused({ ...this.#who(), method, code: 'AUTH_FAILED', session: formatZxid(session) });
   }
 
-  /** Audits an authorized call that copies the cluster's data. */
-  auditRead({ method, path }: Requirement): void {
-    this.#issuer.audit.read({ ...this.#who(), method, path });
+  /** Audits an authorized call that copies the cluster's data, with its error code if it failed. */
+  auditRead({ method, path }: Requirement, code?: string): void {
+    this.#issuer.audit.read({ ...this.#who(), method, path, code });
   }
 
   /**
@@ -277,9 +277,16 @@ export class Permit {
     return undefined;
   }
 
-  #who(): Pick<AuditEntry, 'caller' | 'by' | 'from'> {
-    return { caller: this.#identity.caller.name, by: this.#identity.by, from: this.origin.address };
+  #who(): Pick<AuditEntry, 'caller' | 'by' | 'certificate' | 'from'> {
+    const { caller, by } = this.#identity;
+    const certificate = by === 'certificate' && caller.name === ANYONE ? namesOf(this.origin) : undefined;
+    return { caller: caller.name, by, certificate, from: this.origin.address };
   }
+}
+
+/** The names that a policy could list, or the common name if the certificate has none. */
+function namesOf({ certificate }: Origin): string | undefined {
+  return certificate && (certificate.names.join(', ') || `CN=${certificate.commonName ?? ''}`);
 }
 
 function methodOf({ kind }: CommandReader): string {

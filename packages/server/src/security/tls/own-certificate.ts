@@ -101,6 +101,6 @@ function whyNoRoot({ trusted, pems }: TlsMaterial, isClockSet: boolean): string 
 function whyRejected({ distrust, refusal }: HandshakeOutcome): string | undefined {
   if (distrust === undefined) return refusal;
   return /^UNABLE_TO_|SELF_SIGNED|SIGNATURE/.test(distrust)
-    ? `its certificate is not signed by any CA in tls.caFile, or a CA of its chain is missing (${distrust})`
+    ? `its certificate is not signed by any CA in tls.caFile, or a CA of its chain is missing (${distrust}): if an intermediate CA issued it, append that CA to tls.certFile`
     : `its certificate chain is not accepted (${distrust})`;
 }

@@ -10,6 +10,7 @@ import { WatchedFiles } from '../../base/watched-files.js';
 import type { ServerOptionsInput } from '../../options/define-options.js';
 import { resolveOptions } from '../../options/resolve-options.js';
 import { checkTls } from './check-tls.js';
+import { selfHandshake } from './self-handshake.js';
 import { ServerTls } from './server-tls.js';
 import { authorityExpiryMs } from './tls-files.js';
 
@@ -177,6 +178,16 @@ it('notices a missing intermediate CA, which peers may have', async () => {
   const files: Files = [[own], [root]];
   await expect(setUp(files).check()).rejects.toThrow('a CA of its chain is missing');
   await setUp(files).start();
+});
+
+it('says where a missing intermediate CA belongs', async () => {
+  const { check, start } = setUp([[own], [root]]);
+  await expect(check()).rejects.toThrow('append that CA to tls.certFile');
+  const { material } = await start();
+  const refusalOf = async (role: 'client' | 'server') =>
+    (await selfHandshake(material, { role, certificates: 'required' })).refusal;
+  expect(await refusalOf('client')).toContain("append that CA to the client's certFile (--cert-file)");
+  expect(await refusalOf('server')).toContain("append that CA to the connecting server's tls.certFile");
 });
 
 it('without a caFile, refuses an expired issuer but not an expired cross-certificate', async () => {

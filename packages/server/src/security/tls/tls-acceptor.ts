@@ -172,7 +172,7 @@ export function verifyRemote(secure: TLSSocket, { role, certificates }: TlsAccep
       return `The ${role} presented no certificate, but one is required: set certFile and keyFile.`;
   } else if (!secure.authorized) {
     const code = String(secure.authorizationError);
-    return `The certificate of the ${role} is not trusted (${code}): ${FIXES[code] ?? OTHER_AUTHORITY}.`;
+    return `The certificate of the ${role} is not trusted (${code}): ${FIXES[code] ?? otherAuthority(role)}.`;
   } else if (role === 'server' && !hasUse(certificate, 'server')) {
     return 'The connecting server presented a client-only certificate: it needs both serverAuth and clientAuth.';
   }
@@ -180,7 +180,12 @@ export function verifyRemote(secure: TLSSocket, { role, certificates }: TlsAccep
   return undefined;
 }
 
-const OTHER_AUTHORITY = 'it must be signed by a CA in the tls.caFile of the server that it connects to';
+/** OpenSSL reports a missing intermediate CA and an unknown CA with the same codes. */
+function otherAuthority(role: TlsAcceptRules['role']): string {
+  const file = role === 'client' ? "the client's certFile (--cert-file)" : "the connecting server's tls.certFile";
+  return `it must be signed by a CA in the tls.caFile of the server that it connects to; if an intermediate CA issued it, append that CA to ${file}`;
+}
+
 const FIXES: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: 'it has expired; renew it',
   CERT_NOT_YET_VALID: 'it is not valid yet; compare the clocks',
