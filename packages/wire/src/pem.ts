@@ -4,6 +4,7 @@
  * only be given the blocks from `pemBlocks`. Callers pass in what is needed from `node:crypto`,
  * because this package also runs in browsers. No message quotes the content of a block.
  */
+import { readUtf8 } from './utf8.js';
 
 const DER_SEQUENCE = 0x30;
 
@@ -14,8 +15,8 @@ const DER_SEQUENCE = 0x30;
  * @throws Error if the file has a binary format, with the command that converts it.
  */
 export function pemText(bytes: Uint8Array): string {
-  const text = new TextDecoder()
-    .decode(bytes)
+  const ascii = bytes.filter((byte) => byte < 0x80);
+  const text = readUtf8(ascii, 0, ascii.length)
     .replaceAll(/[^\r\n -~]/g, '')
     .replaceAll(/\r\n?/g, '\n');
   const [tag, length = 0] = bytes;
