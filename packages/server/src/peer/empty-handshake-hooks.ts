@@ -18,6 +18,7 @@ export const EMPTY_HANDSHAKE_HOOKS: HandshakeHooks = {
     isRestoring: false,
     mayBootstrap: false,
     address: '',
+    listedAddress: '',
     isQuery,
     logRecovered: false,
     serving: false,

@@ -2,6 +2,7 @@ import { compareZxid, ZXID_ZERO, type ServerId, type Zxid } from '@zkl/consensus
 import { isWildcard } from '../options/member-options.js';
 import { formatAddress, parseAddress, type MemberAddress } from '../options/members.js';
 import type { PeerAddress } from './dial.js';
+import { describeFormerOwner, isFormerOwner } from './former-owner.js';
 import type { HandshakeInfo } from './handshake-info.js';
 import { PeerError } from './peer-error.js';
 import type { TcpPeerTransportOptions } from './transport-options.js';
@@ -52,13 +53,18 @@ export class PeerDirectory {
   }
 
   /**
-   * Refuses an empty server at the configured address of a member that has moved. It would take
-   * over that member's id, and the two could then vote for different leaders.
+   * Refuses the former owner of an id, and an empty server at the configured address of a member
+   * that has moved. Either would share that member's id, and the two could then vote for different
+   * leaders.
    */
   refuseSecondOwner(id: ServerId, info: HandshakeInfo): PeerError | undefined {
     const [logged, configured] = [this.members.get(id), this.#configured.get(id)].map((at) => at && formatAddress(at));
+    // An initial member may have another name for itself than the first logged list has.
+    if (logged === undefined || (logged === configured && info.membersZxid === undefined)) return undefined;
     const isEmpty = info.logRecovered && info.empty;
-    if (!isEmpty || logged === undefined || logged === configured || info.address !== configured) return undefined;
+    if (!isEmpty && isFormerOwner(info, logged, this.zxid))
+      return new PeerError('DUPLICATE_SERVER', describeFormerOwner(id, logged, info.address));
+    if (!isEmpty || logged === configured || info.address !== configured) return undefined;
     return new PeerError(
       'DUPLICATE_SERVER',
       `server ${id} has moved to ${logged}, so the empty server at ${configured} cannot have its id. If the server at ${logged} is gone permanently, run "zkl members remove ${id}", then restart the empty server`,

@@ -41,7 +41,12 @@ async function serverOf(id: ServerId, options: Partial<TcpPeerTransportOptions> 
     /** @param counter - The counter of the list's zxid. Undefined for a configured list. */
     list(servers: readonly Listed[], counter?: number): void {
       const membersZxid = counter === undefined ? undefined : { epoch: 1, counter };
-      info = { members: servers.map((server) => server.id), membersZxid };
+      const own = servers.find((server) => server.id === id);
+      info = {
+        members: servers.map((server) => server.id),
+        membersZxid,
+        listedAddress: own ? formatAddress(own.address) : '',
+      };
       peer.transport.setMembers(mapOf(servers), membersZxid);
     },
   };
@@ -66,8 +71,9 @@ async function afterPings({ transport }: Server): Promise<void> {
 describe('a new member list', () => {
   it('closes no connection, and stops dialling a removed member once that has gone', async () => {
     const [one, two, three] = [await serverOf(1), await serverOf(2), await serverOf(3)];
-    for (const server of [one, two, three]) server.list([one, two, three], 1);
+    for (const server of [one, two, three]) server.list([one, two, three], 3);
     await Promise.all([untilLinked(one, two), untilLinked(one, three)]);
+    // A server that replays the log passes through lists with outdated addresses.
     one.list([one, { id: 2, address: three.address }], 2);
     await afterPings(one);
     expect(one.events.log.toSorted()).toEqual(['up 2', 'up 3']);
@@ -75,6 +81,16 @@ describe('a new member list', () => {
     await three.transport.stop();
     await until(() => !one.events.up.has(3) && one.transport.lastError(3) === undefined);
     expect(one.events.up).toEqual(new Set([2]));
+  });
+
+  it('disconnects a removed server when it gives that id to another one', async () => {
+    const [one, former, successor] = [await serverOf(1), await serverOf(3), await serverOf(3)];
+    one.list([one], 2);
+    former.list([one, former], 1);
+    await untilLinked(one, former);
+    for (const server of [one, successor]) server.list([one, successor], 3);
+    await untilLinked(one, successor);
+    expect(one.events.log).toEqual(['up 3', 'lost 3', 'up 3']);
   });
 
   it('warns of a new member that cannot be reached only after it has had time to start', async () => {
@@ -95,6 +111,14 @@ describe('a new member list', () => {
     await untilLinked(one, two);
     expect((await one.transport.queryPeers(5_000)).get(2)?.address).toBe(formatAddress(two.address));
   });
+});
+
+it('connects to a member that has missed a change, at a corrected configured address', async () => {
+  const [two, gone] = [await serverOf(2), await serverOf(9)];
+  const one = await serverOf(1, { configured: mapOf([two]) });
+  one.list([one, { id: 2, address: gone.address }], 2);
+  two.list([one, { id: 2, address: gone.address }], 1);
+  await untilLinked(one, two);
 });
 
 describe('a server dials back', () => {
@@ -147,6 +171,16 @@ describe('a server does not connect', () => {
     await untilRefused(one, empty, 'DUPLICATE_SERVER');
     moved.list([one, moved], 2);
     await untilLinked(one, moved);
+  });
+
+  it.each([undefined, 1])('to the former owner of an id, which has data (its list: %s)', async (counter) => {
+    const [successor, former] = [await serverOf(3), await serverOf(3)];
+    const one = await serverOf(1, { configured: mapOf([former]) });
+    await successor.transport.stop();
+    one.list([one, successor], 2);
+    former.list([one, former], counter);
+    await untilRefused(former, one, 'DUPLICATE_SERVER');
+    expect(former.transport.lastError(1)?.message).toContain('zkl members remove 3');
   });
 
   it('to a stranger while no log has a member list', async () => {

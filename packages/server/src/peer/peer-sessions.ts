@@ -7,9 +7,9 @@ import { PeerError } from './peer-error.js';
 import { PeerSession, type SessionContext } from './peer-session.js';
 
 /**
- * Keeps a session for each member, and for each other server while it is connected. A new member
- * list never closes a connection: a leader that removes itself still needs its followers' acks, and
- * a new server replays old lists that lack the current leader.
+ * Keeps a session for each member, and for each other server while it is connected. A removal
+ * never closes a connection: a leader that removes itself still needs its followers' acks, and a
+ * new server replays old lists that lack the current leader.
  */
 export class PeerSessions {
   readonly #directory: PeerDirectory;

@@ -232,6 +232,7 @@ export class ClusterIdentity implements HandshakeHooks {
       isRestoring: membership.isRestoring,
       mayBootstrap: options.initialClusterState !== 'existing',
       address: formatAddress(options.ownAddress),
+      listedAddress: membership.currentList.members.find(({ id }) => id === membership.selfId)?.address ?? '',
       isQuery,
       logRecovered: found !== undefined,
       serving: status?.serving === true && this.#conflictReason === undefined && !membership.isRestoring,

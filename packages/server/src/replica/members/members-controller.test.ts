@@ -142,3 +142,16 @@ it('says so if another cluster is the reason that it changes nothing', async () 
   const reply = await controller.handle(ANNOUNCE, JOINER);
   expect(reply).toMatchObject({ kind: 'retry', message: expect.stringContaining('another cluster') as string });
 });
+
+it.each([
+  { listedAddress: 'localhost:7002', counter: 0, kind: 'done' },
+  { listedAddress: 'localhost:8000', counter: 0, kind: 'refused' },
+  { listedAddress: '', counter: 4, kind: 'refused' },
+  { listedAddress: 'localhost:7002', counter: 4, kind: 'done' },
+])('answers $kind to a move from "$listedAddress" in the older list $counter', async ({ kind, counter, ...own }) => {
+  const { controller, membership } = lead();
+  membership.update({ zxid: { epoch: 1, counter: 5 }, list: memberListOf([[1, 2, 3]]), isCommitted: true });
+  const [address, membersZxid] = ['localhost:8000', counter === 0 ? undefined : { epoch: 1, counter }];
+  const info = { ...JOINER.info!, ...own, address, membersZxid, history: 'ab', logRecovered: true };
+  expect(await controller.handle({ ...ANNOUNCE, address }, { ...JOINER, id: 2, info })).toMatchObject({ kind });
+});

@@ -2,6 +2,7 @@ import { MembershipError, nextVoters, ZXID_ZERO, type MemberList, type ServerId 
 import { LEVEL_OF_MEMBERS } from '@zkl/wire';
 import { isWildcard } from '../../options/member-options.js';
 import { formatAddress, memberAt, parseAddress } from '../../options/members.js';
+import { isFormerOwner } from '../../peer/former-owner.js';
 import { VERSION_WITH_MEMBERS, type RemoteIdentity } from '../../peer/handshake.js';
 import type { LeaderReply, MemberRequest } from '../../peer/member-request.js';
 import type { ClusterIdentity } from '../identity/cluster-identity.js';
@@ -132,6 +133,7 @@ export class MembersController {
       address,
       wantsVote,
       hasData: from?.info?.history !== undefined,
+      isFormerOwner: (listed) => from?.info !== undefined && isFormerOwner(from.info, listed, membership.zxid),
       connectedAs: (other) => {
         if (other === membership.selfId) return from === undefined ? 'applicant' : 'other';
         const incarnation = transport.incarnationOf(other);

@@ -3,12 +3,13 @@ import { memberListOf } from '../test-member-lists.js';
 import { planAnnouncement, planRemoval, type Applicant } from './plan-change.js';
 
 const LIST = { ...memberListOf([[1, 2, 3]], [4]), highestId: 6 };
+const APPLICANT = { wantsVote: true, hasData: false, isFormerOwner: () => false };
 
 type Connected = ReturnType<Applicant['connectedAs']>;
 
 function announce(id: number, address: string, more: Partial<Applicant> & { connected?: Connected } = {}, list = LIST) {
   const connectedAs = (): Connected => more.connected ?? 'none';
-  return planAnnouncement(list, true, { id, address, wantsVote: true, hasData: false, connectedAs, ...more });
+  return planAnnouncement(list, true, { ...APPLICANT, id, address, connectedAs, ...more });
 }
 
 describe('planAnnouncement', () => {
@@ -44,7 +45,7 @@ describe('planAnnouncement', () => {
   });
 
   it('logs the configured list for a server that needs one, although nothing changes', () => {
-    const applicant = { id: 0, address: 'localhost:7002', wantsVote: true, hasData: false };
+    const applicant = { ...APPLICANT, id: 0, address: 'localhost:7002' };
     expect(planAnnouncement(LIST, false, { ...applicant, connectedAs: () => 'none' })).toMatchObject({
       kind: 'change',
       id: 2,

@@ -10,6 +10,7 @@ import {
 import type { ErrorCode } from '@zkl/wire';
 import { isWildcard } from '../../options/member-options.js';
 import { isLoopback, parseAddress } from '../../options/members.js';
+import { describeFormerOwner } from '../../peer/former-owner.js';
 import type { LeaderReply } from '../../peer/member-request.js';
 
 /** What a leader does with a request: it replies at once, or replies `id` after a change. */
@@ -23,6 +24,8 @@ export interface Applicant {
   readonly wantsVote: boolean;
   /** Whether its data directory has data of this cluster. */
   readonly hasData: boolean;
+  /** Whether its id went to the address `listed` without its knowledge. */
+  readonly isFormerOwner: (listed: string) => boolean;
   /** Which process is connected to the leader as server `id`: the applicant, or another one. */
   readonly connectedAs: (id: ServerId) => 'applicant' | 'other' | 'none';
 }
@@ -56,6 +59,8 @@ export function planAnnouncement(list: MemberList, isLogged: boolean, applicant:
     return refused(
       `Server ${id} has the address ${listed.address}, and a server without its data cannot move it. Start this server without an id: it then joins as a new member.`,
     );
+  if (listed !== undefined && applicant.hasData && applicant.isFormerOwner(listed.address))
+    return refused(`The id is in use: ${describeFormerOwner(id, listed.address, address)}.`);
   const members = [...list.members.filter((member) => member !== listed), { id, address, wantsVote }];
   const problem = listed === undefined ? problemOfJoin(members, id) : undefined;
   return problem === undefined ? { kind: 'change', id, voters: list.voters[0]!, members } : refused(problem);
