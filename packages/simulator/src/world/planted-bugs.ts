@@ -19,6 +19,11 @@ const bug = (
   from = 1,
 ): PlantedWorldBug => ({ switches: [name], from, within, knownAs: '', by, override: { ...SMALL, ...override } });
 
+/** A bug in how servers manage members. The seed draws the size of the cluster. */
+function memberBug(name: string, by: readonly string[], from: number): PlantedWorldBug {
+  return { switches: [name], from, within: 30, knownAs: '', by, override: {}, members: true };
+}
+
 /** Faults of these kinds only. */
 function only(...kinds: (keyof WorldFaultWeights)[]): WorldFaultWeights {
   const weights = Object.keys(WORLD_WEIGHTS_MAX).map((kind) => [
@@ -230,4 +235,8 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
     pinnedShare: 0,
     safetyMs: 5_000,
   }),
+  memberBug('id-is-reused', ['one-server-per-id'], 1),
+  memberBug('observer-gets-a-vote', ['votes-are-kept'], 1),
+  memberBug('removal-confirmed-early', ['member-requests-hold'], 1),
+  memberBug('no-dial-back', ['liveness'], 1),
 ];

@@ -152,8 +152,10 @@ export class WorldSlips {
 
   /** Of five servers or more, two part at a time: more than half still agree. */
   #part(victim: WorldServer): boolean {
-    const { servers, faults } = this.#around;
-    const parting = [victim, ...servers.filter((server) => server !== victim)].slice(0, servers.length < 5 ? 1 : 2);
+    const { faults, members } = this.#around;
+    const servers = this.#present;
+    const voters = members?.lists.committed.voters[0]!.length ?? servers.length;
+    const parting = [victim, ...servers.filter((server) => server !== victim)].slice(0, voters < 5 ? 1 : 2);
     // One that differs again soon after is left to people.
     if (parting.some((server) => this.#mended.has(server))) return false;
     // A copy that no leader has confirmed yet cannot outvote anybody.
@@ -179,7 +181,7 @@ export class WorldSlips {
 
   /** Nothing else strikes meanwhile: all others must be there for the one that is brought up. */
   onResync(server: WorldServer): void {
-    const other = this.#around.servers.find((one) => one !== server && one.harmedInRun !== undefined);
+    const other = this.#present.find((one) => one !== server && one.harmedInRun !== undefined);
     if (other === undefined || !this.#around.faults.isHeld) return;
     this.#around.violate(
       'one-begins-anew-at-a-time',

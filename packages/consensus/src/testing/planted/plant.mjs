@@ -1,3 +1,4 @@
+import { posix } from 'node:path';
 import { PLANTED_BUGS } from './planted-bugs.mjs';
 
 const SOURCES = 'packages/consensus/src/';
@@ -19,12 +20,10 @@ function planted(bug: string): boolean {
  *   follow the source.
  */
 export function plant(path, source) {
-  const at = path.lastIndexOf(SOURCES);
-  const file = at < 0 ? '' : path.slice(at + SOURCES.length);
-  const bugs = PLANTED_BUGS.filter((bug) => bug.file === file);
+  const bugs = PLANTED_BUGS.filter(({ file }) => path.endsWith(posix.join(SOURCES, file)));
   if (bugs.length === 0) return undefined;
   let result = source;
-  for (const { text, planted } of bugs) {
+  for (const { file, text, planted } of bugs) {
     const parts = result.split(text);
     if (parts.length !== 2) {
       throw new Error(`${file} has this ${parts.length - 1} times, and planted-bugs.mjs wants it once: ${text}`);

@@ -192,9 +192,9 @@ export class Operator {
     if (surplus.length > 0 && mayChange() && !waits && (surplus.some(isRunning) || isDue()))
       this.#requests.remove(surplus.map(({ id }) => id));
 
-    const listed = lists.possible.flatMap((list) => list.members.map(({ id }) => id));
     for (const server of machines.present) {
-      if (listed.includes(server.storedId ?? 0)) continue;
+      const isIn = (list: MemberList): boolean => list.members.some(({ id }) => id === server.storedId);
+      if (isIn(lists.committed) || lists.possible.some(isIn)) continue;
       if (machines.wanted.has(server)) this.#bringBack(server);
       else if (isDue() && machines.canTakeAway(server)) machines.takeAway(server);
     }

@@ -41,21 +41,21 @@ export function drawWorldMembers(
   const random = new Random(seed, 2_901);
   const isDrawn = random.chance(CHANGING_RATE);
   if (!(options.members ?? isDrawn)) return {};
-  const size = random.pick([1, 1, 2, 3, 3, 3, 3, 4, 5]);
+  const size = random.pick([1, 1, 2, 3, 3, 3, 3, 3, 4, 5]);
   const servers = options.servers ?? size;
   const actions: MemberAction[] = ['join', 'join', ...OPTIONAL.filter(() => random.chance(0.7))];
   const peers = {
     ...bounds.server.peers,
-    pingIntervalMs: random.pick([100, 100, 200, 500]),
-    redialMaxMs: random.pick([100, 200, 1_000]),
+    pingIntervalMs: random.pick([100, 200, 200, 500]),
+    redialMaxMs: random.pick([200, 500, 1_000]),
     connectTimeoutMs: random.pick([300, 2_000]),
   };
   return {
     servers,
     members: {
-      spareMachines: Math.max(0, Math.min(random.between(2, 4), MACHINES_MAX - servers)),
+      spareMachines: Math.max(0, Math.min(random.between(2, 3), MACHINES_MAX - servers)),
       actions: random.chance(0.25) ? SCALED : actions,
-      changeEvery: UNITS_PER_MS * random.pick([100, 300, 300, 800]),
+      changeEvery: UNITS_PER_MS * random.pick([100, 200, 300, 600]),
       cleanUpAfter: UNITS_PER_MS * random.pick([10, 300, 2_000]),
       observerRate: random.pick([0, 0.3]),
       interruptRate: random.pick([0, 0, 0.1, 0.3]),
@@ -63,18 +63,18 @@ export function drawWorldMembers(
       isRestored: random.chance(0.2),
     },
     bounds: { ...bounds, server: { ...bounds.server, peers } },
-    slips: random.chance(0.3) ? ['oldCopy'] : [],
+    slips: random.pick([[], [], [], ['oldCopy'], ['oldCopy'], ['partedState']] as const),
     slipEvery: UNITS_PER_TICK * random.pick([2, 6]),
     upgrades: false,
     levels: true,
     upgradeDelayMs: random.pick([0, 200]),
-    clients: random.pick([1, 1, 2]),
+    clients: random.pick([1, 1, 1, 2]),
     actors: 1,
-    thinkMs: random.pick([100, 300]),
+    thinkMs: random.pick([30, 100, 300]),
     watches: random.between(0, 1),
     elections: false,
     mirrors: false,
     pinnedShare: 0,
-    safetyMs: random.pick([3_000, 4_000, 6_000]),
+    safetyMs: random.pick([1_500, 2_500, 4_000]),
   };
 }
