@@ -72,13 +72,11 @@ export class DigestChecker {
   }
 
   /**
-   * The servers whose digest was right in this leader's last comparison. None while a voter has
-   * diverged, because a change of voters could then give the wrong state a majority.
+   * The servers that had the voters' digest in this leader's last comparison. None while voters
+   * disagree, because a change of voters could then give the wrong state a majority.
    */
   get agreeing(): readonly ServerId[] {
-    const { verdicts = [], differing = [] } = this.#comparator?.result ?? {};
-    if (differing.some((id) => this.#dependencies.membership.voters.includes(id))) return [];
-    return [...verdicts].flatMap(([id, verdict]) => (verdict === 'agrees' ? [id] : []));
+    return this.#comparator?.result.undisputed ?? [];
   }
 
   /** Called on each peer ping interval. It drives the comparison while this server leads. */

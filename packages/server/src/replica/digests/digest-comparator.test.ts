@@ -243,6 +243,17 @@ describe('DigestComparator with observers', () => {
     return cluster;
   }
 
+  it.each<[string, Cluster['states'], number[]]>([
+    ['a voter is lost, and another is a copy', { 1: RIGHT, 2: RIGHT, 4: RIGHT, 5: WRONG }, [1, 2, 4]],
+    ['a voter differs', { 1: RIGHT, 2: RIGHT, 3: WRONG, 4: RIGHT }, []],
+    ['only a minority of the voters answers', { 1: RIGHT, 4: RIGHT }, []],
+  ])('finds who may be promoted when %s', (_name, states, undisputed) => {
+    const cluster = withObservers([1, 2, 3], [4, 5], states);
+    cluster.copies = [2, 4];
+    cluster.told(2);
+    expect(cluster.judge.result.undisputed).toEqual(undisputed);
+  });
+
   it('does not let observers outvote the only voter', () => {
     expect(withObservers([1], [2, 3], { 1: RIGHT, 2: WRONG, 3: WRONG }).told(5)).toEqual([2]);
   });

@@ -49,6 +49,11 @@ export interface ComparisonResult {
   readonly right: StatePoint | undefined;
   /** The servers that have the right digest, and reported that they are no witnesses. */
   readonly unconfirmed: readonly ServerId[];
+  /**
+   * The servers with the digest that a quorum of voters has, if no voter has reported another. It
+   * needs no witnesses: while a voter is lost, a copy cannot be confirmed.
+   */
+  readonly undisputed: readonly ServerId[];
 }
 
 /** An order for one server to resync, with the evidence: the majority's digest and who has it. */
@@ -69,6 +74,7 @@ const NOTHING: ComparisonResult = {
   divergedAgain: [],
   right: undefined,
   unconfirmed: [],
+  undisputed: [],
 };
 
 /**
@@ -210,7 +216,9 @@ export class DigestComparator {
     const rightPoint = right === undefined ? undefined : { zxid: point.zxid, digest: right };
     const agreeing = right === undefined ? [] : having(right);
     const unconfirmed = agreeing.filter((id) => this.#isWitness(id) === false);
-    this.#result = { verdicts, differing, divergedAgain, right: rightPoint, unconfirmed };
+    const isUndisputed = digests.size === 1 && this.#membership.isQuorum((id) => votes.has(id));
+    const undisputed = isUndisputed ? [...digests].flatMap(having) : [];
+    this.#result = { verdicts, differing, divergedAgain, right: rightPoint, unconfirmed, undisputed };
     return rightPoint === undefined ? undefined : this.#order(peers, repeated, { point: rightPoint, agreeing });
   }
 
