@@ -68,7 +68,7 @@ export function composeReplica(context: RunContext): Replica {
     onFatal,
   });
   const uuidAssigner = composeUuidAssigner(core, identity, dependencies.aroundUuidAssigner);
-  const levels: FeatureLevels = composeLevels(core, () => context.accessControl.status.enforced);
+  const levels: FeatureLevels = composeLevels(core, () => context.accessControl.status.enforced, onFatal);
   const digests: DigestChecker = composeDigests(core, {
     ring: digested.ring,
     witness: dependencies.aroundWitness?.(witness) ?? witness,

@@ -18,6 +18,7 @@ const LEVEL_MAX_OF_0_2 = 2;
 export function composeLevels(
   { options, logger, logStore, membership, state, levelMax, node, transport }: ReplicaCore,
   isEnforcing: () => boolean,
+  onFatal: (error: Error) => void,
 ): FeatureLevels {
   const levels = new FeatureLevels({
     membership,
@@ -36,6 +37,7 @@ export function composeLevels(
     readBarrier: (done) => node.readBarrier(done),
     propose: (operation, done) => node.propose(operation, () => done()),
     bootstrapLevel: () => bootstrapLevelOf(state.rules.historyId, logStore),
+    onFatal,
     logger,
   });
   transport.on('prepareLevel', (from, level) => levels.onAsked(from, level));

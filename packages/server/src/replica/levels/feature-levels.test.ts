@@ -1,8 +1,10 @@
+import { LogStoreError } from '@zkl/log-store';
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import { decodeCommand } from '@zkl/wire';
 import { afterEach, expect, it, vi } from 'vitest';
 import { silentLogger } from '../../base/logger.js';
 import { FeatureLevels } from './feature-levels.js';
+import type { FeatureLevelsDependencies } from './level-dependencies.js';
 
 const HOUR_MS = 3_600_000;
 
@@ -43,6 +45,7 @@ it.each([
         done();
       },
       bootstrapLevel: async () => bootstrapLevel,
+      onFatal: () => undefined,
       logger: silentLogger,
     });
     levels.onApplied();
@@ -55,3 +58,20 @@ it.each([
     levels.end();
   },
 );
+
+it.each([
+  ['DISK_FAILED', 1],
+  ['DISK_FULL', 0],
+] as const)('after %s while preparing a level, stops the server %i times', async (code, stops) => {
+  const [onFatal, warn] = [vi.fn(), vi.fn()];
+  const levels = new FeatureLevels({
+    levelMax: 3,
+    state: new ZnodeStateMachine(),
+    store: { format: 1, raiseFormat: () => Promise.reject(new LogStoreError(code, 'no')) },
+    logger: { ...silentLogger, warn },
+    onFatal,
+  } as Partial<FeatureLevelsDependencies> as FeatureLevelsDependencies);
+  levels.onAsked(2, 3);
+  await vi.waitFor(() => expect(onFatal.mock.calls.length + warn.mock.calls.length).toBe(1));
+  expect(onFatal).toHaveBeenCalledTimes(stops);
+});

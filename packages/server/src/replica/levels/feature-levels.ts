@@ -1,4 +1,5 @@
 import type { LogStore, ServerId } from '@zkl/consensus';
+import { LogStoreError } from '@zkl/log-store';
 import type { ClusterRules } from '@zkl/state-machine';
 import {
   encodeCommand,
@@ -322,6 +323,8 @@ export class FeatureLevels {
     if (level <= this.prepared || level > this.#dependencies.levelMax) return Promise.resolve();
     this.#preparing ??= this.#write(level, limits)
       .catch((error: unknown) => {
+        // Peers refuse an unprepared server, so no later write would report the failed disk.
+        if (error instanceof LogStoreError && error.code === 'DISK_FAILED') return this.#dependencies.onFatal(error);
         const message = 'could not prepare the data directory for the next feature level; will retry';
         this.#dependencies.logger.warn({ event: 'level_not_prepared', clusterLevel: level, error }, message);
       })

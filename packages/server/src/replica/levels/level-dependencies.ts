@@ -68,5 +68,7 @@ export interface FeatureLevelsDependencies {
    * to it need no rollback window. Undefined if it is not known yet.
    */
   readonly bootstrapLevel: () => Promise<number | undefined>;
+  /** Stops the server. */
+  readonly onFatal: (error: Error) => void;
   readonly logger: Logger;
 }
