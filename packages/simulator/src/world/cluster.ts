@@ -256,6 +256,8 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
 
   *#playLastAct(play: (act: LastAct) => Events): Events {
     for (const client of this.clients) client.kill();
+    // A restart that a fault has scheduled must not bring back a server that the act stops.
+    if (this.settings.faultEvery > 0) yield* this.runFor(2 * this.settings.faultLasts);
     // One server is always down.
     const around = { ...this.#clientSurroundings, settings: { ...this.settings, pinnedShare: 0 } };
     yield* play({
