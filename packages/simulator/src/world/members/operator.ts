@@ -140,7 +140,7 @@ export class Operator {
         return true;
       case 'move': {
         const addresses = lists.possible.flatMap((list) => list.members.map(({ address }) => address));
-        const to = free.find(({ id, claimedId }) => claimedId === undefined && !addresses.includes(addressOf(id)));
+        const to = free.find(({ id }) => !addresses.includes(addressOf(id)));
         if (to === undefined || !victim.counts || !machines.canTakeAway(victim)) return false;
         machines.move(victim, to);
         return true;

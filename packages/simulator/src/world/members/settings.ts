@@ -28,7 +28,16 @@ export interface WorldMemberSettings {
 const CHANGING_RATE = 0.2;
 const MACHINES_MAX = 7;
 const SCALED: readonly MemberAction[] = ['scale', 'scale', 'scale', 'transfer', 'loseDisk'];
-const OPTIONAL: readonly MemberAction[] = ['remove', 'remove', 'leave', 'transfer', 'move', 'loseMachine', 'loseDisk'];
+const OPTIONAL: readonly MemberAction[] = [
+  'remove',
+  'remove',
+  'leave',
+  'transfer',
+  'move',
+  'move',
+  'loseMachine',
+  'loseDisk',
+];
 
 /**
  * Returns the settings that differ if the members change in this seed, and none otherwise. It uses
@@ -55,7 +64,7 @@ export function drawWorldMembers(
     members: {
       spareMachines: Math.max(0, Math.min(random.between(2, 3), MACHINES_MAX - servers)),
       actions: random.chance(0.25) ? SCALED : actions,
-      changeEvery: UNITS_PER_MS * random.pick([100, 200, 300, 600]),
+      changeEvery: UNITS_PER_MS * random.pick([100, 200, 200, 400]),
       cleanUpAfter: UNITS_PER_MS * random.pick([10, 300, 2_000]),
       observerRate: random.pick([0, 0.3]),
       interruptRate: random.pick([0, 0, 0.1, 0.3]),
@@ -75,6 +84,7 @@ export function drawWorldMembers(
     elections: false,
     mirrors: false,
     pinnedShare: 0,
-    safetyMs: random.pick([1_500, 2_500, 4_000]),
+    sessionTimeoutMs: random.pick([500, 800]),
+    safetyMs: random.pick([1_000, 2_000, 3_000]),
   };
 }
