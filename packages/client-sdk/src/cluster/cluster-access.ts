@@ -53,6 +53,8 @@ export class ClusterAccess {
     });
     this.histories = new Histories(this.router);
     this.#discovery = new Discovery(this.router, this.histories);
+    // A removed server refuses every request, except the one for the members.
+    if (options.discover) this.router.onRefused = (endpoint) => this.#discovery.afterReply(endpoint);
     this.#pinned = options.server;
     this.byRequests = !options.stream;
   }

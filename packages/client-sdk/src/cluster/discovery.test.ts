@@ -61,6 +61,14 @@ describe('a client of a cluster whose members change', () => {
     await untilKnown(client, 1, 2);
   });
 
+  it('finds the cluster through a removed server that refuses its first call', async () => {
+    cluster.list = listOf(5n, 2, 3);
+    cluster.server(1).faults.before = (method) => {
+      if (method !== 'listMembers') throw refusal('NOT_SYNCED', { retryable: true });
+    };
+    expect((await open().register.read()).serverId).not.toBe(1);
+  });
+
   it('ignores the older member list of a removed server', async () => {
     cluster.list = listOf(9n, 2, 3);
     const client = open();

@@ -33,6 +33,8 @@ export interface RouterOptions extends Pick<ChannelTarget, 'messageBytesMax'> {
  * performs no I/O.
  */
 export class Router {
+  /** Called after a server has refused a request. */
+  onRefused: ((endpoint: Endpoint) => void) | undefined;
   readonly #options: RouterOptions;
   /** The protocol for addresses without a scheme. */
   readonly protocol: 'http:' | 'https:';
@@ -143,8 +145,9 @@ export class Router {
    */
   refused(endpoint: Endpoint, leaderId: number): void {
     this.#distrust(endpoint);
-    if (leaderId === 0 || leaderId === endpoint.serverId) return;
-    if (this.byServerId(leaderId)?.healthyAt(performance.now()) !== false) this.#leaderId = leaderId;
+    const isOther = leaderId !== 0 && leaderId !== endpoint.serverId;
+    if (isOther && this.byServerId(leaderId)?.healthyAt(performance.now()) !== false) this.#leaderId = leaderId;
+    this.onRefused?.(endpoint);
   }
 
   /** Records that a server was unreachable, timed out, or sent an invalid response. */
