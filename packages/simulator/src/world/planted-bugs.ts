@@ -121,7 +121,7 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
       streamBytesMax: 1 << 18,
       bounds: USUAL_BOUNDS,
     },
-    11,
+    21,
   ),
   bug('mirror-applies-half-a-batch', 20, ['mirror-is-state'], { ...WATCHING, watches: 0, mirrors: true }),
   bug('ttl-cut-short', 20, ['ttl-is-lived'], { ...WATCHING, watches: 0, ttls: true, faultEvery: 0 }),
@@ -188,7 +188,7 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
       // With small ones few locks change hands.
       bounds: USUAL_BOUNDS,
     },
-    59,
+    126,
   ),
   bug('token-does-not-grow', 10, ['one-holder'], HOLDING),
   bug('promises-not-compared', 5, ['who-forgot-is-repaired'], { ...MISTAKEN, slips: ['oldCopy'] }),

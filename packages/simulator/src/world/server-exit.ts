@@ -1,13 +1,24 @@
+import type { SimulatedDisk } from '../shared/simulated-disk.js';
 import { Violation } from '../shared/violation.js';
 import { isFormatUnknown, PRESENT_RELEASE } from './releases.js';
-import type { WorldServer } from './server.js';
+import type { WorldServerSurroundings } from './server-surroundings.js';
+import type { ServerSlip } from './shared-options.js';
 
 const EXPECTED_OF_A_BAD_DISK = new Set(['DISK', 'DISK_FULL', 'DAMAGE']);
 /** A join is refused while the cluster waits before it raises its feature level. */
 const LEVEL_TOO_LOW = /^cannot join the cluster: .* feature level 3/;
 
+interface ExitedServer {
+  readonly id: number;
+  readonly around: Pick<WorldServerSurroundings<never>, 'count' | 'fail'>;
+  readonly disk: SimulatedDisk;
+  readonly slip: ServerSlip | undefined;
+  readonly release: number;
+  installed: number;
+}
+
 /** A server may exit by itself only because of its disk or its operator. Anything else is a bug. */
-export function judgeExit(server: WorldServer, error: Error): void {
+export function judgeExit(server: ExitedServer, error: Error): void {
   const { around, disk, slip, release } = server;
   const code = 'code' in error ? String(error.code) : '';
   const isDiskBad = disk.errorsGiven > 0 || disk.isFull;

@@ -1,11 +1,18 @@
 import type { CreateServerOptions } from '@zkl/server/testing';
-import { placementOptions } from './members/placement.js';
-import type { WorldServer } from './server.js';
-import { sharedOptions } from './shared-options.js';
+import { placementOptions, type Placement } from './members/placement.js';
+import type { WorldServerSurroundings } from './server-surroundings.js';
+import { sharedOptions, type ServerSlip } from './shared-options.js';
 import { toldLog } from './told-log.js';
 
+interface ConfiguredServer {
+  readonly id: number;
+  readonly around: Pick<WorldServerSurroundings<never>, 'settings' | 'trace'>;
+  readonly slip: ServerSlip | undefined;
+  readonly placement: Placement | undefined;
+}
+
 /** The options with which a server is started next. */
-export function optionsOf({ id, slip, placement, around: { settings, trace } }: WorldServer): CreateServerOptions {
+export function optionsOf({ id, slip, placement, around: { settings, trace } }: ConfiguredServer): CreateServerOptions {
   const { servers, members, upgradeDelayMs, heartbeatMs, electionTimeoutMs } = settings;
   return {
     ...(placement ? placementOptions(placement, id, servers) : { serverId: id, ...sharedOptions(servers, slip) }),

@@ -13,7 +13,7 @@ export interface WorldReleasesSurroundings {
   readonly faults: WorldFaults;
 }
 
-/** How often it is tried to go back to an earlier release although there is no way back any more. */
+/** How often a downgrade is tried although a data directory is prepared for a later level. */
 const TRIES_ANYWAY = 0.1;
 const DELAY_WORTH_WAITING_MS = 5_000;
 
@@ -91,7 +91,7 @@ export class WorldReleases {
     machine.after(1 + this.#random.below(settings.faultLasts), () => server.start());
   }
 
-  /** Prepared servers refuse earlier releases. The operator reads that, and continues the upgrade. */
+  /** Prepared servers refuse earlier releases, so the operator continues the upgrade. */
   #leaveNobodyBehind(): void {
     const earliest = this.#isFinishing ? PRESENT_RELEASE : this.#earliest;
     for (const server of this.#around.servers) {

@@ -30,7 +30,7 @@ type Announcement = Extract<MemberRequest, { kind: 'announce' }>;
 export interface MembersControllerDependencies extends ReplicaCore {
   readonly identity: Pick<ClusterIdentity, 'mismatchWith' | 'hasConflict'>;
   readonly levels: Pick<FeatureLevels, 'allMembers' | 'risesInMs'>;
-  /** The servers that had the voters' state digest in the last comparison. None if voters differ. */
+  /** The servers that last reported the voters' state digest. None if the voters differ. */
   readonly agreeing: () => readonly ServerId[];
 }
 

@@ -4,7 +4,7 @@ import { addressOf, sharedOptions } from '../shared-options.js';
 
 /** How the operator has configured the server on one machine. */
 export interface Placement {
-  /** The id in `members` that the server has. Undefined for a server that gets its id by joining. */
+  /** The server's id in `members`. Undefined if it gets its id by joining. */
   readonly initialId: ServerId | undefined;
   readonly isObserver: boolean;
   /** Whether the server must not bootstrap a cluster, which operators set after a lost disk. */
@@ -13,7 +13,7 @@ export interface Placement {
   readonly join: readonly string[] | undefined;
 }
 
-/** The options that give the server on `machine` its place, in a cluster that began with `initial`. */
+/** The member options of the server on `machine`. `initial` is the number of initial members. */
 export function placementOptions(placement: Placement, machine: number, initial: number): CreateServerOptions {
   const { initialId, isObserver, isExisting, join } = placement;
   return {

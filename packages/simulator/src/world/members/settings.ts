@@ -1,6 +1,6 @@
 import { UNITS_PER_MS, UNITS_PER_TICK } from '../../shared/event-queue.js';
 import { Random } from '../../shared/random.js';
-import type { WorldSettings } from '../settings.js';
+import type { WorldBounds } from '../bounds.js';
 
 /** What the operator can do. `scale` resizes a StatefulSet, and is never mixed with most others. */
 export type MemberAction = 'join' | 'remove' | 'leave' | 'transfer' | 'move' | 'loseMachine' | 'loseDisk' | 'scale';
@@ -24,6 +24,27 @@ export interface WorldMemberSettings {
   readonly isRestored: boolean;
 }
 
+/** The settings of a world that are drawn differently if its members change. */
+interface ChangedSettings {
+  readonly servers: number;
+  readonly members: WorldMemberSettings;
+  readonly bounds: WorldBounds;
+  readonly slips: readonly ('oldCopy' | 'partedState')[];
+  readonly slipEvery: number;
+  readonly upgrades: boolean;
+  readonly levels: boolean;
+  readonly upgradeDelayMs: number;
+  readonly clients: number;
+  readonly actors: number;
+  readonly thinkMs: number;
+  readonly watches: number;
+  readonly elections: boolean;
+  readonly mirrors: boolean;
+  readonly pinnedShare: number;
+  readonly sessionTimeoutMs: number;
+  readonly safetyMs: number;
+}
+
 /** The share of seeds in which the members change, unless the caller decides. */
 const CHANGING_RATE = 0.2;
 const MACHINES_MAX = 7;
@@ -40,16 +61,16 @@ const OPTIONAL: readonly MemberAction[] = [
 ];
 
 /**
- * Returns the settings that differ if the members change in this seed, and none otherwise. It uses
+ * Returns the settings that differ if the members change in this seed, or undefined. It uses
  * its own random stream. The workload is light, so that a run is mostly about its members.
  */
 export function drawWorldMembers(
-  { seed, bounds }: WorldSettings,
+  { seed, bounds }: { readonly seed: number; readonly bounds: WorldBounds },
   options: { readonly members?: boolean | undefined; readonly servers?: number | undefined },
-): Partial<WorldSettings> {
+): ChangedSettings | undefined {
   const random = new Random(seed, 2_901);
   const isDrawn = random.chance(CHANGING_RATE);
-  if (!(options.members ?? isDrawn)) return {};
+  if (!(options.members ?? isDrawn)) return undefined;
   const size = random.pick([1, 1, 2, 3, 3, 3, 3, 3, 4, 5]);
   const servers = options.servers ?? size;
   const actions: MemberAction[] = ['join', 'join', ...OPTIONAL.filter(() => random.chance(0.7))];
