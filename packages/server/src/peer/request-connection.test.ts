@@ -127,6 +127,7 @@ describe('a probe', () => {
     const { incarnation } = leader.received[0]!;
     expect(await leader.transport.probe(at(caller))).toBe(incarnation);
     for (const server of [other, leader]) expect(await leader.transport.probe(at(server))).not.toBe(incarnation);
+    expect(await leader.transport.probe(at(leader))).toBe(leader.transport.incarnationOf(leader.id));
   });
 
   it('fails for a process without the secret', async () => {

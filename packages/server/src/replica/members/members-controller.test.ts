@@ -14,8 +14,8 @@ const ANNOUNCE = { kind: 'announce', address: 'localhost:7002', wantsVote: true 
 const JOINER = { id: 0, incarnation: 'joiner', info: { valueBytesPossible: 100 } } as RemoteIdentity;
 
 /** The controller of leader 1, whose changes are recorded and take effect at once. */
-function lead() {
-  const options = resolveOptions({ host: 'localhost', peerSecret: '0123456789abcdef' });
+function lead(input: object = {}) {
+  const options = resolveOptions({ host: 'localhost', peerSecret: '0123456789abcdef', ...input });
   const membership = new Membership(1, options.members);
   const changes: MemberChange[] = [];
   const facts = {
@@ -47,7 +47,10 @@ function lead() {
   const controller = new MembersController({
     ...{ options, membership, node, logger: silentLogger },
     state: { rules: { level: 3, limits: facts.limits } },
-    transport: { incarnationOf: () => undefined, probe: async () => facts.respondsAtAddress },
+    transport: {
+      incarnationOf: (id: ServerId) => (id === 1 ? 'leader' : undefined),
+      probe: async () => facts.respondsAtAddress,
+    },
     identity: facts.identity,
     agreeing: () => facts.agreeing,
   } as unknown as MembersControllerDependencies);
@@ -154,4 +157,16 @@ it.each([
   const [address, membersZxid] = ['localhost:8000', counter === 0 ? undefined : { epoch: 1, counter }];
   const info = { ...JOINER.info!, ...own, address, membersZxid, history: 'ab', logRecovered: true };
   expect(await controller.handle({ ...ANNOUNCE, address }, { ...JOINER, id: 2, info })).toMatchObject({ kind });
+});
+
+it.each([
+  { kind: 'announce', address: 'localhost:8000', wantsVote: true },
+  { kind: 'remove', ids: [2] },
+] as const)('logs its own new address by "$kind" only if that leads to itself', async (request) => {
+  const members = '1=localhost:7001,2=localhost:7002';
+  const { controller, facts, changes } = lead({ serverId: 1, members, advertise: 'localhost:8000' });
+  expect(await controller.handle(request)).toHaveProperty('message', expect.stringContaining('cannot reach'));
+  expect(changes).toEqual([]);
+  facts.respondsAtAddress = 'leader';
+  expect(await controller.handle(request)).toMatchObject({ kind: 'done' });
 });

@@ -73,8 +73,10 @@ export class MembersController {
    */
   async handle(request: MemberRequest, from?: RemoteIdentity): Promise<LeaderReply> {
     if (request.kind === 'lead') return this.#enqueue(() => this.#transfer(request.id));
-    if (request.kind === 'remove')
-      return this.#enqueue(() => this.#change(planRemoval(this.#list, request.ids, this.#ready)));
+    if (request.kind === 'remove') {
+      const problem = await this.#probeSelf(false);
+      return problem ?? this.#enqueue(() => this.#change(planRemoval(this.#list, request.ids, this.#ready)));
+    }
     // The address is checked outside the queue, so that an unreachable one delays no other request.
     let plan: Plan;
     try {
@@ -85,7 +87,9 @@ export class MembersController {
     }
     if (plan.kind !== 'done' && plan.kind !== 'change') return plan;
     const isNew = plan.kind === 'change' || from?.id === 0;
-    const problem = isNew && from !== undefined ? await this.#probe(request, from) : undefined;
+    const problem =
+      (await this.#probeSelf(from === undefined)) ??
+      (isNew && from !== undefined ? await this.#probe(request.address, from.incarnation) : undefined);
     return problem ?? this.#enqueue(() => this.#change(this.#planAnnouncement(request, from)));
   }
 
@@ -152,13 +156,23 @@ export class MembersController {
     return this.#refusalOfChanges ?? plan;
   }
 
-  /** Checks that the announced address leads to the very process that announced it. */
-  async #probe({ address }: Announcement, from: RemoteIdentity): Promise<LeaderReply | undefined> {
-    const problem = await this.#dependencies.transport.probe(parseAddress(address)).then(
-      (incarnation) => (incarnation === from.incarnation ? undefined : 'another process responds there'),
-      (error: Error) => error.message,
-    );
-    if (problem === undefined) return undefined;
+  /** Checks this server's new address before its announcement, or the first list, logs it. */
+  async #probeSelf(isAnnounced: boolean): Promise<LeaderReply | undefined> {
+    const { options, membership, transport } = this.#dependencies;
+    const address = formatAddress(options.ownAddress);
+    const isListed = membership.currentList.members.some((member) => member.address === address);
+    if (isListed || !(isAnnounced || membership.zxid === undefined)) return undefined;
+    return this.#obstacle ?? this.#probe(address, transport.incarnationOf(membership.selfId));
+  }
+
+  /** Checks that an address leads to the very process that announced it. */
+  async #probe(address: string, expected: string | undefined): Promise<LeaderReply | undefined> {
+    let problem = 'another process responds there';
+    try {
+      if ((await this.#dependencies.transport.probe(parseAddress(address))) === expected) return undefined;
+    } catch (error) {
+      problem = (error as Error).message;
+    }
     return retry(`The leader cannot reach the server at ${address}: ${problem}. Check the option advertise.`);
   }
 

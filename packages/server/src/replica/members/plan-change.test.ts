@@ -57,6 +57,12 @@ describe('planAnnouncement', () => {
     expect(announce(2, 'db2.example:7001', { hasData: true }).kind).toBe('change');
   });
 
+  it('moves no member to loopback while others are on other machines', () => {
+    const remote = { ...LIST, members: LIST.members.map((one) => ({ ...one, address: `db${one.id}.example:7001` })) };
+    const plan = announce(2, 'localhost:7002', { hasData: true }, remote);
+    expect(plan).toHaveProperty('message', expect.stringContaining('advertise on server 2'));
+  });
+
   it('keeps to the limits on members and ids', () => {
     const full = memberListOf([Array.from({ length: 31 }, (_, at) => at + 1)]);
     expect(announce(0, 'localhost:8000', {}, full)).toHaveProperty('message', expect.stringContaining('at most 31'));

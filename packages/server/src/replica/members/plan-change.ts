@@ -62,7 +62,7 @@ export function planAnnouncement(list: MemberList, isLogged: boolean, applicant:
   if (listed !== undefined && applicant.hasData && applicant.isFormerOwner(listed.address))
     return refused(`The id is in use: ${describeFormerOwner(id, listed.address, address)}.`);
   const members = [...list.members.filter((member) => member !== listed), { id, address, wantsVote }];
-  const problem = listed === undefined ? problemOfJoin(members, id) : undefined;
+  const problem = listed === undefined ? problemOfJoin(members, id) : problemOfMove(list, listed, address);
   return problem === undefined ? { kind: 'change', id, voters: list.voters[0]!, members } : refused(problem);
 }
 
@@ -75,6 +75,14 @@ function problemOfJoin(members: readonly Member[], newId: ServerId): string | un
   if (unreachable === undefined) return undefined;
   const server = unreachable.id === newId ? 'the new server' : `server ${unreachable.id}`;
   return `Other machines cannot connect to ${unreachable.address}. Set advertise on ${server}, and restart it.`;
+}
+
+/** Members can leave loopback one at a time, but none may move there away from the others. */
+function problemOfMove({ members }: MemberList, moving: Member, to: string): string | undefined {
+  const isLocal = (address: string): boolean => isLoopback(parseAddress(address).host);
+  if (!isLocal(to) || isLocal(moving.address)) return undefined;
+  if (members.every((member) => member === moving || isLocal(member.address))) return undefined;
+  return `Other machines cannot connect to ${to}. Set advertise on server ${moving.id}, and restart it.`;
 }
 
 /**
