@@ -293,3 +293,20 @@ it('tells how far its history goes also while it still applies its log', async (
   await identity.beforeVoting(WITH_DATA);
   expect(identity.localInfo(1, false).committed).toEqual(zxid(4, 8));
 });
+
+it.each([
+  { origin: 'bootstrapped', blocks: true },
+  { origin: 'restored', blocks: false },
+  { origin: 'changed', blocks: false },
+])('one server of another cluster blocks the changes of a $origin one: $blocks', async ({ origin, blocks }) => {
+  const { identity, logStore, membership } = identityOf();
+  logStore.notes.set('history', 'ab'.repeat(16));
+  if (origin === 'restored') logStore.notes.set('parent', 'ff'.repeat(16));
+  if (origin === 'changed') logList(membership, memberListOf([[3]], [1, 2]));
+  await identity.beforeVoting(WITH_DATA);
+  const old = info({ history: 'ff'.repeat(16), membersZxid: zxid(1, 5) });
+  identity.onPeerInfo(1, old, false);
+  expect(identity.hasConflict).toBe(blocks);
+  identity.onPeerInfo(2, old, false);
+  expect(identity.hasConflict).toBe(true);
+});

@@ -96,9 +96,14 @@ export class ClusterIdentity implements HandshakeHooks {
     return this.#bootstrap.knowsOfCluster;
   }
 
-  /** Whether another cluster lists this server as a member. */
+  /**
+   * Whether another cluster lists this server, so that members must not change. A single report
+   * suffices if this server may have bootstrapped by mistake, which a restored or changed cluster
+   * has not.
+   */
   get hasConflict(): boolean {
-    return this.#conflict.isOpen;
+    const mayBeMistake = this.#options.membership.zxid === undefined && this.#uuid.parent === undefined;
+    return mayBeMistake ? this.#conflict.isOpen : this.#conflictReason !== undefined;
   }
 
   onStatus({ caughtUp }: NodeStatus): void {
