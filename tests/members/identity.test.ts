@@ -44,6 +44,20 @@ describe('the first server of a grown cluster that loses its disk', () => {
     await expectDataOn(changing, 1);
   });
 
+  it('waits with "existing" after a resync while the others are down', async () => {
+    await using cleanup = new Cleanup();
+    const changing = await grown(cleanup);
+    const { cluster } = changing;
+    await cluster.kill();
+    const first = await changing.run(1, { initialClusterState: 'existing' });
+    await first.resync({ reason: 'the test asks for it', setAside: true, damage: 'all data was moved aside' });
+    await cluster.log.untilMessage('log_damaged', 'If the cluster has no other voter');
+    expect(first.status().serving).toBe(false);
+    for (const id of [2, 3]) await changing.run(id);
+    await cluster.untilConverged();
+    await expectDataOn(changing, 1);
+  });
+
   it('rejects clients if it has bootstrapped while the others were down', async () => {
     await using cleanup = new Cleanup();
     const changing = await grown(cleanup);

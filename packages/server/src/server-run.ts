@@ -108,21 +108,25 @@ export class ServerRun {
 
   /**
    * A leader repairs a damaged log. The only voter has no peer to repair it, and must fail rather
-   * than serve as if the lost writes had never happened.
+   * than serve as if the lost writes had never happened. With `existing` and a peer secret it
+   * waits instead, because the cluster may have members that its log no longer shows.
    */
   #refuseHopelessDamage({ damage }: NodeStatus): void {
     if (damage === undefined) return;
     const { membership, identity } = this.parts.replica;
-    if (membership.voters.join() !== String(membership.selfId) || identity.isListBehind) {
-      this.#context.logger.warn(
+    const { options, logger } = this.#context;
+    const hasPeers = membership.voters.join() !== String(membership.selfId) || identity.isListBehind;
+    if (hasPeers || (options.initialClusterState === 'existing' && options.acceptsNewMembers)) {
+      const advice = hasPeers ? '' : '. If the cluster has no other voter, stop this one and run "zkl-server restore"';
+      logger.warn(
         { event: 'log_damaged', damage },
-        `stored data is missing or damaged: this server does not vote until a leader has repaired its log (${damage})`,
+        `stored data is missing or damaged: this server does not vote until a leader has repaired its log (${damage})${advice}`,
       );
       return;
     }
     throw new ServerError(
       'DAMAGE',
-      `part of the log is unreadable, and there is no other server to repair it from: ${damage}. Run "zkl-server restore" with a backup, or with this directory to keep its readable part. For details, run: zkl-server inspect ${this.#context.options.dataFolder}`,
+      `part of the log is unreadable, and there is no other server to repair it from: ${damage}. Run "zkl-server restore" with a backup, or with this directory to keep its readable part. For details, run: zkl-server inspect ${options.dataFolder}`,
     );
   }
 
