@@ -65,7 +65,7 @@ function validityProblem(
 
 function handshakeProblem(
   material: TlsMaterial,
-  { tls, members, join, isInitial, ownAddress }: ServerOptions,
+  { tls, members, join, isInitial, ownAddress, acceptsNewMembers }: ServerOptions,
   outcome: HandshakeOutcome,
   isReload: boolean,
 ): TlsProblem | undefined {
@@ -76,12 +76,14 @@ function handshakeProblem(
   const isSingle = members.size === 1 && isInitial && join.length === 0;
   if (isSingle || tls.peers === 'off') {
     const reason = failure ?? noUse ?? (tls.clientCertificates === 'none' ? undefined : noRoot);
-    if (reason === undefined) return undefined;
-    return { message: `TLS connections with clients may fail: ${reason}`, failsCheck: false, isRefused: false };
+    if (reason !== undefined)
+      return { message: `TLS connections with clients may fail: ${reason}`, failsCheck: false, isRefused: false };
+    if (tls.peers === 'off' || !acceptsNewMembers) return undefined;
   }
   const reason = failure ?? noRoot ?? noUse ?? whyRejected(outcome) ?? checkName(ownAddress.host, own)?.message;
   if (reason === undefined) return undefined;
-  const isRequired = tls.peers === 'required';
+  // The options of a single server do not show whether others have joined, so it only warns.
+  const isRequired = tls.peers === 'required' && !isSingle;
   return {
     message: `new TLS connections with peers will fail: ${reason}`,
     failsCheck: isRequired,

@@ -54,7 +54,7 @@ const own = await issue('own', 300, issuing);
 type Files = readonly [presented: readonly Issued[], trusted?: readonly Issued[]];
 const GOOD: Files = [[own, issuing], [root]];
 
-function setUp(initial: Files, tls: ServerOptionsInput['tls'] = { peers: 'required' }) {
+function setUp(initial: Files, tls: ServerOptionsInput['tls'] = { peers: 'required' }, more: ServerOptionsInput = {}) {
   const folder = mkdtempSync(join(tmpdir(), 'zkl-tls-'));
   const [certFile, keyFile, caFile] = [join(folder, 'cert'), join(folder, 'key'), join(folder, 'ca')];
   const write = ([presented, trusted = []]: Files): void => {
@@ -66,6 +66,7 @@ function setUp(initial: Files, tls: ServerOptionsInput['tls'] = { peers: 'requir
   const options = resolveOptions({
     members: '1=127.0.0.1:7001,2=127.0.0.1:7002',
     tls: { mode: 'required', certFile, keyFile, caFile: initial[1] && caFile, ...tls },
+    ...more,
   });
   const errors: string[] = [];
   const logger: Logger = { ...silentLogger, error: ({ event }, message) => errors.push(`${event}: ${message ?? ''}`) };
