@@ -170,3 +170,11 @@ it.each([
   facts.respondsAtAddress = 'leader';
   expect(await controller.handle(request)).toMatchObject({ kind: 'done' });
 });
+
+it('logs no wildcard address with the first removal', async () => {
+  const { controller, changes } = lead({ serverId: 1, members: '1=0.0.0.0:7001,2=localhost:7002,3=localhost:7003' });
+  const reply = await controller.handle({ kind: 'remove', ids: [3] });
+  expect(reply).toMatchObject({ kind: 'refused', message: expect.stringContaining('advertise on server 1') as string });
+  expect(changes).toEqual([]);
+  expect(await controller.handle({ kind: 'remove', ids: [1] })).toMatchObject({ kind: 'done' });
+});

@@ -187,7 +187,15 @@ export class MembersController {
   }
 
   async #change(plan: Plan): Promise<LeaderReply> {
-    return plan.kind === 'change' ? (this.#refusalOfChanges ?? this.#commit(plan)) : plan;
+    if (plan.kind !== 'change') return plan;
+    // Only the first list can have such an address, since it is copied from the options.
+    const wildcard = plan.members.find(
+      ({ id, address }) => !plan.removed?.includes(id) && isWildcard(parseAddress(address).host),
+    );
+    if (wildcard === undefined) return this.#refusalOfChanges ?? this.#commit(plan);
+    return refused(
+      `No server can connect to ${wildcard.address}, so nothing was changed. Set advertise on server ${wildcard.id}, and restart it.`,
+    );
   }
 
   async #commit({ id, voters, members, removed = [] }: Extract<Plan, { kind: 'change' }>): Promise<LeaderReply> {
