@@ -115,6 +115,24 @@ describe('a cluster whose members change', () => {
     await changing.untilMembers([1, 2, 3]);
   });
 
+  it('follows a member that moves after it has missed a change, and a leader that moves', async () => {
+    await using cleanup = new Cleanup();
+    const changing = await ChangingCluster.start(cleanup, 1);
+    const { cluster } = changing;
+    await changing.run(2);
+    await changing.untilMembers([1], [2]);
+    await cluster.kill([2]);
+    for (const id of [1, 2]) {
+      const advertise = (cluster.members[id] = `127.0.0.1:${await freePort()}`);
+      await changing.run(id, { advertise });
+      await until('the new address', async () => {
+        const list = cluster.server(1).status().serving ? await changing.rpc(1).listMembers({}) : undefined;
+        return list?.members[id - 1]?.address === advertise;
+      });
+    }
+    await changing.untilMembers([1], [2]);
+  });
+
   it("gives a silent voter's vote to a new server, but never to an observer by choice", async () => {
     await using cleanup = new Cleanup();
     const changing = await ChangingCluster.start(cleanup, 3, { timing: { replaceAfterMs: 2_000 } });

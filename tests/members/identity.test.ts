@@ -91,6 +91,26 @@ it('removed initial members without data return through a leader that they do no
   await expectDataOn(changing, 3);
 });
 
+it('a removed server returns only after the new owner of its id is removed', async () => {
+  await using cleanup = new Cleanup();
+  const changing = await ChangingCluster.start(cleanup, 3);
+  const { cluster } = changing;
+  await cluster.client().create('/kept');
+  await cluster.untilConverged();
+  await cluster.kill([3]);
+  await changing.rpc(1).removeMembers({ serverIds: [3] });
+  await changing.run(4, { serverId: 3 });
+  await changing.untilMembers([1, 2, 3]);
+  await cluster.kill([4]);
+
+  const former = await changing.run(3);
+  await cluster.log.untilMessage('announce_failed', 'The id is in use');
+  expect(former.status().serving).toBe(false);
+  await changing.rpc(1).removeMembers({ serverIds: [3] });
+  await changing.untilMembers([1, 2, 3]);
+  await expectDataOn(changing, 3);
+});
+
 it('an older copy is recognized by a leader that joined after the copy was made', async () => {
   await using cleanup = new Cleanup();
   const changing = await ChangingCluster.start(cleanup, 3);

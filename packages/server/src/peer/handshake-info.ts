@@ -32,7 +32,7 @@ export interface HandshakeInfo {
   /** True if the sender's options would let it bootstrap a cluster after it has lost its data. */
   readonly mayBootstrap: boolean;
   readonly address: string;
-  /** The sender's address in its own member list. Empty if that list does not have the sender. */
+  /** The sender's address in its own member list. Empty if it has none, or is at level 0. */
   readonly listedAddress: string;
   /**
    * True if the sender only wants the receiver's handshake info, and will then close the

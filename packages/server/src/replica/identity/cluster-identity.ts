@@ -224,6 +224,7 @@ export class ClusterIdentity implements HandshakeHooks {
     const found = this.#recovered;
     const known = remembered(to);
     const dataIncarnation = this.#peerIncarnations.get(to);
+    const listed = membership.currentList.members.find(({ id }) => id === membership.selfId);
     const levelPrepared = Math.max(rules.level, (logStore.format ?? 1) - 1);
     return {
       release: VERSION,
@@ -237,7 +238,8 @@ export class ClusterIdentity implements HandshakeHooks {
       isRestoring: membership.isRestoring,
       mayBootstrap: options.initialClusterState !== 'existing',
       address: formatAddress(options.ownAddress),
-      listedAddress: membership.currentList.members.find(({ id }) => id === membership.selfId)?.address ?? '',
+      // At level 0 the digests need the room in the frame.
+      listedAddress: levelPrepared > 0 ? (listed?.address ?? '') : '',
       isQuery,
       logRecovered: found !== undefined,
       serving: status?.serving === true && this.#conflictReason === undefined && !membership.isRestoring,

@@ -198,3 +198,13 @@ it('without a caFile, refuses an expired issuer but not an expired cross-certifi
   await reload([[own, issuing, crossSigned]]);
   expect(errors.map((line) => line.split(':')[0])).toEqual(['reload_failed', 'certificate_invalid']);
 });
+
+it('warns a single server of a certificate that peers would reject, if it accepts new members', async () => {
+  const single = { members: '1=localhost:7001' };
+  const tls = { peers: 'required' } as const;
+  expect(await setUp(GOOD, tls, single).check()).toEqual([]);
+  const { check, start, errors } = setUp(GOOD, tls, { ...single, peerSecret: '0123456789abcdef' });
+  expect(await check()).toEqual([expect.stringContaining('connections with peers will fail')]);
+  await start();
+  expect(errors).toEqual([expect.stringContaining('certificate_invalid')]);
+});
