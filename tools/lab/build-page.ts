@@ -1,4 +1,4 @@
-import type { Plugin } from 'esbuild';
+import type { BuildOptions, Plugin } from 'esbuild';
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { bundle, ROOT } from './bundle.js';
@@ -17,11 +17,30 @@ export const PAGE_START = `<!doctype html>
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <link rel="icon" href="data:image/svg+xml,%3Csvg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 16 16'%3E%3Cpath fill='%232b62cc' d='M2 14 0 4l5 3 3-6 3 6 5-3-2 10z'/%3E%3C/svg%3E">`;
 
+/** JSX as calls of `h`, which are shorter than those of the automatic runtime. */
+const COMPACT_JSX: BuildOptions = {
+  tsconfigRaw: { compilerOptions: { jsx: 'react', jsxFactory: 'h', jsxFragmentFactory: 'Fragment' } },
+  inject: ['preact'],
+};
+
+/** The page never prints the simulator's trace, so the minifier may drop the code for its text. */
+const withoutTraceText: Plugin = {
+  name: 'without-trace-text',
+  setup(bundler) {
+    bundler.onLoad({ filter: /simulator.src.*\.ts$/ }, ({ path }) => ({
+      contents: readFileSync(path, 'utf8')
+        .replace(/[\w.#]*\btrace\.isPrinted\b/g, 'false')
+        .replace(/[\w.#]*\btrace\.line\(/g, 'false && $&'),
+      loader: 'ts',
+    }));
+  },
+};
+
 /** Builds the lab as one self-contained HTML file, which also opens from disk. */
 export async function buildPage({ docsUrl, plugins = [] }: PageOptions = {}): Promise<string> {
   const define = { BUILT_IN: JSON.stringify({ stories: readStories(), docsUrl }) };
   const [script, style] = await Promise.all([
-    bundle('packages/lab/src/page/main.tsx', { define, plugins }),
+    bundle('packages/lab/src/page/main.tsx', { ...COMPACT_JSX, define, plugins: [...plugins, withoutTraceText] }),
     bundle('packages/lab/src/page/styles/page.css'),
   ]);
   return `${PAGE_START}
@@ -35,10 +54,16 @@ export async function buildPage({ docsUrl, plugins = [] }: PageOptions = {}): Pr
 `;
 }
 
-/** The stories without their expected output, which the page computes by running them. */
+/**
+ * The stories without their expected output, which the page computes by running them. Blank lines
+ * and line breaks within comments do not affect the slides, so they are removed too.
+ */
 function readStories(): Record<string, string> {
   const folder = join(ROOT, 'packages/consensus/testdata');
-  const read = (name: string): string => readFileSync(join(folder, name), 'utf8').replace(/^----\n(?:.+\n)*/gm, '');
+  const read = (name: string): string =>
+    readFileSync(join(folder, name), 'utf8')
+      .replace(/^----\n(?:.+\n)*|^\n/gm, '')
+      .replace(/(?<=^#.*)\n# /gm, ' ');
   const names = readdirSync(folder).filter((name) => name.endsWith('.txt'));
   return Object.fromEntries(names.sort().map((name) => [basename(name, '.txt'), read(name)]));
 }

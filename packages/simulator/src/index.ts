@@ -1,4 +1,5 @@
-export { runMany, runSeed, type RunManyOptions, type RunOptions, type RunResult, type Totals } from './core/level.js';
+export { runMany, type RunManyOptions, type Totals } from './core/level.js';
+export { runSeed, type RunOptions, type RunResult } from './core/run-seed.js';
 export {
   runManyNodes,
   runNodeSeed,

@@ -54,21 +54,25 @@ export interface Outcome {
   readonly history?: readonly HistoryRecord[];
 }
 
+/** The part of a level that is needed to run a seed. */
+export interface SeedRunner<S extends CommonSettings, R extends Run<S>, O extends Outcome> {
+  drawSettings(seed: number, options: DrawOptions<S>): S;
+  /** Sets a run up. Nothing has happened in it yet. */
+  prepare(settings: S, print?: Print): R;
+  outcomeOf(run: R): O;
+}
+
 /**
  * One level of the simulation. The runner, the minimiser and the command line are the same for all
  * levels. This is all that they know of each.
  */
-export interface Level<S extends CommonSettings, R extends Run<S>, O extends Outcome> {
+export interface Level<S extends CommonSettings, R extends Run<S>, O extends Outcome> extends SeedRunner<S, R, O> {
   readonly name: LevelName;
   /** Whether its runs make promises. Those that make none take less time. */
   readonly hasPromises: boolean;
   /** How many seeds are run when nobody says how many. */
   readonly seeds: number;
   readonly plantedBugs: readonly PlantedBug<S>[];
-  drawSettings(seed: number, options: DrawOptions<S>): S;
   /** Settings that are milder in one respect each. What saves most time comes first. */
   milderSettings(settings: S): Iterable<Partial<S>>;
-  /** Sets a run up. Nothing has happened in it yet. */
-  prepare(settings: S, print?: Print): R;
-  outcomeOf(run: R): O;
 }

@@ -1,5 +1,5 @@
 import { switchPlantedBugs } from './planted-switches.js';
-import type { CommonSettings, DrawOptions, Level, Outcome, Print, Run } from './level.js';
+import type { CommonSettings, DrawOptions, Level, Outcome, Print, Run, SeedRunner } from './level.js';
 import { runEvents, runEventsAtOnce } from './run-events.js';
 
 export interface RunOptions<S> extends DrawOptions<S> {
@@ -39,7 +39,7 @@ export async function runSeed<S extends CommonSettings, R extends Run<S>, O exte
 
 /** The same for a level whose runs make no promises. */
 export function runSeedAtOnce<S extends CommonSettings, R extends Run<S>, O extends Outcome>(
-  level: Level<S, R, O>,
+  level: SeedRunner<S, R, O>,
   seed: number,
   options: RunOptions<S> = {},
 ): RunResult<S, O> {
@@ -54,7 +54,7 @@ export function runSeedAtOnce<S extends CommonSettings, R extends Run<S>, O exte
 
 /** Sets the run of a seed up, to be stepped with `runEvents`. One at a time in a process. */
 export function prepareSeed<S extends CommonSettings, R extends Run<S>, O extends Outcome>(
-  level: Level<S, R, O>,
+  level: SeedRunner<S, R, O>,
   seed: number,
   { print, ...options }: RunOptions<S> = {},
 ): R {
@@ -64,7 +64,7 @@ export function prepareSeed<S extends CommonSettings, R extends Run<S>, O extend
 }
 
 function resultOf<S extends CommonSettings, R extends Run<S>, O extends Outcome>(
-  level: Level<S, R, O>,
+  level: SeedRunner<S, R, O>,
   run: R,
   thrown?: unknown,
 ): RunResult<S, O> {

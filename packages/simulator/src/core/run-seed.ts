@@ -1,0 +1,33 @@
+/**
+ * Runs a seed of the core. This is separate from `CORE_LEVEL` so that the lab's bundle omits what
+ * only `vopr` needs: the table of planted bugs, and the minimiser's settings.
+ */
+import { ALL_CHECKERS } from './checkers/all-checkers.js';
+import { CoreCluster } from './cluster.js';
+import type { Outcome, SeedRunner } from '../shared/level.js';
+import { runSeedAtOnce, type RunOptions as Options, type RunResult as Result } from '../shared/run-seed.js';
+import { drawSettings, type Settings } from './settings.js';
+
+export interface CoreOutcome extends Outcome {
+  readonly cluster: CoreCluster;
+}
+
+export type RunOptions = Options<Settings>;
+export type RunResult = Result<Settings, CoreOutcome>;
+
+export const CORE_RUNNER: SeedRunner<Settings, CoreCluster, CoreOutcome> = {
+  drawSettings,
+  prepare: (settings, print) => new CoreCluster(settings, ALL_CHECKERS, print),
+  outcomeOf: (cluster) => ({
+    committed: cluster.committed.length,
+    operations: cluster.workload.readsServed,
+    simulatedSeconds: cluster.simulatedSeconds,
+    counts: cluster.counts,
+    cluster,
+  }),
+};
+
+/** Runs one seed of the core to its end, or to the first property that does not hold. */
+export function runSeed(seed: number, options?: RunOptions): RunResult {
+  return runSeedAtOnce(CORE_RUNNER, seed, options);
+}
