@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { idsOf } from '../replica/identity/recovered-log.js';
+import { idsOf } from '../options/members.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 import { restore } from '../restore-server.js';
 import { STANDARD_INPUT } from '../backup/frames.js';
@@ -80,7 +80,7 @@ function describe(report: RestoreReport, nextSteps: readonly string[]): string {
 }
 
 function nextStepsOf({ oldDataFolder }: RestoreReport, options: ServerOptions): string[] {
-  const ids = idsOf(options).filter((id) => id !== options.serverId);
+  const ids = idsOf(options.members).filter((id) => id !== options.serverId);
   const others = `server${ids.length === 1 ? '' : 's'} ${ids.join(', ')}`;
   return [
     ids.length > 0 && `On ${others}: move the data directory away, if there is one. Do not restore there.`,

@@ -1,4 +1,5 @@
-import { formatAddress, MEMBERS_MAX, parseAddress, parseMembers, type MemberAddress, type Members } from './members.js';
+import { MEMBERS_MAX } from '@zkl/consensus';
+import { formatAddress, parseAddress, parseMembers, type MemberAddress, type Members } from './members.js';
 import { boolean, parsed } from './option-kinds.js';
 
 /** The options that name the cluster's servers, and this server's place among them. */

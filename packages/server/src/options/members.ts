@@ -1,4 +1,4 @@
-import { SERVER_ID_MAX, type ServerId } from '@zkl/consensus';
+import { MEMBERS_MAX, SERVER_ID_MAX, type ServerId } from '@zkl/consensus';
 
 /** The address at which peers and clients reach a server. */
 export interface MemberAddress {
@@ -10,12 +10,6 @@ export interface MemberAddress {
 
 /** The addresses of a cluster's servers, by server id. */
 export type Members = ReadonlyMap<ServerId, MemberAddress>;
-
-/**
- * Maximum number of servers in a cluster. Every write needs a majority, so more servers would only
- * make writes slower.
- */
-export const MEMBERS_MAX = 31;
 
 /**
  * Parses members from `1=host:port,2=host:port`, from an object or Map of id to `host:port`, or
@@ -98,6 +92,11 @@ export function formatAddress(address: MemberAddress): string {
 export function memberAt(members: Members, address: MemberAddress): ServerId | undefined {
   const wanted = formatAddress(address).toLowerCase();
   return [...members].find(([, other]) => formatAddress(other).toLowerCase() === wanted)?.[0];
+}
+
+/** The ids of the members, in ascending order. */
+export function idsOf(members: Members): ServerId[] {
+  return [...members.keys()].sort((a, b) => a - b);
 }
 
 /** True for names and addresses that only this machine can reach. */

@@ -7,7 +7,7 @@ import { zxidFromBigint, zxidToBigint } from '../base/zxid-codec.js';
 import { statePointFromMessage, statePointToMessage } from './digest-codec.js';
 import { FRAME } from './frame.js';
 import type { FrameCursor } from './frame-cursor.js';
-import { FrameWriter } from './frame-writer.js';
+import { frameOf } from './handshake-codec.js';
 import { PeerError } from './peer-error.js';
 
 /**
@@ -30,12 +30,10 @@ export function encodeHandshakeInfo(info: HandshakeInfo, key: HandshakeInfoKey):
 
 /** Wraps already encoded handshake info in a frame, together with its HMAC. */
 export function frameHandshakeInfo(body: Uint8Array, key: HandshakeInfoKey): Buffer {
-  const writer = new FrameWriter();
-  writer.open(FRAME.handshakeInfo, PROOF_BYTES + body.byteLength);
-  writer.bytes(proofOf(key, body));
-  writer.bytes(body);
-  writer.seal(0);
-  return Buffer.concat(writer.take());
+  return frameOf(FRAME.handshakeInfo, PROOF_BYTES + body.byteLength, (writer) => {
+    writer.bytes(proofOf(key, body));
+    writer.bytes(body);
+  });
 }
 
 export function decodeHandshakeInfo(cursor: FrameCursor, key: HandshakeInfoKey): HandshakeInfo {

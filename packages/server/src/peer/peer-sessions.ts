@@ -1,5 +1,4 @@
-import type { ServerId } from '@zkl/consensus';
-import { MEMBERS_MAX } from '../options/members.js';
+import { MEMBERS_MAX, type ServerId } from '@zkl/consensus';
 import type { FrameSocket } from './frame-socket.js';
 import type { IncomingPeer } from './handshake.js';
 import type { PeerDirectory } from './peer-directory.js';

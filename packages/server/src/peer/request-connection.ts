@@ -22,7 +22,7 @@ const REDIRECTS_MAX = 3;
 const FRAME_BYTES_MAX = 16 * 1024;
 
 /** When to give up on a request connection. */
-interface Patience {
+interface RequestLimits {
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
 }
@@ -34,13 +34,13 @@ export async function askLeader(
   addresses: readonly MemberAddress[],
   request: MemberRequest,
   dial: (address: MemberAddress) => Promise<Dialled>,
-  patience: Patience,
+  limits: RequestLimits,
 ): Promise<LeaderReply> {
   let retry: LeaderReply | undefined;
   const failures: PeerError[] = [];
   for (const address of addresses) {
     try {
-      const reply = await askAt(address, request, dial, patience);
+      const reply = await askAt(address, request, dial, limits);
       if (reply.kind !== 'retry') return reply;
       retry = reply;
     } catch (error) {
@@ -61,12 +61,12 @@ async function askAt(
   first: MemberAddress,
   request: MemberRequest,
   dial: (address: MemberAddress) => Promise<Dialled>,
-  patience: Patience,
+  limits: RequestLimits,
 ): Promise<LeaderReply> {
   let address = first;
   for (let redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
     const { frames } = await dial(address);
-    limit(frames, patience);
+    limit(frames, limits);
     frames.write([encodeMemberRequest(request)]);
     const reply = await read(frames, FRAME.memberReply, decodeMemberReply);
     frames.close(completed());
@@ -82,9 +82,9 @@ async function askAt(
 export async function serveRequest(
   frames: FrameSocket,
   handle: (request: MemberRequest, reply: (reply: MemberReply) => void) => void,
-  patience: Patience,
+  limits: RequestLimits,
 ): Promise<void> {
-  limit(frames, patience);
+  limit(frames, limits);
   const request = await read(frames, FRAME.memberRequest, decodeMemberRequest);
   if (request instanceof PeerError) frames.refuse(request);
   else {
@@ -106,7 +106,7 @@ async function read<T>(frames: FrameSocket, kind: number, decode: (cursor: Frame
   }
 }
 
-function limit(frames: FrameSocket, { timeoutMs, signal }: Patience): void {
+function limit(frames: FrameSocket, { timeoutMs, signal }: RequestLimits): void {
   frames.frameBytesMax = FRAME_BYTES_MAX;
   const cancel = (): void => frames.close(new PeerError('LINK_CLOSED', 'the request timed out or was cancelled'));
   const timer = setTimeout(cancel, signal.aborted ? 0 : timeoutMs);

@@ -50,7 +50,7 @@ it('keeps the committed list while a later one is appended and truncated', () =>
   logList(membership, memberListOf([[1]], [2]));
   const committed = membership.committed!;
   logList(membership, memberListOf([[1]], [2, 3]), false);
-  expect([membership.ids, [...membership.committedMembers.keys()]]).toEqual([
+  expect([membership.ids, membership.committedList.members.map(({ id }) => id)]).toEqual([
     [1, 2, 3],
     [1, 2],
   ]);

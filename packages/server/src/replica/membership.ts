@@ -1,5 +1,5 @@
 import { compareZxid, Quorums, type LoggedMemberList, type MemberList, type ServerId, type Zxid } from '@zkl/consensus';
-import { formatAddress, parseAddress, type Members } from '../options/members.js';
+import { formatAddress, idsOf, parseAddress, type Members } from '../options/members.js';
 
 /** The latest member list in a log, which is in effect even before it is committed. */
 type LatestList = LoggedMemberList & { readonly isCommitted: boolean };
@@ -30,7 +30,7 @@ export class Membership {
 
   /** The configured ids in ascending order, or none if this server is not among them. */
   get initialIds(): readonly ServerId[] {
-    return [...this.#initial.keys()].sort((a, b) => a - b);
+    return idsOf(this.#initial);
   }
 
   /** The zxid of the latest logged list, committed or not. */
@@ -40,7 +40,7 @@ export class Membership {
 
   /** The latest logged list, committed or not. Without one, the initial members as a list. */
   get currentList(): MemberList {
-    return this.#latest?.list ?? this.#initialList;
+    return this.#latest?.list ?? initialListOf(this.#initial);
   }
 
   /** The latest list that is known to be committed. */
@@ -54,17 +54,7 @@ export class Membership {
   }
 
   get committedList(): MemberList {
-    return this.#committed?.list ?? this.#initialList;
-  }
-
-  get committedMembers(): Members {
-    return this.#membersOf(this.#committed);
-  }
-
-  get #initialList(): MemberList {
-    const ids = this.initialIds;
-    const members = ids.map((id) => ({ id, address: formatAddress(this.#initial.get(id)!), wantsVote: true }));
-    return { voters: [ids], members, removed: [], highestId: Math.max(0, ...ids) };
+    return this.#committed?.list ?? initialListOf(this.#initial);
   }
 
   /** The ids of all members, in ascending order. */
@@ -109,7 +99,10 @@ export class Membership {
     if (!isNewer && latest?.list === this.#latest?.list && latest?.isCommitted === this.#latest?.isCommitted) return;
     if (isNewer) this.#committed = known;
     this.#latest = latest;
-    this.#members = this.#membersOf(latest);
+    this.#members =
+      latest === undefined
+        ? this.#initial
+        : new Map(latest.list.members.map(({ id, address }) => [id, parseAddress(address)]));
     this.#quorums = latest === undefined ? Quorums.ofVoters(this.initialIds) : Quorums.of(latest.list);
     for (const listener of this.#listeners) listener();
   }
@@ -118,11 +111,13 @@ export class Membership {
   onChange(listener: () => void): void {
     this.#listeners.push(listener);
   }
+}
 
-  #membersOf(logged: LoggedMemberList | undefined): Members {
-    if (logged === undefined) return this.#initial;
-    return new Map(logged.list.members.map(({ id, address }) => [id, parseAddress(address)]));
-  }
+/** The member list in which all of the configured servers are voters. */
+export function initialListOf(configured: Members): MemberList {
+  const ids = idsOf(configured);
+  const members = ids.map((id) => ({ id, address: formatAddress(configured.get(id)!), wantsVote: true }));
+  return { voters: [ids], members, removed: [], highestId: Math.max(0, ...ids) };
 }
 
 /** Whether `has` is true for more than half of `ids`. */

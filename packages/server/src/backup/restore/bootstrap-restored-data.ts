@@ -3,9 +3,9 @@ import type { RestoredData } from '@zkl/log-store';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import { encodeCommand, LEVEL_OF_MEMBERS, LEVEL_WITHOUT_POLICY } from '@zkl/wire';
 import { ServerError } from '../../base/server-error.js';
-import { idsOf } from '../../replica/identity/recovered-log.js';
+import { initialListOf } from '../../replica/membership.js';
 import { newDataIncarnation } from '../../replica/identity/ids.js';
-import { formatAddress } from '../../options/members.js';
+import { idsOf } from '../../options/members.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 
 /** Number of sessions that one write expires. */
@@ -57,7 +57,7 @@ export function bootstrapRestoredData(
     memberList,
     // A single server adopts its first epoch when it starts, which marks the directory as used.
     hardState: { acceptedEpoch: epoch, currentEpoch: options.members.size > 1 ? epoch : 0 },
-    notes: { history, parent, members: idsOf(options).join(','), life: newDataIncarnation() },
+    notes: { history, parent, members: idsOf(options.members).join(','), life: newDataIncarnation() },
     format: level + 1,
     segmentBytes: options.limits.logSegmentBytes,
   };
@@ -74,11 +74,11 @@ function memberListOf(
   { epoch, highestId = 0 }: RestoredIdentity,
   options: ServerOptions,
 ): LoggedMemberList | undefined {
-  const ids = idsOf(options);
-  if (ids.length === 1 && options.join.length === 0) return undefined;
-  const members = ids.map((id) => ({ id, address: formatAddress(options.members.get(id)!), wantsVote: true }));
+  const { size } = options.members;
+  if (size === 1 && options.join.length === 0) return undefined;
+  const list = initialListOf(options.members);
   return {
-    zxid: { epoch, counter: ids.length > 1 ? 0 : 1 },
-    list: { voters: [[options.serverId]], members, removed: [], highestId: Math.max(highestId, ...ids) },
+    zxid: { epoch, counter: size > 1 ? 0 : 1 },
+    list: { ...list, voters: [[options.serverId]], highestId: Math.max(highestId, list.highestId) },
   };
 }

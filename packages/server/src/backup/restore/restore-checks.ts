@@ -6,9 +6,8 @@ import { LEVEL_OF_MEMBERS } from '@zkl/wire';
 import { BackupError } from '../index.js';
 import { ServerError } from '../../base/server-error.js';
 import { toServerError } from '../../base/to-server-error.js';
-import { idsOf } from '../../replica/identity/recovered-log.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
-import { formatAddress } from '../../options/members.js';
+import { formatAddress, idsOf } from '../../options/members.js';
 import { limitsToRaise } from '../../options/message-sizes.js';
 import type { RestoreRequest } from './restore-types.js';
 import type { Source } from './source.js';
@@ -75,7 +74,7 @@ export function warningsOf(
   },
 ): string[] {
   const warnings = [...source.warnings];
-  const [before, now] = [source.memberIds.toSorted((a, b) => a - b).join(', '), idsOf(options).join(', ')];
+  const [before, now] = [source.memberIds.toSorted((a, b) => a - b).join(', '), idsOf(options.members).join(', ')];
   if (before !== '' && before !== now) {
     warnings.push(
       `The members were ${before}, and are ${now} now. If that is a mistake, restore again with --members.`,

@@ -10,13 +10,7 @@ import {
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import { decodeCommand } from '@zkl/wire';
 import { ServerError } from '../../base/server-error.js';
-import type { ServerOptions } from '../../options/resolve-options.js';
 import { hexOf } from './ids.js';
-
-/** The member ids in the options, in ascending order, for commands that run without a server. */
-export function idsOf({ members }: ServerOptions): ServerId[] {
-  return [...members.keys()].sort((a, b) => a - b);
-}
 
 /**
  * Throws if the configured member ids differ from `before`, the comma-separated ids that the data

@@ -1,4 +1,4 @@
-import { formatZxid, type NodeStatus } from '@zkl/consensus';
+import { formatZxid, type Member, type NodeStatus } from '@zkl/consensus';
 import { zxidToBigint } from '../../base/zxid-codec.js';
 import { formatAddress } from '../../options/members.js';
 import type { ClusterView } from '../cluster-view.js';
@@ -65,7 +65,7 @@ export class OwnMembership {
     clearInterval(this.#timer);
   }
 
-  /** Ends announcing for this process, and resolves when no announcement is on its way any more. */
+  /** Ends announcing for this process, and resolves when no announcement is in flight. */
   async withdraw(): Promise<void> {
     this.#settle();
     await this.#announcing;
@@ -78,10 +78,9 @@ export class OwnMembership {
     if (caughtUp && this.#isListedAsConfigured) this.#settle();
     if (caughtUp && membership.isSettled) this.#logList();
     view.membersZxid = committed === undefined ? 0n : zxidToBigint(committed.zxid);
-    const isStranger =
-      role !== 'leading' && !membership.members.has(selfId) && !membership.committedMembers.has(selfId);
-    const asStranger = memory.isSettled && (caughtUp || this.#withheld === REMOVED) ? REMOVED : JOINING;
-    const withheld = membership.isRestoring ? RESTORING : isStranger ? asStranger : undefined;
+    const isUnlisted = role !== 'leading' && !membership.members.has(selfId) && this.#committedEntry === undefined;
+    const unlistedReason = memory.isSettled && (caughtUp || this.#withheld === REMOVED) ? REMOVED : JOINING;
+    const withheld = membership.isRestoring ? RESTORING : isUnlisted ? unlistedReason : undefined;
     const isNew = withheld !== this.#withheld;
     view.withhold('membership', (this.#withheld = withheld));
     // The list that admits this server may be committed and still on its way here.
@@ -95,9 +94,14 @@ export class OwnMembership {
     this.#dependencies.logger.warn({ event: 'not_a_member' }, message);
   }
 
+  get #committedEntry(): Member | undefined {
+    const { committedList, selfId } = this.#dependencies.membership;
+    return committedList.members.find(({ id }) => id === selfId);
+  }
+
   get #isListedAsConfigured(): boolean {
-    const { membership, options } = this.#dependencies;
-    const own = membership.committedList.members.find(({ id }) => id === membership.selfId);
+    const { options } = this.#dependencies;
+    const own = this.#committedEntry;
     return (
       own?.address.toLowerCase() === formatAddress(options.ownAddress).toLowerCase() &&
       own.wantsVote !== options.observer
@@ -118,15 +122,12 @@ export class OwnMembership {
 
   async #announce(): Promise<void> {
     const { options, requests, memory, logger } = this.#dependencies;
-    const request = {
-      kind: 'announce',
-      address: formatAddress(options.ownAddress),
-      wantsVote: !options.observer,
-    } as const;
+    const address = formatAddress(options.ownAddress);
+    const request = { kind: 'announce', address, wantsVote: !options.observer } as const;
     const result = await requests.send(request, performance.now() + ANNOUNCE_FOR_MS, () => memory.isSettled);
     if (typeof result === 'number') this.#settle();
     else if (!memory.isSettled && result.code !== 'SHUTTING_DOWN' && this.#throttle.isDue(result.message ?? '')) {
-      const message = `the cluster has not accepted this server at ${request.address}; retrying: ${result.message}`;
+      const message = `the cluster has not accepted this server at ${address}; retrying: ${result.message}`;
       logger.warn({ event: 'announce_failed', code: result.code }, message);
     }
   }
