@@ -1,4 +1,4 @@
-/** Stands in for the Kubernetes API server: it serves StatefulSets to those whom a Role allows. */
+/** A fake Kubernetes API server. It serves StatefulSets to the accounts that a Role allows. */
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';

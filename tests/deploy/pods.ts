@@ -55,7 +55,7 @@ export interface PodsOptions {
 const SHORT_SESSIONS = { ZKL_TIMING_MAX_SESSION_TIMEOUT_MS: '1000' };
 
 const API_VARIABLES = { KUBERNETES_SERVICE_HOST: '127.0.0.1', KUBERNETES_SERVICE_PORT: '6443' };
-/** Makes the stand-in's Unix socket a port on the loopback interface of a pod. */
+/** Makes the fake API server's Unix socket a port on the loopback interface of a pod. */
 const FORWARDER = `net.createServer((socket) => stream.pipeline(socket, net.connect(process.argv[1]), socket, () => {}))
   .listen(6443, '127.0.0.1', () => console.log('ready'))`;
 

@@ -6,8 +6,8 @@
 /** The format that new folders begin with, and that segments and snapshots have. */
 export const FORMAT_VERSION = 1;
 /**
- * The latest format that a folder's `meta` may tell. It is raised before anything is stored that
- * earlier releases would misread, so that they refuse the directory.
+ * The latest format that a data directory's `meta` may name. It is raised before anything is stored
+ * that earlier releases would misread, so that they refuse the directory.
  */
 export const FORMAT_MAX = 4;
 /** The format of a data directory that may contain member lists. Release 0.2 refuses it. */

@@ -18,7 +18,7 @@ type ByName<T> = Readonly<Record<string, T>>;
 /** The number of a scalar, or the name of a message or an enum. */
 type FieldType = number | string;
 type FullField = readonly [number: number, type: FieldType, label?: 'optional' | 'repeated'];
-/** The type alone stands for a field without a label, whose number is its position. */
+/** The type alone denotes a field without a label, whose number is its position. */
 export type FieldOutline = FieldType | FullField;
 export type MethodOutline = readonly [input: string, output: string, clientStreams: boolean, serverStreams: boolean];
 

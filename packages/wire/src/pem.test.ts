@@ -41,7 +41,7 @@ it.each(['pkcs8', 'sec1'] as const)('says that a %s key is encrypted', (type) =>
   expect(() => readPrivateKey(text, 'f', createPrivateKey)).toThrow('the key in f is encrypted');
 });
 
-it('tells a chain in the wrong order from a wrong key', () => {
+it('distinguishes a chain in the wrong order from a wrong key', () => {
   const chain = ['own', 'ca'].map((name) => ({ checkPrivateKey: (key: string) => key === name }));
   expect(() => checkKeyPair(chain, 'own', 'c', 'k')).not.toThrow();
   expect(() => checkKeyPair(chain, 'ca', 'c', 'k')).toThrow('wrong order: certificate 2');

@@ -51,7 +51,7 @@ export function newMember(id: number, host: string, port: number): ClusterFileMe
  */
 export function serverArgs(folder: string, cluster: ClusterFile, member: ClusterFileMember, isNew: boolean): string[] {
   // Until the log has a member list, all servers must be given the same ids, so a joining server is
-  // left out. Afterwards `--members` only tells the servers of addresses that have changed.
+  // left out. Afterwards `--members` only supplies addresses that have changed.
   const joined = cluster.members.filter(({ isJoining }) => isJoining !== true);
   const members = joined.map((other) => `${other.id}=${addressOf(other)}`).join(',');
   const state = isNew && member.isJoining !== true ? 'always' : cluster.isResized && 'existing';

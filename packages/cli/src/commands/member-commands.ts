@@ -15,7 +15,7 @@ export const memberCommands: readonly CommandSpec[] = [
     teaches:
       'A write needs a majority of the voters. An observer has the data and serves clients, but ' +
       'has no vote. A member counts once it is synchronized with the leader. To add a server, ' +
-      'start it with --join: it begins as an observer, and is promoted when that makes the ' +
+      'start it with --join: it starts as an observer, and is promoted when that makes the ' +
       'number of voters odd. Without a leader, this command shows only the member list.',
     examples: ['members'],
     run: async (context) => showMembers(context, 'members', await readMembers(context)),

@@ -252,7 +252,7 @@ describe('transferLeadership', () => {
     const next = cluster.servers.get(successor)!;
     const writes = [write(leader)];
     const transfer = leader.node.transferLeadership(successor);
-    // The clock stands still from here on.
+    // The clock does not advance from here on.
     for (let turn = 0; turn < 200 && leader.node.status.leader !== successor; turn++) {
       writes.push(write(leader));
       await nextIteration();

@@ -175,7 +175,7 @@ function guess(opening: Buffer): string {
 /** Size of the read buffer. Most log frames are tiny, so reading them one by one would be slow. */
 const READ_BYTES = 1 << 20;
 
-/** The path that stands for standard input, on every platform. */
+/** The path that denotes standard input, on every platform. */
 export const STANDARD_INPUT = '/dev/stdin';
 
 interface Input {

@@ -183,23 +183,23 @@ describe('a server does not connect', () => {
     expect(former.transport.lastError(1)?.message).toContain('zkl members remove 3');
   });
 
-  it('to a stranger while no log has a member list', async () => {
-    const [one, stranger] = [await serverOf(1), await serverOf(2)];
-    stranger.list([one, stranger]);
-    await untilRefused(stranger, one, 'UNKNOWN_SERVER');
+  it('to an unlisted server while no log has a member list', async () => {
+    const [one, unlisted] = [await serverOf(1), await serverOf(2)];
+    unlisted.list([one, unlisted]);
+    await untilRefused(unlisted, one, 'UNKNOWN_SERVER');
   });
 
-  it('to a stranger with a wrong secret', async () => {
-    const [one, stranger] = [await serverOf(1), await serverOf(2, { secret: 'another secret' })];
-    for (const server of [one, stranger]) server.list([one, stranger], 1);
-    await untilRefused(stranger, one, 'BAD_PROOF');
+  it('to an unlisted server with a wrong secret', async () => {
+    const [one, unlisted] = [await serverOf(1), await serverOf(2, { secret: 'another secret' })];
+    for (const server of [one, unlisted]) server.list([one, unlisted], 1);
+    await untilRefused(unlisted, one, 'BAD_PROOF');
   });
 
   it.each([undefined, 1])('to anybody who is not configured if it has no secret (logged list: %s)', async (counter) => {
     const single = await serverOf(1, { secret: undefined, acceptsNewMembers: false });
-    const stranger = await serverOf(2, { secret: undefined });
-    single.list(counter === undefined ? [single] : [single, stranger], counter);
-    stranger.list([single, stranger], 2);
-    await untilRefused(stranger, single, 'UNKNOWN_SERVER');
+    const unlisted = await serverOf(2, { secret: undefined });
+    single.list(counter === undefined ? [single] : [single, unlisted], counter);
+    unlisted.list([single, unlisted], 2);
+    await untilRefused(unlisted, single, 'UNKNOWN_SERVER');
   });
 });

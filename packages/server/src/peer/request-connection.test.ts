@@ -120,7 +120,7 @@ describe('a member request', () => {
 });
 
 describe('a probe', () => {
-  it('tells the process that sent a request from any other', async () => {
+  it('distinguishes the process that sent a request from any other', async () => {
     const leader = await serverThatReplies(1, done);
     const [caller, other] = [await joiner(), await joiner()];
     await caller.transport.askLeader([at(leader)], ANNOUNCE, NEVER);

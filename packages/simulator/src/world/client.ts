@@ -147,7 +147,7 @@ export class WorldClient {
     this.tell('starts');
     for (const client of [this.client, this.listener]) {
       client.onHistory(({ before, now }) => {
-        if (before === now) this.around.violate('no-false-rollback', `${this.name} was told of a rollback`);
+        if (before === now) this.around.violate('no-false-rollback', `${this.name} received a report of a rollback`);
       });
     }
     this.process.soon(() => this.around.program.startActors(this));

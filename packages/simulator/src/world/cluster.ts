@@ -37,7 +37,7 @@ import { WorldSlips } from './slips.js';
 const STEP_MS = 100;
 /** With storage limits below this sum, a few dozen writes purge the log. */
 const PURGED_SOON_BYTES = 20_000;
-/** How long a client may take to fetch a member list that it has been told about. */
+/** How long a client may take to fetch a member list after it is notified of it. */
 const DISCOVERY_MS = 600;
 /** The client slot of the operator's calls. */
 const OPERATOR_SLOT = 50;

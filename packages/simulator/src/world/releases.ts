@@ -32,7 +32,7 @@ export class FirstReleaseStore extends WatchedLogStore implements LogStore {
     const found = await super.open();
     if (super.format === 1) return found;
     await this.close();
-    throw new LogStoreError('FOLDER_FORMAT_UNKNOWN', `the folder has format ${super.format}`);
+    throw new LogStoreError('FOLDER_FORMAT_UNKNOWN', `the data directory has format ${super.format}`);
   }
 
   override get notes(): ReadonlyMap<string, string> {
@@ -54,7 +54,7 @@ export class SecondReleaseStore extends WatchedLogStore implements LogStore {
     const found = await super.open();
     if (firstReleaseFor(this.format) <= SECOND_RELEASE) return found;
     await this.close();
-    throw new LogStoreError('FOLDER_FORMAT_UNKNOWN', `the folder has format ${this.format}`);
+    throw new LogStoreError('FOLDER_FORMAT_UNKNOWN', `the data directory has format ${this.format}`);
   }
 }
 

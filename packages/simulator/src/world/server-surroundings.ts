@@ -15,7 +15,7 @@ export interface WorldServerEvents<Server> {
   onRestored(server: Server, state: ZnodeStateMachine): void;
   /** The run ended by itself: the process exits, and is started again. */
   onExit(server: Server): void;
-  /** A data folder is prepared for a level: earlier releases cannot read it any more. */
+  /** A data directory is prepared for a feature level, so earlier releases cannot read it. */
   onPrepared(format: number): void;
   /** Its state has parted from that of the others, and it puts it aside. */
   onResync(server: Server): void;

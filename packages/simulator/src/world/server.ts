@@ -208,7 +208,7 @@ export class WorldServer {
     if (server !== undefined) this.run!.process.soon(() => void server.expireSession(id));
   }
 
-  /** From now on this run makes another state of each write than the others do, or stops that. */
+  /** Starts or stops applying writes differently, so that this server's state diverges. */
   part(isParting = true): void {
     this.tell(isParting ? 'applies writes in its own way' : 'applies writes like the others');
     this.#partingRun = isParting ? this.run : undefined;

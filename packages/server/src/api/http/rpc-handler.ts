@@ -36,7 +36,7 @@ export interface RpcHandlerOptions extends ConnectRouterOptions {
   readonly expandedBytesMax: number;
 }
 
-/** Stands for all clients of a server that identifies no callers. */
+/** Represents all clients of a server that identifies no callers. */
 const WITHOUT_POLICY = {};
 
 /** Serves the RPC methods through the Connect library. */

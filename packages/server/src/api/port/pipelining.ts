@@ -6,8 +6,8 @@ const WAITING_MAX = 32;
 
 /**
  * Serves the pipelined requests of an HTTP/1.1 connection one after the other. node:http would
- * start thousands at once from one read of the socket, and does not tell those that wait for their
- * turn that the connection has closed.
+ * start thousands at once from one read of the socket, and does not notify the queued requests
+ * that the connection has closed.
  */
 export function oneAtATime(listener: RequestListener): RequestListener {
   const waiting = new WeakMap<Socket, number>();

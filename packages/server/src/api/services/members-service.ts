@@ -68,7 +68,7 @@ function listMembers({ options, replica, ownPort }: MembersServiceDependencies):
   const { membership, node, transport, view, identity } = replica;
   const { selfId, committedList: list } = membership;
   const { status } = node;
-  // Clients replace their endpoints with this list, and those of release 0.2 cannot tell its age.
+  // Clients replace their endpoints with this list, and those of release 0.2 cannot check its age.
   if (list.members.length === 0 || (identity.isListBehind && !status.caughtUp))
     throw toConnectError(LIST_UNKNOWN, view.leaderId);
   const counting = countingIds(status, selfId);

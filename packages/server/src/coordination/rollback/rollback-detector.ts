@@ -5,7 +5,7 @@
  * the cluster has forgotten, or cache data that is gone.
  *
  * Any caller can make up a zxid. A verdict therefore affects only the call that presented the zxid.
- * In particular, a session is not closed: its client is told that it has expired, and stops sending
+ * In particular, a session is not closed: its client receives an expiry error, and stops sending
  * heartbeats.
  */
 import { compareZxid, formatZxid, maxZxid, ZXID_ZERO, type RefusalReason, type Zxid } from '@zkl/consensus';

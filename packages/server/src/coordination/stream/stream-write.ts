@@ -57,7 +57,7 @@ export class StreamWrite {
     return result?.kind === 'error' && result.code === 'CLIENT_FORGOTTEN';
   }
 
-  /** Returns the result to send. That of a new session has the timeout that clients are told. */
+  /** Returns the result to send. That of a new session has the timeout that clients receive. */
   resultFor(permit: Permit | undefined): Result | Uint8Array | undefined {
     if (permit === undefined || (tagOf(this.operation) & KIND_MASK) !== KIND_SESSION_OPEN) return this.result;
     const result = this.#decoded();

@@ -262,9 +262,9 @@ export class ClusterIdentity implements HandshakeHooks {
     const refusal = this.#compare(peer, isOutgoing);
     if (isOutgoing && theirs.logRecovered) this.#recordPeer(from, theirs, refusal === undefined);
     if (isOutgoing && refusal === undefined) this.#adoptUuid(from, theirs);
-    // Until the log is recovered, a peer of another cluster cannot be told from one of this.
+    // Until the log is recovered, this server cannot check which cluster a peer belongs to.
     if (this.#recovered === undefined) return refusal;
-    // Without a peer secret anybody passes the handshake, so a stranger proves nothing.
+    // Without a peer secret anybody passes the handshake, so an unlisted server is not trusted.
     const isAdmitted = this.#options.admits(from, theirs);
     const hasList = isAdmitted && theirs.membersZxid !== undefined;
     if (refusal === undefined && hasList) this.#lists.onPeerInfo(theirs);

@@ -3,7 +3,7 @@
  * `anyone`. Every server must know this, also after a restart or a change of leader, so it has to
  * be in the replicated state. A new field there would need a feature level, and leave sessions
  * unprotected until the cluster reaches it. The mark is therefore the lowest bit of the stored
- * timeout, which every release replicates unchanged. Clients are told the timeout without it.
+ * timeout, which every release replicates unchanged. Clients receive the timeout without it.
  */
 
 import { SESSION_TIMEOUT_MS_MAX } from '@zkl/wire';

@@ -99,7 +99,7 @@ function refused(problem: string): PresentedToken {
 
 /**
  * Quotes a claim for a message, as JSON of limited length in printable ASCII. Use it only for a
- * token whose signature is valid, so that a stranger cannot put text into the log.
+ * token whose signature is valid, so that an unauthenticated caller cannot put text into the log.
  */
 export function quoteClaim(value: unknown): string {
   const text = JSON.stringify(value).replaceAll(
