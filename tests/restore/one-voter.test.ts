@@ -45,7 +45,7 @@ describe.concurrent('a restore of several members', () => {
     await site.kill([1]);
     expect(await site.list()).toContain('/config');
     await site.kill();
-    expect((await lastListOf(site, 2))?.voters.at(-1)).toEqual([1, 2, 3, 4]);
+    expect((await lastListOf(site, 2))?.voters).toEqual([[1, 2, 3, 4]]);
   });
 
   it('does not serve from a directory that release 0.2 restored, and restores it again', async ({ expect }) => {

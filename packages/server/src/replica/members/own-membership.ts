@@ -80,7 +80,9 @@ export class OwnMembership {
     view.membersZxid = committed === undefined ? 0n : zxidToBigint(committed.zxid);
     const isUnlisted = role !== 'leading' && !membership.members.has(selfId) && this.#committedEntry === undefined;
     const unlistedReason = memory.isSettled && (caughtUp || this.#withheld === REMOVED) ? REMOVED : JOINING;
-    const withheld = membership.isRestoring ? RESTORING : isUnlisted ? unlistedReason : undefined;
+    // Under the joint list that ends a restore, every quorum still needs the restored server.
+    const isPromoting = this.#withheld === RESTORING && membership.currentList.voters.length > 1;
+    const withheld = membership.isRestoring || isPromoting ? RESTORING : isUnlisted ? unlistedReason : undefined;
     const isNew = withheld !== this.#withheld;
     view.withhold('membership', (this.#withheld = withheld));
     // The list that admits this server may be committed and still on its way here.
