@@ -15,6 +15,8 @@ export type Project = 'unit' | 'integration' | 'isolated';
 
 /** Files that are too slow for every change. */
 export const NIGHTLY_FILES: readonly string[] = [
+  'packages/simulator/src/world/rollback.test.ts',
+  'tests/auth/bodies.test.ts',
   'tests/cli/cluster-copy.test.ts',
   'tests/cli/demo.test.ts',
   'tests/cli/examples.test.ts',
@@ -23,11 +25,15 @@ export const NIGHTLY_FILES: readonly string[] = [
   'tests/fuzz/fuzz.test.ts',
   'tests/hostile/costly-input.test.ts',
   'tests/lab/page.test.ts',
+  'tests/members/changes.test.ts',
+  'tests/members/identity.test.ts',
   'tests/members/leader-killed.test.ts',
+  'tests/members/refusals.test.ts',
   'tests/members/replace-all.test.ts',
   'tests/members/resize.test.ts',
   'tests/members/upgrade.test.ts',
   'tests/restore/first-transfer.test.ts',
+  'tests/restore/one-voter.test.ts',
   'tests/robustness/disk-faults.test.ts',
   'tests/robustness/injected-failures.test.ts',
   'tests/robustness/network-failures.test.ts',
