@@ -75,7 +75,12 @@ describe.concurrent('after a membership change', () => {
     const own = { dataFolder: cluster.path(2), peerSecret: PEER_SECRET, join: [cluster.members[1]!], advertise };
     const request = { ...own, from: cluster.path(2), wait: false };
     await expect(restoreServer(request)).rejects.toThrow(`add --server-id 2 --members 2=${advertise}`);
-    const { warnings } = await restoreServer({ ...request, serverId: 2, members: { 2: advertise } });
+    const withoutId = { dataFolder: own.dataFolder, from: request.from, wait: false };
+    await expect(restoreServer(withoutId)).rejects.toThrow(/belongs to server 2.*add --server-id 2 --members 2=/);
+    const lines: string[] = [];
+    const onProgress = (line: string): void => void lines.push(line);
+    const { warnings } = await restoreServer({ ...request, serverId: 2, members: { 2: advertise }, onProgress });
+    expect(lines[0]).toContain('Its last write, apart from membership changes, was at');
     expect(warnings).toContainEqual(expect.stringContaining('Server 2 was not a voter'));
 
     // The server starts with its previous options, which have no `members`.

@@ -15,6 +15,7 @@ import {
   checkMembership,
   checkRequest,
   checkSource,
+  explainOtherServer,
   ownerWarnings,
   restoreError,
   warningsOf,
@@ -56,7 +57,9 @@ export async function restore(options: ServerOptions, request: RestoreRequest): 
     await checkMembership(options);
     const until = request.until === undefined ? undefined : parseUntil(request.until, Date.now());
     found = await findSource(request.from, options, until);
-    target = await RestoreTarget.open(options.dataFolder, options);
+    target = await RestoreTarget.open(options.dataFolder, options).catch((error: unknown) =>
+      explainOtherServer(error, options),
+    );
     const report = await prepare(found, target, options, request);
     outcome = 'The restore is not finished, and no data is lost: run it again';
     return { ...report, oldDataFolder: await target.commit() };
@@ -87,7 +90,9 @@ async function prepare(
   const { state, kind, path, highestId } = source;
   const sourceLevel = state.rules.level;
   const { appliedZxid, timeMs, sessionCount } = state;
-  onProgress?.(`Read ${path} up to ${formatZxid(appliedZxid)}, written at ${new Date(timeMs).toISOString()}.`);
+  // A block with a member list has no time.
+  const lastWrite = `Its last write, apart from membership changes, was at ${new Date(timeMs).toISOString()}`;
+  onProgress?.(`Read ${path} up to ${formatZxid(appliedZxid)}. ${lastWrite}.`);
   if (source.isUntilIdle) onProgress?.('warning: --until has no effect, because the source has no later write.');
 
   const { epochMax: replacedEpoch } = await target.past();

@@ -22,3 +22,7 @@ export type LeaderReply =
 
 /** A server's response to a member request. A follower responds with the leader's address. */
 export type MemberReply = LeaderReply | { readonly kind: 'redirect'; readonly address: string };
+
+/** The reason for a request that found no leader to serve it. */
+export const NO_LEADER =
+  'No leader with a quorum is available. Start a majority of the voters, or restore the cluster if they are lost.';

@@ -112,6 +112,25 @@ describe('a member request', () => {
     expect(server.received).toEqual([]);
   });
 
+  it('names the address of a server that has no peer secret', async () => {
+    const address = at(await serverThatReplies(1, done, secretless));
+    const reply = await (await joiner()).transport.askLeader([address], ANNOUNCE, NEVER);
+    const reason = `${formatAddress(address)} has a different peer secret, or none`;
+    expect(reply).toHaveProperty('message', expect.stringContaining(reason));
+  });
+
+  it('reports unreachable servers by address to a server that joins, and else as no leader', async () => {
+    const stopped = await cluster.add(5, { acceptsNewMembers: true });
+    const { transport } = await joiner();
+    await stopped.transport.stop();
+    const ask = (request: MemberRequest) => transport.askLeader([at(stopped)], request, NEVER);
+    expect(await ask(ANNOUNCE)).not.toHaveProperty('message', expect.stringContaining('No leader'));
+    expect(await ask({ kind: 'remove', ids: [2] })).toHaveProperty(
+      'message',
+      expect.stringMatching(/^No leader.*restore/),
+    );
+  });
+
   it('needs no secret between configured servers that have none', async () => {
     const member = await joiner(secretless, 2);
     const leader = await serverThatReplies(1, done, { ...secretless, configured: new Map([[2, at(member)]]) });

@@ -9,7 +9,7 @@ import { FRAME } from './frame.js';
 import type { FrameCursor } from './frame-cursor.js';
 import type { FrameSocket } from './frame-socket.js';
 import { expect } from './handshake.js';
-import type { LeaderReply, MemberReply, MemberRequest } from './member-request.js';
+import { NO_LEADER, type LeaderReply, type MemberReply, type MemberRequest } from './member-request.js';
 import {
   decodeMemberReply,
   decodeMemberRequest,
@@ -52,6 +52,8 @@ export async function askLeader(
   const failure = lasting[0] ?? failures[0];
   if (failure === undefined) return { kind: 'retry', message: 'no other server is known' };
   const { code, message } = failure;
+  // A server that joins may have a wrong address. For a member, no single address is the cause.
+  if (lasting.length === 0 && request.kind !== 'announce') return { kind: 'retry', message: NO_LEADER };
   if (lasting.length < failures.length) return { kind: 'retry', message };
   return { kind: 'refused', code: code === 'VERSION_MISMATCH' ? 'UNIMPLEMENTED' : 'BAD_ARGUMENTS', message };
 }
@@ -65,7 +67,11 @@ async function askAt(
 ): Promise<LeaderReply> {
   let address = first;
   for (let redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
-    const { frames } = await dial(address);
+    const { frames } = await dial(address).catch((error: unknown) => {
+      if (!(error instanceof PeerError) || error.code !== 'BAD_PROOF') throw error;
+      const reason = `the server at ${formatAddress(address)} has a different peer secret, or none`;
+      throw new PeerError(error.code, `${reason} (${error.message})`, { cause: error });
+    });
     limit(frames, limits);
     frames.write([encodeMemberRequest(request)]);
     const reply = await read(frames, FRAME.memberReply, decodeMemberReply);

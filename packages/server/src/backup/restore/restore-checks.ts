@@ -33,13 +33,25 @@ export function checkRequest({ from, afterEpoch = 0, wait = true, copy = false }
 }
 
 /** Rejects the options of a server that joined, since they do not say which cluster to create. */
-export async function checkMembership({ isInitial, serverId, ownAddress, dataFolder }: ServerOptions): Promise<void> {
-  if (isInitial) return;
+export async function checkMembership(options: ServerOptions): Promise<void> {
+  if (options.isInitial) return;
+  const advice = await membersAdvice(options);
+  refuse(`the option members must list the servers of the restored cluster, including this one: ${advice}`);
+}
+
+/** Rethrows `error`. If the data directory has another server id, adds the options to use. */
+export async function explainOtherServer(error: unknown, options: ServerOptions): Promise<never> {
+  if (!(error instanceof LogStoreError) || error.code !== 'FOLDER_OF_OTHER_SERVER') throw error;
+  const message = `${error.message} To restore as the server that owns it, ${await membersAdvice(options)}`;
+  throw new LogStoreError(error.code, message);
+}
+
+async function membersAdvice({ serverId, ownAddress, dataFolder }: ServerOptions): Promise<string> {
   const folder = await readStoppedFolder(dataFolder).catch(() => undefined);
   const id = folder?.identity?.serverId ?? (serverId || 1);
-  refuse(
-    `the option members must list the servers of the restored cluster, including this one: add --server-id ${id} --members ${id}=${formatAddress(ownAddress)}. ` +
-      'Append the other servers to --members, or let them join after the restore',
+  return (
+    `add --server-id ${id} --members ${id}=${formatAddress(ownAddress)}. ` +
+    'Append the other servers to --members, or let them join after the restore'
   );
 }
 

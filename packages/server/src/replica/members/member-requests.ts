@@ -2,9 +2,9 @@ import type { ServerId } from '@zkl/consensus';
 import { outcomeUnknown, rejected, type Failure } from '../../base/failure.js';
 import { formatAddress, type MemberAddress } from '../../options/members.js';
 import type { RemoteIdentity } from '../../peer/handshake.js';
-import type { LeaderReply, MemberReply, MemberRequest } from '../../peer/member-request.js';
+import { NO_LEADER, type LeaderReply, type MemberReply, type MemberRequest } from '../../peer/member-request.js';
 import type { ReplicaCore } from '../replica-core.js';
-import { NO_LEADER, type MembersController } from './members-controller.js';
+import type { MembersController } from './members-controller.js';
 import { refused, retry } from './plan-change.js';
 
 const PAUSE_MIN_MS = 20;

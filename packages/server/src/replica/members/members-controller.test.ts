@@ -178,3 +178,17 @@ it('logs no wildcard address with the first removal', async () => {
   expect(changes).toEqual([]);
   expect(await controller.handle({ kind: 'remove', ids: [1] })).toMatchObject({ kind: 'done' });
 });
+
+it.each([
+  [{ kind: 'lead', id: 3 }, 'Server 3 does not respond'],
+  [{ kind: 'lead', id: 33 }, 'Server 33 is not a member'],
+  [{ kind: 'remove', ids: [2] }, 'no response from server 3'],
+] as const)('refuses %j without retries while voter 3 is silent', async (request, reason) => {
+  const { controller, membership, facts, changes } = lead();
+  logList(membership, memberListOf([[1, 2, 3]]));
+  facts.silentMs.set(3, 5_000);
+  const reply = await controller.handle(request);
+  expect(reply).toMatchObject({ kind: 'refused', message: expect.stringContaining(reason) as string });
+  expect(changes).toEqual([]);
+  expect(await controller.handle({ kind: 'remove', ids: [3] })).toMatchObject({ kind: 'done' });
+});

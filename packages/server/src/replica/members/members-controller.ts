@@ -4,13 +4,14 @@ import { isWildcard } from '../../options/member-options.js';
 import { formatAddress, memberAt, parseAddress } from '../../options/members.js';
 import { isFormerOwner } from '../../peer/former-owner.js';
 import { VERSION_WITH_MEMBERS, type RemoteIdentity } from '../../peer/handshake.js';
-import type { LeaderReply, MemberRequest } from '../../peer/member-request.js';
+import { NO_LEADER, type LeaderReply, type MemberRequest } from '../../peer/member-request.js';
 import type { ClusterIdentity } from '../identity/cluster-identity.js';
 import type { FeatureLevels } from '../levels/feature-levels.js';
 import { levelNeededMessage } from '../levels/level-gate.js';
 import type { ReplicaCore } from '../replica-core.js';
 import { countingIds } from './counting-ids.js';
 import { planAnnouncement, planRemoval, refused, retry, type Plan } from './plan-change.js';
+import { refusalOfSuccessor, refusalOfVoters } from './unavailable-voters.js';
 
 /** How often the leader checks whether an observer should become a voter. */
 const CHECK_EVERY_MS = 100;
@@ -194,7 +195,8 @@ export class MembersController {
     const wildcard = plan.members.find(
       ({ id, address }) => !plan.removed?.includes(id) && isWildcard(parseAddress(address).host),
     );
-    if (wildcard === undefined) return this.#refusalOfChanges ?? this.#commit(plan);
+    const refusal = plan.removed && refusalOfVoters(this.#dependencies, plan.voters);
+    if (wildcard === undefined) return this.#refusalOfChanges ?? refusal ?? this.#commit(plan);
     return refused(
       `No server can connect to ${wildcard.address}, so nothing was changed. Set advertise on server ${wildcard.id}, and restart it.`,
     );
@@ -215,6 +217,8 @@ export class MembersController {
     if (to === undefined && membership.voters.length === 1) return refused('The cluster has no other voter.');
     if (state.rules.level < LEVEL_OF_MEMBERS && !transport.allSpeak(VERSION_WITH_MEMBERS))
       return refused('Leadership can be transferred once all members run release 0.3 or later.', 'UNIMPLEMENTED');
+    const refusal = refusalOfSuccessor(this.#dependencies, to);
+    if (refusal !== undefined) return refusal;
     const id = await node.transferLeadership(to);
     logger.info({ event: 'leadership_transferred', leader: id }, `transferred leadership to server ${id}`);
     return { kind: 'done', id };
@@ -257,9 +261,6 @@ export class MembersController {
     return isDue ? ids : voters;
   }
 }
-
-/** The reason for a request that found no leader to serve it. */
-export const NO_LEADER = 'No leader with a quorum is available.';
 
 function replyOf(error: Error): LeaderReply {
   const { message } = error;
