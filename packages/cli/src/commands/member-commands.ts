@@ -1,5 +1,5 @@
-import { isZklError, type ClusterMembers } from '@zkl/client-sdk';
-import { formatMembers, jsonMembers } from '../output/members-table.js';
+import { isZklError, type ClusterMembers, type Member } from '@zkl/client-sdk';
+import { formatMembers, jsonMembers, removalWarnings } from '../output/members-table.js';
 import type { CommandSpec } from './command.js';
 import { callOptions, timed, type Context } from './context.js';
 import { serverId } from './option-parsers.js';
@@ -27,7 +27,8 @@ export const memberCommands: readonly CommandSpec[] = [
     teaches:
       'The change needs a majority of the old voters and of the remaining ones. Clients move to ' +
       'other servers and keep their sessions. Stop the removed servers afterwards: one that is ' +
-      'started again rejoins. The command can be repeated safely. For a local cluster, use ' +
+      'started again with its data rejoins. An id that is not a member is reported, and the exit ' +
+      'code is still 0, so that the command can be repeated safely. For a local cluster, use ' +
       '`cluster resize`, which also stops the servers.',
     examples: ['members remove 3', 'members remove 4 5'],
     completes: 'server',
@@ -57,22 +58,22 @@ export async function showMembers(
   list: ClusterMembers,
   fields: Readonly<Record<string, readonly number[]>> = {},
 ): Promise<void> {
-  // A resized local cluster gives each server the safe option at its next start.
-  await using local = connection.settings.endpoints === undefined ? await connection.cluster() : undefined;
-  const members = list.members.map((member) => ({
-    ...member,
-    mayBootstrap: member.mayBootstrap && local?.isResized !== true,
-  }));
-  const shown = { ...list, members };
+  const shown = { ...list, members: await asNextStarted(connection, list.members) };
   output.answer({ command, ...fields, ...jsonMembers(shown) }, () =>
     formatMembers(shown, output.style, output.columns),
   );
 }
 
+/** A resized local cluster gives each server `initialClusterState: existing` at its next start. */
+async function asNextStarted(connection: Context['connection'], members: readonly Member[]): Promise<Member[]> {
+  await using local = connection.settings.endpoints === undefined ? await connection.cluster() : undefined;
+  return members.map((member) => ({ ...member, mayBootstrap: member.mayBootstrap && local?.isResized !== true }));
+}
+
 /** The leader's view of the members if it responds, because only the leader knows their health. */
-async function readMembers(context: Context): Promise<ClusterMembers> {
+async function readMembers(context: Context, timeoutMs?: number): Promise<ClusterMembers> {
   const { cluster } = await context.connection.client();
-  const list = await cluster.members(callOptions(context));
+  const list = await cluster.members({ ...callOptions(context), ...(timeoutMs !== undefined && { timeoutMs }) });
   if (list.leaderId === 0 || list.leaderId === list.serverId) return list;
   try {
     return await cluster.members({ serverId: list.leaderId, signal: context.signal, timeoutMs: LEADER_TIMEOUT_MS });
@@ -85,7 +86,8 @@ async function readMembers(context: Context): Promise<ClusterMembers> {
 async function remove(context: Context, words: readonly string[]): Promise<void> {
   const ids = [...new Set(words.map(serverId))];
   const { cluster } = await context.connection.client();
-  const before = (await readMembers(context)).members.map((member) => member.serverId);
+  const members = await asNextStarted(context.connection, (await readMembers(context)).members);
+  const before = members.map((member) => member.serverId);
   // Also for ids that are not listed: an earlier removal of them may not be committed yet.
   await cluster.removeMembers(ids, callOptions(context));
   await unpinFrom(context, ids);
@@ -97,6 +99,11 @@ async function remove(context: Context, words: readonly string[]): Promise<void>
       ...notMembers.map((id) => `server ${id} is not a member`),
     ].join('\n'),
   );
+  if (removed.length === 0) return;
+  // The removal has succeeded, so a failure to read the new list must not fail the command.
+  const after = await readMembers(context, LEADER_TIMEOUT_MS).catch(() => undefined);
+  const gone = members.filter((member) => removed.includes(member.serverId));
+  for (const warning of removalWarnings(gone, after)) context.output.note(`warning: ${warning}`);
 }
 
 /** Frees a shell that `connect` has pinned to one of these removed servers. */

@@ -32,6 +32,11 @@ describe('an error tells what happened, whether the write took effect, and what 
     expect(explanation.hint).toContain('Read before writing again');
   });
 
+  test('a call to a removed server needs other endpoints, not a quorum', () => {
+    const message = 'This server was removed from the cluster, and can be stopped';
+    expect(explainError(zklError({ code: 'NO_QUORUM', message, retryable: true }), true).hint).toContain('--endpoints');
+  });
+
   test('a read has no effect to speak of', () => {
     expect(explainError(zklError({ code: 'NO_NODE' }), false)).toMatchObject({ effect: undefined, exitCode: 1 });
   });

@@ -156,6 +156,9 @@ const localHints: Readonly<Record<string, string>> = {
 };
 
 function hintOf(error: ZklError, isLocal: boolean): string | undefined {
+  // A removed server uses the error code of a server without a quorum, which all clients retry.
+  if (error.retryable && error.message.includes('This server was removed from the cluster'))
+    return 'Set --endpoints to the current members. `members` lists them.';
   return (isLocal ? localHints : hints)[error.code] ?? (error.retryable ? 'Try again.' : undefined);
 }
 

@@ -1,7 +1,7 @@
 import type { ClusterMembers, Member, ServerStatus } from '@zkl/client-sdk';
 import { describe, expect, test } from 'vitest';
 import { formatCluster, jsonServer } from './cluster-table.js';
-import { formatMembers, jsonMembers } from './members-table.js';
+import { formatMembers, jsonMembers, removalWarnings } from './members-table.js';
 import type { ServerRow } from './server-row.js';
 import { createStyle } from './style.js';
 
@@ -29,7 +29,7 @@ describe('the table of members', () => {
     const text = formatMembers(list, style);
     expect(text).toMatch(/voter, leader.*yes[^]*12,345 bytes[^]*no, silent for 41 s[^]*observer/);
     expect(text).toContain('3 voters and 1 observer; the cluster stops serving if one more voter fails');
-    expect(text).toContain('server 4 becomes a voter when');
+    expect(text).toMatch(/server 4 replaces voter 3 after .* at once with `members remove 3`/);
     expect(text).toContain('restart server 1 with --initial-cluster-state existing');
     expect(
       Math.max(
@@ -40,10 +40,17 @@ describe('the table of members', () => {
     ).toBeLessThanOrEqual(40);
   });
 
+  test('says what a spare observer waits for', () => {
+    const members = [member(1), member(2, { role: 'observer' })];
+    const joining = member(3, { role: 'observer', health: { counts: false, lagBytes: 9, silentMs: 0 } });
+    expect(formatMembers(listOf(members), style)).toContain('server 2 becomes a voter when another server joins');
+    expect(formatMembers(listOf([...members, joining]), style)).toContain('a voter when server 3 has caught up');
+  });
+
   test('claims nothing about health without a leader', () => {
     const list = listOf([member(1, { health: undefined })], { leaderId: 0, failuresTolerated: undefined });
     expect(formatMembers(list, style)).not.toContain('counts');
-    expect(formatMembers(list, style)).toContain('there is no leader');
+    expect(formatMembers(list, style)).toMatch(/there is no leader: start .* or restore/);
     expect(jsonMembers(list)).toMatchObject({ leader: null, failuresTolerated: null, members: [{ counts: null }] });
   });
 });
@@ -64,4 +71,14 @@ test('the status counts the voters of the newest member list, and marks the othe
   expect(formatCluster(rows, style)).toContain('2 of 3 voters are serving, quorum is 2');
   expect(formatCluster(rows, style)).toContain('server 5 is not a member');
   expect(rows.map((each) => jsonServer(each, rows)['member'])).toEqual(['no', 'voter', 'voter', 'voter', 'observer']);
+});
+
+test('a removal warns of a server that may bootstrap, and of a cluster that tolerates no failure', () => {
+  const voters = [member(2), member(3), member(4)];
+  expect(removalWarnings([member(1)], listOf(voters, { failuresTolerated: 1 }))).toEqual([]);
+  expect(removalWarnings([member(1, { mayBootstrap: true })], listOf(voters))).toEqual([
+    expect.stringMatching(/^server 1 may bootstrap.*--initial-cluster-state existing/),
+    expect.stringContaining('if one more voter fails'),
+  ]);
+  expect(removalWarnings([member(1)], listOf(voters.slice(1), { failuresTolerated: undefined }))).toHaveLength(1);
 });

@@ -7,6 +7,7 @@ import { wrap } from './wrap.js';
 import { hexZxid } from './zxid.js';
 
 const head = ['id', 'address', 'role', 'counts', 'lag'];
+const NO_LEADER_ADVICE = 'start a majority of the voters, or restore the cluster if they are lost';
 
 /** Formats the member list, and below it how many failures the cluster tolerates. */
 export function formatMembers(list: ClusterMembers, style: Style, columns?: number): string {
@@ -35,6 +36,24 @@ export function jsonMembers(list: ClusterMembers): JsonObject {
   };
 }
 
+/**
+ * The risks that a removal leaves.
+ *
+ * @param after - The member list after the removal, if it could be read.
+ */
+export function removalWarnings(removed: readonly Member[], after: ClusterMembers | undefined): string[] {
+  const warnings = removed
+    .filter(({ mayBootstrap }) => mayBootstrap)
+    .map(
+      ({ serverId }) =>
+        `server ${serverId} may bootstrap a second cluster if it starts without its data: disable its service, or give it --initial-cluster-state existing`,
+    );
+  // A new leader may not report the health yet.
+  if (after !== undefined && (after.failuresTolerated === 0 || voterIdsOf(after).length < 3))
+    warnings.push('the cluster stops serving if one more voter fails: add a server, or start those that are down');
+  return warnings;
+}
+
 function cells({ serverId, address, role, connected, health }: Member, list: ClusterMembers, style: Style): string[] {
   const front = [String(serverId), address, serverId === list.leaderId ? `${role}, ${style.good('leader')}` : role];
   if (health === undefined) return [...front, '', ''];
@@ -53,7 +72,8 @@ function tolerance(list: ClusterMembers): Line {
   if (failuresTolerated === 0) return [`${size}; the cluster stops serving if one more voter fails`, 'warn'];
   if (failuresTolerated !== undefined)
     return [`${size}; the cluster tolerates the loss of ${counted(failuresTolerated, 'voter')}`, 'good'];
-  if (leaderId === 0) return [`${size}, according to server ${serverId}; there is no leader`, 'bad'];
+  if (leaderId === 0)
+    return [`${size}, according to server ${serverId}; there is no leader: ${NO_LEADER_ADVICE}`, 'bad'];
   const why =
     leaderId === serverId
       ? 'the leader does not report their health: it is not serving yet, or runs an earlier release'
@@ -66,10 +86,20 @@ function notes(list: ClusterMembers): Line[] {
     list.members.filter(test).map(({ serverId }) => serverId);
   const spare = idsOf(({ role, wantsVote, health }) => role === 'observer' && wantsVote && health?.counts === true);
   const unsafe = idsOf(({ mayBootstrap }) => mayBootstrap);
+  const [silent] = idsOf(({ role, connected }) => role === 'voter' && !connected);
+  const [joining] = idsOf(
+    ({ role, wantsVote, connected, health }) =>
+      role === 'observer' && wantsVote && connected && health?.counts === false,
+  );
   const lines: Line[] = [];
   if (list.changing) lines.push(['a membership change is in progress', 'warn']);
-  else if (spare.length === 1 && voterIdsOf(list).length % 2 === 1)
-    lines.push([`server ${spare[0]} becomes a voter when another server joins, or when a voter is lost`, 'plain']);
+  else if (spare.length > 0 && silent !== undefined) {
+    const when = `after timing.replaceAfterMs of silence, or at once with \`members remove ${silent}\``;
+    lines.push([`server ${spare[0]} replaces voter ${silent} ${when}`, 'plain']);
+  } else if (spare.length === 1 && voterIdsOf(list).length % 2 === 1) {
+    const when = joining === undefined ? 'another server joins' : `server ${joining} has caught up`;
+    lines.push([`server ${spare[0]} becomes a voter when ${when}, or when a voter is lost`, 'plain']);
+  }
   if (unsafe.length > 0) {
     const risk = 'it may bootstrap a second cluster if it loses its data directory';
     lines.push([
