@@ -5,11 +5,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createClient } from '@connectrpc/connect';
 import { createConnectTransport } from '@connectrpc/connect-node';
+import { LogStoreError, openDataFolder } from '@zkl/log-store';
 import { RegisterService } from '@zkl/protocol';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createServer, type CreateServerOptions } from './create-server.js';
+import { deferred } from './base/deferred.js';
 import { ServerError, type ServerErrorCode } from './base/server-error.js';
-import type { LogFields, Logger } from './base/logger.js';
+import { silentLogger, type LogFields, type Logger } from './base/logger.js';
+import { createServerIn } from './testing/index.js';
 import type { ZklServer } from './zkl-server.js';
 
 let folder = '';
@@ -137,6 +140,27 @@ describe('a server that cannot start', () => {
     expect(failed).toMatchObject({ code: 'PORT_IN_USE', exitCode: 2 });
     expect(failed.message).toContain(String(first.address.port));
     await start({ dataFolder: join(folder, 'b') });
+  });
+
+  it('reports a disk that fails during the start, and not the log store that was closed for it', async () => {
+    const members = { 1: `127.0.0.1:${await freePort()}`, 2: `127.0.0.1:${await freePort()}` };
+    const optionsOf = (serverId: number, name: string) => ({ serverId, members, dataFolder: join(folder, name) });
+    const raised = deferred<void>();
+    const info = ({ event }: LogFields): void => (event === 'level_raised' ? raised.resolve() : undefined);
+    const logger: Logger = { ...silentLogger, info, child: () => logger };
+    servers.push(await createServerIn({}, { ...optionsOf(1, 'a'), logger }));
+    servers.push(await createServerIn({}, optionsOf(2, 'b')));
+    await raised.promise;
+    await servers[1]!.stop();
+
+    // The first handshake makes the empty server prepare its directory for the cluster's level.
+    const store = await openDataFolder(join(folder, 'c'), { clusterId: 'zkl', serverId: 2 });
+    const [note, close, closed] = [store.note.bind(store), store.close.bind(store), deferred<void>()];
+    store.raiseFormat = () => Promise.reject(new LogStoreError('DISK_FAILED', 'The disk failed (EIO).'));
+    store.close = () => close().then(() => closed.resolve());
+    store.note = (notes) => ('life' in notes ? closed.promise.then(() => note(notes)) : note(notes));
+    const failed = await codeOf(createServerIn({ openStore: async () => store }, optionsOf(2, 'c')));
+    expect(failed).toMatchObject({ code: 'DISK', message: expect.stringContaining('EIO') as string });
   });
 
   it('names an address that is not of this machine', async () => {

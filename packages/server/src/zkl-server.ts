@@ -51,6 +51,7 @@ export class ZklServer implements AsyncDisposable {
   /** The reason that `/readyz` reports while the server waits for its listen address to exist. */
   #addressWait: string | undefined;
   #stopping: Promise<void> | undefined;
+  #fatalError: ServerError | undefined;
   readonly #resyncs = new ResyncQueue((options, onRunEnded) =>
     this.#resync(options, onRunEnded).catch((error: unknown) => this.#onFatal(error)),
   );
@@ -212,7 +213,8 @@ export class ZklServer implements AsyncDisposable {
       this.#logStarted(await this.#run.start());
       this.#run.announce();
     } catch (error) {
-      const reason = toServerError(error);
+      // A fatal error closes the log store, so the start then fails with a mere consequence of it.
+      const reason = this.#fatalError ?? toServerError(error);
       this.#ready.reject(reason);
       const stopped = this.stop({ graceful: false });
       this.#started.resolve();
@@ -365,6 +367,7 @@ export class ZklServer implements AsyncDisposable {
   /** Stops at once after an unrecoverable error, so that no further write is acknowledged. */
   #onFatal(error: unknown): void {
     const reason = toServerError(error);
+    this.#fatalError ??= reason;
     // A stack trace would make a mistake in the configuration look like a bug.
     const logged = reason.code === 'CONFIGURATION' ? undefined : error;
     this.#logger.fatal({ event: 'failed', code: reason.code, error: logged }, reason.message);
