@@ -73,6 +73,14 @@ describe('DigestComparator', () => {
     expect(cluster.turn()).toMatchObject({ to: 3, point: { digest: RIGHT }, agreeing: [1, 2] });
   });
 
+  it('has no verdict on a server between its resync order and its next digest', () => {
+    const cluster = new Cluster(3, { 1: RIGHT, 2: RIGHT, 3: WRONG });
+    expect(cluster.told(3)).toEqual([3]);
+    expect(cluster.verdicts()).toEqual({ 1: 'agrees', 2: 'agrees' });
+    cluster.turn();
+    expect(cluster.verdicts()).toEqual({ 1: 'agrees', 2: 'agrees', 3: 'differs' });
+  });
+
   it('has the leader begin anew when both followers differ from it, and nobody else', () => {
     const cluster = new Cluster(3, { 1: WRONG, 2: RIGHT, 3: RIGHT });
     expect(cluster.told(10)).toEqual([1]);

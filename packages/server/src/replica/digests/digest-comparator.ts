@@ -219,7 +219,10 @@ export class DigestComparator {
     const isUndisputed = digests.size === 1 && this.#membership.isQuorum((id) => votes.has(id));
     const undisputed = isUndisputed ? [...digests].flatMap(having) : [];
     this.#result = { verdicts, differing, divergedAgain, right: rightPoint, unconfirmed, undisputed };
-    return rightPoint === undefined ? undefined : this.#order(peers, repeated, { point: rightPoint, agreeing });
+    const order = rightPoint && this.#order(peers, repeated, { point: rightPoint, agreeing });
+    // The server may be back before the next round ends, and must not get its old state's verdict.
+    if (order?.setAside === true) verdicts.delete(order.to);
+    return order;
   }
 
   #isWitness(id: ServerId): boolean | undefined {
