@@ -89,7 +89,10 @@ export class PeerCalls {
   }
 
   askLeader(addresses: readonly MemberAddress[], request: MemberRequest, cancel: AbortSignal): Promise<LeaderReply> {
-    const timeoutMs = this.#limits.forwardTimeoutMs;
+    const { connectTimeoutMs, handshakeTimeoutMs, forwardTimeoutMs } = this.#limits;
+    // An announcement is safe to repeat, so a dead connection must not use up the time to join. The
+    // leader gets the time to probe the address, and as long as a handshake again to commit.
+    const timeoutMs = request.kind === 'announce' ? connectTimeoutMs + 2 * handshakeTimeoutMs : forwardTimeoutMs;
     return this.run(
       ({ signal }) => askLeader(addresses, request, (at) => this.#dialRequest(at, signal), { timeoutMs, signal }),
       cancel,

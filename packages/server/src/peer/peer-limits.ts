@@ -49,8 +49,8 @@ const PEER_LIMITS = {
    */
   forwardBytesMax: { default: 64 * MIB, min: 1, max: 1_024 * MIB },
   /**
-   * How long a forwarded write or a member request waits for the leader's reply before its outcome
-   * is `unknown`.
+   * How long a forwarded write, a removal or a leadership transfer waits for the leader's reply
+   * before its outcome is `unknown`.
    */
   forwardTimeoutMs: { default: 30_000, min: 100, max: 600_000 },
   /** Either side aborts a snapshot transfer that makes no progress for this long. */

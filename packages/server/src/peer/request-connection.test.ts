@@ -87,6 +87,16 @@ describe('a member request', () => {
     },
   );
 
+  it('gives up on an unanswered announcement long before the timeout of other requests', async () => {
+    const leader = await serverThatReplies(1, undefined, { limits: { forwardTimeoutMs: 600_000 } });
+    const limits = { connectTimeoutMs: 100, handshakeTimeoutMs: 300, probeTimeoutMs: 50, forwardTimeoutMs: 600_000 };
+    const { transport } = await joiner({ limits });
+    // On a busy machine, the handshake may time out before the request is sent.
+    while (leader.received.length === 0) await transport.askLeader([at(leader)], ANNOUNCE, NEVER);
+    await until(() => leader.sockets.size === 0);
+    expect(leader.received).toMatchObject([{ request: ANNOUNCE }]);
+  });
+
   it('is not checked like the handshake of a peer', async () => {
     const seen: number[] = [];
     const hooks = { ...EMPTY_HANDSHAKE_HOOKS, onPeerInfo: (from: number) => void seen.push(from) };
