@@ -115,6 +115,7 @@ describe('a disk that fails', () => {
       if (kind === 'truncate') return expect(failure).toBeUndefined();
       expect(failure).toMatchObject({ code: 'DISK_FAILED', exitCode: 3 });
       fail(undefined);
+      expect(store.failure).toBe(failure);
       // A later success must not make it look well.
       await expect(store.write({ blocks: [] })).rejects.toBe(failure);
       await expect(store.saveSnapshot(maker.last, [])).rejects.toBe(failure);

@@ -391,6 +391,10 @@ export class FileLogStore implements LogStore {
     // the epoch's whole history.
   }
 
+  get failure(): Error | undefined {
+    return this.#failure;
+  }
+
   get epochMarks(): readonly EpochMark[] {
     return this.#marks.all;
   }

@@ -47,6 +47,7 @@ class ListMachine implements StateMachine<number> {
 class SlowStore extends MemoryLogStore {
   isSlow = false;
   installs = 0;
+  failure: Error | undefined;
   /** While set, writes are durable only when it is called. */
   answer: (() => void) | undefined;
 
@@ -322,6 +323,17 @@ describe('three servers', () => {
     expect(seen[0]?.caughtUp).toBe(false);
     expect(seen[0]?.applied).toBeLessThan(60);
     expect(seen[1]).toEqual({ caughtUp: true, applied: 60 });
+  });
+
+  it('fail when their store has failed, even if they have nothing to write', async () => {
+    cluster = new Cluster(1);
+    const { node, failures } = await cluster.start(1);
+    await cluster.leader();
+    const failure = new Error('The disk failed while saving the cluster metadata.');
+    cluster.stores.get(1)!.failure = failure;
+    await vi.waitFor(() => expect(failures).toEqual([failure]), 60_000);
+    expect(node.status.serving).toBe(false);
+    failures.length = 0;
   });
 
   it('tell of changes of status, each once', async () => {

@@ -427,6 +427,10 @@ export class ConsensusNode<R> {
   }
 
   #onTick(): void {
+    // The application also writes to the store. An idle leader would not notice that such a write
+    // has failed, and would keep leading although it cannot send a snapshot.
+    const { failure } = this.#options.logStore;
+    if (failure !== undefined) return this.#fail(failure);
     this.#tickDue = true;
     this.#applyDue = true;
     this.#persister.retry();

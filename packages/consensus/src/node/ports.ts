@@ -141,6 +141,11 @@ export interface LogStore {
    */
   readonly storesMemberLists?: boolean;
   /**
+   * The disk error after which the store accepts no more writes, if there was one. The node then
+   * fails with it, even if the failed call was not its own.
+   */
+  readonly failure?: Error | undefined;
+  /**
    * The marks of the newest epochs whose first block is in this log, newest last. A missing mark
    * proves nothing, because servers purge their logs at different points.
    */

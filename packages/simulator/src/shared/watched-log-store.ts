@@ -69,6 +69,10 @@ export class WatchedLogStore implements LogStore {
     return this.#store.storesMemberLists;
   }
 
+  get failure(): Error | undefined {
+    return this.#store.failure;
+  }
+
   get epochMarks(): readonly EpochMark[] {
     return this.#store.epochMarks;
   }
