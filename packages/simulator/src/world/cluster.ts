@@ -31,6 +31,7 @@ import { WorldReleases } from './upgrades.js';
 import type { WorldServerEvents } from './server-surroundings.js';
 import { WorldServer } from './server.js';
 import type { WorldSettings } from './settings.js';
+import { addressOf } from './shared-options.js';
 import { WorldSlips } from './slips.js';
 
 /** How long a client waits that may not start yet. */
@@ -39,6 +40,8 @@ const STEP_MS = 100;
 const PURGED_SOON_BYTES = 20_000;
 /** How long a client may take to fetch a member list after it is notified of it. */
 const DISCOVERY_MS = 600;
+/** How long a client that only watches may take to notice a connection that died silently. */
+const NOTICE_SILENCE_MS = 17_000;
 /** The client slot of the operator's calls. */
 const OPERATOR_SLOT = 50;
 
@@ -216,6 +219,9 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
     for (const client of this.clients) client.lastCalls();
     yield* this.#settle('after the last calls');
     if (operator?.isCalm === false) {
+      // A client without a working connection cannot follow the member list.
+      for (let ms = 0; ms < NOTICE_SILENCE_MS && this.#isClientStranded(operator.machines.wanted); ms += STEP_MS)
+        yield* this.runFor(STEP_MS * UNITS_PER_MS);
       // Clients have been served since the last change, so they must know the members by now.
       yield* this.runFor(DISCOVERY_MS * UNITS_PER_MS);
       operator.stopRemoved();
@@ -307,6 +313,14 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
       const ends = [status.lastLogged, status.durable, status.applied, this.committed.lastZxid];
       return ends.every((end) => sameZxid(end, leader.lastLogged));
     });
+  }
+
+  /** Whether a client knows none of these servers, and still holds a silently dead connection. */
+  #isClientStranded(staying: ReadonlySet<WorldServer>): boolean {
+    const addresses = [...staying].map(({ id }) => addressOf(id));
+    return this.clients.some(
+      (client) => !client.knowsAnyOf(addresses) && this.network.wires.some((wire) => wire.isSilentAt(client.party)),
+    );
   }
 
   #hasCaughtUp(): boolean {

@@ -73,6 +73,11 @@ export class Wire {
     return this.#open.has(party);
   }
 
+  /** Whether it has died silently, and this end has not noticed yet. */
+  isSilentAt(party: Party): boolean {
+    return this.#isSilent && this.#open.has(party);
+  }
+
   get isOver(): boolean {
     return this.#open.size === 0;
   }
