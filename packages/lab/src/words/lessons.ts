@@ -115,8 +115,8 @@ export const LESSONS: readonly Lesson[] = [
     link: '#seed=4&do=1540:voters.345,2601:kill.1,2601:kill.2,2601:kill.3&at=2600',
     until: 3900,
     situation:
-      'The leader has written a change to the list: only 3, 4 and 5 vote. Servers 1 and 2 are observers, which still copy every write.',
-    question: 'Servers 1, 2 and 3 die. Can the last two continue?',
+      'The leader has made a change: only 3, 4 and 5 vote. Servers 1 and 2 are observers, and still copy writes.',
+    question: '1, 2 and 3 die. Can two continue?',
     answers: ['Two of five are too few', 'Two of three are enough'],
     right: 1,
     why: 'Only voters count. The change needed a majority of the old voters and of the new ones, so every later leader knows of it.',
