@@ -87,13 +87,20 @@ describe('a cluster whose members change', () => {
     await cluster.wipe([2]);
     await changing.rpc(1).transferLeadership({ serverId: 3 });
     const client = cluster.client({ endpoints: [cluster.members[3]!] });
-    for (let count = 0; count < 8; count += 1) await client.create(`/${count}`, new Uint8Array(32 << 10));
-    await until('a snapshot', () => cluster.server(3).status().snapshotZxid);
+    await client.create('/large');
+    // A leader sends its log while it has the start of it: on disk, or in the last MiB in memory.
+    let written = 0;
+    await until('the log to be purged', async () => {
+      await client.set('/large', new Uint8Array(512 << 10));
+      written += 512 << 10;
+      return written > 2 << 20 && cluster.server(3).status().logBytes < written;
+    });
 
     await changing.run(2);
     await changing.untilMembers([1, 2, 3]);
     await cluster.untilConverged();
     expect(cluster.log.events('member_added', 3)).toMatchObject([{ peer: 2 }]);
+    expect(cluster.log.events('snapshot_received', 2)).not.toEqual([]);
     expect(cluster.server(2).status().snapshotZxid).toBeDefined();
   });
 
