@@ -30,7 +30,9 @@ function killWithSnapshot(site: Site): Promise<void> {
   });
 }
 
-describe.concurrent('the first transfer of restored data', () => {
+// The tests with large transfers run one at a time. All servers share one thread, and on a busy
+// machine concurrent transfers would take longer than the tests wait for them.
+describe('the first transfer of restored data', () => {
   it('is cut off, and those that wait for it begin nothing', async ({ expect }) => {
     await using cleanup = new Cleanup();
     const site = await restoredSite(cleanup, 24);
@@ -63,7 +65,7 @@ describe.concurrent('the first transfer of restored data', () => {
     expect(await site.list()).toEqual(['/kept']);
   });
 
-  it.for(['before', 'after'])(
+  it.concurrent.for(['before', 'after'])(
     'does not let a lost disk elect a server that stopped %s the promotion',
     async (when, { expect }) => {
       await using cleanup = new Cleanup();
