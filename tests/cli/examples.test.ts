@@ -11,6 +11,9 @@ import { run } from './run-zkl.js';
 const folder = new URL('../../examples/', import.meta.url);
 const examples = (await readdir(folder, { withFileTypes: true })).filter((entry) => entry.isDirectory());
 
+/** The examples start up to seven processes from source, which is slow on a busy machine. */
+const timeoutMs = 240_000;
+
 let parent: string;
 let cluster: ProcessCluster;
 beforeAll(async () => {
@@ -48,7 +51,7 @@ describe.each(examples.map(({ name }) => name))('%s', async (name) => {
   if (runsOnAnyCluster)
     test('on three servers: prints what its page shows, and leaves nothing behind', async () => {
       const environment = { ZKL_ENDPOINTS: cluster.endpoints.join(',') };
-      const done = await run(`examples/${name}/main.ts`, [], { environment });
+      const done = await run(`examples/${name}/main.ts`, [], { environment, timeoutMs });
       expect([done.code, done.stderr]).toEqual([0, '']);
       expect(done.stdout).toMatch(shown(await page(name)));
       await using client = createClient({ endpoints: cluster.endpoints });
@@ -56,8 +59,7 @@ describe.each(examples.map(({ name }) => name))('%s', async (name) => {
     });
 
   test('with a server of its own: prints the same', async () => {
-    // One of them starts seven processes.
-    const done = await run(`examples/${name}/main.ts`, [], { timeoutMs: 240_000 });
+    const done = await run(`examples/${name}/main.ts`, [], { timeoutMs });
     expect([done.code, done.stderr]).toEqual([0, '']);
     expect(done.stdout).toMatch(shown(await page(name)));
   });
