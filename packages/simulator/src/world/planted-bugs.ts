@@ -188,7 +188,7 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
       // With small ones few locks change hands.
       bounds: USUAL_BOUNDS,
     },
-    126,
+    189,
   ),
   bug('token-does-not-grow', 10, ['one-holder'], HOLDING),
   bug('promises-not-compared', 5, ['who-forgot-is-repaired'], { ...MISTAKEN, slips: ['oldCopy'] }),
@@ -200,7 +200,7 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
     2,
   ),
   bug('limits-not-compared', 10, ['slips-are-noticed'], { ...MISTAKEN, slips: ['otherLimits'] }),
-  bug('id-drawn-while-one-is-away', 10, ['no-unexplained-end', 'no-unexpected-error', 'liveness'], UPGRADED, 26),
+  bug('id-drawn-while-one-is-away', 10, ['no-unexplained-end', 'no-unexpected-error', 'liveness'], UPGRADED, 36),
   bug(
     'snapshot-without-its-id',
     10,
