@@ -18,6 +18,9 @@ const EXEMPT: Readonly<Record<string, string>> = {
   'packages/server/src/api/http/framework-errors.ts':
     "reads the body of an error that Connect has made; the endpoints' target goes through it",
   'packages/cli/src/cluster/server-program.ts': 'reads the manifest of an installed package',
+  'packages/cli/src/kubernetes/kubernetes-api.ts':
+    "JSON.parse and a zod schema on the API server's response; any failure becomes one error",
+  'packages/cli/src/kubernetes/pod-address.ts': 'one anchored pattern, which returns undefined for any other text',
   'packages/cli/src/output/bytes.ts': 'shows data; invalid UTF-8 is shown as such, which its test tries',
   'packages/cli/src/demo/write-load.ts': 'reads what the demo wrote',
   'packages/client-sdk/src/recipes/group.ts': 'TextDecoder, which takes any bytes',
