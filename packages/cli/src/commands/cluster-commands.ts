@@ -104,7 +104,7 @@ export const clusterCommands: readonly CommandSpec[] = [
     args: '<server>',
     summary: "show a server's log",
     examples: ['cluster logs 2', 'cluster logs 2 --lines 200', 'cluster logs 2 --follow'],
-    completes: 'server',
+    argTypes: ['server'],
     options: [
       { flags: '--lines <n>', summary: 'number of lines (default: 40)', parse: integerIn('--lines', 1, 100_000) },
       { flags: '--follow', summary: 'keep printing new lines until Ctrl-C' },

@@ -40,7 +40,7 @@ export const clusterFaultCommands: readonly CommandSpec[] = [
       'The cluster keeps working while a minority of its servers is down. If you kill one more, ' +
       'writes wait until a majority is running again.',
     examples: ['cluster kill 3', 'cluster kill follower'],
-    completes: 'server',
+    argTypes: ['server'],
     run: async (context, [wanted = '']) => {
       await using cluster = await context.connection.cluster();
       const id = await findServer(cluster, wanted);
@@ -62,7 +62,7 @@ export const clusterFaultCommands: readonly CommandSpec[] = [
       'writes have been purged from the log. Log entries that never reached a majority are ' +
       'truncated.',
     examples: ['cluster restart 3', 'cluster restart'],
-    completes: 'server',
+    argTypes: ['server'],
     run: async (context, [wanted]) => {
       await using cluster = await context.connection.cluster();
       if (wanted === undefined) return await restartAll(context, cluster);

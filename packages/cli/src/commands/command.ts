@@ -1,10 +1,37 @@
 import type { Context } from './context.js';
 
+/** What an argument or the value of an option is. It decides how the word is completed. */
+export type ValueType =
+  /**
+   * A znode path. `run` receives it resolved against the shell's working directory, which is also
+   * the default of an optional argument.
+   */
+  | 'znode'
+  /** Completed as a znode path, but passed to `run` as typed. */
+  | 'unresolvedZnode'
+  /** A local file. */
+  | 'file'
+  /** A local directory. */
+  | 'directory'
+  /** A local program and its arguments. */
+  | 'program'
+  /** A server id. */
+  | 'server'
+  /** The name of a zkl command. */
+  | 'command'
+  /** The statements of a transaction. */
+  | 'statement'
+  /** Any text, which is not completed. */
+  | 'text'
+  | { readonly oneOf: readonly string[] };
+
 /** One option of a command, in commander's notation. */
 export interface OptionSpec {
   /** Such as `--size <n>`. */
   readonly flags: string;
   readonly summary: string;
+  /** The type of its value. Default: text. */
+  readonly type?: ValueType;
   /** Converts the argument to the value that `run` receives. @throws UsageError */
   readonly parse?: (text: string) => unknown;
 }
@@ -27,8 +54,8 @@ export interface CommandSpec {
   readonly options?: readonly OptionSpec[];
   /** Restricts the command to the shell. Default: available everywhere. */
   readonly only?: 'shell';
-  /** The type of the first argument, for tab completion. */
-  readonly completes?: 'path' | 'server' | 'command';
+  /** The type of each argument in `args`; a variadic one has a single entry. Default: text. */
+  readonly argTypes?: readonly ValueType[];
   /**
    * Whether it writes to the cluster. Errors then say whether the write took effect. Default:
    * false.

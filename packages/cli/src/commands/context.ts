@@ -22,6 +22,13 @@ export interface Settings {
   readonly access?: Access | undefined;
 }
 
+/** The shell's working directory: an absolute znode path. */
+export interface WorkingDirectory {
+  current: string;
+  /** Where `cd -` goes; undefined before the first `cd`. */
+  previous: string | undefined;
+}
+
 /** The shell's state, for commands that inspect or control the shell. */
 export interface ShellControl {
   /** The command history, including that of earlier shells, oldest first. */
@@ -33,6 +40,8 @@ export interface ShellControl {
   readonly jobs: Jobs;
   /** The server that the shell is pinned to, shown in the prompt; undefined: the client chooses. */
   pinned: number | undefined;
+  /** The znode against which relative paths are resolved. */
+  readonly directory: WorkingDirectory;
 }
 
 /** The connection to a cluster. It is opened on first use, and kept until the process exits. */

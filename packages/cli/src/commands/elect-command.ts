@@ -21,7 +21,7 @@ export const electCommand: CommandSpec = {
     `leader resigns and exits with the same code. ${FENCING_TOKEN_VARIABLE} contains a ` +
     'fencing token that increases with every term.',
   examples: ['elect /leaders/mailer -- ./send-mail.sh'],
-  completes: 'path',
+  argTypes: ['znode', 'program'],
   options: [quietOption, sessionTimeoutOption],
   run: async (given, [path = '', ...command], options) => {
     const context = applyQuiet(given, options);

@@ -10,7 +10,7 @@ export function helpCommand(table: () => readonly CommandSpec[]): CommandSpec {
     args: '[command...]',
     summary: 'explain a command, or list all commands',
     examples: ['help write', 'help cluster kill-leader'],
-    completes: 'command',
+    argTypes: ['command'],
     run: async ({ output, shell }, words) => {
       const commands = table().filter(({ only }) => shell || only !== 'shell');
       const wanted = words.join(' ');

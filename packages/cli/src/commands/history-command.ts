@@ -8,6 +8,7 @@ import type { CommandSpec } from './command.js';
 import { callOptions, type Context } from './context.js';
 import { integerIn } from './option-parsers.js';
 import { readOptions, toReadOptions } from './register-commands.js';
+import { resolvePath } from './znode-paths.js';
 
 type Options = Readonly<Record<string, unknown>>;
 
@@ -26,7 +27,7 @@ export const historyCommand: CommandSpec = {
     'pipe, which works for a deleted znode too: `zkl get /app --at 1:5 --raw | zkl create ' +
     '/app --from-file -`.',
   examples: ['history /app/config', 'history /app/config --limit 3', 'history 10'],
-  completes: 'path',
+  argTypes: ['unresolvedZnode'],
   options: [
     {
       flags: '--limit <n>',
@@ -36,7 +37,9 @@ export const historyCommand: CommandSpec = {
     ...readOptions,
   ],
   run: async (context, [what = '20'], options) =>
-    what.startsWith('/') ? showVersions(context, what, options) : showLines(context, what),
+    what.startsWith('/') || (context.shell && !/^-?\d+$/.test(what))
+      ? showVersions(context, resolvePath(context, what), options)
+      : showLines(context, what),
 };
 
 async function showVersions(context: Context, path: string, options: Options): Promise<void> {

@@ -17,7 +17,7 @@ export const listCommand: CommandSpec = {
     'default path is the root. With -R each znode is listed separately, so the result is not ' +
     'an atomic snapshot. For that, use a transaction or a watch from a zxid.',
   examples: ['ls /', 'ls /app --stat', 'ls -R /app'],
-  completes: 'path',
+  argTypes: ['znode'],
   options: [
     { flags: '-R, --recursive', summary: 'list the paths of all descendants, parents first' },
     { flags: '--stat', summary: "also show each znode's version, data length and number of children" },

@@ -35,7 +35,7 @@ export const lockCommand: CommandSpec = {
     'lock /locks/report --shared -- cat report',
     'lock /locks/report',
   ],
-  completes: 'path',
+  argTypes: ['znode', 'program'],
   options: [
     { flags: '--shared', summary: 'take a shared (read) lock, which excludes only exclusive holders' },
     {

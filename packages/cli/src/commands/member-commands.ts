@@ -32,7 +32,7 @@ export const memberCommands: readonly CommandSpec[] = [
       'code is still 0, so that the command can be repeated safely. For a local cluster, use ' +
       '`cluster resize`, which also stops the servers.',
     examples: ['members remove 3', 'members remove 4 5'],
-    completes: 'server',
+    argTypes: ['server'],
     isWrite: true,
     unknownHint: 'Check with `members`, and do not stop the servers yet. The command can be repeated safely.',
     run: remove,
@@ -45,7 +45,7 @@ export const memberCommands: readonly CommandSpec[] = [
       'The leader holds back new writes until its successor has the whole log. The successor ' +
       'then starts a new epoch without an election. Clients only see a short delay.',
     examples: ['lead 2', 'lead'],
-    completes: 'server',
+    argTypes: ['server'],
     isWrite: true,
     unknownHint: 'Check with `members` which server is the leader.',
     run: lead,

@@ -24,7 +24,7 @@ export const sessionCommands: readonly CommandSpec[] = [
       'write, the response shows the same leader, and the next read on that follower sees your ' +
       'write.',
     examples: ['connect 2', 'connect'],
-    completes: 'server',
+    argTypes: ['server'],
     run: connect,
   },
   {

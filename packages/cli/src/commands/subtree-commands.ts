@@ -32,7 +32,7 @@ export const subtreeCommands: readonly CommandSpec[] = [
     summary: 'count the descendants of a znode',
     teaches: 'The znode itself is not counted. The server counts atomically, and does not send the ' + 'names.',
     examples: ['count /app', 'count / --consistency local'],
-    completes: 'path',
+    argTypes: ['znode'],
     options: readOptions,
     run: async (context, [path = ''], options) => {
       const client = await context.connection.client();
@@ -55,7 +55,7 @@ export const subtreeCommands: readonly CommandSpec[] = [
       'soft limit rejects nothing: the servers check it every 10 s, and log a warning if it is ' +
       'exceeded. Usage is tracked only for subtrees that have a quota.',
     examples: ['quota /app'],
-    completes: 'path',
+    argTypes: ['znode'],
     options: readOptions,
     run: async (context, [path = ''], options) => {
       const client = await context.connection.client();
@@ -72,7 +72,7 @@ export const subtreeCommands: readonly CommandSpec[] = [
     args: '<path>',
     summary: 'set the quota of a subtree; limits that you omit are removed',
     examples: ['quota set /app --count-hard 1000 --bytes-soft 1000000'],
-    completes: 'path',
+    argTypes: ['znode'],
     isWrite: true,
     options: quotaOptions,
     run: async (context, [path = ''], options) => {
@@ -97,7 +97,7 @@ export const subtreeCommands: readonly CommandSpec[] = [
     args: '<path>',
     summary: 'remove the quota of a subtree',
     examples: ['quota remove /app'],
-    completes: 'path',
+    argTypes: ['znode'],
     isWrite: true,
     run: async (context, [path = '']) => {
       const client = await context.connection.client();

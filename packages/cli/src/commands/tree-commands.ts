@@ -28,7 +28,7 @@ export const treeCommands: readonly CommandSpec[] = [
       'runs until Ctrl-C. With --at it shows the znode as of an earlier zxid, as far back as ' +
       'the change history reaches: see `history`.',
     examples: ['get /app', 'get /app -w', 'get /app --consistency local', 'get /app --raw', 'get /app --at 1:5'],
-    completes: 'path',
+    argTypes: ['znode'],
     options: [
       ...readOptions,
       { flags: '--raw', summary: 'print the bytes of the data and nothing else' },
@@ -64,7 +64,7 @@ export const treeCommands: readonly CommandSpec[] = [
       'and pzxid the write that last created or deleted a child. version, cversion and aversion ' +
       'count the changes to its data, children and access control list.',
     examples: ['stat /app'],
-    completes: 'path',
+    argTypes: ['znode'],
     options: readOptions,
     run: async (context, [path = ''], options) => {
       const client = await context.connection.client();
@@ -93,7 +93,7 @@ export const treeCommands: readonly CommandSpec[] = [
       ...['create /app', 'create /app/config "a=1"', 'create /app/task- -s', 'create /app/me here -e'],
       ...['create /locks -c', 'create /app/cache x --ttl 10m', 'create /app --if-absent'],
     ],
-    completes: 'path',
+    argTypes: ['znode'],
     isWrite: true,
     options: [
       {
@@ -141,7 +141,7 @@ export const treeCommands: readonly CommandSpec[] = [
       'set /app/config --from-file config.yaml',
       'set /app/config --from-zxid 1:5',
     ],
-    completes: 'path',
+    argTypes: ['znode'],
     isWrite: true,
     options: [
       ifVersion,
@@ -172,7 +172,7 @@ export const treeCommands: readonly CommandSpec[] = [
       'A znode that has children can be deleted only with -R. The whole subtree is then deleted ' +
       'atomically at one zxid, so readers never see a partly deleted subtree.',
     examples: ['delete /app/config', 'delete /app/config --if-version 1', 'delete -R /app'],
-    completes: 'path',
+    argTypes: ['znode'],
     isWrite: true,
     options: [{ flags: '-R, --recursive', summary: 'also delete all descendants' }, ifVersion],
     run: async (context, [path = ''], options) => {

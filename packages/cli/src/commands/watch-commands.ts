@@ -39,7 +39,7 @@ export const watchCommand: CommandSpec = {
     `watch /app/config -- sh -c 'test "$ZKL_VERSION" && cat > app.conf && nginx -s reload'`,
     'watch /app/config --restart -- node server.js',
   ],
-  completes: 'path',
+  argTypes: ['znode', 'program'],
   options: [
     { flags: '--scope <scope>', summary: 'node (default), children, or subtree', parse: scope },
     { flags: '--from <zxid>', summary: 'start after this zxid (default: from now on)', parse: zxid },

@@ -46,12 +46,12 @@ async function candidatesFor(
     const flags = ['--json', ...(spec.options ?? []).flatMap((option) => /--[\w-]+/.exec(option.flags) ?? [])];
     return flags.filter((flag) => flag.startsWith(prefix)).map((flag) => `${flag} `);
   }
-  if (spec.completes === 'command') return nextWords(table, argument, prefix);
+  if (spec.argTypes?.[0] === 'command') return nextWords(table, argument, prefix);
   // Of the commands that take a server, only `members remove` takes several.
-  if (argument.length > 0 && !(spec.completes === 'server' && spec.args?.includes('...'))) return [];
+  if (argument.length > 0 && !(spec.argTypes?.[0] === 'server' && spec.args?.includes('...'))) return [];
   const longer = nextWords(table, before, prefix);
-  if (spec.completes === 'path') return [...longer, ...(await pathsWith(prefix, client))];
-  return spec.completes === 'server' ? serversWith(prefix, client) : longer;
+  if (/node$/.test(String(spec.argTypes?.[0]))) return [...longer, ...(await pathsWith(prefix, client))];
+  return spec.argTypes?.[0] === 'server' ? serversWith(prefix, client) : longer;
 }
 
 /** The words that can follow in the names of commands. */

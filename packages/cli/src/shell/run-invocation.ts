@@ -1,5 +1,6 @@
 import type { CommandSpec } from '../commands/command.js';
 import type { Context } from '../commands/context.js';
+import { resolvePaths } from '../commands/znode-paths.js';
 import { EXIT_OK } from '../output/explain-error.js';
 import { showError } from './show-error.js';
 
@@ -11,7 +12,8 @@ export async function runCommand(
   options: Readonly<Record<string, unknown>>,
 ): Promise<number> {
   try {
-    return (await spec.run(context, args, options)) ?? EXIT_OK;
+    const resolved = resolvePaths(spec, context, args, options);
+    return (await spec.run(context, resolved.args, resolved.options)) ?? EXIT_OK;
   } catch (error) {
     return showError(context.output, error, {
       command: spec.name,

@@ -1,7 +1,8 @@
 import type { CommandSpec } from '../commands/command.js';
-import type { Connection, Context, ShellControl } from '../commands/context.js';
+import type { Connection, Context, ShellControl, WorkingDirectory } from '../commands/context.js';
 import { type Invocation, parseInvocation } from '../commands/program.js';
 import { requireText } from '../input/text-lines.js';
+import { showName } from '../output/bytes.js';
 import { EXIT_FAILED, EXIT_INTERRUPTED, EXIT_OK, EXIT_UNKNOWN, UsageError } from '../output/explain-error.js';
 import type { Output } from '../output/output.js';
 import { AbovePrompt } from './above-prompt.js';
@@ -55,6 +56,7 @@ class Shell {
   readonly #piped: PipedLines | undefined;
   readonly #jobs: Jobs;
   readonly #codes = new Set<number>();
+  readonly #directory: WorkingDirectory = { current: '/', previous: undefined };
   #abort: AbortController | undefined;
   #pinned: number | undefined;
   #leaving = false;
@@ -179,6 +181,7 @@ class Shell {
     return {
       lines: this.#lines,
       jobs: this.#jobs,
+      directory: this.#directory,
       isInteractive: this.#options.interactive,
       exit: () => {
         this.#leaving = true;
@@ -201,7 +204,9 @@ class Shell {
 
   #promptText(): string {
     const where = this.#pinned === undefined ? '' : `(server ${this.#pinned})`;
-    return `${this.#options.output.style.strong('zkl')}${where}> `;
+    const { current } = this.#directory;
+    const directory = current === '/' ? '' : ` ${showName(current)}`;
+    return `${this.#options.output.style.strong('zkl')}${where}${directory}> `;
   }
 
   #note(code: number): void {
