@@ -209,8 +209,9 @@ export class Operator {
   /** Restarts a wanted server that cannot become a member as it runs. */
   #bringBack(server: WorldServer): void {
     const { settings, lists, isScaled } = this.#around;
+    // An initial member connects only to the ids that its options expect at the initial addresses.
     const isContact = (other: WorldServer): boolean =>
-      other !== server && other.id <= settings.servers && lists.entryOf(other) !== undefined;
+      other !== server && other.id <= settings.servers && lists.entryOf(other)?.id === other.id;
     const needsJoin = !isScaled && server.placement!.join === undefined && !this.machines.present.some(isContact);
     const isLost = needsJoin && server.storedId !== undefined && lists.isLogged;
     if (!isLost && server.run?.hasLeft !== true) return;

@@ -118,9 +118,9 @@ function drawLimits(random: Random, seed: number): FrontEndLimits {
     requestsMax: draw('requestsMax', 0.3, 1, 3),
     requestBytesMax: draw('requestBytesMax', 0.2, 1, 200),
     scansMax: draw('scansMax', 0.3, 1, 2),
-    // No virtual time passes during a read.
+    // No virtual time passes during a read, so only a limit of 0 is ever reached.
     readSliceMs: draw('readSliceMs', 0.4, 0),
-    barrierMsMax: DEFAULT_FRONT_END_LIMITS.barrierMsMax,
+    barrierMsMax: new Random(seed, 3_003).chance(0.05) ? 0 : DEFAULT_FRONT_END_LIMITS.barrierMsMax,
     batchWritesMin: new Random(seed, 3_002).pick([0, 2, DEFAULT_FRONT_END_LIMITS.batchWritesMin]),
     unsentBytesPause: draw('unsentBytesPause', 0.4, 1, 300),
     unsentBytesMax: draw('unsentBytesMax', 0.1, 600, 2_000),
