@@ -23,10 +23,10 @@ function unpack(packed: Packed): Manifest {
   return readManifest(target);
 }
 
-/** The import specifiers of a package's entry points, except JSON files. */
+/** The import specifiers of a package's entry points, except JSON and proto files. */
 function entriesOf({ name, exports = {} }: Manifest): string[] {
   return Object.keys(exports)
-    .filter((subpath) => !subpath.endsWith('.json'))
+    .filter((subpath) => !subpath.endsWith('.json') && !subpath.endsWith('*'))
     .map((subpath) => name + subpath.slice(1));
 }
 

@@ -32,7 +32,7 @@ function entriesOf(app: string, name: string): string[] {
   const { exports = {}, peerDependencies = {} } = readManifest(join(app, 'node_modules', name));
   if (Object.keys(peerDependencies).length > 0) return [];
   return Object.keys(exports)
-    .filter((subpath) => !subpath.endsWith('.json'))
+    .filter((subpath) => !subpath.endsWith('.json') && !subpath.endsWith('*'))
     .map((subpath) => name + subpath.slice(1));
 }
 
