@@ -20,6 +20,7 @@ export const NIGHTLY_FILES: readonly string[] = [
   'tests/auth/bodies.test.ts',
   'tests/cli/cluster-copy.test.ts',
   'tests/cli/cluster-zookeeper.test.ts',
+  'tests/cli/completion.test.ts',
   'tests/cli/demo.test.ts',
   'tests/cli/examples.test.ts',
   'tests/cli/security-page.test.ts',

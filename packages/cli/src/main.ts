@@ -10,6 +10,8 @@ import { commandTable } from './commands/table.js';
 import { Connection, type Settings } from './commands/context.js';
 import { Interruptions } from './commands/interruptions.js';
 import { type GlobalOptions, parseInvocation } from './commands/program.js';
+import { answerRequest } from './completion/answer-request.js';
+import { COMPLETE_COMMAND } from './completion/scripts.js';
 import { checkArguments } from './input/check-arguments.js';
 import { EXIT_INTERRUPTED, EXIT_OK } from './output/explain-error.js';
 import { Output } from './output/output.js';
@@ -35,6 +37,7 @@ export interface Environment {
  */
 export async function main(words: readonly string[], environment: Environment): Promise<number> {
   const { stdout, stderr, variables } = environment;
+  if (words[0] === COMPLETE_COMMAND) return printCompletions(words.slice(1), environment);
   const colors = wantsColors({ isTTY: stdout.isTTY, environment: variables });
   // Look for --json before parsing, so that usage errors are also printed as JSON.
   let output = new Output({ json: words.includes('--json'), colors, streams: { out: stdout, error: stderr } });
@@ -81,6 +84,27 @@ export async function openShell(
     interactive: stdin.isTTY && stdout.isTTY,
     historyFile: historyPath(variables),
   });
+}
+
+/** Answers a Tab in bash, zsh or fish. */
+async function printCompletions(request: readonly string[], { stdout, variables }: Environment): Promise<number> {
+  let connection: Connection | undefined;
+  const lines = await answerRequest(request, {
+    table: commandTable,
+    variables,
+    connect: (flags) => {
+      const parsed = parseInvocation([], flags, { where: 'oneShot', version: manifest.version, colors: false });
+      // Any server can list names, and checking `--server` would take another request.
+      connection = new Connection({
+        ...toSettings('globals' in parsed ? parsed.globals : {}, variables),
+        server: undefined,
+      });
+      return connection.client();
+    },
+  });
+  stdout.write(lines.map((line) => `${line}\n`).join(''));
+  await connection?.reset();
+  return EXIT_OK;
 }
 
 function toSettings(globals: GlobalOptions, variables: NodeJS.ProcessEnv): Settings {

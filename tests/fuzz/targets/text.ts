@@ -13,9 +13,10 @@ import * as parsers from '../../../packages/cli/src/commands/option-parsers.js';
 import { parseInvocation } from '../../../packages/cli/src/commands/program.js';
 import { commandTable } from '../../../packages/cli/src/commands/table.js';
 import { readArguments, readLines } from '../../../packages/cli/src/commands/transaction/transaction-text.js';
+import { roleOf } from '../../../packages/cli/src/completion/word-role.js';
 import { UsageError } from '../../../packages/cli/src/output/explain-error.js';
 import { loadHistory } from '../../../packages/cli/src/shell/history-file.js';
-import { quoteWord, splitWords } from '../../../packages/cli/src/shell/split-words.js';
+import { continueWord, splitWords } from '../../../packages/cli/src/shell/split-words.js';
 import { requirePath } from '../../../packages/client-sdk/src/options/path.js';
 import { decodeText } from '../../../packages/cli/src/input/decode-text.js';
 import { textLines } from '../../../packages/cli/src/input/text-lines.js';
@@ -161,7 +162,7 @@ const USAGE = { version: '1.2.3', colors: false } as const;
 
 const commandLine: FuzzTarget = {
   name: 'cli-line',
-  covers: ['commands/program', 'shell/split-words', 'commands/option-parsers'].map(
+  covers: ['commands/program', 'shell/split-words', 'commands/option-parsers', 'completion/word-role'].map(
     (file) => `packages/cli/src/${file}.ts`,
   ),
   valid: texts(
@@ -182,9 +183,15 @@ const commandLine: FuzzTarget = {
     const { words, open } = splitWords(textOf(input));
     for (const { text } of words)
       must(
-        splitWords(quoteWord(text)).words[0]?.text === text || text.includes('\\') || text.includes("'"),
+        splitWords(`"${continueWord(text, '"', /\s/g)}`).words[0]?.text === text,
         `${JSON.stringify(text)} is quoted wrong`,
       );
+    roleOf(
+      commandTable,
+      words.slice(0, -1).map(({ text }) => text),
+      words.at(-1)?.text ?? '',
+      'oneShot',
+    );
     if (open !== undefined) return `open ${open}`;
     try {
       const parsed = parseInvocation(

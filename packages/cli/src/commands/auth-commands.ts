@@ -28,7 +28,11 @@ export const authCommands: readonly CommandSpec[] = [
       'only its SHA-256 hash, so the policy file is not a secret. The token is valid from when ' +
       'the servers load its entry until you remove the entry.',
     options: [
-      { flags: '--out <file>', summary: 'write the token to a new file that only you can read (default: print it)' },
+      {
+        flags: '--out <file>',
+        type: 'file',
+        summary: 'write the token to a new file that only you can read (default: print it)',
+      },
     ],
     examples: ['auth token deploy --out deploy.token'],
     run: makeToken,

@@ -18,6 +18,7 @@ export const backupCommands: readonly CommandSpec[] = [
   {
     name: 'backup save',
     args: '<target>',
+    argTypes: ['file'],
     summary: 'save a backup to a file, into a directory/, or to - (standard output)',
     teaches:
       'A follower confirms with a quorum that it has every acknowledged write, then sends its ' +
@@ -37,6 +38,7 @@ export const backupCommands: readonly CommandSpec[] = [
   {
     name: 'backup verify',
     args: '<source>',
+    argTypes: ['file'],
     summary: 'check that a backup file, or a directory of backups, can be restored',
     teaches:
       'Restores the data into memory and compares its digest with the digest that the server ' +
@@ -57,6 +59,7 @@ export const backupCommands: readonly CommandSpec[] = [
   {
     name: 'backup follow',
     args: '<target>',
+    argTypes: ['file'],
     summary: 'continuously copy a backup and all later writes into a directory, until Ctrl-C',
     teaches:
       'Polls a server for committed log blocks five times per second and syncs them to disk. ' +

@@ -22,6 +22,7 @@ interface BenchOptions {
 export const benchCommand: CommandSpec = {
   name: 'bench',
   args: '[kind]',
+  argTypes: [{ oneOf: ['writes', 'reads', 'mixed'] }],
   summary: 'measure throughput and latency',
   teaches:
     'The kind is writes (the default), reads or mixed. The benchmark creates a znode ' +
@@ -75,6 +76,7 @@ export const benchCommand: CommandSpec = {
     },
     {
       flags: '--consistency <level>',
+      type: { oneOf: ['linearizable', 'local'] },
       summary: 'read consistency: linearizable (default) or local',
       parse: consistency,
     },

@@ -28,7 +28,7 @@ const daysFlag = (days: number): OptionSpec => ({
 });
 
 const writeFlags = (days: number): OptionSpec[] => [
-  { flags: '--out <directory>', summary: 'output directory (default: the current directory)' },
+  { flags: '--out <directory>', type: 'directory', summary: 'output directory (default: the current directory)' },
   daysFlag(days),
   { flags: '--force', summary: 'overwrite existing files' },
 ];
@@ -36,6 +36,7 @@ const writeFlags = (days: number): OptionSpec[] => [
 const signedFlags: readonly OptionSpec[] = [
   {
     flags: '--authority <directory>',
+    type: 'directory',
     summary: "directory of ca.pem and ca.key (default: --out, the current directory, or the local cluster's)",
   },
   ...writeFlags(365),
@@ -88,8 +89,16 @@ export const certCommands: readonly CommandSpec[] = [
       'already has a CA, it is reused.',
     examples: ['cert cluster db1.example db2.example db3.example localhost', 'cert cluster --renew'],
     options: [
-      { flags: '--out <directory>', summary: "output directory for the servers' files (default: secrets)" },
-      { flags: '--authority <directory>', summary: 'directory of ca.key (default: authority, next to --out)' },
+      {
+        flags: '--out <directory>',
+        type: 'directory',
+        summary: "output directory for the servers' files (default: secrets)",
+      },
+      {
+        flags: '--authority <directory>',
+        type: 'directory',
+        summary: 'directory of ca.key (default: authority, next to --out)',
+      },
       daysFlag(365),
       { flags: '--renew', summary: 'replace only the certificate and its key; keeps the old names if none are given' },
     ],
@@ -98,6 +107,7 @@ export const certCommands: readonly CommandSpec[] = [
   {
     name: 'cert show',
     args: '<file>',
+    argTypes: ['file'],
     summary: 'show the names, key usages and expiry of the certificates in a file',
     examples: ['cert show billing.pem'],
     run: explained(show),

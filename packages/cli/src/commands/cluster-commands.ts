@@ -39,7 +39,7 @@ export const clusterCommands: readonly CommandSpec[] = [
         summary: 'port of server 1; the others use the next ports (default: any free ports)',
         parse: integerIn('--port-base', 1, 65_535),
       },
-      { flags: '--config <file>', summary: 'zkl-server configuration file for all servers' },
+      { flags: '--config <file>', type: 'file', summary: 'zkl-server configuration file for all servers' },
       { flags: '--tls', summary: 'require TLS: creates certificates and a policy; later commands authenticate as ops' },
       { flags: '--zookeeper', summary: 'also serve ZooKeeper clients, on the same ports' },
     ],

@@ -6,6 +6,7 @@ import type { Context } from './context.js';
 /** The `--from-file` option of commands that store data. */
 export const fromFile: OptionSpec = {
   flags: '--from-file <file>',
+  type: 'file',
   summary: 'read the data from a file, byte for byte; - is standard input',
 };
 

@@ -14,7 +14,7 @@ export const listCommand: CommandSpec = {
   summary: 'list the children of a znode, or all its descendants',
   teaches:
     'Children are fetched in pages, sorted by name, and each page is a consistent view. The ' +
-    'default path is the root. With -R each znode is listed separately, so the result is not ' +
+    'default path is the working directory, or the root outside the shell. With -R each znode is listed separately, so the result is not ' +
     'an atomic snapshot. For that, use a transaction or a watch from a zxid.',
   examples: ['ls /', 'ls /app --stat', 'ls -R /app'],
   argTypes: ['znode'],

@@ -9,6 +9,7 @@ import { sessionTimeoutOption, useSession } from './own-session.js';
 export const ownSessionCommand: CommandSpec = {
   name: 'session',
   args: '[action]',
+  argTypes: [{ oneOf: ['open', 'close'] }],
   summary: "show the shell's session; `session open` and `session close` open and close it",
   teaches:
     'A session owns ephemeral znodes and locks, which are removed when it closes or expires. ' +

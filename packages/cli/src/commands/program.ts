@@ -2,7 +2,7 @@ import { Command, CommanderError, Option } from 'commander';
 import { UsageError } from '../output/explain-error.js';
 import { createStyle } from '../output/style.js';
 import { ACCESS_FILES, accessOfQuery, type Access } from './access.js';
-import type { CommandSpec } from './command.js';
+import type { CommandSpec, OptionSpec, ValueType } from './command.js';
 import { explain, usageOf } from './help-command.js';
 import * as parsers from './option-parsers.js';
 
@@ -127,7 +127,8 @@ function addCommand(
   );
 }
 
-const GROUP_SUMMARIES: Readonly<Record<string, string>> = {
+/** The summaries of the first words that are not commands themselves. */
+export const GROUP_SUMMARIES: Readonly<Record<string, string>> = {
   auth: 'generate bearer tokens',
   backup: 'save and verify backups',
   cert: 'create and inspect certificates',
@@ -183,6 +184,24 @@ function createProgram({ where, version, colors, shellByDefault = true }: ParseO
     program.option(`${flag} <path>`, `${summary} (env: ${variable})`);
   if (shellByDefault) program.allowExcessArguments(true).action(() => undefined);
   return program;
+}
+
+/** The options that every command takes, for completion. */
+export function globalOptions(where: ParseOptions['where']): OptionSpec[] {
+  const types = new Map<string | undefined, ValueType>([
+    ['--server', 'server'],
+    ['--folder', 'directory'],
+    ...ACCESS_FILES.map(({ flag }) => [flag, 'file'] as const),
+  ]);
+  const { options } = createProgram({ where, version: '0', colors: false });
+  return [
+    ...options.map(({ flags, description, long }) => ({
+      flags,
+      summary: description,
+      type: types.get(long) ?? 'text',
+    })),
+    { flags: '-h, --help', summary: 'explain the command' },
+  ];
 }
 
 function exitCodes(strong: (text: string) => string): string {

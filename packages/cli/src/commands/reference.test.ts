@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { FENCING_TOKEN_VARIABLE } from './held-command.js';
+import { COMPLETION_TIMEOUT_MS, NAMES_MAX } from '../completion/candidate.js';
 import { wrap } from '../output/wrap.js';
 import { ACCESS_FILES } from './access.js';
 import { usageOf } from './help-command.js';
@@ -50,6 +51,48 @@ is selected when the shell starts.
 A flag overrides the connection string, which overrides an environment variable. The connection
 string accepts \`caFile\`, \`certFile\`, \`keyFile\`, \`tokenFile\`, \`serverName\` and \`clearText\`. On a
 local cluster with TLS, a command without a token or certificate authenticates as \`ops\`.
+
+## Relative paths
+
+In the shell, \`cd\` sets a working directory. Every znode path may then be relative, also in \`txn\`,
+and a command whose path is optional uses the working directory. Outside the shell, paths are
+absolute.
+
+\`\`\`text
+zkl> cd /app
+zkl /app> get config
+zkl /app> create queue/ job -s
+zkl /app> ls ../locks
+\`\`\`
+
+These rules keep a mistake in a script from changing the wrong znode:
+
+- An empty path and a doubled slash are errors. So is a trailing slash in a command that writes or
+  runs a program, unless it is typed in an interactive shell. \`zkl rm -r /app/$NAME\` therefore fails
+  if the variable is empty. With \`create -s\`, a trailing slash is part of the prefix.
+- \`rm\` and \`delete\` refuse the root, and a path that ends in \`.\` or \`..\`.
+- After a failed \`cd\` in a file or pipe, relative paths are errors until a \`cd\` succeeds.
+
+## Shell completion
+
+Tab completes commands, options and their values, local files, server ids and znode paths. zkl's own
+shell needs no setup. For the others, \`zkl\` must be on the \`PATH\`:
+
+| shell | file | line to add |
+| --- | --- | --- |
+| bash 3.2 or later | \`~/.bashrc\`; on macOS \`~/.bash_profile\` | \`eval "$(zkl completion bash)"\` |
+| zsh | \`~/.zshrc\`, after \`autoload -U compinit && compinit\` | \`eval "$(zkl completion zsh)"\` |
+| fish | \`~/.config/fish/config.fish\` | \`zkl completion fish \\| source\` |
+
+To avoid running \`zkl\` whenever a shell starts, save the script instead: as \`_zkl\` in a directory of
+zsh's \`fpath\`, as \`~/.config/fish/completions/zkl.fish\`, or as any file that bash sources. It stays
+valid after an upgrade.
+
+Znode paths come from the cluster that the command would use: that of the options on the line, of
+the exported \`ZKL_\` variables, or the nearest local cluster. Completion only reads. If the cluster
+does not respond within ${COMPLETION_TIMEOUT_MS} ms or denies access, it offers no paths and prints no error. Of a
+znode with many children it offers about ${NAMES_MAX}: type more of the name. Names are inserted with
+quoting, and those with control characters are not offered.
 
 ## Exit codes
 

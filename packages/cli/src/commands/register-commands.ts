@@ -9,6 +9,7 @@ import * as parsers from './option-parsers.js';
 export const readOptions: readonly OptionSpec[] = [
   {
     flags: '--consistency <kind>',
+    type: { oneOf: ['linearizable', 'local'] },
     summary:
       "linearizable (default): sees every acknowledged write; local: reads one server's state, faster but may be stale",
     parse: parsers.consistency,

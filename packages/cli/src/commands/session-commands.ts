@@ -12,7 +12,7 @@ import { isUp } from '../shell/pinned-server.js';
 /** How long a server that has reported its status may take to report its member list. */
 const MEMBERS_TIMEOUT_MS = 2_000;
 
-/** The commands about the connection, the cluster as a whole, and the shell itself. */
+/** The commands about the connection and the cluster as a whole. */
 export const sessionCommands: readonly CommandSpec[] = [
   {
     name: 'connect',
@@ -41,12 +41,6 @@ export const sessionCommands: readonly CommandSpec[] = [
       'and 1 if none does. To test for a quorum, run a linearizable read such as `stat /`.',
     examples: ['status'],
     run: status,
-  },
-  {
-    name: 'exit',
-    summary: 'exit the shell (or press Ctrl-D)',
-    only: 'shell',
-    run: async ({ shell }) => shell?.exit(),
   },
 ];
 

@@ -1,6 +1,6 @@
 import { UsageError } from '../output/explain-error.js';
 import { jsonValue, showName, showValue } from '../output/bytes.js';
-import { briefStat, countOf, fullStat, jsonStat } from '../output/stat.js';
+import { briefStat, fullStat, jsonStat } from '../output/stat.js';
 import type { CommandSpec, OptionSpec } from './command.js';
 import { answer, callOptions, timed } from './context.js';
 import { createMode } from './create-mode.js';
@@ -10,7 +10,8 @@ import { keepUntilInterrupted, sessionTimeoutOption, useSession } from './own-se
 import { attribution, readOptions, toReadOptions } from './register-commands.js';
 import { showChanges } from './watch-commands.js';
 
-const ifVersion: OptionSpec = {
+/** The `--if-version` option of conditional writes. */
+export const ifVersion: OptionSpec = {
   flags: '--if-version <n>',
   summary: 'fail with BAD_VERSION unless the znode has this version',
   parse: parsers.integerIn('--if-version', -1, 2 ** 31 - 1),
@@ -162,31 +163,6 @@ export const treeCommands: readonly CommandSpec[] = [
       const facts = { ...attribution(result), version: result.stat.version, elapsedMs };
       const object = { command: 'set', path, stat: jsonStat(result.stat) };
       await answer(context, facts, object, () => [`${context.output.style.good('set')} ${showName(path)}`]);
-    },
-  },
-  {
-    name: 'delete',
-    args: '<path>',
-    summary: 'delete a znode, or a whole subtree',
-    teaches:
-      'A znode that has children can be deleted only with -R. The whole subtree is then deleted ' +
-      'atomically at one zxid, so readers never see a partly deleted subtree.',
-    examples: ['delete /app/config', 'delete /app/config --if-version 1', 'delete -R /app'],
-    argTypes: ['znode'],
-    isWrite: true,
-    options: [{ flags: '-R, --recursive', summary: 'also delete all descendants' }, ifVersion],
-    run: async (context, [path = ''], options) => {
-      const client = await context.connection.client();
-      const call = { version: options.ifVersion as number | undefined, ...callOptions(context) };
-      const { result, elapsedMs } = await timed(async () => {
-        if (options.recursive === true) return client.deleteRecursive(path, call);
-        return { ...(await client.delete(path, call)), deleted: 1 };
-      });
-      const { deleted } = result;
-      const object = { command: 'delete', path, deleted };
-      await answer(context, { ...attribution(result), elapsedMs }, object, () => [
-        `${context.output.style.good('deleted')} ${showName(path)}${deleted === 1 ? '' : `: ${countOf(deleted, 'znode', 'znodes')}`}`,
-      ]);
     },
   },
 ];

@@ -41,7 +41,12 @@ export const watchCommand: CommandSpec = {
   ],
   argTypes: ['znode', 'program'],
   options: [
-    { flags: '--scope <scope>', summary: 'node (default), children, or subtree', parse: scope },
+    {
+      flags: '--scope <scope>',
+      type: { oneOf: ['node', 'children', 'subtree'] },
+      summary: 'node (default), children, or subtree',
+      parse: scope,
+    },
     { flags: '--from <zxid>', summary: 'start after this zxid (default: from now on)', parse: zxid },
     { flags: '--data', summary: 'also print the new data' },
     {

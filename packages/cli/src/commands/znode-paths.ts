@@ -1,4 +1,5 @@
 import { Option } from 'commander';
+import { UsageError } from '../output/explain-error.js';
 import type { CommandSpec, ValueType } from './command.js';
 import type { Context } from './context.js';
 
@@ -6,7 +7,7 @@ type Options = Readonly<Record<string, unknown>>;
 
 /**
  * Resolves `.`, `..` and a relative path against `directory`. An empty path, a doubled slash and a
- * trailing slash are preserved: they often come from an unset variable, and the client rejects them.
+ * trailing slash are preserved: they often come from an unset variable, so they must fail.
  */
 export function joinPath(directory: string, path: string): string {
   if (path === '' || path.includes('//')) return path;
@@ -18,19 +19,33 @@ export function joinPath(directory: string, path: string): string {
   return `/${names.join('/')}`;
 }
 
-/** How a path is used, which decides whether a trailing slash is dropped. */
+/** How a path is used, which decides how strictly it is read. */
 export interface PathUse {
   /** The path is the prefix of a sequential znode, where a trailing slash is significant. */
   readonly isPrefix?: boolean;
   readonly isWrite?: boolean;
+  /** The znode will be deleted, so it must be named: as for rm(1), `.` and `..` are rejected. */
+  readonly isDelete?: boolean;
 }
 
 /**
  * Returns the path to send for a path that the user typed. Relative paths exist only in the shell.
  * The trailing slash that completion leaves is dropped, but not for a write outside an interactive
  * shell: in a script, `rm -r /app/$NAME` must fail if the variable is empty.
+ *
+ * @throws UsageError
  */
 export function resolvePath({ shell }: Pick<Context, 'shell'>, typed: string, use: PathUse = {}): string {
+  if (use.isDelete && /(^|\/)\.\.?\/?$/.test(typed))
+    throw new UsageError(
+      `refusing to delete "${typed}": the path ends in . or ..; nothing was deleted`,
+      'Give the name of the znode, or its absolute path.',
+    );
+  if (shell?.directory.hasFailed && !typed.startsWith('/'))
+    throw new UsageError(
+      `the relative path "${typed}" is not used, because the last cd failed`,
+      'Correct the cd command, or use an absolute path.',
+    );
   const path = shell ? joinPath(shell.directory.current, typed) : typed;
   const keepsSlash = use.isPrefix === true || (use.isWrite === true && !shell?.isInteractive);
   return keepsSlash ? path : path.replace(/(?<=[^/])\/$/, '');
@@ -50,13 +65,12 @@ export function resolvePaths(
   args: readonly string[],
   options: Options,
 ): { readonly args: readonly string[]; readonly options: Options } {
-  // A command that runs a program is treated as a write: the wrong lock is as bad as the wrong znode.
+  // Running a program under the wrong lock is as harmful as writing to the wrong znode.
   const isWrite = spec.isWrite === true || spec.argTypes?.includes('program') === true;
   const resolve = (path: string): string =>
     resolvePath(context, path, { isWrite, isPrefix: options.sequential === true });
   const resolved = args.map((arg, index) => (argumentType(spec, index) === 'znode' ? resolve(arg) : arg));
-  const directory = context.shell?.directory.current ?? '/';
-  if (directory !== '/' && spec.argTypes?.[args.length] === 'znode') resolved.push(directory);
+  if (context.shell && spec.argTypes?.[args.length] === 'znode') resolved.push(resolve('.'));
   const values = { ...options };
   for (const { flags, type } of spec.options ?? []) {
     const name = new Option(flags).attributeName();

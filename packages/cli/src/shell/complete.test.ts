@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { commandTable } from '../commands/table.js';
 import { complete } from './complete.js';
 
-const offline = () => Promise.reject(new Error('no cluster'));
+const offline = { client: () => Promise.reject(new Error('no cluster')), directory: '/' };
 const candidates = async (line: string): Promise<string[]> => (await complete(commandTable, line, offline))[0];
 
 test.each([
@@ -10,25 +10,27 @@ test.each([
   ['sta', ['stat ', 'status ']],
   ['quota ', ['set ', 'remove ', '/']],
   ['quota set /a --count', ['--count-soft ', '--count-hard ']],
-  [
-    'create /a --',
-    [
-      '--json ',
-      '--ephemeral ',
-      '--sequential ',
-      '--container ',
-      '--ttl ',
-      '--if-absent ',
-      '--from-file ',
-      '--session-timeout ',
-    ],
-  ],
+  ['create /a --se', ['--sequential ', '--session-timeout ', '--server ']],
   ['cluster k', ['kill-leader ', 'kill ']],
   ['cluster ', ['start ', 'status ', 'resize ', 'kill-leader ', 'kill ', 'restart ', 'stop ', 'destroy ', 'logs ']],
   ['help cluster re', ['resize ', 'restart ']],
-  ['ls --s', ['--stat ']],
-  ['get /a --', ['--json ', '--consistency ', '--at-least ', '--raw ', '--watch ', '--at ']],
+  ['ls --s', ['--stat ', '--server ']],
+  [
+    'get /a --',
+    ['--consistency ', '--at-least ', '--raw ', '--watch ', '--at ', '--json ', '--server ', '--timeout ', '--help '],
+  ],
   ['get ', ['/']],
+  ['get --consistency l', ['linearizable ', 'local ']],
+  ['get --consistency=lo', ['--consistency=local ']],
+  ['--timeout 5 get --consistency local -w ', ['/']],
+  ['get /a ', []],
+  ['rm -rf /a ', ['/']],
+  ['lock /a -- job --s', []],
+  ['txn get /a ; che', ['check ', 'check-absent ']],
+  ['txn compare exists ', ['/']],
+  ['txn set /a ', []],
+  ['cd ..', ['../']],
+  ['"qui', ['"quit" ']],
   ['unknown x', []],
   ['read ', []],
 ])('%s', async (line, expected) => {

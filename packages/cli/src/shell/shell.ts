@@ -56,7 +56,7 @@ class Shell {
   readonly #piped: PipedLines | undefined;
   readonly #jobs: Jobs;
   readonly #codes = new Set<number>();
-  readonly #directory: WorkingDirectory = { current: '/', previous: undefined };
+  readonly #directory: WorkingDirectory = { current: '/', previous: undefined, hasFailed: false };
   #abort: AbortController | undefined;
   #pinned: number | undefined;
   #leaving = false;
@@ -71,7 +71,8 @@ class Shell {
         input,
         screen,
         history: lines,
-        complete: (line) => complete(table, line, () => connection.client()),
+        complete: (line) =>
+          complete(table, line, { client: () => connection.client(), directory: this.#directory.current }),
         onInterrupt: () => this.#interrupt(),
       });
     } else this.#piped = new PipedLines(input);
@@ -122,6 +123,9 @@ class Shell {
     const texts = words.map(({ text }) => text);
     const code = await this.#runWords(texts, open, this.#abort.signal);
     this.#abort = undefined;
+    // A script continues after an error, and its next lines must not write to the wrong directory.
+    if (texts.find((text) => !/^(-|\d+$)/.test(text)) === 'cd' && !this.#options.interactive)
+      this.#directory.hasFailed = code !== EXIT_OK;
     this.#note(code);
   }
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { quoteWord, splitWords } from './split-words.js';
+import { continueWord, splitWords } from './split-words.js';
 
 const texts = (line: string): string[] => splitWords(line).words.map(({ text }) => text);
 
@@ -38,10 +38,10 @@ describe('splitWords', () => {
     expect(splitWords('get ').endsBetweenWords).toBe(true);
   });
 
-  test('reads back whatever quoteWord writes', () => {
+  test.each(['', "'", '"', '\\'] as const)('reads back whatever continueWord adds after a%s', (typed) => {
     fc.assert(
-      fc.property(fc.array(fc.string({ unit: 'binary' })), (words) => {
-        expect(texts(words.map(quoteWord).join(' '))).toEqual(words);
+      fc.property(fc.string({ unit: fc.constantFrom(...'an \'"\\$`!#é'), minLength: 1 }), (text) => {
+        expect(texts(`a${typed}${continueWord(text, typed || undefined, /[ '"\\]/g)} b`)).toEqual([`a${text}`, 'b']);
       }),
     );
   });

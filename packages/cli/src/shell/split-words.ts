@@ -4,10 +4,17 @@ export interface Word {
   readonly start: number;
 }
 
+type Quote = "'" | '"';
+
+/** For each kind of quote, the characters that a backslash escapes within it, and their meaning. */
+export type Escapes = Readonly<Record<Quote, Readonly<Record<string, string>>>>;
+
+const OWN_ESCAPES: Escapes = { "'": {}, '"': { n: '\n', t: '\t', '"': '"', '\\': '\\' } };
+
 /** A tokenized line. `open` is set if the line ends inside quotes or with a lone backslash. */
 export interface SplitLine {
   readonly words: readonly Word[];
-  readonly open: "'" | '"' | '\\' | undefined;
+  readonly open: Quote | '\\' | undefined;
   /** Whether the line ends with whitespace, so that the next character starts a new word. */
   readonly endsBetweenWords: boolean;
 }
@@ -17,25 +24,44 @@ export interface SplitLine {
  * and '...' is literal. Inside "...", the escapes are `\"`, `\\`, `\n` and `\t`. Outside quotes, a
  * backslash makes the next character literal. `""` is an empty word, and a word that starts with
  * `#` starts a comment.
+ *
+ * @param escapes - The escapes within quotes, for a line of another shell.
  */
-export function splitWords(line: string): SplitLine {
+export function splitWords(line: string, escapes = OWN_ESCAPES): SplitLine {
   const words: Word[] = [];
   let position = 0;
   for (;;) {
     while (isBlank(line[position])) position += 1;
     if (position >= line.length || line[position] === '#') return { words, open: undefined, endsBetweenWords: true };
-    const word = readWord(line, position);
+    const word = readWord(line, position, escapes);
     words.push({ text: word.text, start: position });
     position = word.end;
     if (position >= line.length) return { words, open: word.open, endsBetweenWords: false };
   }
 }
 
-/** Quotes a word so that `splitWords` returns it unchanged. */
-export function quoteWord(word: string): string {
-  if (/^[^\s'"\\#][^\s'"\\]*$/u.test(word)) return word;
-  if (!word.includes("'")) return `'${word}'`;
-  return `"${word.replace(/["\\]/g, '\\$&')}"`;
+/** Splits the text before the cursor into the finished words and the one being typed. */
+export function splitAtCursor(
+  line: string,
+  escapes?: Escapes,
+): { readonly before: readonly Word[]; readonly current: Word; readonly open: SplitLine['open'] } {
+  const { words, open, endsBetweenWords } = splitWords(line, escapes);
+  const current = (endsBetweenWords ? undefined : words.at(-1)) ?? { text: '', start: line.length };
+  return { before: endsBetweenWords ? words : words.slice(0, -1), current, open };
+}
+
+/**
+ * Returns what to type so that `text` is added to an unfinished word, and an open quote is closed.
+ * The result is valid in POSIX shells too.
+ *
+ * @param special - Matches, globally, each character that needs a backslash outside quotes.
+ */
+export function continueWord(text: string, open: SplitLine['open'], special: RegExp): string {
+  // Leaving the quotes for a character avoids the rules within them, such as bash's for `!`.
+  if (open === "'") return `${text.replaceAll("'", "'\\''")}'`;
+  if (open === '"') return `${text.replace(/["\\$`!]/g, '"\\$&"')}"`;
+  const escaped = open === '\\' ? 1 : 0;
+  return text.slice(0, escaped) + text.slice(escaped).replace(special, '\\$&');
 }
 
 interface RawWord {
@@ -44,13 +70,13 @@ interface RawWord {
   readonly open: SplitLine['open'];
 }
 
-function readWord(line: string, start: number): RawWord {
+function readWord(line: string, start: number, escapes: Escapes): RawWord {
   let text = '';
   let position = start;
   while (position < line.length && !isBlank(line[position])) {
     const character = line[position] as string;
     if (character === "'" || character === '"') {
-      const quoted = character === "'" ? readSingle(line, position + 1) : readDouble(line, position + 1);
+      const quoted = readQuoted(line, position + 1, character, escapes);
       text += quoted.text;
       position = quoted.end;
       if (quoted.open) return { text, end: position, open: quoted.open };
@@ -66,26 +92,16 @@ function readWord(line: string, start: number): RawWord {
   return { text, end: position, open: undefined };
 }
 
-function readSingle(line: string, start: number): RawWord {
-  const end = line.indexOf("'", start);
-  if (end < 0) return { text: line.slice(start), end: line.length, open: "'" };
-  return { text: line.slice(start, end), end: end + 1, open: undefined };
-}
-
-const escapes: Readonly<Record<string, string>> = { n: '\n', t: '\t', '"': '"', '\\': '\\' };
-
-function readDouble(line: string, start: number): RawWord {
+function readQuoted(line: string, start: number, quote: Quote, escapes: Escapes): RawWord {
   let text = '';
   for (let position = start; position < line.length; position += 1) {
     const character = line[position] as string;
-    if (character === '"') return { text, end: position + 1, open: undefined };
-    if (character === '\\') {
-      const next = line[position + 1] ?? '';
-      text += escapes[next] ?? `\\${next}`;
-      position += 1;
-    } else text += character;
+    if (character === quote) return { text, end: position + 1, open: undefined };
+    const escaped = character === '\\' ? escapes[quote][line[position + 1] ?? ''] : undefined;
+    if (escaped !== undefined) position += 1;
+    text += escaped ?? character;
   }
-  return { text, end: line.length, open: '"' };
+  return { text, end: line.length, open: quote };
 }
 
 function isBlank(character: string | undefined): boolean {

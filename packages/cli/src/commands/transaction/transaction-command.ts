@@ -11,6 +11,7 @@ import type { CommandSpec } from '../command.js';
 import { answer, callOptions, type Context, timed } from '../context.js';
 import { keepUntilInterrupted, sessionTimeoutOption, useSession } from '../own-session.js';
 import { attribution } from '../register-commands.js';
+import { resolvePath } from '../znode-paths.js';
 import { readArguments, readLines, type TransactionLine, transactionUsage } from './transaction-text.js';
 
 /** Maximum number of lines read from standard input. No valid transaction is this long. */
@@ -33,11 +34,13 @@ export const transactionCommand: CommandSpec = {
     'txn compare version /a = 0 ; set /a z ; else ; get /a',
     'txn "check /a 1" "delete /a/b" "delete /a"',
   ],
+  argTypes: ['statement'],
   isWrite: true,
   takesAnyWord: true,
   options: [sessionTimeoutOption],
   run: async (context, args, options) => {
-    const lines = args.length > 0 ? readArguments(args) : await readInput(context);
+    const lines =
+      args.length > 0 ? readArguments(args, (path, use) => resolvePath(context, path, use)) : await readInput(context);
     const ephemeral = lines.some(({ isEphemeral }) => isEphemeral);
     const session = ephemeral ? await useSession(context, options) : undefined;
     const { result, elapsedMs } = await timed(() => send(session ?? context.connection, lines, callOptions(context)));

@@ -1,8 +1,10 @@
 import type { Condition, Relation, TransactionCreateOptions } from '@zkl/client-sdk';
 import { splitWords } from '../../shell/split-words.js';
 import { UsageError } from '../../output/explain-error.js';
+import type { ValueType } from '../command.js';
 import { createMode } from '../create-mode.js';
 import { duration, integerIn, zxid } from '../option-parsers.js';
+import type { PathUse } from '../znode-paths.js';
 import { readStatement, type Statement, type StatementOptions } from './statement.js';
 
 /** The methods of the client's transaction builder that statements are translated to. */
@@ -28,6 +30,11 @@ export interface TransactionLine {
   readonly isEphemeral: boolean;
   readonly tell: (sink: TransactionSink) => void;
 }
+
+/** Turns a path as typed into the path to send. @throws UsageError */
+export type ResolvePath = (typed: string, use: PathUse) => string;
+
+const asTyped: ResolvePath = (typed) => typed;
 
 interface Grammar {
   readonly usage: string;
@@ -106,18 +113,18 @@ export const transactionUsage: readonly string[] = Object.values(grammars).map((
  *
  * @throws UsageError
  */
-export function readArguments(args: readonly string[]): TransactionLine[] {
-  if (args[0] !== undefined && /\s/.test(args[0])) return readLines(args);
+export function readArguments(args: readonly string[], resolve = asTyped): TransactionLine[] {
+  if (args[0] !== undefined && /\s/.test(args[0])) return readLines(args, resolve);
   const statements: string[][] = [[]];
   for (const word of args) {
     if (word === ';') statements.push([]);
     else statements.at(-1)?.push(word);
   }
-  return inOrder(statements.filter((words) => words.length > 0).map(readWords));
+  return inOrder(statements.filter((words) => words.length > 0).map((words) => readWords(words, resolve)));
 }
 
 /** Parses one statement per line, skipping empty lines and `#` comments. @throws UsageError */
-export function readLines(lines: Iterable<string>): TransactionLine[] {
+export function readLines(lines: Iterable<string>, resolve = asTyped): TransactionLine[] {
   const statements: TransactionLine[] = [];
   for (const line of lines) {
     const { words, open } = splitWords(line);
@@ -126,12 +133,33 @@ export function readLines(lines: Iterable<string>): TransactionLine[] {
         `the line ends with an unmatched ${open}: ${line}`,
         'Close the quote, or escape the character with a backslash.',
       );
-    if (words.length > 0) statements.push(readWords(words.map(({ text }) => text)));
+    if (words.length > 0)
+      statements.push(
+        readWords(
+          words.map(({ text }) => text),
+          resolve,
+        ),
+      );
   }
   return inOrder(statements);
 }
 
-function readWords(words: readonly string[]): TransactionLine {
+/** The type of the word that follows `words`, the arguments of `txn` so far. For completion. */
+export function nextWordType(words: readonly string[]): ValueType {
+  const [keyword, ...rest] = words.slice(words.lastIndexOf(';') + 1).filter((word) => !word.startsWith('-'));
+  if (keyword === undefined) return { oneOf: Object.keys(grammars) };
+  if (keyword !== 'else' && rest.length === pathIndex(keyword)) return 'znode';
+  return keyword === 'compare' && rest.length === 0 ? { oneOf: COMPARED } : 'text';
+}
+
+const COMPARED = ['version', 'cversion', 'czxid', 'mzxid', 'value', 'exists', 'absent'];
+
+/** Which argument of a statement is its path. */
+function pathIndex(keyword: string): number {
+  return keyword === 'compare' ? 1 : 0;
+}
+
+function readWords(words: readonly string[], resolve: ResolvePath): TransactionLine {
   const [keyword = ''] = words;
   const grammar = Object.hasOwn(grammars, keyword) ? grammars[keyword] : undefined;
   if (!grammar) {
@@ -140,11 +168,13 @@ function readWords(words: readonly string[]): TransactionLine {
   }
   const usage = `Usage: ${grammar.usage}`;
   const statement = readStatement(words, grammar.options ?? {}, { ...grammar, usage });
+  const use = { isWrite: true, isPrefix: statement.options.sequential === true, isDelete: keyword === 'delete' };
+  const args = statement.args.map((arg, index) => (index === pathIndex(keyword) ? resolve(arg, use) : arg));
   return {
     text: statement.text,
     kind: grammar.kind ?? 'step',
     isEphemeral: keyword === 'create' && statement.options.ephemeral === true,
-    tell: grammar.understand(statement),
+    tell: grammar.understand({ ...statement, args }),
   };
 }
 

@@ -1,0 +1,92 @@
+import { homedir } from 'node:os';
+import type { Client } from '@zkl/client-sdk';
+import type { CommandSpec } from '../commands/command.js';
+import { continueWord, type Escapes, splitAtCursor, splitWords, type Word } from '../shell/split-words.js';
+import type { Candidate } from './candidate.js';
+import { findCandidates, localType } from './find-candidates.js';
+import { roleOf, scanWords, type WordRole } from './word-role.js';
+
+const POSIX_ESCAPES: Escapes = { "'": {}, '"': { '"': '"', '\\': '\\', $: '$', '`': '`' } };
+const FISH_ESCAPES: Escapes = { "'": { "'": "'", '\\': '\\' }, '"': { '"': '"', '\\': '\\', $: '$' } };
+
+/** Every ASCII character that is not known to be harmless in bash. */
+const BASH_SPECIAL = /[^\w/.,:=@%+\u0080-\uffff-]/g;
+const REDIRECTION = /^[\d&]?[<>]+[&|]?/;
+
+/** What a request needs from its environment. */
+export interface RequestEnvironment {
+  readonly table: readonly CommandSpec[];
+  readonly variables: NodeJS.ProcessEnv;
+  /** Connects to the cluster that these global options and the environment name. */
+  readonly connect: (globals: readonly string[]) => Promise<Client>;
+}
+
+/**
+ * Answers one request of a script in `scripts.ts`.
+ *
+ * @param request - The shell, the command line before and after the cursor, and for bash the end
+ *   of the line that readline will replace.
+ * @returns The lines to print, in the format of that shell's script.
+ */
+export async function answerRequest(
+  request: readonly string[],
+  { table, variables, connect }: RequestEnvironment,
+): Promise<string[]> {
+  const [shell, typed = '', after = '', replaced = ''] = request;
+  const escapes = shell === 'fish' ? FISH_ESCAPES : POSIX_ESCAPES;
+  const [line = '', rest = ''] = [typed, after].map((text) => text.replaceAll('\\\n', ''));
+  const { before, current, open } = splitAtCursor(line, escapes);
+  const { words, isTarget } = withoutRedirections(line, before.slice(1));
+  const operator = REDIRECTION.exec(line.slice(current.start))?.[0];
+  const role: WordRole =
+    isTarget || operator
+      ? { words: [], type: 'file', head: operator ?? '' }
+      : roleOf(table, words, current.text, 'oneShot');
+  // zsh and fish complete files themselves, as their users have configured it.
+  const local = localType(role.type);
+  if (local && shell !== 'bash') return [local];
+  const expand = (text: string): string => expandVariables(text, variables);
+  const client = (): Promise<Client> => {
+    const all = withoutRedirections(line + rest, splitWords(line + rest, escapes).words.slice(1)).words;
+    return connect(scanWords(table, all, 'oneShot').globals.map(expand));
+  };
+  const candidates = await findCandidates(role, current.text, { client, expand });
+  if (shell === 'zsh') return candidates.map((candidate) => forZsh(candidate, role.head));
+  if (shell === 'fish') return ['words', ...candidates.map(({ text, summary = '' }) => `${text}\t${summary}`)];
+  return candidates.map(({ text, isPartial }) => {
+    const word = replaced + continueWord(text.slice(current.text.length), open, BASH_SPECIAL);
+    // Readline drops the opening quote if the replacement starts with the same character.
+    const quote = replaced === '' && word[0] === open ? open : '';
+    // After a closing quote, a space would make readline add another quote.
+    return `${quote}${word}${isPartial || open === '"' || open === "'" ? '' : ' '}`;
+  });
+}
+
+/** The script completes the last component only, so that the list shows names instead of paths. */
+function forZsh({ text, isPartial, summary }: Candidate, head: string): string {
+  if (summary !== undefined) return `described ${text}:${summary}`;
+  const name = text.slice(head.length, isPartial ? -1 : undefined).replace(/^.*\//s, '');
+  return `${isPartial ? 'parent' : 'name'} ${name}`;
+}
+
+/** `isTarget` says whether the next word is the file of a redirection. */
+function withoutRedirections(line: string, all: readonly Word[]): { words: string[]; isTarget: boolean } {
+  const words: string[] = [];
+  let isTarget = false;
+  for (const { text, start } of all) {
+    const operator = REDIRECTION.exec(line.slice(start))?.[0];
+    if (operator === undefined && !isTarget) words.push(text);
+    isTarget = operator === text;
+  }
+  return { words, isTarget };
+}
+
+/** Substitutes `~/` and exported variables as text, as in `--endpoints $PROD`. Runs nothing. */
+function expandVariables(text: string, variables: NodeJS.ProcessEnv): string {
+  return text
+    .replace(/(?<=^|^--[\w-]+=)~(?=\/)/, () => variables.HOME ?? homedir())
+    .replace(/\$(\w+)|\$\{(\w+)\}/g, (whole, bare?: string, braced?: string) => {
+      const value = variables[bare ?? braced ?? ''];
+      return typeof value === 'string' ? value : whole;
+    });
+}

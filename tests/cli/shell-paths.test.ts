@@ -1,0 +1,161 @@
+import { PassThrough } from 'node:stream';
+import type { Client } from '@zkl/client-sdk';
+import { Lock } from '@zkl/client-sdk/recipes/lock';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { commandTable } from '../../packages/cli/src/commands/table.js';
+import { NAMES_MAX } from '../../packages/cli/src/completion/candidate.js';
+import { type Environment, main } from '../../packages/cli/src/main.js';
+import { complete } from '../../packages/cli/src/shell/complete.js';
+import { Cluster } from '../support/cluster.js';
+import { until } from '../support/until.js';
+
+let cluster: Cluster;
+let client: Client;
+beforeAll(async () => {
+  cluster = await Cluster.start(1);
+  client = cluster.client();
+});
+afterAll(() => cluster[Symbol.asyncDispose]());
+
+/** Runs `zkl` in this process. With `isTerminal`, its shell is interactive. */
+function start(words: readonly string[], isTerminal = false) {
+  const stream = () => Object.assign(new PassThrough({ encoding: 'utf8' }), { isTTY: isTerminal });
+  const [stdin, stdout, stderr] = [stream(), stream(), stream()];
+  const printed = { stdout: '', stderr: '' };
+  stdout.on('data', (text: string) => (printed.stdout += text));
+  stderr.on('data', (text: string) => (printed.stderr += text));
+  const variables = { NO_COLOR: '1', ZKL_HISTORY: cluster.path('history') };
+  const environment = { stdin, stdout, stderr, variables } as unknown as Environment;
+  const ended = main(['--endpoints', cluster.endpoints.join(), ...words], environment);
+  return { stdin, printed, ended: ended.then((code) => ({ code, ...printed })) };
+}
+
+const one = (...words: string[]) => start(words).ended;
+
+function script(...lines: string[]) {
+  const { stdin, ended } = start([]);
+  stdin.end(lines.join('\n'));
+  return ended;
+}
+
+async function create(...paths: string[]): Promise<void> {
+  const transaction = client.transaction();
+  for (const path of paths) transaction.create(path);
+  await transaction.commit();
+}
+
+const below = async (path: string): Promise<string[]> => (await one('ls', '-R', path)).stdout.split('\n').slice(0, -1);
+
+describe('cd', () => {
+  test('makes the paths of commands and transactions relative, but not their data', async () => {
+    await create('/cd', '/cd/a', '/cd/q');
+    const run = await script(
+      ...['cd cd/a', 'create x ../data', 'create ../q/ -s', 'cd ../q/'],
+      'txn compare exists ../a/x ; create ./ -s ; create y . ; delete 0000000000',
+    );
+    expect([run.code, run.stderr]).toEqual([0, '']);
+    expect(await below('/cd')).toEqual(['/cd/a', '/cd/a/x', '/cd/q', '/cd/q/0000000001', '/cd/q/y']);
+    expect((await client.get('/cd/a/x')).text()).toBe('../data');
+    const moves = await script('cd /cd/a', 'ls', 'cd ..', 'pwd', 'cd -', 'cd', 'pwd', 'quit', 'pwd');
+    expect(moves.stdout).toBe('x\n/cd\n/cd/a\n/\n');
+    expect((await script('cd /cd/a', 'history x')).stdout).toContain('"../data"');
+    expect((await one('get', 'cd')).code).toBe(2);
+  });
+
+  test('that fails in a script disables relative paths', async () => {
+    await create('/kept', '/kept/a');
+    const run = await script('cd /typo', 'rm -r kept', 'ls', 'ls /kept', 'cd /kept', 'ls');
+    expect([run.code, run.stdout]).toEqual([1, 'a\na\n']);
+    expect(run.stderr).toMatch(/^NO_NODE .*the last cd failed/s);
+  });
+
+  test('shows in the prompt, and leaves a background job its path', async () => {
+    await create('/job', '/job/a', '/job/a/x', '/job/b');
+    const { stdin, printed, ended } = start([], true);
+    stdin.write('cd /job/a\rwatch x\rrm ../b/\rcd ..\r');
+    await until(() => printed.stdout.includes('zkl /job> '));
+    await client.set('/job/a/x', 'new');
+    await until(() => /set +\/job\/a\/x/.test(printed.stdout));
+    stdin.write('quit\r');
+    expect((await ended).stdout).toContain('deleted /job/b');
+  });
+});
+
+describe('rm', () => {
+  test('deletes all of its paths or none', async () => {
+    await create('/rm', '/rm/a', '/rm/a/x', '/rm/b', '/rm/c', '/rm/d');
+    expect((await one('rm', '/rm/b', '/rm/a')).stderr).toMatch(/^NOT_EMPTY/);
+    expect((await one('rm', '-R', '/rm/b', '/rm/typo')).stderr).toMatch(/^NO_NODE/);
+    expect(await below('/rm')).toHaveLength(5);
+    const run = await one('rm', '-rf', '/rm/a', '/rm/typo', '/rm/a/x', '/rm/b', '/rm/b');
+    expect(run.stdout).toMatch(/^deleted \/rm\/a: 2 znodes\ndeleted \/rm\/b\n/);
+    expect(await one('rm', '-f', '/rm/typo')).toEqual({ code: 0, stdout: 'nothing to delete\n', stderr: '' });
+    expect(JSON.parse((await one('rm', '/rm/c', '--json')).stdout)).toMatchObject({ paths: ['/rm/c'], deleted: 1 });
+    expect(await below('/rm')).toEqual(['/rm/d']);
+  });
+
+  test('refuses the usual slips', async () => {
+    await create('/slip', '/slip/a', '/slip/a/x');
+    const slips = ['rm -rf /', 'rm -rf x /', 'rm -r .', 'rm -r ../', 'rm -rf ""', 'rm -rf /slip/', 'rm -rf /slip//a'];
+    for (const slip of [...slips, 'delete -R ..', 'txn delete . -R']) {
+      const run = await script('cd /slip/a', slip);
+      expect([run.code, run.stdout], slip).toEqual([1, '']);
+    }
+    expect((await one('rm', '-r', '/slip/')).code).toBe(2);
+    expect(await below('/slip/')).toEqual(['/slip/a', '/slip/a/x']);
+  });
+
+  test('warns of held locks and other ephemeral znodes', async () => {
+    await create('/live', '/live/workers');
+    await using session = await client.session();
+    await session.create('/live/workers/w1', null, { mode: 'ephemeral' });
+    await new Lock(session, '/live/lock').acquire();
+    const { code, stderr } = await one('delete', '-R', '/live');
+    expect(code).toBe(0);
+    expect(stderr).toMatch(/the lock \/live\/lock was held.*\n.* 1 ephemeral znode .*\/live\/workers\/w1/);
+  });
+});
+
+test('tree draws a subtree within its limits, and escapes names', async () => {
+  await create('/t', '/t/a', '/t/a/x', '/t/a/y', '/t/b\u202e', '/t/b\u202e/z');
+  const drawn = async (...words: string[]) => (await one('tree', '/t', ...words)).stdout.split('\n').slice(0, -2);
+  expect(await drawn()).toEqual(['/t', '├── a', '│   ├── x', '│   └── y', '└── b\\u{202e}', '    └── z', '5 znodes']);
+  expect(await drawn('-L', '1')).toEqual(['/t', '├── a  (2 children)', '└── b\\u{202e}  (1 child)', '2 znodes']);
+  expect(await drawn('--limit', '2')).toEqual([
+    ...['/t', '├── a', '│   ├── x', '│   └── … 1 more', '└── … 1 more'],
+    '2 znodes; there are more: see --limit and --depth',
+  ]);
+  expect(await one('tree', '/typo')).toMatchObject({ code: 1, stdout: '' });
+});
+
+test('version prints what --version does', async () => {
+  expect(await one('version')).toEqual(await one('--version'));
+});
+
+describe('completion in the shell', () => {
+  /** Retries, because completion gives up after a second, which a busy machine can exceed. */
+  const candidates = (line: string, directory: string): Promise<string[]> =>
+    until(async () => {
+      const [found] = await complete(commandTable, line, { client: async () => client, directory });
+      return found.length > 0 && found;
+    });
+
+  test('follows the working directory', async () => {
+    await create('/tab', '/tab/a b', '/tab/a b/c', '/tab/-rf', '/tab/.d');
+    expect(await candidates('rm ', '/tab')).toEqual(['./-rf ', '.d ', 'a\\ b/']);
+    expect(await candidates('get .', '/tab')).toEqual(['.d ']);
+    expect(await candidates('txn get "../a', '/tab/.d')).toEqual(['"../a b/"']);
+    expect(await candidates('cd /tab/a\\ b/c', '/elsewhere')).toEqual(['/tab/a\\ b/c ']);
+  });
+
+  test('truncates a long list without lengthening its common prefix', async () => {
+    await create(
+      '/big',
+      '/big/ab',
+      '/big/b',
+      ...Array.from({ length: NAMES_MAX + 5 }, (_, index) => `/big/aa${index}`),
+    );
+    const found = await candidates('get ', '/big');
+    expect(found.slice(NAMES_MAX)).toEqual(['ab ', 'b ']);
+  });
+});
