@@ -106,6 +106,8 @@ describe.each(SHELLS)('%s', (name, program, setup) => {
 
   test('continues below such names, and after a common prefix', async () => {
     for (const znode of NAMES) await expectArguments(`get /deep/${znode[0]}\tl\t`, ['get', `/deep/${znode}/leaf`]);
+    await expectArguments('get \tn/a\t', ['get', '/n/a b']);
+    await expectArguments('get /deep/i\tnone\t', ['get', `/deep/${NAMES[8]}/none`]);
     await expectArguments('get /n/f:g=\t', ['get', '/n/f:g=h@i']);
     await expectArguments('get /tw\tx\\$\t', ['get', '/two/x$z']);
   });
@@ -115,7 +117,9 @@ describe.each(SHELLS)('%s', (name, program, setup) => {
     await enter('export ZKL_ENDPOINTS=');
     await expectArguments(`--endpoints ${endpoints} get /n/a\t`, ['--endpoints', endpoints, 'get', '/n/a b']);
     const after = ` --endpoints=${endpoints}`;
-    await expectArguments(`get /n/hé${after}${'\x02'.repeat(after.length)}\t`, ['get', '/n/hé日本', after.trim()]);
+    const keys = `get /n/hé${after}${'\x02'.repeat(after.length)}\t`;
+    // fish does not show a completion function the words after the cursor.
+    if (name !== 'fish') await expectArguments(keys, ['get', '/n/hé日本', after.trim()]);
     await expectArguments('get /n/a\t', ['get', '/n/a']);
     expect(screen).not.toMatch(/USAGE|Error/);
   });

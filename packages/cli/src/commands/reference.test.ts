@@ -88,11 +88,12 @@ To avoid running \`zkl\` whenever a shell starts, save the script instead: as \`
 zsh's \`fpath\`, as \`~/.config/fish/completions/zkl.fish\`, or as any file that bash sources. It stays
 valid after an upgrade.
 
-Znode paths come from the cluster that the command would use: that of the options on the line, of
-the exported \`ZKL_\` variables, or the nearest local cluster. Completion only reads. If the cluster
-does not respond within ${COMPLETION_TIMEOUT_MS} ms or denies access, it offers no paths and prints no error. Of a
-znode with many children it offers about ${NAMES_MAX}: type more of the name. Names are inserted with
-quoting, and those with control characters are not offered.
+Znode paths come from the cluster that the command would use: that of the options on the line (in
+fish, those before the cursor), of the exported \`ZKL_\` variables, or the nearest local cluster.
+Names are inserted with quoting, and those with control characters are not offered.
+
+Completion only reads. If the cluster denies access or does not respond within ${COMPLETION_TIMEOUT_MS} ms, it offers no
+paths and prints no error. Of many children it offers about ${NAMES_MAX}: type more of the name.
 
 ## Exit codes
 

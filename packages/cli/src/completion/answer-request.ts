@@ -62,10 +62,10 @@ export async function answerRequest(
   });
 }
 
-/** The script completes the last component only, so that the list shows names instead of paths. */
+/** The script adds the slash after a parent itself, so that zsh removes it again before a space. */
 function forZsh({ text, isPartial, summary }: Candidate, head: string): string {
   if (summary !== undefined) return `described ${text}:${summary}`;
-  const name = text.slice(head.length, isPartial ? -1 : undefined).replace(/^.*\//s, '');
+  const name = text.slice(head.length, isPartial ? -1 : undefined);
   return `${isPartial ? 'parent' : 'name'} ${name}`;
 }
 

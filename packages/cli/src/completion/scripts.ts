@@ -1,6 +1,6 @@
 /**
  * The scripts that `zkl completion` prints. They contain no command names, so they stay valid after
- * an upgrade: each Tab runs `zkl __complete SHELL BEFORE AFTER [WORD]` with the text before and
+ * an upgrade: each Tab runs `zkl __complete SHELL BEFORE [AFTER [WORD]]` with the text before and
  * after the cursor. No script evaluates or expands that text, or the response.
  */
 
@@ -32,7 +32,7 @@ const zsh = `#compdef zkl
 # zsh completion for zkl. Load it after compinit with: eval "$(zkl completion zsh)"
 _zkl() {
   local program=\${(Q)words[1]} line
-  local -a lines described names parents
+  local -a lines described names parents shown
   whence -p -- "$program" >/dev/null || program=zkl
   lines=("\${(@f)$(command "$program" ${COMPLETE_COMMAND} zsh \\
     "\${(j: :)words[1,CURRENT-1]} $QIPREFIX$IPREFIX$PREFIX" " \${(j: :)words[CURRENT+1,-1]}" \\
@@ -49,9 +49,11 @@ _zkl() {
   done
   local -i found=1
   _describe zkl described && found=0
-  compset -P '*/'
-  compadd -a names && found=0
-  compadd -S / -q -a parents && found=0
+  # Matches are whole paths. After compset -P '*/', zsh would unquote a ! in the parent's path.
+  shown=("\${(@)names##*/}")
+  compadd -d shown -a names && found=0
+  shown=("\${(@)^parents##*/}/")
+  compadd -d shown -S / -q -a parents && found=0
   return found
 }
 
@@ -62,10 +64,9 @@ const fish = `# fish completion for zkl. Load it with: zkl completion fish | sou
 function __zkl_complete
     set -l program (commandline -opc)[1]
     command -q -- $program; or set program zkl
+    # While completing, fish hides the words after the cursor.
     set -l before (commandline -pc | string collect)
-    set -l whole (commandline -p | string collect)
-    set -l after (string sub -s (math (string length -- "$before") + 1) -- "$whole" | string collect)
-    set -l lines (command $program ${COMPLETE_COMMAND} fish "$before" "$after" 2>/dev/null </dev/null)
+    set -l lines (command $program ${COMPLETE_COMMAND} fish "$before" 2>/dev/null </dev/null)
     switch "$lines[1]"
         case file
             # An unknown command gets the default completion, which is files.
