@@ -1,6 +1,6 @@
 import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -33,8 +33,19 @@ const shell = (lines: readonly string[]) =>
 const watched = (answers: readonly Record<string, unknown>[]): string[] =>
   answers.filter(({ command }) => command === 'watch').map(({ event, path }) => `${String(event)} ${String(path)}`);
 
-test("the front page's tour: every line that is typed there does what it says", async () => {
-  const lines = typed(await page('README.md'));
+const TOUR_EVENTS = [
+  'created /crew/anna',
+  'set /crew/anna',
+  'created /crew/ben',
+  expect.stringMatching(/^created \/crew\/log-\d{10}$/) as string,
+  'deleted /crew/anna',
+];
+
+test('the five-minute selection of the tour runs without an error', async () => {
+  const tour = await page('docs/tour.md');
+  const numbers: string[] = /five minutes, type only the commands of sections ([^.]+)/.exec(tour)![1]!.match(/\d+/g)!;
+  const sections = tour.split(/^## /m).filter((section) => numbers.includes(section.split('.')[0]!));
+  const lines = typed(sections.join(''));
   expect(lines.length).toBeGreaterThan(12);
   const done = await shell(lines);
   const answers = done.json();
@@ -43,11 +54,10 @@ test("the front page's tour: every line that is typed there does what it says", 
   const guesses = answers.filter(({ command }) => command === 'guess');
   expect(guesses.map(({ matched }) => matched)).toEqual([false, true]);
   const reads = answers.filter(({ command }) => command === 'read');
-  expect(reads.map(({ value }) => value)).toEqual(['42', '42']);
+  expect(reads.map(({ value }) => value)).toEqual(['two', 'two']);
   expect(answers.filter(({ event }) => event !== undefined).map(({ event }) => event)).toContain('elected');
-  // The lock's own znodes are made by the session, and may be told of later than the shell lives.
-  expect(watched(answers).slice(0, 3)).toEqual(['set /app/config', 'created /app/done', 'deleted /app/me']);
-  expect(answers.find(({ command }) => command === 'lock')).toMatchObject({ event: 'acquired', path: '/app/lock' });
+  expect(watched(answers)).toEqual(TOUR_EVENTS);
+  expect(answers.find(({ command }) => command === 'lock')).toMatchObject({ event: 'acquired', path: '/locks/galley' });
 });
 
 test('the guided tour, word for word and in one go: its lines do what it says, those that are to be refused included', async () => {
@@ -66,7 +76,7 @@ test('the guided tour, word for word and in one go: its lines do what it says, t
   const last = of('status').slice(-3);
   expect(last.map(({ serving }) => serving)).toEqual([true, true, true]);
   expect(new Set(last.map(({ comparedDigest }) => comparedDigest)).size).toBe(1);
-  expect(watched(answers)).toEqual(['created /crew/anna', 'set /crew/anna']);
+  expect(watched(answers)).toEqual(TOUR_EVENTS);
   const sessions = of('session');
   expect(sessions.map(({ state }) => state)).toEqual(['connected', 'closed']);
   expect(of('ls').map(({ children, descendants }) => children ?? descendants)).toEqual([3, 1, 0, 2]);
@@ -77,26 +87,25 @@ test('the guided tour, word for word and in one go: its lines do what it says, t
   expect(of('lock')[0]).toMatchObject({ event: 'acquired' });
 });
 
-test('the programs of the front page run', async () => {
-  const programs = blocks(await page('README.md'), 'ts');
-  expect(programs).toHaveLength(2);
-  for (const [index, program] of programs.entries()) {
-    const file = join(parent, `program-${index}.mts`);
-    const local = program
-      // Here each package has its own name.
-      .replace("from 'zkl'", "from '@zkl/client-sdk'")
-      .replace("from 'zkl/", "from '@zkl/")
-      .replace(/zkl:\/\/[^']+/, `zkl://${cluster.endpoints.join(',')}`)
-      .replace('./zkl-data', join(parent, 'embedded'));
-    await writeFile(file, local);
-    const done = await runSnippet(file);
-    expect([done.code, done.stderr]).toEqual([0, '']);
-    expect(done.stdout).toMatch([/^hello, world\n$/, /^serving on port \d+\n$/][index]!);
-  }
+test.each([
+  ['README.md', 'js', /^token \d+\n$/],
+  ['docs/tour.md', 'ts', /^hello, world\n$/],
+  ['docs/operating/run.md', 'ts', /^\d+ leading\n$/],
+])('the program in %s runs', async (name, language, printed) => {
+  const programs = blocks(await page(name), language);
+  expect(programs).toHaveLength(1);
+  const file = join(parent, `${basename(name, '.md')}.m${language}`);
+  const local = programs[0]!
+    .replace(/zkl:\/\/[^']+/, `zkl://${cluster.endpoints.join(',')}`)
+    .replace('./data', join(parent, 'embedded'));
+  await writeFile(file, local);
+  const done = await runSnippet(file);
+  expect([done.code, done.stderr]).toEqual([0, '']);
+  expect(done.stdout).toMatch(printed);
 });
 
 test('the request that needs no SDK is answered', async () => {
-  const line = (await page('README.md')).split('\n').find((text) => text.startsWith('curl '))!;
+  const line = (await page('docs/tour.md')).split('\n').find((text) => text.startsWith('curl '))!;
   const path = /127\.0\.0\.1:7001(\S+)/.exec(line)![1]!;
   const body = /-d '([^']+)'/.exec(line)![1]!;
   const headers = { 'content-type': 'application/json' };

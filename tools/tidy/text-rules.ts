@@ -3,6 +3,7 @@ import { pureFolders } from '../layers.mjs';
 import { findLines, isCode, isGenerated, isTest, isTestHelper, type Finding, type SourceFile } from './repository.js';
 
 const linesMax = 400;
+const readmeLinesMax = 150;
 
 /** Words are put together here, so that this file does not report itself. */
 const anyOf = (...words: string[]): string => `(?:${words.join('|')})`;
@@ -39,9 +40,18 @@ function noLongFiles(file: SourceFile): Finding[] {
   ];
 }
 
+/** The README is for a first visit. Details belong in the manual. */
+function shortReadme({ path, text }: SourceFile): Finding[] {
+  const lines = text.split('\n').length - 1;
+  if (path !== 'README.md' || lines <= readmeLinesMax) return [];
+  return [
+    { path, message: `${lines} lines, but the limit is ${readmeLinesMax}: move details to a page of the manual` },
+  ];
+}
+
 /** Tools that read a configuration ask for its default export. */
 function noDefaultExports(file: SourceFile): Finding[] {
-  if (!isCode(file.path) || /\.config\.[jt]s$/.test(file.path)) return [];
+  if (!isCode(file.path) || /\.config\.[jt]s$|\/\.vitepress\//.test(file.path)) return [];
   return findLines(file, /^export default\b|^export \{[^}]*\bas default\b/, 'a default export: export by name');
 }
 
@@ -62,6 +72,7 @@ export const textRules = [
   noUnfinishedWork,
   noNarrowedTests,
   noLongFiles,
+  shortReadme,
   noDefaultExports,
   noMachinePaths,
   noImpureCalls,

@@ -20,6 +20,7 @@ describe('text rules', () => {
     ['docs/tour.md', 'cd /wo' + 'rk/main'],
     ['.npmrc', 'registry=https://regis' + 'try.npmjs.org/'],
     ['packages/log-store/src/a.ts', 'x;\n'.repeat(401)],
+    ['README.md', 'x\n'.repeat(151)],
   ])('reports one finding in %s', (path, text) => {
     expect(messages({ path, text })).toHaveLength(1);
   });
@@ -30,6 +31,7 @@ describe('text rules', () => {
     ['packages/cli/tsup.config.ts', 'export default 1;'],
     ['docs/tour.md', 'see https://example.org/wo' + 'rk/main'],
     ['packages/log-store/src/a.ts', '/** Over 400 lines: one table. */\n' + 'x;\n'.repeat(401)],
+    ['README.md', 'x\n'.repeat(150)],
   ])('reports nothing in %s', (path, text) => {
     expect(messages({ path, text })).toEqual([]);
   });
