@@ -48,6 +48,7 @@ export default tseslint.config(
       '_site',
       'course-work',
       'tools/check-app/app',
+      'tools/site/vitepress',
       '.nx',
       'packages/protocol/src/gen',
     ],

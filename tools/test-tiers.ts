@@ -29,6 +29,7 @@ export const NIGHTLY_FILES: readonly string[] = [
   'tests/fuzz/fuzz.test.ts',
   'tests/hostile/costly-input.test.ts',
   'tests/lab/page.test.ts',
+  'tests/lab/site.test.ts',
   'tests/members/changes.test.ts',
   'tests/members/identity.test.ts',
   'tests/members/leader-killed.test.ts',

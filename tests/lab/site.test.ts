@@ -1,76 +1,158 @@
-import { execFileSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+// Builds the site once, serves it under a sub-path, and uses it in Chromium.
+import { execFile } from 'node:child_process';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { beforeAll, expect, it } from 'vitest';
+import { promisify } from 'node:util';
+import type { Browser, Page } from 'playwright-core';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { ROOT } from '../../tools/lab/bundle.js';
-import { buildSite } from '../../tools/site/build-site.js';
-import { renderMarkdown } from '../../tools/site/render.js';
 import { chromiumPath, launchChromium } from '../browser/browser.js';
 import { scrollsSideways, serveFiles } from './support.js';
 
-let url: string;
+const PUBLIC_URL = 'https://example.org/zkl';
+const PROJECT = join(ROOT, 'tools/site/vitepress');
+const DESKTOP = { width: 1440, height: 900 };
+const PHONE = { width: 360, height: 740 };
 
-beforeAll(async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'zkl-site-'));
-  execFileSync(process.execPath, ['--import', 'tsx', 'tools/site/main.ts', '--out', folder], { cwd: ROOT });
-  const server = await serveFiles((path) =>
-    existsSync(join(folder, path)) ? readFileSync(join(folder, path)) : undefined,
+const node = (args: readonly string[], cwd = ROOT) => promisify(execFile)(process.execPath, args, { cwd });
+
+let directory: string;
+let url: string;
+const read = (path: string): string => readFileSync(join(directory, path), 'utf8');
+const pagesIn = (...parents: string[]): string[] =>
+  parents.flatMap((parent) =>
+    readdirSync(join(directory, parent), { recursive: true, encoding: 'utf8' })
+      .filter((name) => name.endsWith('.html'))
+      .map((name) => `${parent}/${name}`),
   );
+
+// The build itself fails if a link or an anchor is dead. The first one also installs VitePress.
+beforeAll(async () => {
+  directory = mkdtempSync(join(tmpdir(), 'zkl-site-'));
+  writeFileSync(join(directory, 'CNAME'), 'example.org');
+  await node(['--import', 'tsx', 'tools/site/main.ts', '--out', directory, '--url', PUBLIC_URL]);
+  const server = await serveFiles((path) => {
+    const file = join(directory, path.replace(/(?<=^|\/)$/, 'index.html'));
+    return existsSync(file) ? readFileSync(file) : undefined;
+  });
   url = server.url;
   return () => {
     server[Symbol.dispose]();
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   };
+}, 900_000);
+
+it('keeps other files in the directory of --out', () => {
+  expect(read('CNAME')).toBe('example.org');
 });
 
-it('every link and anchor of the site leads somewhere, and every page of docs is reached', async () => {
-  const texts = new Map<string, string>();
-  const links = new Set([`${url}index.html`]);
-  for (const link of links) {
-    const [address = '', anchor] = link.split('#');
-    if (!texts.has(address)) {
-      const response = await fetch(address);
-      expect(response.status, link).toBe(200);
-      const text = (await response.text()).replace(/<script>[^]*<\/script>/, '');
-      texts.set(address, text);
-      for (const [, target] of text.matchAll(/ (?:href|src)="(?![a-z]+:|\/\/)([^"]*)"/g))
-        links.add(new URL(target!, address).href);
-    }
-    if (anchor !== undefined)
-      expect(texts.get(address)!.includes(` id="${decodeURIComponent(anchor)}"`), link).toBe(true);
+it('gives every page a link preview', () => {
+  for (const path of ['index.html', ...pagesIn('docs', 'api', 'examples')]) {
+    const html = read(path);
+    const property = (name: string) => new RegExp(`<meta property="og:${name}" content="([^"]+)"`).exec(html)?.[1];
+    expect(property('title'), path).toMatch(/zkl/);
+    expect(property('description'), path).toMatch(/\w+ \w+/);
+    expect(property('url'), path).toBe(`${PUBLIC_URL}/${path}`);
+    expect(existsSync(property('image')!.replace(PUBLIC_URL, directory)), path).toBe(true);
   }
-  const pages = readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' }).filter((name) =>
-    name.endsWith('.md'),
-  );
-  const addressOf = (name: string): string =>
-    new URL(name.replace('README', 'index').replace(/md$/, 'html'), `${url}docs/`).href;
-  expect(pages.filter((name) => !texts.has(addressOf(name)))).toEqual([]);
+  expect(read('docs/console.html')).toContain(`content="${PUBLIC_URL}/docs/console.png"`);
 });
 
-it('links to code lead to the repository, if it is named', async () => {
-  const site = await buildSite('https://example.org/zkl/');
-  expect(site.get('index.html')).toContain('href="https://example.org/zkl/LICENSE"');
-  expect(site.has('LICENSE.html')).toBe(false);
+it('renders placeholders and braces as text', async () => {
+  const script = `
+    import { markdown } from './markdown.ts';
+    const { createMarkdownRenderer } = await import(import.meta.resolve('vitepress'));
+    const md = await createMarkdownRenderer('.', markdown);
+    process.stdout.write(await md.renderAsync('<path> is *not* HTML: <b> :x: {{ x }} {.a}'));`;
+  const { stdout } = await node(['--import', 'tsx', '--input-type=module', '--eval', script], PROJECT);
+  expect(stdout).toBe('<p>&lt;path&gt; is <em>not</em> HTML: &lt;b&gt; :x: &#123;&#123; x }} {.a}</p>\n');
 });
 
-it('a placeholder in a sentence stays text', () => {
-  expect(renderMarkdown('Give <name> here.', String)).toBe('<p>Give &#60;name&#62; here.</p>\n');
+it('has no type errors in the files that `npm run typecheck` cannot check without VitePress', async () => {
+  await expect(node(['node_modules/typescript/bin/tsc'], PROJECT)).resolves.toMatchObject({ stdout: '' });
 });
 
-it.skipIf(chromiumPath === undefined)(
-  'a phone gets from the front page to the lab and the docs (needs Chromium)',
-  async () => {
-    await using browser = await launchChromium();
-    const page = await browser.newPage({ viewport: { width: 360, height: 740 }, reducedMotion: 'reduce' });
+describe.skipIf(chromiumPath === undefined)('in Chromium', () => {
+  let browser: Browser;
+  beforeAll(async () => {
+    browser = await launchChromium();
+    return () => browser.close();
+  });
+
+  /** Fails the test if the page reports an error, misses a file, or contacts another host. */
+  async function open(path: string, viewport: typeof PHONE): Promise<Page> {
+    const page = await browser.newPage({ viewport, reducedMotion: 'reduce' });
     page.setDefaultTimeout(120_000);
-    await page.goto(`${url}index.html`);
-    expect(await scrollsSideways(page)).toBe(false);
+    const problems: string[] = [];
+    page.on('pageerror', (error) => problems.push(error.message));
+    page.on('console', (message) => message.type() === 'error' && problems.push(message.text()));
+    page.on(
+      'request',
+      (request) => /^http/.test(request.url()) && !request.url().startsWith(url) && problems.push(request.url()),
+    );
+    onTestFinished(async () => {
+      await page.close();
+      expect(problems).toEqual([]);
+    });
+    await page.goto(url + path);
+    await page.waitForFunction('document.querySelector("#app").__vue_app__');
+    return page;
+  }
+
+  it('search finds a page of the manual, and a function of the API', async () => {
+    const page = await open('docs/operating/run.html', DESKTOP);
+    for (const [query, result, address] of [
+      ['kill the leader', /guided tour.*Kill the leader/, /docs\/tour\.html#6-kill-the-leader$/],
+      ['withLock', /recipes\/with-lock.*withLock\(\)$/, /api\/.*with-lock\.html#withlock$/],
+    ] as const) {
+      await page.getByRole('button', { name: 'Search' }).click();
+      await page.getByRole('searchbox').fill(query);
+      await page.getByRole('link', { name: result }).click();
+      await page.waitForURL(address);
+    }
+    await page.getByRole('heading', { name: 'withLock()' }).waitFor();
+  });
+
+  it('links lead to an example, and to its highlighted source', async () => {
+    const page = await open('', DESKTOP);
+    await page.getByRole('main').getByRole('link', { name: 'examples', exact: true }).click();
+    await page.getByRole('main').getByRole('link', { name: 'distributed-lock' }).click();
+    await page.getByRole('main').getByRole('link', { name: 'main.ts' }).first().click();
+    await page.getByRole('heading', { name: 'examples/distributed-lock/main.ts' }).waitFor();
+    const colors = await page.evaluate<number>(
+      'new Set([...document.querySelectorAll("pre span")].map((span) => getComputedStyle(span).color)).size',
+    );
+    expect(colors).toBeGreaterThan(3);
+  });
+
+  it('shows braces as they are written', async () => {
+    const page = await open('docs/internals/lab.html', DESKTOP);
+    expect(await page.getByRole('main').innerText()).toContain('<path> or {{ x }}');
+  });
+
+  it('a phone gets from the front page to the lab, which runs, and on to the docs', async () => {
+    const page = await open('index.html', PHONE);
     await page.getByRole('img', { name: 'Five servers' }).click();
-    await page.getByRole('button', { name: 'Kill the leader' }).waitFor();
+    await page.getByRole('button', { name: 'Kill the leader' }).click();
+    await page.getByText('took over. Nothing is lost.').first().waitFor();
     await page.getByRole('link', { name: 'Docs' }).click();
-    await page.getByRole('link', { name: 'Options', exact: true }).click();
-    await page.waitForURL(/options\.html$/);
-    expect(await scrollsSideways(page)).toBe(false);
-  },
-);
+    await page.getByRole('main').getByRole('link', { name: 'Options', exact: true }).click();
+    await page.getByRole('cell', { name: 'ZKL_LIMITS_VALUE_BYTES_MAX' }).waitFor();
+    expect(
+      await page.evaluate('[...document.querySelectorAll("table")].some((t) => t.scrollWidth > t.clientWidth)'),
+    ).toBe(false);
+  });
+
+  it('no page is wider than a phone', async () => {
+    // The layout is complete without scripts, and the pages load much faster.
+    const page = await browser.newPage({ viewport: PHONE, javaScriptEnabled: false });
+    onTestFinished(() => page.close());
+    const wide: string[] = [];
+    for (const path of ['index.html', ...pagesIn('docs', 'api', 'examples')]) {
+      await page.goto(url + path, { timeout: 120_000 });
+      if (await scrollsSideways(page)) wide.push(path);
+    }
+    expect(wide).toEqual([]);
+  });
+});

@@ -8,6 +8,7 @@ import type { Page } from 'playwright-core';
 const TYPES: Readonly<Record<string, string>> = {
   '.html': 'text/html',
   '.css': 'text/css',
+  '.js': 'text/javascript',
   '.svg': 'image/svg+xml',
   '.png': 'image/png',
 };
@@ -22,7 +23,7 @@ export async function serveFiles(
     if (content === undefined) response.writeHead(404).end();
     else
       response
-        .writeHead(200, { 'content-type': TYPES[extname(url)] ?? 'text/plain', 'content-encoding': 'gzip' })
+        .writeHead(200, { 'content-type': TYPES[extname(url) || '.html'] ?? 'text/plain', 'content-encoding': 'gzip' })
         .end(gzipSync(content));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');

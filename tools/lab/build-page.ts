@@ -2,6 +2,7 @@ import type { BuildOptions, Plugin } from 'esbuild';
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { bundle, ROOT } from './bundle.js';
+import { ICON } from './icon.js';
 
 export interface PageOptions {
   /** The URL of the documentation, relative to the page. */
@@ -9,13 +10,6 @@ export interface PageOptions {
   /** The course uses these to substitute a student's code. */
   readonly plugins?: Plugin[];
 }
-
-/** The start of every page of the lab and the site. */
-export const PAGE_START = `<!doctype html>
-<html lang="en">
-<meta charset="utf-8">
-<meta name="viewport" content="width=device-width, initial-scale=1">
-<link rel="icon" href="data:image/svg+xml,%3Csvg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 16 16'%3E%3Cpath fill='%232b62cc' d='M2 14 0 4l5 3 3-6 3 6 5-3-2 10z'/%3E%3C/svg%3E">`;
 
 /** JSX as calls of `h`, which are shorter than those of the automatic runtime. */
 const COMPACT_JSX: BuildOptions = {
@@ -43,7 +37,11 @@ export async function buildPage({ docsUrl, plugins = [] }: PageOptions = {}): Pr
     bundle('packages/lab/src/page/main.tsx', { ...COMPACT_JSX, define, plugins: [...plugins, withoutTraceText] }),
     bundle('packages/lab/src/page/styles/page.css'),
   ]);
-  return `${PAGE_START}
+  return `<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<link rel="icon" href="${ICON}">
 <title>Try to make these five servers forget · zkl lab</title>
 <meta name="description" content="Kill the leader, cut lines and go back in time. A real consensus protocol runs in this page.">
 <style>${style}</style>

@@ -1,87 +1,60 @@
-/** Builds the site: the lab, the README, and every page that the README links to. */
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
-import { join, posix } from 'node:path';
-import { buildPage, PAGE_START } from '../lab/build-page.js';
-import { bundle, ROOT } from '../lab/bundle.js';
-import { escapeHtml, renderMarkdown } from './render.js';
+/** Prepares the pages, runs TypeDoc and VitePress on them, and checks the result. */
+import { spawnSync, type SpawnSyncOptions } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join, sep } from 'node:path';
+import { buildPage } from '../lab/build-page.js';
+import { ROOT } from '../lab/bundle.js';
+import { findDeadLinks } from './dead-links.js';
+import { collectPages } from './pages.js';
 
-const LAB = 'lab/index.html';
-const PICTURE = /\.(?:png|svg|gif|jpg)$/;
-const MENU = {
-  Lab: LAB,
-  Tour: placeOf('docs/tour.md'),
-  Course: placeOf('docs/course/README.md'),
-  Docs: placeOf('docs/README.md'),
-};
+/** An npm project of its own, so that `npm ci` in the repository does not install its packages. */
+const PROJECT = join(ROOT, 'tools/site/vitepress');
+/** `.vitepress/config.ts` and `api-reference.ts` use the same directories. */
+const PAGES = join(PROJECT, 'dist/pages');
+const BUILT = join(PROJECT, 'dist/site');
 
-/**
- * Returns the files of the site by their paths.
- *
- * @param sourcesUrl - Where links to code lead. Left out: to copies on the site.
- */
-export async function buildSite(sourcesUrl?: string): Promise<Map<string, string | Uint8Array>> {
-  const site = new Map<string, string | Uint8Array>([
-    [LAB, await buildPage({ docsUrl: `../${MENU.Docs}` })],
-    ['site.css', await bundle('tools/site/site.css')],
-  ]);
-  // The loop also visits what its links add.
-  const sources = new Set(['README.md']);
-  for (const source of sources) {
-    const resolve = (target: string): string => {
-      const [path = '', anchor = ''] = target.split(/(?=#)/);
-      const found = find(source, path);
-      if (sourcesUrl !== undefined && isCode(found)) return `${sourcesUrl.replace(/\/$/, '')}/${found}${anchor}`;
-      sources.add(found);
-      // The README can only describe the lab. The front page of the site opens it.
-      return linkFrom(source, source === 'README.md' && found === 'docs/lab.md' ? LAB : placeOf(found)) + anchor;
-    };
-    site.set(
-      placeOf(source),
-      PICTURE.test(source) ? readFileSync(join(ROOT, source)) : frame(source, bodyOf(source, resolve)),
-    );
+/** Both URLs end with a slash. */
+export interface SiteOptions {
+  /** The base URL of links to source files. Without it, the site includes copies of them. */
+  readonly sourcesUrl: string | undefined;
+  /** The public URL of the site. Only link previews use it. */
+  readonly siteUrl: string | undefined;
+}
+
+/** @returns The directory that contains the site. */
+export async function buildSite({ sourcesUrl, siteUrl }: SiteOptions): Promise<string> {
+  const pages = collectPages(ROOT, sourcesUrl);
+  installGenerator();
+  rmSync(join(PROJECT, 'dist'), { recursive: true, force: true });
+  pages.set('public/lab/index.html', await buildPage({ docsUrl: '../docs/index.html' }));
+  for (const [path, content] of pages) {
+    mkdirSync(dirname(join(PAGES, path)), { recursive: true });
+    writeFileSync(join(PAGES, path), content);
   }
-  return site;
+
+  const env = { ...process.env, SITE_SOURCES_URL: sourcesUrl, SITE_URL: siteUrl };
+  run('TypeDoc', process.execPath, ['--import', 'tsx', join(PROJECT, 'api-reference.ts')], { cwd: ROOT, env });
+  run('VitePress', process.execPath, ['node_modules/vitepress/bin/vitepress.js', 'build'], { env });
+
+  const files = readdirSync(BUILT, { recursive: true, encoding: 'utf8' }).map((path) => path.replaceAll(sep, '/'));
+  const deadLinks = findDeadLinks(files, (path) => readFileSync(join(BUILT, path), 'utf8'));
+  if (deadLinks.length > 0) throw new Error(['it has dead links', ...deadLinks].join('\n  '));
+  return BUILT;
 }
 
-function isCode(source: string): boolean {
-  return !source.endsWith('.md') && !PICTURE.test(source);
+/** Runs `npm ci`, unless the installed packages come from the current lock file. */
+function installGenerator(): void {
+  const lock = join(PROJECT, 'package-lock.json');
+  const installedLock = join(PROJECT, 'node_modules/.installed-lock.json');
+  if (existsSync(installedLock) && readFileSync(installedLock).equals(readFileSync(lock))) return;
+  console.error('Installing VitePress and TypeDoc into tools/site/vitepress (needed once).');
+  // `npm run` passes the repository's root as the prefix to child processes, so override it.
+  const args = ['ci', '--prefix=.', '--include=dev', '--ignore-scripts', '--loglevel=error'];
+  run('npm ci', 'npm', args, { shell: process.platform === 'win32' });
+  cpSync(lock, installedLock);
 }
 
-/** A link's target, relative to the repository's root. A directory means its README. */
-function find(source: string, path: string): string {
-  const found = posix.join(posix.dirname(source), path).replace(/\/$/, '');
-  if (found.startsWith('..') || !existsSync(join(ROOT, found)))
-    throw new Error(`${source} leads to ${path}, which is not in the repository`);
-  const readme = posix.join(found, 'README.md');
-  return existsSync(join(ROOT, readme)) ? readme : found;
-}
-
-function placeOf(source: string): string {
-  return isCode(source) ? `${source}.html` : source.replace(/README\.md$/, 'index.md').replace(/\.md$/, '.html');
-}
-
-function linkFrom(source: string, place: string): string {
-  return posix.relative(posix.dirname(source), place);
-}
-
-function bodyOf(source: string, resolve: (target: string) => string): string {
-  const file = join(ROOT, source);
-  const text = statSync(file).isDirectory() ? readdirSync(file).join('\n') : readFileSync(file, 'utf8');
-  return isCode(source)
-    ? `<h1>${escapeHtml(source)}</h1><pre>${escapeHtml(text)}</pre>`
-    : renderMarkdown(text, resolve);
-}
-
-function frame(source: string, body: string): string {
-  const title = /<h1.*?<\/h1>/.exec(body)?.[0].replace(/<.*?>/g, '') ?? escapeHtml(source);
-  const link = ([name, place]: readonly [string, string]): string =>
-    `<a href="${linkFrom(source, place)}"${place === placeOf(source) ? ' aria-current="page"' : ''}>${name}</a>`;
-  return `${PAGE_START}
-<title>${title === 'zkl' ? title : `${title} · zkl`}</title>
-<link rel="stylesheet" href="${linkFrom(source, 'site.css')}">
-<header><b>${link(['zkl', 'index.html'])}</b><nav>${Object.entries(MENU).map(link).join('')}</nav></header>
-<main>
-${body}</main>
-</html>
-`;
+function run(name: string, command: string, args: readonly string[], options: SpawnSyncOptions): void {
+  const { status, error } = spawnSync(command, args, { cwd: PROJECT, stdio: 'inherit', ...options });
+  if (status !== 0) throw new Error(`${name} failed: ${error?.message ?? 'see its output above'}`);
 }

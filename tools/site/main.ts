@@ -1,28 +1,29 @@
-/** `npm run site`: the lab and the documentation as static pages. */
-import { Command } from 'commander';
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+/** `npm run site`: the documentation, the API reference and the lab as static pages. */
+import { Command, InvalidArgumentError } from 'commander';
+import { cpSync, rmSync } from 'node:fs';
 import { buildSite } from './build-site.js';
 
-const OWN_FOLDER = '_site';
+const DEFAULT_OUT = '_site';
+
+function parseUrl(text: string): string {
+  if (!/^https?:\/\//.test(text) || !URL.canParse(text))
+    throw new InvalidArgumentError('Expected an address that begins with https://');
+  return text.replace(/\/*$/, '/');
+}
 
 const program = new Command('npm run site --')
-  .description('Builds the lab and the documentation as static pages.')
-  .option('--out <folder>', `where to; only ${OWN_FOLDER} is emptied first`, OWN_FOLDER)
-  .option('--sources <url>', 'where links to code lead; without it, to copies on the site')
+  .description('Builds the documentation, the API reference and the lab as static pages.')
+  .option('--out <directory>', `output directory; only ${DEFAULT_OUT} is emptied first`, DEFAULT_OUT)
+  .option('--sources <url>', 'base URL of links to source files; without it, the site includes copies', parseUrl)
+  .option('--url <url>', 'public URL of the site, which link previews need for their image', parseUrl)
   .parse();
-const { out, sources } = program.opts<{ out: string; sources?: string }>();
-if (sources !== undefined && !/^https?:\/\//.test(sources))
-  program.error('--sources takes an address that begins with https://');
+const { out, sources, url } = program.opts<{ out: string; sources?: string; url?: string }>();
 
 try {
-  const site = await buildSite(sources);
-  if (out === OWN_FOLDER) rmSync(out, { recursive: true, force: true });
-  for (const [path, content] of site) {
-    mkdirSync(dirname(join(out, path)), { recursive: true });
-    writeFileSync(join(out, path), content);
-  }
-  console.log(`${site.size} files are in ${out}. Open ${join(out, 'index.html')}, or put the folder on a web server.`);
+  const built = await buildSite({ sourcesUrl: sources, siteUrl: url });
+  if (out === DEFAULT_OUT) rmSync(out, { recursive: true, force: true });
+  cpSync(built, out, { recursive: true });
+  console.log(`The site is in ${out}. Serve that directory with any web server, under any path.`);
 } catch (error) {
-  program.error(`The site was not made: ${(error as Error).message}`);
+  program.error(`The site was not built: ${(error as Error).message}`);
 }

@@ -17,12 +17,19 @@ const movedPages = new Set(
 /** A file or a folder of the repository that a page names in code. */
 const place = /(?<=`)(?:packages|tests|tools|benchmarks|examples|proto)\/[\w./-]*\w(?=\/?`)/g;
 
+/** GitHub's anchor for a heading with this text. */
+export function slugOf(heading: string): string {
+  return heading
+    .toLowerCase()
+    .replace(/[^\p{L}\p{N}\s_-]/gu, '')
+    .replace(/\s/g, '-');
+}
+
 /** The anchors of a page, as GitHub makes them of its headings. */
 export function anchorsOf(text: string): ReadonlySet<string> {
   const anchors = new Set<string>();
   for (const [, heading = ''] of withoutCode(text).matchAll(/^#{1,6} +(.+?) *$/gm)) {
-    const words = heading.replace(/\[([^\]]*)\]\([^)]*\)/g, '$1').toLowerCase();
-    const slug = words.replace(/[^\p{L}\p{N}\s_-]/gu, '').replace(/\s/g, '-');
+    const slug = slugOf(heading.replace(/\[([^\]]*)\]\([^)]*\)/g, '$1'));
     let anchor = slug;
     for (let again = 1; anchors.has(anchor); again++) anchor = `${slug}-${again}`;
     anchors.add(anchor);
@@ -48,7 +55,8 @@ export function brokenLinks(files: readonly SourceFile[], exists: (path: string)
       : [];
     const places = file.path.endsWith('.md') ? file.text.matchAll(place) : [];
     const named = [...file.text.matchAll(page), ...places]
-      .map((match) => ({ target: match[0], index: match.index }))
+      // The site has an HTML file for each page.
+      .map((match) => ({ target: match[0].replace(/^(docs\/.*)\.html$/, '$1.md'), index: match.index }))
       .filter(
         ({ target }) => !exists(target) && !movedPages.has(target) && !links.some((each) => each.target === target),
       );
@@ -61,6 +69,6 @@ export function brokenLinks(files: readonly SourceFile[], exists: (path: string)
 }
 
 /** The same text with blanks in place of blocks of code, so that places stay what they are. */
-function withoutCode(text: string): string {
+export function withoutCode(text: string): string {
   return text.replace(/^( *)```[\s\S]*?^\1```/gm, (block) => block.replace(/[^\n]/g, ' '));
 }

@@ -11,8 +11,7 @@ import { newWideLines, wideLines, wideLinesFile } from './wrapping.js';
 
 const files = readRepository(process.cwd());
 const workspaces = findWorkspaces(files);
-const lockFile = files.find(({ path }) => path === 'package-lock.json');
-const lock = lockFile ? (JSON.parse(lockFile.text) as Lock) : { packages: {} };
+const lockFiles = files.filter(({ path }) => /(?:^|\/)package-lock\.json$/.test(path));
 const linesOf = (name: string): Set<string> => new Set(files.find(({ path }) => path === name)?.text.split('\n'));
 const known = linesOf(wideLinesFile);
 
@@ -33,12 +32,14 @@ const findings: Finding[] = [
   ...brokenLinks(files, existsSync),
   ...circleFindings(files),
   ...dependenciesOutsideLayers(workspaces),
-  ...missingOptionalDependencies(lock),
-  ...resolvedAddresses(lock),
+  ...lockFiles.flatMap(({ path, text }) => {
+    const lock = JSON.parse(text) as Lock;
+    return [...missingOptionalDependencies(lock), ...resolvedAddresses(lock)].map((finding) => ({ ...finding, path }));
+  }),
 ];
 
 for (const { path, line, message } of findings) console.error(`${path}${line ? `:${line}` : ''}: ${message}`);
-if (files.length === 0 || !lockFile) {
+if (!lockFiles.some(({ path }) => path === 'package-lock.json')) {
   console.error('tidy found no files: run it at the root of the repository');
   process.exitCode = 1;
 } else if (findings.length > 0) {

@@ -36,7 +36,9 @@ export function readRepository(root: string): SourceFile[] {
 export function findWorkspaces(files: readonly SourceFile[]): Workspace[] {
   return files
     .filter(({ path }) =>
-      /^(?:(?:packages|examples)\/[^/]+\/|tests\/|benchmarks\/|tools\/check-app\/app\/)?package\.json$/.test(path),
+      /^(?:(?:packages|examples)\/[^/]+\/|tests\/|benchmarks\/|tools\/(?:check-app\/app|site\/vitepress)\/)?package\.json$/.test(
+        path,
+      ),
     )
     .map(({ path, text }) => ({
       folder: path.slice(0, -'package.json'.length).replace(/\/$/, ''),

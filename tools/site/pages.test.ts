@@ -1,0 +1,67 @@
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join, sep } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { collectPages, pathOnSite } from './pages.js';
+import { readSidebar, type SidebarItem } from './sidebar.js';
+
+const ROOT = fileURLToPath(new URL('../../', import.meta.url));
+
+function repository(files: Readonly<Record<string, string>>): string {
+  const root = mkdtempSync(join(tmpdir(), 'zkl-site-'));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(root, path)), { recursive: true });
+    writeFileSync(join(root, path), text);
+  }
+  return root;
+}
+
+describe('the manual', () => {
+  const pages = readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.md'))
+    .map((name) => pathOnSite(`docs/${name.replaceAll(sep, '/')}`));
+
+  it('has a row in docs/README.md, and so a place in the sidebar, for every page', () => {
+    const linksOf = ({ link, items = [] }: SidebarItem): unknown[] => [link, ...items.flatMap(linksOf)];
+    const links = readSidebar(ROOT).flatMap(linksOf);
+    expect(pages.filter((page) => !links.includes(`/${page}`))).toEqual([pathOnSite('docs/README.md')]);
+  });
+
+  it('is reachable from the README, and every page has a description', () => {
+    const files = collectPages(ROOT);
+    expect(pages.filter((page) => !/^---\n.*"description":"[^"]/.test(String(files.get(page))))).toEqual([]);
+  });
+});
+
+describe('collectPages', () => {
+  const files = {
+    'README.md':
+      '# A\n\nSee [a](pkg#use), [b](pkg/src/a.ts#L2), [c](pkg/src) and `[d](none)`.\n\n```\n[e](none)\n```\n',
+    'pkg/README.md': '# B\n\n![Picture](a.png)\n\nThe *first*\n[paragraph](../README.md) of `a*b`.\n\n## Use\n',
+    'pkg/a.png': '',
+    'pkg/src/a.ts': '// ```\n',
+  };
+
+  it('makes pages of READMEs, source files and directories, and leaves code alone', () => {
+    const pages = collectPages(repository(files));
+    expect(pages.get('index.md')).toContain(
+      'See [a](/pkg/index.md#use), [b](/pkg/src/a.ts.md), [c](/pkg/src.md) and `[d](none)`.\n\n```\n[e](none)\n```\n',
+    );
+    expect(pages.get('pkg/index.md')).toContain('{"image":"pkg/a.png","description":"The first paragraph of a*b."}');
+    expect(pages.get('pkg/src.md')).toContain('- [`a.ts`](/pkg/src/a.ts.md)');
+    expect(pages.get('pkg/src/a.ts.md')).toContain('````ts\n// ```\n````');
+    expect(pages.has('public/pkg/a.png')).toBe(true);
+  });
+
+  it('links to source files in the repository, if its URL is given', () => {
+    const pages = collectPages(repository(files), 'https://example.org/zkl/');
+    expect(pages.get('index.md')).toContain('[b](https://example.org/zkl/pkg/src/a.ts#L2)');
+    expect([...pages.keys()]).toEqual(['index.md', 'pkg/index.md', 'public/pkg/a.png']);
+  });
+
+  it.each(['missing.md', '..'])('rejects a link to %s', (target) => {
+    expect(() => collectPages(repository({ 'README.md': `[a](${target})` }))).toThrow(`README.md links to ${target},`);
+  });
+});
