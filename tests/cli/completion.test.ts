@@ -1,13 +1,14 @@
 /** Presses Tab in the real bash, zsh and fish, and checks the arguments that `zkl` receives. */
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { CLUSTER_FILE } from '../../packages/cli/src/cluster/cluster-file.js';
 import { Cluster } from '../support/cluster.js';
-import { until } from '../support/until.js';
+import { NEVER_MS, until } from '../support/until.js';
 import { startZkl, zkl } from './run-zkl.js';
 
 /** Each starts with its own letter. A shell that evaluates one creates the file `evaluated`. */
@@ -132,4 +133,13 @@ test('a server that never responds yields no output and no error', async () => {
   const run = await zkl(['__complete', 'bash', line, '', '/a']);
   silent.close();
   expect(run).toMatchObject({ code: 0, stdout: '', stderr: '' });
+});
+
+test('a file that blocks its reader does not block the shell', async () => {
+  const pipe = join(home, CLUSTER_FILE);
+  execFileSync('mkfifo', [pipe]);
+  for (const flags of [`--endpoints ${cluster.endpoints.join()} --token-file ${pipe}`, `--data-dir ${home}`]) {
+    const run = await zkl(['__complete', 'fish', `zkl ${flags} get /a`], { timeoutMs: NEVER_MS });
+    expect(run).toMatchObject({ stdout: 'words\n', stderr: '' });
+  }
 });

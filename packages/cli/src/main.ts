@@ -4,8 +4,9 @@
  * and the exit code tells scripts whether a write may have been applied.
  */
 
+import { statSync } from 'node:fs';
 import manifest from '../package.json' with { type: 'json' };
-import { accessOf } from './commands/access.js';
+import { ACCESS_FILES, accessOf } from './commands/access.js';
 import { commandTable } from './commands/table.js';
 import { Connection, type Settings } from './commands/context.js';
 import { Interruptions } from './commands/interruptions.js';
@@ -92,18 +93,19 @@ async function printCompletions(request: readonly string[], { stdout, variables 
   const lines = await answerRequest(request, {
     table: commandTable,
     variables,
-    connect: (flags) => {
+    connect: async (flags) => {
       const parsed = parseInvocation([], flags, { where: 'oneShot', version: manifest.version, colors: false });
+      const settings = toSettings('globals' in parsed ? parsed.globals : {}, variables);
+      // Reading a named pipe would block, or take a secret that is meant for the command itself.
+      for (const file of ACCESS_FILES.flatMap(({ key }) => settings.access?.[key] ?? []))
+        if (!statSync(file).isFile()) throw new Error(`${file} is not a regular file`);
       // Any server can list names, and checking `--server` would take another request.
-      connection = new Connection({
-        ...toSettings('globals' in parsed ? parsed.globals : {}, variables),
-        server: undefined,
-      });
+      connection = new Connection({ ...settings, server: undefined });
       return connection.client();
     },
   });
   stdout.write(lines.map((line) => `${line}\n`).join(''));
-  await connection?.reset();
+  void connection?.reset().catch(() => undefined);
   return EXIT_OK;
 }
 

@@ -1,4 +1,5 @@
 #!/usr/bin/env node
+import { COMPLETE_COMMAND } from '../completion/scripts.js';
 import { main } from '../main.js';
 
 // EPIPE on standard output means that the reader has seen enough (`zkl ls / | head`), so exit. The
@@ -14,3 +15,8 @@ for (const stream of [process.stdout, process.stderr]) {
 const { stdin, stdout, stderr, env } = process;
 // Calling process.exit() instead could cut off output that has not been flushed yet.
 process.exitCode = await main(process.argv.slice(2), { stdin, stdout, stderr, variables: env });
+
+// The user's shell is blocked until completion exits. A DNS lookup or a read of a file that hangs
+// cannot be cancelled, and process.exit() would wait for it too.
+if (process.argv[2] === COMPLETE_COMMAND)
+  stdout.write('', () => setTimeout(() => process.kill(process.pid, 'SIGKILL'), 200).unref());
