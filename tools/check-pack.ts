@@ -2,13 +2,13 @@
  * Packs every public package as `npm publish` would, and checks the result with publint, "are the
  * types wrong", and an import and a require of every entry point. Needs a build, but no network.
  */
-import { execFile, execFileSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { formatMessage } from 'publint/utils';
 import { publint } from 'publint';
-import { packAll, readManifest, type Manifest, type Packed } from './packages.js';
+import { entriesOf, packAll, readManifest, unpack, type Manifest, type Packed } from './packages.js';
 
 const execute = promisify(execFile);
 
@@ -16,18 +16,9 @@ const execute = promisify(execFile);
 const folder = resolve('reports/pack');
 const modules = join(folder, 'node_modules');
 
-function unpack(packed: Packed): Manifest {
-  const target = join(modules, packed.name);
-  mkdirSync(target, { recursive: true });
-  execFileSync('tar', ['-xzf', join(folder, packed.filename), '-C', target, '--strip-components=1']);
-  return readManifest(target);
-}
-
-/** The import specifiers of a package's entry points, except JSON and proto files. */
-function entriesOf({ name, exports = {} }: Manifest): string[] {
-  return Object.keys(exports)
-    .filter((subpath) => !subpath.endsWith('.json') && !subpath.endsWith('*'))
-    .map((subpath) => name + subpath.slice(1));
+function install({ name, filename }: Packed): Manifest {
+  unpack(join(folder, filename), join(modules, name));
+  return readManifest(join(modules, name));
 }
 
 async function lint(packed: Packed): Promise<string[]> {
@@ -72,7 +63,7 @@ async function check(packed: Packed, manifest: Manifest): Promise<string[]> {
 
 rmSync(folder, { recursive: true, force: true });
 mkdirSync(folder, { recursive: true });
-const unpacked = (await packAll(folder)).map((packed) => ({ packed, manifest: unpack(packed) }));
+const unpacked = (await packAll(folder)).map((packed) => ({ packed, manifest: install(packed) }));
 for (const { packed, manifest } of unpacked) {
   const problems = await check(packed, manifest);
   console.log(`${packed.name}: ${problems.length === 0 ? `${packed.files.length} files, clean` : 'not clean'}`);

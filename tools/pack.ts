@@ -1,37 +1,49 @@
 /**
- * Builds all packages and writes their tarballs to a directory, for projects that cannot install
- * them from a registry: `npm run pack:all -- ../my-app/vendor`. `files.json` maps the package names
- * to the tarballs, in the form that Yarn and pnpm need.
+ * Builds packages and writes their tarballs to a directory, for projects that cannot install them
+ * from a registry.
+ *
+ *     npm run pack:all -- ../my-app/vendor      one tarball for each package
+ *     npm run pack:client -- ../my-app          the client alone, as one tarball
  */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
-import { packAll, publicPackages } from './packages.js';
+import { locationsOf, packAll, publicNames, readManifest } from './packages.js';
 
 function fail(message: string): never {
   console.error(message);
   process.exit(1);
 }
 
-const [target, ...rest] = process.argv.slice(2);
+function build(names: readonly string[]): void {
+  const args = ['node_modules/nx/dist/bin/nx.js', 'run-many', '--targets=build', `--projects=${names.join(',')}`];
+  if (spawnSync(process.execPath, args, { stdio: ['ignore', 2, 2] }).status !== 0) fail('The build failed: see above.');
+}
+
+const [what, target, ...rest] = process.argv.slice(2);
 if (target === undefined || target.startsWith('-') || rest.length > 0)
-  fail('usage: npm run pack:all -- <folder>, which is made if it is missing');
+  fail(`usage: npm run pack:${what} -- <directory>, which is created if it is missing`);
 
-const folder = resolve(target);
-mkdirSync(folder, { recursive: true });
-const version = [...publicPackages().values()][0]?.version;
-const others = readdirSync(folder).filter((name) => /^zkl-.*\.tgz$/.test(name) && !name.endsWith(`-${version}.tgz`));
-if (others.length > 0)
-  fail(
-    `${folder} has packages of another version, which would be installed too. Delete them first: ${others.join(' ')}`,
+const directory = resolve(target);
+mkdirSync(directory, { recursive: true });
+
+if (what === 'client') {
+  const names = ['@zkl/client-sdk'];
+  build(names);
+  for (const { filename } of await packAll(directory, names))
+    console.log(`The client is in ${directory}. In that directory:\n  npm install ./${filename}`);
+} else {
+  const { version } = readManifest('.');
+  const others = readdirSync(directory).filter(
+    (name) => /^zkl-.*\.tgz$/.test(name) && !name.endsWith(`-${version}.tgz`),
   );
-
-const names = [...publicPackages().values()].map(({ name }) => name).join(',');
-const build = ['node_modules/nx/dist/bin/nx.js', 'run-many', '--targets=build', `--projects=${names}`];
-if (spawnSync(process.execPath, build, { stdio: ['ignore', 2, 2] }).status !== 0) fail('The build failed: see above.');
-
-const packed = await packAll(folder);
-const place = `./${basename(folder)}`;
-const files = Object.fromEntries(packed.map(({ name, filename }) => [name, `file:${place}/${filename}`]));
-writeFileSync(join(folder, 'files.json'), `${JSON.stringify(files, null, 2)}\n`);
-console.log(`${packed.length} packages are in ${folder}. In the folder above it:\n  npm install ${place}/*.tgz`);
+  if (others.length > 0)
+    fail(
+      `${directory} has packages of another version, which would be installed too. Delete them first: ${others.join(' ')}`,
+    );
+  build(publicNames());
+  const packed = await packAll(directory);
+  const relative = `./${basename(directory)}`;
+  writeFileSync(join(directory, 'files.json'), `${JSON.stringify(locationsOf(packed, relative), null, 2)}\n`);
+  console.log(`${packed.length} packages are in ${directory}. In its parent:\n  npm install ${relative}/*.tgz`);
+}

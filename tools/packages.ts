@@ -1,6 +1,6 @@
 /** The packages of this repository that are published, and how they are packed. */
-import { execFile } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { execFile, execFileSync } from 'node:child_process';
+import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 
 const execute = promisify(execFile);
@@ -33,17 +33,38 @@ export function publicPackages(): ReadonlyMap<string, Manifest> {
   return new Map(all.filter(([, manifest]) => manifest.private !== true));
 }
 
-/** Packs every public package as `npm publish` would. Needs a build. */
-export function packAll(into: string): Promise<readonly Packed[]> {
-  const selected = [...publicPackages().keys()].flatMap((folder) => ['--workspace', `packages/${folder}`]);
-  return pack(into, ['--ignore-scripts', ...selected]);
+export function publicNames(): string[] {
+  return [...publicPackages().values()].map(({ name }) => name);
 }
 
-/** Builds and packs the all-in-one package `zkl`. Needs no earlier build. */
+/** The import specifiers of a package's entry points, except JSON and proto files. */
+export function entriesOf({ name, exports = {} }: Manifest): string[] {
+  return Object.keys(exports)
+    .filter((subpath) => !subpath.endsWith('.json') && !subpath.endsWith('*'))
+    .map((subpath) => name + subpath.slice(1));
+}
+
+/** Packs packages as `npm publish` would, by default all public ones. Needs a build. */
+export function packAll(into: string, names: readonly string[] = publicNames()): Promise<readonly Packed[]> {
+  return pack(into, ['--ignore-scripts', ...names.flatMap((name) => ['--workspace', name])]);
+}
+
+/** Maps package names to their tarballs, as the overrides of Yarn and pnpm expect. */
+export function locationsOf(packed: readonly Packed[], directory: string): Record<string, string> {
+  return Object.fromEntries(packed.map(({ name, filename }) => [name, `file:${directory}/${filename}`]));
+}
+
+/** Builds and packs the single package `zkl`. Needs no earlier build. */
 export async function packOne(into: string): Promise<Packed> {
   const [packed] = await pack(into, []);
   if (packed === undefined) throw new Error('npm packed nothing');
   return packed;
+}
+
+/** Extracts a package's tarball into a directory, which is created if it is missing. */
+export function unpack(tarball: string, into: string): void {
+  mkdirSync(into, { recursive: true });
+  execFileSync('tar', ['-xzf', tarball, '-C', into, '--strip-components=1']);
 }
 
 async function pack(into: string, options: readonly string[]): Promise<readonly Packed[]> {

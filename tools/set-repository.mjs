@@ -12,12 +12,13 @@ if (!/^https:\/\/.*[^/]$/.test(url ?? '')) {
   throw new Error('usage: node tools/set-repository.mjs <https address of the repository>');
 }
 
-for (const name of readdirSync('packages')) {
-  const folder = `packages/${name}`;
+const workspaces = readdirSync('packages').map((name) => `packages/${name}`);
+for (const folder of [...workspaces, 'tools/release/zkl-server', '.']) {
   const manifest = JSON.parse(readFileSync(`${folder}/package.json`, 'utf8'));
-  if (manifest.private) continue;
+  // The root is published as `zkl`, without its `private` field.
+  if (manifest.private && folder !== '.') continue;
   manifest.repository = { type: 'git', url: `git+${url}.git`, directory: folder };
-  manifest.homepage = `${url}/tree/v${manifest.version}/${folder}#readme`;
+  manifest.homepage = `${url}/tree/${posix.join(`v${manifest.version}`, folder)}#readme`;
   manifest.bugs = { url: `${url}/issues` };
   writeFileSync(`${folder}/package.json`, `${JSON.stringify(manifest, null, 2)}\n`);
 

@@ -1,17 +1,25 @@
 /**
- * The two build configurations: a library (ESM and CommonJS, each with its own types) and a command
- * (ESM).
+ * The build configurations: a library (ESM and CommonJS, each with its own types) and a command
+ * (ESM). None minifies, so stack traces are readable without source maps, which would double the
+ * size of the packages.
  */
+import { readFile, writeFile } from 'node:fs/promises';
 import type { Options } from 'tsup';
 
 const common: Options = {
   target: 'node20',
   platform: 'node',
   outDir: 'dist',
-  sourcemap: true,
   treeshake: false,
   silent: true,
   clean: false,
+};
+
+const dts = {
+  // No yearly `lib` has `Disposable` yet, so the declarations reference it themselves.
+  banner: '/// <reference lib="esnext.disposable" />',
+  // tsup sets `baseUrl`, which TypeScript 6 deprecates. `npm run typecheck` checks the types.
+  compilerOptions: { ignoreDeprecations: '6.0', stripInternal: true, noCheck: true },
 };
 
 export function library(entry: Record<string, string>): Options {
@@ -21,13 +29,36 @@ export function library(entry: Record<string, string>): Options {
     format: ['esm', 'cjs'],
     // Entry points share chunks, in CommonJS too, so that `instanceof` works across subpaths.
     splitting: true,
-    dts: {
-      // No yearly `lib` has `Disposable` yet, so the declarations reference it themselves.
-      banner: '/// <reference lib="esnext.disposable" />',
-      // tsup sets `baseUrl`, which TypeScript 6 deprecates. `npm run typecheck` checks the types.
-      compilerOptions: { ignoreDeprecations: '6.0', stripInternal: true, noCheck: true },
-    },
+    dts,
   };
+}
+
+/**
+ * The configuration of the client, which has no dependencies: it contains the parts of `@zkl/wire`,
+ * `@zkl/protocol` and `@bufbuild/protobuf` that it uses. They export no class that users of the
+ * client see, so a second copy in a server or a test cluster does no harm.
+ */
+export function bundledLibrary(entry: Record<string, string>): Options {
+  return {
+    ...library(entry),
+    esbuildOptions(options) {
+      options.conditions = ['@zkl/source'];
+    },
+    dts: { ...dts, compilerOptions: { ...dts.compilerOptions, paths: { '@zkl/wire': ['../wire/src/index.ts'] } } },
+    onSuccess: writeProtobufLicenses,
+  };
+}
+
+/** `@bufbuild/protobuf` has its license notices only in file headers, which bundling removes. */
+async function writeProtobufLicenses(): Promise<void> {
+  const index = import.meta.resolve('@bufbuild/protobuf');
+  const notices = ['This package contains code of @bufbuild/protobuf, under these licenses.\n'];
+  for (const file of ['index.js', 'wire/varint.js']) {
+    const header = /^\/\/ Copyright.*\n(?:\/\/.*\n)+/.exec(await readFile(new URL(file, index), 'utf8'))?.[0];
+    if (header === undefined) throw new Error(`${file} of @bufbuild/protobuf has no license header`);
+    notices.push(header.replace(/^\/\/ ?/gm, ''));
+  }
+  await writeFile('dist/third-party-licenses.txt', notices.join('\n'));
 }
 
 export function commandLine(entry: Record<string, string>): Options {

@@ -1,5 +1,5 @@
 import { defineConfig } from 'tsup';
-import { library } from '../../tools/tsup.js';
+import { bundledLibrary } from '../../tools/tsup.js';
 
 const recipes = [
   'barrier',
@@ -22,7 +22,7 @@ const recipes = [
 ];
 
 export default defineConfig(
-  library({
+  bundledLibrary({
     index: 'src/index.ts',
     'web/index': 'src/web/index.ts',
     'web/telemetry': 'src/web/telemetry.ts',

@@ -71,9 +71,10 @@ test('the page on security: every command does what it says, on free ports', asy
       for (const line of text.replaceAll('\\\n', '').trim().split('\n')) printed += await runLine(line);
       continue;
     }
-    const content = text
-      .replaceAll(/(\w+): \{ token: .*/g, (_, caller: string) => new RegExp(`${caller}: \\{ token.*`).exec(printed)![0])
-      .replaceAll("from 'zkl", "from '@zkl/client-sdk");
+    const content = text.replaceAll(
+      /(\w+): \{ token: .*/g,
+      (_, caller: string) => new RegExp(`${caller}: \\{ token.*`).exec(printed)![0],
+    );
     await writeFile(join(folder, /^\S+ (\S+)/.exec(text)![1]!), content);
   }
   expect(printed).toContain('billing holds the lock');

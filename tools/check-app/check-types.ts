@@ -20,7 +20,7 @@ interface Project {
  * Entry points for zkl's own tests. They need vitest, or Connect's types, which need the DOM types.
  */
 const INNER = /^@zkl\/(?:consensus|server)\/testing$/;
-const FOR_BROWSERS = /^(?:@zkl\/(?:client-sdk(?:\/.*)?|protocol)|zkl(?:\/(?:web|signals|channels|recipes\/.*))?)$/;
+const FOR_BROWSERS = /^@zkl\/(?:protocol|client-sdk(?:\/(?!server|testing|node-cron|redlock|nestjs).*)?)$/;
 const forBrowsers = (entry: string): boolean => FOR_BROWSERS.test(entry);
 
 const PROJECTS: Readonly<Record<string, Project>> = {

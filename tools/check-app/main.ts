@@ -1,90 +1,127 @@
 /**
- * Installs what users get into new applications outside of this workspace, as a user's package
- * manager would, and uses it there: from an ES module, from CommonJS, with its types, and by its
- * commands. Needs a build, and a registry for what the packages depend on.
+ * Publishes all packages to a local registry, and installs them into empty projects with npm, pnpm
+ * and Yarn. Also installs each form of docs/install.md. The projects then use what they got: from
+ * an ES module, from CommonJS, with its types, and by its commands. Needs a build, and a registry
+ * for the dependencies.
  *
- *     npm run check:app                        all packages, and the one package `zkl`, with npm
- *     npm run check:app -- npm yarn pnpm       with each of these package managers
- *     npm run check:app -- --git npm yarn      `zkl` alone, built out of the last commit by each
+ *     npm run check:app                        the registry with all three, the tarballs with npm
+ *     npm run check:app -- pnpm yarn           the registry and the tarballs with these
+ *     npm run check:app -- --git npm yarn      the git URL of the last commit with these
  */
-import { execFile } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { promisify } from 'node:util';
-import { checkEngines } from './check-engines.js';
-import { checkTypes } from './check-types.js';
-import { packageManagers, type PackageManager } from './package-managers.js';
-import { allPackages, gitPackage, onePackage, type Product } from './products.js';
-import { tryOldNode } from './try-old-node.js';
-import { tryServer } from './try-server.js';
+import { pathToFileURL } from 'node:url';
+import { libraryEntries, nameInOne, userName } from '../one-package/entries.js';
+import { entriesOf, locationsOf, packAll, packOne, publicPackages, readManifest } from '../packages.js';
+import { publishAll } from '../release/publish.js';
+import { checkSize } from './check-size.js';
+import { ADD_COMMANDS, installTools, Project, type Manager } from './project.js';
+import { startRegistry, type Registry } from './registry.js';
+import { checkThoroughly, compile, install, loadEntries, step, useCommands, useLibraries } from './steps.js';
 
-const execute = promisify(execFile);
-
-/** Creates an application whose dependencies point to local tarballs instead of versions. */
-function makeApp(app: string, { places, rename }: Product, manager: PackageManager): void {
-  cpSync(resolve('tools/check-app/app'), app, { recursive: true });
-  for (const name of readdirSync(app)) {
-    const file = join(app, name);
-    writeFileSync(file, rename(readFileSync(file, 'utf8')));
-  }
-  const file = join(app, 'package.json');
-  const manifest = JSON.parse(readFileSync(file, 'utf8')) as Record<string, unknown>;
-  // A single package has no sibling packages that would need overrides.
-  const more = Object.keys(places).length > 1 ? manager.manifest(places) : {};
-  writeFileSync(file, JSON.stringify({ ...manifest, dependencies: places, ...more }));
-}
-
-/** Runs and reports one step. Resolves with whether it succeeded. */
-async function step(what: string, work: () => Promise<unknown>): Promise<boolean> {
-  const startedMs = performance.now();
-  try {
-    await work();
-    console.log(`ok    ${what} (${((performance.now() - startedMs) / 1000).toFixed(1)} s)`);
-    return true;
-  } catch (error) {
-    const { stdout = '', stderr = '', message = String(error) } = error as Partial<Record<string, string>>;
-    console.error(`FAIL  ${what}\n${[message, stdout, stderr].filter(Boolean).join('\n')}`);
-    process.exitCode = 1;
-    return false;
-  }
-}
-
-/** Installs a new application with one package manager, and runs it. */
-async function tryApp(app: string, product: Product, name: string): Promise<void> {
-  const manager = packageManagers[name];
-  if (manager === undefined) throw new Error(`${name} is none of ${Object.keys(packageManagers).join(', ')}`);
-  console.log(`\n${name}: ${product.what}`);
-  makeApp(app, product, manager);
-  // Long enough for a busy machine.
-  const inApp = { cwd: app, timeout: 600_000, maxBuffer: 64 * 1024 * 1024 };
-  const [program, ...args] = manager.command;
-  if (!(await step(`${name} install`, () => execute(program, args, inApp)))) return;
-  await step('an ES module embeds a server and takes a lock', () => execute(process.execPath, ['embed.js'], inApp));
-  await step('CommonJS embeds a server and takes a lock', () => execute(process.execPath, ['embed.cjs'], inApp));
-  await step('the types hold in both', () =>
-    execute(process.execPath, [resolve('node_modules/typescript/bin/tsc'), '-p', 'tsconfig.json'], inApp),
-  );
-  if (name === 'npm') {
-    await step('every entry has types in each kind of project', () => checkTypes(app, product.entries(app)));
-    await step('no dependency wants a newer Node.js', () => Promise.resolve().then(() => checkEngines(app)));
-    await step('Node.js 18 is told that it is too old', () => Promise.resolve(app).then(tryOldNode));
-  }
-  await step('npx zkl-server serves, and stops when asked', () => tryServer(app));
-}
+const CLIENT = '@zkl/client-sdk';
+const NODE_TYPES = '@types/node@20';
+const MANAGERS = Object.keys(ADD_COMMANDS) as Manager[];
 
 const args = process.argv.slice(2);
-const named = args.filter((arg) => arg !== '--git');
+const named = MANAGERS.filter((manager) => args.includes(manager));
+if (args.some((arg) => arg !== '--git' && !(arg in ADD_COMMANDS))) {
+  console.error(`usage: npm run check:app -- [--git] [${MANAGERS.join('] [')}]`);
+  process.exit(2);
+}
 const root = mkdtempSync(join(tmpdir(), 'zkl-app-'));
-try {
-  const folders = ['all', 'one'].map((name) => join(root, name)) as [string, string];
-  for (const folder of folders) mkdirSync(folder);
-  const products = args.includes('--git')
-    ? [gitPackage()]
-    : [await allPackages(folders[0]), await onePackage(folders[1])];
-  for (const name of named.length === 0 ? ['npm'] : named) {
-    for (const [index, product] of products.entries()) await tryApp(join(root, `${name}-${index}`), product, name);
+let projectCount = 0;
+
+function newProject(what: string, manager: Manager, rename?: (text: string) => string): Project {
+  console.log(`\n${manager}: ${what}`);
+  return new Project(join(root, `app-${++projectCount}`), manager, rename);
+}
+
+/** Uses a project that has only the client, so that npx must download the commands. */
+async function useClient(project: Project, registry: Registry): Promise<void> {
+  await step('the client is within its size limit', () => console.log(`      ${checkSize(project.directory)}`));
+  await loadEntries(project, entriesOf(readManifest('packages/client-sdk')));
+  project.env = { ...project.env, ...registry.env };
+  await useCommands(project);
+}
+
+async function tryRegistry(manager: Manager, registry: Registry): Promise<void> {
+  const project = newProject('the registry', manager);
+  project.env = { ...project.env, ...registry.env };
+  if (!(await install(project, CLIENT))) return;
+  await useClient(project, registry);
+  if (!(await install(project, '@zkl/server', '@zkl/testing', NODE_TYPES))) return;
+  await useLibraries(project);
+  await compile(project);
+  if (manager !== 'npm') return;
+  // The other packages are adapters, which need the library that they adapt.
+  const complete = [...publicPackages().values()].filter(({ peerDependencies }) => peerDependencies === undefined);
+  if (await install(project, ...complete.map(({ name }) => name)))
+    await checkThoroughly(project, complete.flatMap(entriesOf));
+}
+
+async function tryClientTarball(manager: Manager, tarball: string, registry: Registry): Promise<void> {
+  const project = newProject('the tarball of the client alone', manager);
+  if (await install(project, tarball)) await useClient(project, registry);
+}
+
+async function tryTarballs(manager: Manager, locations: Readonly<Record<string, string>>): Promise<void> {
+  const project = newProject('the tarballs of all packages', manager);
+  const field = { npm: undefined, pnpm: 'pnpm.overrides', yarn: 'resolutions' }[manager];
+  if (field !== undefined) await project.run('npm', 'pkg', 'set', '--json', `${field}=${JSON.stringify(locations)}`);
+  if (!(await install(project, ...Object.values(locations)))) return;
+  await useLibraries(project);
+  await useCommands(project);
+}
+
+/** Installs the single package under the alias of the client, or under its own name `zkl`. */
+async function trySingle(manager: Manager, location: string, name: typeof CLIENT | 'zkl'): Promise<void> {
+  const project = newProject(`the single package as ${name}`, manager, (text) =>
+    text.replace(/@zkl\/[^']+/g, (specifier) => userName(nameInOne(specifier), name)),
+  );
+  if (!(await install(project, name === 'zkl' ? location : `${name}@${location}`, NODE_TYPES))) return;
+  const entries = libraryEntries(publicPackages())
+    .filter(({ peers }) => peers.length === 0)
+    .map((entry) => userName(entry.name, name));
+  await loadEntries(project, entries);
+  await useLibraries(project);
+  await useCommands(project);
+  await compile(project);
+  if (manager === 'npm' && name === CLIENT) await checkThoroughly(project, entries);
+}
+
+async function tryGit(managers: readonly Manager[]): Promise<void> {
+  const commit = execFileSync('git', ['rev-parse', 'HEAD'], { encoding: 'utf8' }).trim();
+  for (const manager of managers) await trySingle(manager, `git+${pathToFileURL(resolve('.')).href}#${commit}`, CLIENT);
+}
+
+async function tryBuild(registryManagers: readonly Manager[], tarballManagers: readonly Manager[]): Promise<void> {
+  const vendor = join(root, 'vendor');
+  mkdirSync(vendor);
+  const locations = locationsOf(await packAll(vendor), vendor);
+  const single = join(root, (await packOne(root)).filename);
+  const registry = await startRegistry(join(root, 'registry'));
+  try {
+    if (!(await step('all packages are published', () => publishAll(single, registry.publishOptions, 'pipe')))) return;
+    for (const manager of registryManagers) await tryRegistry(manager, registry);
+    for (const manager of tarballManagers) {
+      await trySingle(manager, `file:${single}`, CLIENT);
+      await trySingle(manager, `file:${single}`, 'zkl');
+      await tryClientTarball(manager, locations[CLIENT]!, registry);
+      await tryTarballs(manager, locations);
+    }
+  } finally {
+    await registry.stop();
   }
+}
+
+try {
+  await installTools();
+  const managers: readonly Manager[] = named.length > 0 ? named : ['npm'];
+  if (args.includes('--git')) await tryGit(managers);
+  else await tryBuild(named.length > 0 ? named : MANAGERS, managers);
 } finally {
   rmSync(root, { recursive: true, force: true });
 }

@@ -1,22 +1,21 @@
-import { execFile, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { setTimeout } from 'node:timers/promises';
-import { promisify } from 'node:util';
+import type { Project } from './project.js';
 
-const execute = promisify(execFile);
-
-const SERVES_WITHIN_MS = 30_000;
+const SERVES_WITHIN_MS = 120_000;
 const STOPS_WITHIN_MS = 15_000;
 
 /**
- * Starts a server with `npx zkl-server`, writes and reads with `npx zkl`, requests the web console,
- * and stops the server as a service manager would.
+ * Starts a server with `npx zkl-server`, writes with the client, reads with `npx zkl`, requests the
+ * web console, and stops the server as a service manager would.
  */
-export async function tryServer(app: string): Promise<void> {
+export async function tryServer(project: Project): Promise<void> {
   const port = await freePort();
-  const server = spawn('npx', ['--no-install', 'zkl-server', '--port', String(port), '--data-folder', 'data'], {
-    cwd: app,
+  const server = spawn('npx', ['zkl-server', '--port', String(port), '--data-folder', 'data'], {
+    cwd: project.directory,
+    env: project.env,
     detached: true,
     stdio: ['ignore', 'pipe', 'pipe'],
   });
@@ -27,10 +26,14 @@ export async function tryServer(app: string): Promise<void> {
   const ended = once(server, 'close') as Promise<[number | null, NodeJS.Signals | null]>;
   try {
     const endpoint = `127.0.0.1:${port}`;
-    await write(app, endpoint, 'from the package');
-    const { stdout } = await zkl(app, ['read', '--json', '--endpoints', endpoint]);
-    const answer = JSON.parse(stdout.trim()) as { value?: string };
-    if (answer.value !== 'from the package') throw new Error(`read ${stdout}`);
+    const deadline = performance.now() + SERVES_WITHIN_MS;
+    while (!output.includes('"event":"serving"')) {
+      if (server.exitCode !== null || performance.now() > deadline) throw new Error('the server did not start');
+      await setTimeout(200);
+    }
+    await project.run(process.execPath, 'client.js', endpoint);
+    const value = await project.run('npx', 'zkl', 'get', '/app', '--endpoints', endpoint);
+    if (!value.includes('from the client')) throw new Error(`npx zkl read ${value}`);
     const page = await (await fetch(`http://${endpoint}/`)).text();
     if (!page.includes('<title>zkl console</title>')) throw new Error(`the console is not served: ${page}`);
     // Signal the process group, because npx does not forward every signal.
@@ -46,23 +49,7 @@ export async function tryServer(app: string): Promise<void> {
   }
 }
 
-async function write(app: string, endpoint: string, value: string): Promise<void> {
-  const deadline = performance.now() + SERVES_WITHIN_MS;
-  for (;;) {
-    try {
-      await zkl(app, ['write', value, '--endpoints', endpoint, '--timeout', '2000']);
-      return;
-    } catch (error) {
-      if (performance.now() > deadline) throw error;
-    }
-  }
-}
-
-function zkl(app: string, args: readonly string[]): Promise<{ stdout: string }> {
-  return execute('npx', ['--no-install', 'zkl', ...args], { cwd: app, timeout: 20_000 });
-}
-
-async function freePort(): Promise<number> {
+export async function freePort(): Promise<number> {
   const probe = createServer().listen(0, '127.0.0.1');
   await once(probe, 'listening');
   const { port } = probe.address() as AddressInfo;

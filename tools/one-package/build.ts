@@ -1,7 +1,7 @@
 /**
- * Builds the all-in-one package `zkl` into `dist`, for `npm install git+file:///...` and `npm
- * pack`. A user waits for this build, so it calls esbuild directly and generates the types only
- * once.
+ * Builds the single package `zkl` into `dist`, for an installation from git and for `npm pack`.
+ * Projects install it under the alias `@zkl/client-sdk`, so it must never import itself by name. A
+ * user waits for this build, so it calls esbuild directly and generates the types only once.
  */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { publicPackages, readManifest } from '../packages.js';

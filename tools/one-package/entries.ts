@@ -45,9 +45,9 @@ export function nameInOne(name: string): string {
   return name.replace(/^@zkl\/(?:client-sdk(?:\/|$))?/, '') || 'index';
 }
 
-/** The import specifier of an entry point. */
-export function userName(name: string): string {
-  return name === 'index' ? 'zkl' : `zkl/${name}`;
+/** The import specifier of an entry point, in a project that installed the package under a name. */
+export function userName(name: string, installedAs = '@zkl/client-sdk'): string {
+  return name === 'index' ? installedAs : `${installedAs}/${name}`;
 }
 
 export const COMMANDS: readonly Entry[] = [

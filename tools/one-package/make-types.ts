@@ -65,7 +65,7 @@ function withPaths(text: string, path: string, sources: ReadonlyMap<string, stri
           const target = relative(dirname(path), declarationsOf(source)).replace(/\.d\.ts$/, '.js');
           return `${quote}${target.replace(/^(?!\.)/, './')}${quote}`;
         })
-      : // An example, as it holds for whoever has this package.
+      : // In this package, an example imports `@zkl/server` as `@zkl/client-sdk/server`.
         comment.replace(/'(@zkl\/[^']+)'/g, (_all, name: string) => `'${userName(nameInOne(name))}'`),
   );
 }

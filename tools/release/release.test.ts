@@ -68,7 +68,7 @@ it.each([
   ['v0.3.0-rc.1', '--provenance --tag next'],
 ])('publishes %s with a command that ends in %s', (tag, ending) => {
   const workflow = readFileSync(new URL('../../.github/workflows/release.yml', import.meta.url), 'utf8');
-  const [command] = /npm publish .*/.exec(workflow)!;
+  const [command] = /npm run publish:all .*/.exec(workflow)!;
   const env = { ...process.env, GITHUB_REF_NAME: tag };
   expect(execFileSync('bash', ['-ec', `echo ${command}`], { env, encoding: 'utf8' })).toMatch(
     new RegExp(`${ending}\n$`),

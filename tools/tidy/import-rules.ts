@@ -37,6 +37,9 @@ function ownerOf(path: string, workspaces: readonly Workspace[]): Workspace | un
 /** The console is published as finished files, so its sources need their imports only to build. */
 const BUNDLED = /^packages\/console\/src\/(?:page|build)\//;
 
+/** The client's build contains these, so it declares them for development only. */
+const IN_CLIENT_BUILD = ['@bufbuild/protobuf', '@zkl/protocol', '@zkl/wire'];
+
 /**
  * Sources may import what their package declares; tests and configurations also what the root
  * declares for development.
@@ -44,6 +47,7 @@ const BUNDLED = /^packages\/console\/src\/(?:page|build)\//;
 function isDeclared(name: string, path: string, owner: Workspace, root: Workspace | undefined): boolean {
   const { manifest, folder } = owner;
   if (name === manifest.name) return true;
+  if (manifest.name === '@zkl/client-sdk' && IN_CLIENT_BUILD.includes(name)) return true;
   const isHelper = isTest(path) || isTestHelper(path) || BUNDLED.test(path);
   const isSource = folder.startsWith('packages/') && path.startsWith(`${folder}/src/`) && !isHelper;
   const declared = isSource

@@ -5,7 +5,7 @@
  */
 import { existsSync } from 'node:fs';
 
-// Packages carry their sources too, for debuggers, but not their tsconfig.json.
+// The published package has no tsconfig.json.
 const inRepository = existsSync(new URL('../tsconfig.json', import.meta.url));
 
 if (inRepository) {

@@ -1,0 +1,17 @@
+import assert from 'node:assert/strict';
+import { ZklError } from '@zkl/client-sdk';
+import { withLock } from '@zkl/client-sdk/recipes/with-lock';
+import { startTestCluster } from '@zkl/testing';
+
+const cluster = await startTestCluster({ servers: 3 });
+try {
+  const client = cluster.client();
+  await client.create('/app', 'before');
+  await cluster.killLeader();
+  const { data } = await withLock(client, '/locks/app', () => client.get('/app'));
+  assert.equal(new TextDecoder().decode(data), 'before');
+  // Fails if the test cluster has its own copy of the client's classes.
+  await assert.rejects(client.get('/missing'), ZklError);
+} finally {
+  await cluster[Symbol.asyncDispose]();
+}
