@@ -26,6 +26,7 @@ const at = { path: '/top/app/n' };
 /** A request of each method, and who may send it: written down apart from the server's table. */
 const CASES: Readonly<Record<string, readonly [request: object, allowed: string]>> = {
   Create: [at, WRITERS],
+  Put: [at, WRITERS],
   Set: [at, WRITERS],
   Delete: [at, WRITERS],
   DeleteRecursive: [at, WRITERS],

@@ -41,6 +41,12 @@ const FAILING: Compare = { path, operator: '=', target: 'version', operand: 99 }
 
 const CASES: readonly Case[] = [
   ...CHANGES.map(([command, allowed]): Case => [{ command }, allowed]),
+  ...(['put', 'createWithParents'] as const).flatMap((kind): Case[] => [
+    [{ command: { ...node, kind } }, WRITERS],
+    [{ command: { ...node, kind, path: '/top' } }, 'ops writer'],
+  ]),
+  [{ command: { ...node, kind: 'createWithParents', ifAbsent: true } }, BOTH],
+  [{ command: { ...node, kind: 'createWithParents', mode: 'persistentSequential', path: '/top/app' } }, 'ops writer'],
   ...STEPS.flatMap(([step, allowed]): Case[] => [
     [transaction({ then: [step] }), allowed],
     [transaction({ else: [step] }), allowed],

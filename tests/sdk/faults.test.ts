@@ -238,6 +238,16 @@ describe('a write whose reply is lost', () => {
     expect((await client.get('/lost/set')).stat).toEqual(answer.stat);
   });
 
+  it('is applied once, and gives its first answer: put, and create with parents', async () => {
+    const put = await loseReply(() => lossy.put('/lost/put/a', '0'));
+    expect(put.answer).toMatchObject({ zxid: put.zxid, created: true, stat: { version: 0 } });
+    const create = await loseReply(() => lossy.create('/lost/parents/', '0', { parents: true, sequential: true }));
+    expect(create.answer).toMatchObject({ zxid: create.zxid, path: '/lost/parents/0000000000' });
+    expect([(await client.get('/lost/put/a')).stat.version, (await client.count('/lost/parents')).count]).toEqual([
+      0, 1,
+    ]);
+  });
+
   it('is applied once, and gives its first answer: set with a version', async () => {
     await client.create('/lost/conditional', '0');
     const { answer, zxid } = await loseReply(() => lossy.set('/lost/conditional', '1', { version: 0 }));

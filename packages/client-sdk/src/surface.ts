@@ -78,6 +78,7 @@ export type {
   CreateResult,
   DeleteRecursiveResult,
   GetResult,
+  PutResult,
   Quota,
   QuotaResult,
   ReadResult,

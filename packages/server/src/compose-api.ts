@@ -118,10 +118,11 @@ function serviceDependencies(
   shutdownSignal: AbortSignal,
 ): RoutesDependencies {
   const { options } = context;
-  const { node, view, levels, state, history } = layers.replica;
+  const { node, view, levels, levelGate, state, history } = layers.replica;
   const unary = new UnaryRequests({
     // Unary requests reach the leader in the same way as the requests of a session stream.
     ...layers.coordination.streams,
+    levelGate,
     serverId: options.serverId,
     writeBytesMax: writeBytesMax(options.limits),
     requestTimeoutMs: options.timing.requestTimeoutMs,

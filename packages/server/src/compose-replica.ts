@@ -95,7 +95,11 @@ export function composeReplica(context: RunContext): Replica {
     identity,
     levels,
     dataBytesMax,
-    levelGate: new LevelGate({ level: () => state.rules.level, members: () => levels.allMembers }),
+    levelGate: new LevelGate({
+      level: () => state.rules.level,
+      members: () => levels.allMembers,
+      uuid: () => state.rules.historyId,
+    }),
     leaderTasks: [uuidAssigner, levels, members.controller],
     quorumReachable: () => membership.isQuorum((id) => id === serverId || transport.isConnected(id)),
   };

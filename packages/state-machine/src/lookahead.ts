@@ -1,4 +1,4 @@
-import { CommandReader, KIND_DELETE, KIND_SET, PathScanner, type Name } from '@zkl/wire';
+import { CommandReader, KIND_DELETE, KIND_PUT, KIND_SET, PathScanner, type Name } from '@zkl/wire';
 import type { ColumnStore } from './store/column-store.js';
 import { endOfWrite } from './committed-block.js';
 import type { StateLimits } from './limits.js';
@@ -43,7 +43,7 @@ export class Lookahead {
     for (let i = 0, at = start; i < writes; i++) {
       const end = endOfWrite(payload, at);
       if (end < 0 || !reader.read(payload, at + 4, end)) break;
-      if ((reader.kind === KIND_SET || reader.kind === KIND_DELETE) && this.#aim(reader)) {
+      if ((reader.kind === KIND_SET || reader.kind === KIND_PUT || reader.kind === KIND_DELETE) && this.#aim(reader)) {
         this.#hashes[found++] = this.#store.filedUnder(this.#parent, this.#name);
       }
       at = end;

@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   encodeCommand,
+  LEVEL_OF_MEMBERS,
   LEVEL_OF_ZOOKEEPER,
   OPEN_ACL,
   SUPER_AUTH_ID,
@@ -201,7 +202,20 @@ type Plan =
   | { readonly kind: 'expire'; readonly picks: readonly number[] }
   | { readonly kind: 'reap'; readonly picks: readonly number[] };
 
+const parentsArbitrary: fc.Arbitrary<Command> = fc
+  .tuple(
+    createArbitrary,
+    fc.constantFrom('', '', '/a', '/c/a', '/c/é/', '/c/c/c/c/c'),
+    fc.constantFrom(0, 0, 0, 1, 2),
+    fc.boolean(),
+  )
+  .map(([create, below, requiredDepth, isPut]) => {
+    const common = { path: create.path + below, data: create.data, requiredDepth };
+    return isPut ? { kind: 'put', ...common } : { ...create, kind: 'createWithParents', ...common };
+  });
+
 const commandArbitrary: fc.Arbitrary<Command> = fc.oneof(
+  { weight: 8, arbitrary: parentsArbitrary },
   { weight: 10, arbitrary: createArbitrary },
   { weight: 6, arbitrary: setArbitrary },
   { weight: 4, arbitrary: removeArbitrary('delete') },
@@ -350,7 +364,10 @@ class Planner {
   }
 
   #command(plan: Plan, machine: ZnodeStateMachine): Command {
-    if (plan.kind === 'command') return plan.command;
+    if (plan.kind === 'command') {
+      const isTooNew = 'requiredDepth' in plan.command && machine.rules.level < LEVEL_OF_MEMBERS;
+      return isTooNew ? { kind: 'reap', nodes: [] } : plan.command;
+    }
     if (plan.kind === 'guarded' || plan.kind === 'attach') {
       if (machine.rules.level < LEVEL_OF_ZOOKEEPER) return { kind: 'reap', nodes: [] };
       return plan.kind === 'guarded' ? plan.command : { kind: 'sessionAttach' };

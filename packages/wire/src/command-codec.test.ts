@@ -106,7 +106,7 @@ describe('the command codec', () => {
         const runsOn =
           written.kind === 'registerWrite' ||
           written.kind === 'registerGuess' ||
-          ((written.kind === 'create' || written.kind === 'set') && written.data !== null);
+          ('data' in written && written.data !== null);
         fc.pre(!runsOn);
         const bytes = encodeCommand(written, tags);
         for (let length = 0; length < bytes.length; length++) expect(decodeCommand(bytes, 0, length)).toBeUndefined();

@@ -198,6 +198,8 @@ function writeHead(kind: number, tags: CommandTags, writer: ByteWriter): void {
 
 const CLIENT_KINDS: Readonly<Record<ClientCommand['kind'], number>> = {
   create: k.KIND_CREATE,
+  createWithParents: k.KIND_CREATE_WITH_PARENTS,
+  put: k.KIND_PUT,
   set: k.KIND_SET,
   delete: k.KIND_DELETE,
   deleteRecursive: k.KIND_DELETE_RECURSIVE,
@@ -226,7 +228,7 @@ function kindOf({ kind }: Command): number {
 }
 
 function sizeHint(command: Command): number {
-  const data = command.kind === 'create' || command.kind === 'set' ? (command.data?.length ?? 0) : 0;
+  const data = 'data' in command ? (command.data?.length ?? 0) : 0;
   return data + ('path' in command ? command.path.length : 0) + ('value' in command ? command.value.length : 0);
 }
 
@@ -241,6 +243,12 @@ function writeClientBody(command: ClientCommand, writer: ByteWriter): void {
   switch (command.kind) {
     case 'create':
       writeMode(command, writer);
+      writer.text(command.path);
+      return writeTail(command.data, writer);
+    case 'createWithParents':
+    case 'put':
+      writer.varint(checkedCount(command.requiredDepth ?? 0));
+      if (command.kind !== 'put') writeMode(command, writer);
       writer.text(command.path);
       return writeTail(command.data, writer);
     case 'set':

@@ -79,6 +79,10 @@ function commandOf(reader: CommandReader, end: number): Command {
   switch (reader.kind) {
     case k.KIND_CREATE:
       return createOf(reader);
+    case k.KIND_CREATE_WITH_PARENTS:
+      return { ...createOf(reader), kind: 'createWithParents', requiredDepth: reader.requiredDepth };
+    case k.KIND_PUT:
+      return { kind: 'put', path: pathOf(reader), data: dataOf(reader), requiredDepth: reader.requiredDepth };
     case k.KIND_SET:
       return { kind: 'set', path: pathOf(reader), data: dataOf(reader), expectedVersion };
     case k.KIND_DELETE:

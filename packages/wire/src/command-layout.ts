@@ -9,6 +9,8 @@
  * guard     only if the tag has kind 12: varint attachment, auth IDs, 1 byte: the kind of the body
  * body      create:                        mode, path, data
  *           set:                           int32 expected version, path, data
+ *           createWithParents:             varint required depth, mode, path, data
+ *           put:                           varint required depth, path, data
  *           delete, deleteRecursive:       int32 expected version, path
  *           transaction:                   varint count and comparisons, varint count and operations (then), the same (else)
  *           setQuota:                      path, 1 byte: 0 removes, else 0x10 and a bit for each limit; a varint for each bit from the lowest
@@ -35,7 +37,7 @@
  * acl       see acl-codec.ts, also for auth IDs
  * ```
  *
- * Kinds 23 to 26 have neither a write id nor a session. Kinds 15, 18, 19 and 28 to 31 are unused.
+ * Kinds 23 to 26 have neither a write id nor a session. Kinds 15 and 28 to 31 are unused.
  * An unknown kind results in MARSHALLING_ERROR and changes nothing. `levels.ts` lists the feature
  * level that each kind needs. In the layout, `history` is the cluster UUID.
  */
@@ -58,6 +60,8 @@ export const KIND_SET_ACL = 13;
 export const KIND_SESSION_ATTACH = 14;
 export const KIND_REGISTER_WRITE = 16;
 export const KIND_REGISTER_GUESS = 17;
+export const KIND_CREATE_WITH_PARENTS = 18;
+export const KIND_PUT = 19;
 export const KIND_SESSION_OPEN = 20;
 export const KIND_SESSION_CLOSE = 21;
 export const KIND_SESSIONS_EXPIRE = 22;
@@ -80,6 +84,11 @@ export const MODE_IF_ABSENT = 0x10;
 export const MODE_HAS_ACL = 0x20;
 
 export const QUOTA_PRESENT = 0x10;
+
+/** Whether a command of this kind creates the missing parents of its znode. */
+export function createsParents(kind: number): boolean {
+  return kind === KIND_PUT || kind === KIND_CREATE_WITH_PARENTS;
+}
 
 /** Whether a node of this mode gets a suffix. */
 export function isSequentialMode(mode: number): boolean {

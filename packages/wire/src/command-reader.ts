@@ -54,6 +54,8 @@ export class CommandReader {
   sequential = false;
   ifAbsent = false;
   ttlMs = 0;
+  /** For createWithParents and put: the number of leading path components that must exist. */
+  requiredDepth = 0;
   expectedVersion = -1;
   dataStart = 0;
   /** -1 if the data is null. */
@@ -168,6 +170,12 @@ export class CommandReader {
   #readRareBody(): void {
     const cursor = this.#in;
     switch (this.kind) {
+      case k.KIND_CREATE_WITH_PARENTS:
+      case k.KIND_PUT:
+        this.requiredDepth = cursor.varint();
+        if (this.kind !== k.KIND_PUT) this.#readMode();
+        this.#readPath();
+        return this.#readData();
       case k.KIND_TRANSACTION:
         return this.#readTransaction();
       case k.KIND_SET_QUOTA:

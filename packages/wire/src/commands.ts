@@ -80,6 +80,34 @@ export interface CreateCommand {
   readonly acl?: Acl | undefined;
 }
 
+/** What the commands that create missing parents have in common. */
+interface WithParents {
+  /**
+   * The number of leading path components that must already exist; otherwise the command fails with
+   * NO_NODE. The server that admits the command raises it to exclude the ancestors that the caller
+   * may not write. Default 0.
+   */
+  readonly requiredDepth?: number | undefined;
+}
+
+/**
+ * A create that also creates the missing ancestors, as persistent znodes with null data. It is
+ * atomic and has one zxid.
+ */
+export interface CreateWithParentsCommand extends Omit<CreateCommand, 'kind' | 'acl'>, WithParents {
+  readonly kind: 'createWithParents';
+}
+
+/**
+ * A set if the znode exists, and otherwise a persistent `createWithParents`. Its result is that of
+ * the set or the create.
+ */
+export interface PutCommand extends WithParents {
+  readonly kind: 'put';
+  readonly path: string;
+  readonly data: Uint8Array | null;
+}
+
 /**
  * Replaces a znode's ACL and increments its `aversion`. Allowed only as a guarded write. Its result
  * is that of a set.
@@ -271,6 +299,8 @@ export type Command =
 /** The writes that a client sends on a session stream. Only servers propose the others. */
 export type ClientCommand =
   | CreateCommand
+  | CreateWithParentsCommand
+  | PutCommand
   | SetCommand
   | DeleteCommand
   | DeleteRecursiveCommand

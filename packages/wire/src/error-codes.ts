@@ -46,7 +46,10 @@ const RETRY_WITH_ID = 'retry with the same write id, which applies the write at 
 /** Every error code of the state machine and the servers. The client SDK adds a few of its own. */
 export const ERROR_CODES = {
   // The znode tree.
-  NO_NODE: rejected(-101, 'The znode, or the parent of the znode to create, does not exist: create it first.'),
+  NO_NODE: rejected(
+    -101,
+    'The znode, or the parent of the znode to create, does not exist: create it first, or use put or create with parents.',
+  ),
   NODE_EXISTS: rejected(-110, 'A znode with this path already exists: set its data, or choose another name.'),
   BAD_VERSION: rejected(-103, 'The znode does not have the expected version: read it again before you retry.'),
   NOT_EMPTY: rejected(-111, 'The znode has children: delete them first.'),

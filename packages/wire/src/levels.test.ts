@@ -12,6 +12,8 @@ const limits = { valueBytesMax: 1, sessionsMax: 1 };
 /** One of each kind: the type sees to it that none is missing. */
 const COMMANDS: { readonly [K in Command['kind']]: Extract<Command, { kind: K }> } = {
   create: { kind: 'create', path: '/a', data: null, mode: 'persistent' },
+  createWithParents: { kind: 'createWithParents', path: '/a', data: null, mode: 'persistent' },
+  put: { kind: 'put', path: '/a', data: null },
   set: { kind: 'set', path: '/a', data: null, expectedVersion: -1 },
   delete: { kind: 'delete', path: '/a', expectedVersion: -1 },
   deleteRecursive: { kind: 'deleteRecursive', path: '/a', expectedVersion: -1 },
@@ -40,6 +42,8 @@ it('knows the level of every command that this release writes', () => {
   });
   const later = levels.filter(([, level]) => level !== 0);
   expect(later).toEqual([
+    ['createWithParents', 3],
+    ['put', 3],
     ['sessionAttach', 4],
     ['setAcl', 4],
     ['setLimits', 1],
@@ -48,5 +52,5 @@ it('knows the level of every command that this release writes', () => {
 });
 
 it('knows no level of kinds that a later release may bring', () => {
-  for (const kind of [15, 18, 19, 28, 29, 30, 31]) expect(levelOfKind(kind)).toBeUndefined();
+  for (const kind of [15, 28, 29, 30, 31]) expect(levelOfKind(kind)).toBeUndefined();
 });

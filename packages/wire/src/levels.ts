@@ -11,8 +11,8 @@ import { KIND_NAME_HISTORY, KIND_PLAN_LEVEL, KIND_RAISE_LEVEL, KIND_SET_LIMITS }
  * - Level 1 (0.2.0): limits and the cluster UUID as part of the state, setLimits, and snapshot
  *   format 4.
  * - Level 2 (0.2.0): the `as` prefix, and the caller of each client id as part of the state.
- * - Level 3 (0.3.0): members blocks in the log, and the member list in snapshots. It adds no
- *   command.
+ * - Level 3 (0.3.0): members blocks in the log, and the member list in snapshots. Also
+ *   createWithParents and put.
  * - Level 4 (0.3.0): guarded writes, setAcl and sessionAttach, and ACLs and attachment numbers as
  *   part of the state.
  */
@@ -56,7 +56,7 @@ const KINDS_OF_LEVELS: readonly (readonly number[])[] = [
   ],
   [KIND_SET_LIMITS],
   [k.KIND_AS],
-  [],
+  [k.KIND_CREATE_WITH_PARENTS, k.KIND_PUT],
   [k.KIND_GUARDED, k.KIND_SET_ACL, k.KIND_SESSION_ATTACH],
 ];
 

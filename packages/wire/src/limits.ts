@@ -49,3 +49,9 @@ export const AUTH_IDS_MAX = 32;
  * size, so its clients send far more operations than a native transaction allows.
  */
 export const GUARDED_OPERATIONS_MAX = 65_536;
+
+/**
+ * The maximum number of components of a path whose parents a write creates. The cost of the events
+ * is cubic in the depth, so a short request could otherwise stall every server.
+ */
+export const PARENTS_DEPTH_MAX = 64;

@@ -31,7 +31,7 @@ export function checkedCount(value: number): number {
 }
 
 /** The mode of a create, and its TTL. */
-export function writeMode({ mode, ttlMs, ifAbsent = false }: CreateCommand, writer: ByteWriter): void {
+export function writeMode({ mode, ttlMs, ifAbsent = false }: Omit<CreateCommand, 'kind'>, writer: ByteWriter): void {
   const number = CREATE_MODES.indexOf(mode);
   if (number < 0) throw new RangeError('unknown create mode');
   if (ttlMs !== undefined && number < k.MODE_TTL) throw new RangeError('ttlMs is allowed only with a TTL create mode');

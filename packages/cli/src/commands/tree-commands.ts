@@ -17,6 +17,10 @@ export const ifVersion: OptionSpec = {
   parse: parsers.integerIn('--if-version', -1, 2 ** 31 - 1),
 };
 
+function missingData(): UsageError {
+  return new UsageError("missing required argument 'data'", 'Pass the data after the path, or use --from-file.');
+}
+
 /** The commands of the tree of znodes. */
 export const treeCommands: readonly CommandSpec[] = [
   {
@@ -84,7 +88,8 @@ export const treeCommands: readonly CommandSpec[] = [
     args: '<path> [data]',
     summary: 'create a znode',
     teaches:
-      'The parent must exist. If you omit the data, it is null, which is different from empty ' +
+      'The parent must exist, unless you pass -p: the missing parents are then created in the ' +
+      'same atomic write. If you omit the data, it is null, which is different from empty ' +
       '(""). With -s the path is a prefix, and the cluster appends the number of children ' +
       'created under that parent so far, so no two callers get the same name. An ephemeral ' +
       'znode (-e) is deleted when its session closes or expires. A container (-c) is deleted ' +
@@ -93,6 +98,7 @@ export const treeCommands: readonly CommandSpec[] = [
     examples: [
       ...['create /app', 'create /app/config "a=1"', 'create /app/task- -s', 'create /app/me here -e'],
       ...['create /locks -c', 'create /app/cache x --ttl 10m', 'create /app --if-absent'],
+      'create -p /app/eu/db primary',
     ],
     argTypes: ['znode'],
     isWrite: true,
@@ -108,6 +114,7 @@ export const treeCommands: readonly CommandSpec[] = [
         summary: 'delete it when it has no children and has not been modified for this long',
         parse: parsers.duration('--ttl', 2 ** 40 - 1),
       },
+      { flags: '-p, --parents', summary: 'also create the missing parents, as persistent znodes without data' },
       { flags: '--if-absent', summary: 'succeed if the znode already exists, and leave it unchanged' },
       fromFile,
       sessionTimeoutOption,
@@ -117,7 +124,8 @@ export const treeCommands: readonly CommandSpec[] = [
       const data = await readData(context, word, options);
       const session = mode.mode === 'ephemeral' ? await useSession(context, options) : undefined;
       const calls = session ?? (await context.connection.client());
-      const create = { ...mode, ifAbsent: options.ifAbsent === true, ...callOptions(context) };
+      const flags = { ifAbsent: options.ifAbsent === true, parents: options.parents === true };
+      const create = { ...mode, ...flags, ...callOptions(context) };
       const { result, elapsedMs } = await timed(() => calls.create(path, data ?? null, create));
       const { created, stat } = result;
       const facts = { ...attribution(result), version: stat.version, elapsedMs };
@@ -126,6 +134,30 @@ export const treeCommands: readonly CommandSpec[] = [
         `${context.output.style.good(created ? 'created' : 'already exists')} ${showName(result.path)}`,
       ]);
       if (session) await keepUntilInterrupted(context, session, 'keeping the ephemeral znode');
+    },
+  },
+  {
+    name: 'put',
+    args: '<path> [data]',
+    summary: "set a znode's data, or create it with its missing parents",
+    teaches:
+      'It is one atomic write, which succeeds whether or not the znode exists. New znodes are ' +
+      'persistent. Use `create` to fail if the znode exists, and `set` to fail if it does not.',
+    examples: ['put /app/config "a=1"', 'put /app/config --from-file config.yaml'],
+    argTypes: ['znode'],
+    isWrite: true,
+    options: [fromFile],
+    run: async (context, [path = '', word], options) => {
+      const data = await readData(context, word, options);
+      if (data === undefined) throw missingData();
+      const client = await context.connection.client();
+      const { result, elapsedMs } = await timed(() => client.put(path, data, callOptions(context)));
+      const { created, stat } = result;
+      const facts = { ...attribution(result), version: stat.version, elapsedMs };
+      const object = { command: 'put', path, created, stat: jsonStat(stat) };
+      await answer(context, facts, object, () => [
+        `${context.output.style.good(created ? 'created' : 'set')} ${showName(path)}`,
+      ]);
     },
   },
   {
@@ -152,8 +184,7 @@ export const treeCommands: readonly CommandSpec[] = [
     run: async (context, [path = '', word], options) => {
       const given = await readData(context, word, options);
       const at = options.fromZxid as bigint | undefined;
-      if (given === undefined && at === undefined)
-        throw new UsageError("missing required argument 'data'", 'Pass the data after the path, or use --from-file.');
+      if (given === undefined && at === undefined) throw missingData();
       if (given !== undefined && at !== undefined)
         throw new UsageError('the data is given twice', 'Pass either the data or --from-zxid.');
       const client = await context.connection.client();

@@ -117,9 +117,10 @@ function exitCodeOf({ code, outcome }: ZklError, isWrite: boolean): number {
   return wrongUsage.has(code) ? EXIT_USAGE : EXIT_FAILED;
 }
 
-/** Strips the code from the start of the message, because it is printed separately. */
+/** Strips the code, which is printed separately, and translates advice that names an SDK option. */
 function happenedOf({ code, message }: ZklError): string {
-  return message.startsWith(`${code}: `) ? message.slice(code.length + 2) : message;
+  const text = message.startsWith(`${code}: `) ? message.slice(code.length + 2) : message;
+  return text.replace(/pass parents: true\.$/, 'use `create -p`.');
 }
 
 function effectOf({ outcome, zxid }: ZklError): string {
@@ -130,7 +131,7 @@ function effectOf({ outcome, zxid }: ZklError): string {
 
 const hints: Readonly<Record<string, string>> = {
   BAD_ARGUMENTS: 'See `help` for the usage of the command.',
-  NO_NODE: 'Check the path with `ls`. A parent must be created before its children.',
+  NO_NODE: 'Check the path with `ls`. `create -p` and `put` create a znode with its missing parents.',
   NODE_EXISTS: 'Update the znode with `set`, or choose another path.',
   BAD_VERSION:
     'The znode has a different version than expected. Check it with `stat`, then retry with the current version.',
@@ -159,6 +160,9 @@ function hintOf(error: ZklError, isLocal: boolean): string | undefined {
   // A removed server uses the error code of a server without a quorum, which all clients retry.
   if (error.retryable && error.message.includes('This server was removed from the cluster'))
     return 'Set --endpoints to the current members. `members` lists them.';
+  if (error.message.endsWith('Create them one by one.')) return undefined;
+  if (error.message.endsWith('Have an admin create it.'))
+    return 'Run `whoami` to see your grants. Only a caller with a grant higher up can create their ancestors.';
   return (isLocal ? localHints : hints)[error.code] ?? (error.retryable ? 'Try again.' : undefined);
 }
 

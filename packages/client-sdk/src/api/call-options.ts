@@ -73,6 +73,12 @@ export interface CreateOptions extends CallOptions, CreateModeOptions {
    * `NODE_EXISTS`. Cannot be used with sequential znodes. Default: false.
    */
   readonly ifAbsent?: boolean | undefined;
+  /**
+   * Also create the missing ancestors, as persistent znodes with null data, in the same atomic
+   * write. Ancestors above the caller's grant must exist. Needs servers of release 0.3. Default:
+   * false.
+   */
+  readonly parents?: boolean | undefined;
 }
 
 /** Options of {@link Calls.set} and {@link Calls.delete}. */

@@ -61,6 +61,12 @@ export interface SetResult extends WriteResult {
   readonly stat: Stat;
 }
 
+/** The result of `put`. */
+export interface PutResult extends SetResult {
+  /** True if the znode was created, false if it existed. */
+  readonly created: boolean;
+}
+
 /** Where and when a read was served. */
 export interface ReadResult {
   /** The last zxid that the responding server had applied when it served the read. */

@@ -16,6 +16,7 @@ import type {
   CreateResult,
   DeleteRecursiveResult,
   GetResult,
+  PutResult,
   Quota,
   QuotaResult,
   SetResult,
@@ -35,8 +36,8 @@ export interface ZnodeCalls {
    *
    * @param path - An absolute path. With `sequential` it is a prefix, which may end with `/`.
    * @param data - Default: null, which is distinct from empty data.
-   * @throws {@link ZklError} `NODE_EXISTS`, `NO_NODE` (the parent does not exist), `BAD_ARGUMENTS`,
-   *   `VALUE_TOO_LARGE`, and the common errors.
+   * @throws {@link ZklError} `NODE_EXISTS`, `NO_NODE` (the parent does not exist: see `parents`),
+   *   `BAD_ARGUMENTS`, `VALUE_TOO_LARGE`, and the common errors.
    */
   create(path: string, data?: DataInput, options?: CreateOptions): Promise<CreateResult>;
   /**
@@ -74,6 +75,15 @@ export interface ZnodeCalls {
    *   common errors.
    */
   set(path: string, data: DataInput, options?: ConditionalWriteOptions): Promise<SetResult>;
+  /**
+   * Sets the data of a znode, or creates it as a persistent znode with its missing parents. It is
+   * one atomic write, and needs only `write` at `path`.
+   *
+   * @throws {@link ZklError} `NO_NODE` (an ancestor above the caller's grant does not exist),
+   *   `NO_CHILDREN_FOR_EPHEMERALS`, `BAD_ARGUMENTS`, `VALUE_TOO_LARGE`, `UNIMPLEMENTED` from
+   *   servers of release 0.2, and the common errors.
+   */
+  put(path: string, data: DataInput, options?: CallOptions): Promise<PutResult>;
   /**
    * Deletes a znode that has no children. Resolves when the write is committed.
    *

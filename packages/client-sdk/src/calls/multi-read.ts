@@ -65,7 +65,7 @@ function toAnswer(
   if (answer.kind === 'refused') {
     const { code, path, retryable } = answer;
     const about = path === undefined ? query.path : caller.unrooted(path);
-    const text = refusalText(code, about, { told: '', isCreate: false, address: `server ${origin.serverId}` });
+    const text = refusalText(code, about, { told: '', address: `server ${origin.serverId}` });
     return { kind: 'failed', error: makeError({ code, ...text, outcome: 'rejected', retryable, path: about }) };
   }
   if (query.kind === 'get') return { kind: 'node', node: toGetResult(answer, origin) };

@@ -111,7 +111,7 @@ export class TransactionBuilder implements Transaction {
       const { code, path } = step;
       const { kind = 'step' } = steps[index] ?? {};
       const address = `server ${result.serverId}`;
-      const { message, hint } = refusalText(code, path, { told: '', isCreate: kind === 'create', address });
+      const { message, hint } = refusalText(code, path, { told: '', command: `${kind} step`, address });
       throw makeError({
         code,
         message: `${message}: step ${index + 1} of the transaction (${kind}) failed, so no step was applied`,

@@ -31,6 +31,7 @@ import type {
   CreateResult,
   DeleteRecursiveResult,
   GetResult,
+  PutResult,
   Quota,
   QuotaResult,
   SetResult,
@@ -55,11 +56,12 @@ import {
   toDeleteResult,
   toExistsResult,
   toGetResult,
+  toPutResult,
   toQuotaResult,
   toQuotaSetResult,
   toSetResult,
 } from '../codec/results.js';
-import { badArguments, onlyKnown, show, wholeNumber } from '../options/validate.js';
+import { badArguments, flag, onlyKnown, show, wholeNumber } from '../options/validate.js';
 import type { Origin } from '../stream/operation.js';
 
 const CHILDREN_OPTION_NAMES = [...READ_OPTION_NAMES, 'withStat', 'withData', 'pageSize', 'startAfter'];
@@ -75,15 +77,16 @@ export abstract class ZklCalls implements Calls {
 
   create(path: string, data?: DataInput, options: CreateOptions = {}): Promise<CreateResult> {
     return attempt(() => {
-      checkCallOptions('create', options, ['sequential', 'mode', 'ttlMs', 'ifAbsent']);
+      checkCallOptions('create', options, ['sequential', 'mode', 'ttlMs', 'ifAbsent', 'parents']);
       const { mode, ttlMs } = resolveCreateMode(options);
       requireSessionFor(this.caller, mode, path);
       requirePath(path, isSequential(mode));
       const ifAbsent = requireIfAbsent(options.ifAbsent, mode);
       const bytes = encodeData(data, this.caller.clusterAccess.options.messageBytesMax, path);
       const rooted = this.caller.rooted(path);
+      const kind = flag('parents', options.parents, false) ? 'createWithParents' : 'create';
       return this.caller.write(
-        { kind: 'create', path: rooted, data: bytes ?? null, mode, ttlMs, ifAbsent },
+        { kind, path: rooted, data: bytes ?? null, mode, ttlMs, ifAbsent },
         path,
         bytes?.byteLength ?? 0,
         (reply, origin) => toCreateResult(reply, origin, rooted, this.caller.root),
@@ -114,6 +117,16 @@ export abstract class ZklCalls implements Calls {
         toSetResult,
         options,
       );
+    });
+  }
+
+  put(path: string, data: DataInput, options: CallOptions = {}): Promise<PutResult> {
+    return attempt(() => {
+      checkCallOptions('put', options, []);
+      requirePath(path);
+      const bytes = encodeData(data, this.caller.clusterAccess.options.messageBytesMax, path);
+      const command = { kind: 'put', path: this.caller.rooted(path), data: bytes ?? null } as const;
+      return this.caller.write(command, path, bytes?.byteLength ?? 0, toPutResult, options);
     });
   }
 

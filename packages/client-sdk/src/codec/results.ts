@@ -12,6 +12,7 @@ import type {
   CreateResult,
   DeleteRecursiveResult,
   GetResult,
+  PutResult,
   QuotaResult,
   RegisterGuessResult,
   RegisterReadResult,
@@ -71,6 +72,12 @@ export function toCreateResult(
 export function toSetResult(reply: Reply, { serverId, leaderId }: Origin): SetResult {
   const { stat, zxid } = expectKind(reply, 'set');
   return { stat: toStat(stat), zxid: toBigint(zxid), serverId, leaderId };
+}
+
+export function toPutResult(reply: Reply, { serverId, leaderId }: Origin): PutResult {
+  const created = reply.kind === 'created';
+  const { stat, zxid } = created ? reply : expectKind(reply, 'set');
+  return { stat: toStat(stat), created, zxid: toBigint(zxid), serverId, leaderId };
 }
 
 export function toDeleteResult(reply: Reply, origin: Origin): WriteResult {

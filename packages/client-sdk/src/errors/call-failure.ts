@@ -26,8 +26,8 @@ export interface Problem {
 export interface CallHistory {
   readonly kind: 'read' | 'write';
   readonly path: string | undefined;
-  /** The call creates the znode. */
-  readonly isCreate?: boolean;
+  /** The kind of the command, if the call is a write on a stream. */
+  readonly command?: string | undefined;
   /** The server that the call is pinned to. */
   readonly server?: number | undefined;
   /** The chroot, which is removed from paths that the server reports. Default: none. */
@@ -85,11 +85,10 @@ export function refusalError(history: CallHistory, refusal: Refusal, address: st
   const ordered = detail !== undefined && detail.zxid !== 0n && detail.outcome === Outcome.REJECTED;
   const unknown = !ordered && (history.unsettled || detail?.outcome !== Outcome.REJECTED);
   const path = detail !== undefined && detail.path !== '' ? withoutRoot(detail.path, history.root) : history.path;
-  const isCreate = history.isCreate === true && path === history.path;
   const { message, hint } = refusalText(code, path, {
     told: refusal.message,
     hint: detail?.hint,
-    isCreate,
+    command: path === history.path ? history.command : undefined,
     address,
     root: history.root,
   });

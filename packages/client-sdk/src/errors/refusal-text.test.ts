@@ -8,8 +8,8 @@ import { deadlineError, refusalError } from './call-failure.js';
 const codes = Object.keys(ERROR_CODES) as (keyof typeof ERROR_CODES)[];
 
 it.each(codes)('%s names the znode, and says what to do once', (code) => {
-  for (const isCreate of [false, true]) {
-    const history = { kind: 'write', path: '/a/b', isCreate, attempts: 1, unsettled: false, last: undefined } as const;
+  for (const command of ['set', 'create', 'put']) {
+    const history = { kind: 'write', path: '/a/b', command, attempts: 1, unsettled: false, last: undefined } as const;
     const reply = { kind: 'error', code, path: undefined, zxid: { epoch: 1, counter: 1 } } as const;
     const { message } = refusalError(history, toRefusal(reply).failure, 'server 1');
     expect(message).toContain('/a/b');
@@ -23,7 +23,7 @@ it('names the parent that is missing where a znode was to be made', () => {
   const history = {
     kind: 'write',
     path: '/a/b/c-',
-    isCreate: true,
+    command: 'create',
     attempts: 1,
     unsettled: false,
     last: undefined,

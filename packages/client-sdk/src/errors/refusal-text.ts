@@ -16,7 +16,7 @@ const TEXTS: Readonly<Record<string, (path: string) => readonly [message: string
   BAD_VERSION: (path) => [`${path} does not have the expected version`, 'Read it again before you retry'],
   NOT_EMPTY: (path) => [`${path} has children`, 'Delete them first, or use deleteRecursive'],
   NO_CHILDREN_FOR_EPHEMERALS: (path) => [
-    `The parent of ${path} is ephemeral, and cannot have children`,
+    `An ancestor of ${path} is ephemeral, and cannot have children`,
     'Choose another parent',
   ],
   QUOTA_EXCEEDED: (path) => [
@@ -30,27 +30,36 @@ const TEXTS: Readonly<Record<string, (path: string) => readonly [message: string
   NO_AUTH: (path) => [`The caller has no grant for this operation on ${path}`, 'See whoami'],
 };
 
-/**
- * Chooses the message and the hint for a refusal.
- *
- * @param told - The server's own message; empty if it sent only the code.
- * @param isCreate - The call creates `path`, so `NO_NODE` refers to its parent.
- * @param root - The chroot.
- */
+/** What is known about a refusal, apart from its code and path. */
+interface RefusalContext {
+  /** The server's own message; empty if it sent only the code. */
+  readonly told: string;
+  readonly hint?: string | undefined;
+  /** The kind of the write at `path`, followed by ` step` if it is part of a transaction. */
+  readonly command?: string | undefined;
+  readonly address: string;
+  /** The chroot. */
+  readonly root?: string | undefined;
+}
+
+/** Chooses the message and the hint for a refusal. */
 export function refusalText(
   code: string,
   path: string | undefined,
-  {
-    told,
-    hint,
-    isCreate,
-    address,
-    root = '',
-  }: { told: string; hint?: string | undefined; isCreate: boolean; address: string; root?: string | undefined },
+  { told, hint, command, address, root = '' }: RefusalContext,
 ): RefusalText {
   const usual = Object.hasOwn(ERROR_CODES, code) ? ERROR_CODES[code as keyof typeof ERROR_CODES].hint : hint;
   // Ignore a server message that only repeats the generic hint.
   const own = told === '' || told === usual || told === `${code}: ${usual}` ? undefined : told;
+  if (command === 'put' || command === 'createWithParents') {
+    if (code === 'NO_NODE')
+      return {
+        message: `An ancestor of ${path} is missing, outside the caller's grant`,
+        hint: 'Have an admin create it',
+      };
+    if (code === 'TOO_MANY_NODES')
+      return { message: `${path} has missing parents and over 64 components`, hint: 'Create them one by one' };
+  }
   const text = path !== undefined && Object.hasOwn(TEXTS, code) ? TEXTS[code]?.(path) : undefined;
   if (text === undefined || path === undefined) {
     // A server's own message includes advice, which the generic hint could contradict.
@@ -59,9 +68,12 @@ export function refusalText(
       : { message: own, hint: undefined };
   }
   const [message, advice] = text;
-  if (code !== 'NO_NODE' || !isCreate) return { message: own ?? message, hint: advice };
+  if (code !== 'NO_NODE' || !command?.startsWith('create')) return { message: own ?? message, hint: advice };
   const parent = path.slice(0, path.replace(/\/$/, '').lastIndexOf('/')) || '/';
   const missing =
     parent === '/' && root !== '' ? `${root}, the root of this client` : `${parent}, the parent of ${path}`;
-  return { message: `There is no znode ${missing}`, hint: 'Create it first' };
+  return {
+    message: `There is no znode ${missing}`,
+    hint: command === 'create' ? `${advice}, or pass parents: true` : advice,
+  };
 }

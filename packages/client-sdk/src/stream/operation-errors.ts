@@ -31,8 +31,8 @@ export function isOfSession(code: string): boolean {
 /** The state of an operation, in the form that the error builders take. */
 export function historyOf(operation: Operation): CallHistory {
   const { path, attempts, unsettled, isWrite, body } = operation;
-  const isCreate = body.kind === 'write' && body.command.kind === 'create';
-  return { kind: isWrite ? 'write' : 'read', path, isCreate, attempts, unsettled };
+  const command = body.kind === 'write' ? body.command.kind : undefined;
+  return { kind: isWrite ? 'write' : 'read', path, command, attempts, unsettled };
 }
 
 /** The error for an operation whose pipeline was closed. */

@@ -1,8 +1,8 @@
 import { checkCallOptions } from '../calls/call-arguments.js';
 import type { ZnodeCalls } from '../api/znode-calls.js';
 import type { ConditionalWriteOptions, ReadCallOptions } from '../api/call-options.js';
-import type { CreateModeOptions } from '../api/call-options.js';
-import type { CreateResult, ReadResult, SetResult, Stat, WriteResult } from '../api/results.js';
+import type { CreateOptions } from '../api/call-options.js';
+import type { CreateResult, PutResult, ReadResult, SetResult, Stat, WriteResult } from '../api/results.js';
 import { isZklError } from '../api/zkl-error.js';
 import type { CallOptions } from '../api/call-options.js';
 import { flag } from '../options/validate.js';
@@ -62,7 +62,7 @@ export class TypedNode<T> {
   }
 
   /** Creates the znode. */
-  async create(value: T, options: CallOptions & CreateModeOptions = {}): Promise<CreateResult> {
+  async create(value: T, options: CreateOptions = {}): Promise<CreateResult> {
     return this.#calls.create(this.path, await this.#encode(value), options);
   }
 
@@ -75,6 +75,11 @@ export class TypedNode<T> {
   /** Replaces the value. */
   async set(value: T, options: ConditionalWriteOptions = {}): Promise<SetResult> {
     return this.#calls.set(this.path, await this.#encode(value), options);
+  }
+
+  /** Replaces the value, or creates the znode with its missing parents. */
+  async put(value: T, options: CallOptions = {}): Promise<PutResult> {
+    return this.#calls.put(this.path, await this.#encode(value), options);
   }
 
   /**

@@ -1,11 +1,13 @@
 import {
   countCodePoints,
+  createsParents,
   isEphemeralMode,
   MODE_CONTAINER,
   MODE_EPHEMERAL,
   MODE_PERSISTENT,
   MODE_TTL,
   nameHashStep,
+  PARENTS_DEPTH_MAX,
   PATH_BYTES_MAX,
   PathScanner,
   PERMISSION_ADMIN,
@@ -35,6 +37,8 @@ import type { AclGuard } from './acl-guard.js';
 /** Digits of a sequential suffix: `%010d`. */
 const SUFFIX_DIGITS = 10;
 const ANY_VERSION = -1;
+/** The length that stands for null data. */
+const NULL_DATA = -1;
 
 /** What a write of the tree, alone or in a transaction, gives. */
 type TreeResult = Extract<OperationResult, Result>;
@@ -80,8 +84,9 @@ export class TreeWriter {
     if (last < 0) {
       return reader.ifAbsent ? this.#found(this.#store.root, '/', moment) : this.refuse('NODE_EXISTS', reader, moment);
     }
-    const parent = this.#walk(bytes, last);
-    if (parent === NO_SLOT) return this.refuse('NO_NODE', reader, moment);
+    let parent: number | ErrorCode = this.#walk(bytes, last);
+    if (parent === NO_SLOT) parent = createsParents(reader.kind) ? this.#createParents(reader, moment) : 'NO_NODE';
+    if (typeof parent !== 'number') return this.refuse(parent, reader, moment);
     if (this.denies(parent, PERMISSION_CREATE)) return this.refuse('NO_AUTH', reader, moment);
     this.#scanner.component(last, bytes, name);
     let pathStart = reader.pathStart;
@@ -94,7 +99,7 @@ export class TreeWriter {
     if (existing !== NO_SLOT) {
       return reader.ifAbsent ? this.#found(existing, path, moment) : errorAt(moment, 'NODE_EXISTS', path);
     }
-    const refusal = this.#refusalOfChild(parent, dataLength);
+    const refusal = this.#refusalBelow(parent, 1, dataLength);
     if (refusal !== undefined) return errorAt(moment, refusal, path);
     const node = this.#store.insert(parent, name, bytes, reader.dataStart, dataLength, moment);
     if (mode !== MODE_PERSISTENT) this.#endow(node, reader, sessionEpoch, sessionCounter);
@@ -108,6 +113,41 @@ export class TreeWriter {
       moment,
     );
     return { kind: 'created', zxid: zxidOf(moment), path, stat: this.#store.stat(node), created: true };
+  }
+
+  /**
+   * Creates the missing ancestors of the path that was scanned last, and returns the innermost. The
+   * checks cover the znode itself too, so its create cannot fail afterwards and leave them behind.
+   */
+  #createParents(reader: CommandReader, moment: Moment): number | ErrorCode {
+    const { bytes, pathStart } = reader;
+    const store = this.#store;
+    const scanner = this.#scanner;
+    const name = this.#name;
+    let parent = store.root;
+    let depth = 0;
+    for (; ; depth++) {
+      scanner.component(depth, bytes, name);
+      const child = store.child(parent, name);
+      if (child === NO_SLOT) break;
+      parent = child;
+    }
+    if (depth < reader.requiredDepth) return 'NO_NODE';
+    if (scanner.count > PARENTS_DEPTH_MAX) return 'TOO_MANY_NODES';
+    const refusal = this.#refusalBelow(parent, scanner.count - depth, reader.dataLength);
+    if (refusal !== undefined) return refusal;
+    for (; depth < scanner.count - 1; depth++) {
+      scanner.component(depth, bytes, name);
+      parent = store.insert(parent, name, bytes, 0, NULL_DATA, moment);
+      this.#recorder?.created(parent, this.#at(bytes, pathStart, name.end), bytes, 0, NULL_DATA, moment);
+    }
+    return parent;
+  }
+
+  /** Sets the znode as `setNode` does, or creates it with its missing ancestors. */
+  put(reader: CommandReader, moment: Moment): number | TreeResult {
+    const node = this.setNode(reader, moment);
+    return typeof node !== 'number' && node.code === 'NO_NODE' ? this.create(reader, moment, 0, 0) : node;
   }
 
   /** Whether the znode's ACL denies this permission to the write that is being applied. */
@@ -132,11 +172,11 @@ export class TreeWriter {
     return this.resultOfSet(node, moment);
   }
 
-  /** Why a node of this size may not be made below `parent`. */
-  #refusalOfChild(parent: number, dataLength: number): ErrorCode | undefined {
+  /** Why `count` znodes with this much data may not be created below `parent`. */
+  #refusalBelow(parent: number, count: number, dataLength: number): ErrorCode | undefined {
     const store = this.#store;
     if (store.isEphemeral(parent)) return 'NO_CHILDREN_FOR_EPHEMERALS';
-    return store.quotas.exceeds(parent, 1, Math.max(0, dataLength)) ? 'QUOTA_EXCEEDED' : undefined;
+    return store.quotas.exceeds(parent, count, Math.max(0, dataLength)) ? 'QUOTA_EXCEEDED' : undefined;
   }
 
   #endow(node: number, { mode, ttlMs }: CommandReader, sessionEpoch: number, sessionCounter: number): void {

@@ -1,7 +1,9 @@
 import {
   KIND_CREATE,
+  KIND_CREATE_WITH_PARENTS,
   KIND_DELETE,
   KIND_DELETE_RECURSIVE,
+  KIND_PUT,
   KIND_REAP,
   KIND_REGISTER_GUESS,
   KIND_REGISTER_WRITE,
@@ -83,9 +85,12 @@ export class WriteApplier {
     this.#tree.guard = reader.isGuarded ? new AclGuard(this.#store.acls, reader) : undefined;
     switch (reader.kind) {
       case KIND_CREATE:
+      case KIND_CREATE_WITH_PARENTS:
         return this.#tree.create(reader, moment, reader.sessionEpoch, reader.sessionCounter);
       case KIND_SET:
         return this.#tree.setNode(reader, moment);
+      case KIND_PUT:
+        return this.#tree.put(reader, moment);
       case KIND_DELETE:
         return this.#tree.delete(reader, moment);
       case KIND_REGISTER_WRITE:

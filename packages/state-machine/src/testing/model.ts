@@ -10,6 +10,7 @@ import {
   type Command,
   type Compare,
   type CreateCommand,
+  type CreateWithParentsCommand,
   type ErrorCode,
   type OperationResult,
   type Quota,
@@ -164,6 +165,11 @@ export class Model {
       }
       case 'transaction':
         return this.#transact(command, now);
+      case 'put':
+        if (this.nodes.has(command.path)) return this.#set(command.path, command.data, -1, now) as Result;
+        return this.#createWithParents({ ...command, kind: 'createWithParents', mode: 'persistent' }, now);
+      case 'createWithParents':
+        return this.#createWithParents(command, now);
       case 'setQuota':
         return this.#setQuota(command, now);
       case 'reap': {
@@ -303,6 +309,23 @@ export class Model {
     const owner = kind === 'ephemeral' ? now.session! : ZXID_ZERO;
     const stat = this.#insert(path, data, now, { kind, ttlMs, owner, acl: command.acl });
     return { kind: 'created', zxid: now.zxid, path, stat, created: true };
+  }
+
+  #createWithParents(command: CreateWithParentsCommand, now: Now): Result {
+    const { path, data, requiredDepth = 0 } = command;
+    const refuse = (code: ErrorCode): Result => ({ kind: 'error', zxid: now.zxid, code, path });
+    const create = (): Result => this.#create({ ...command, kind: 'create' }, now) as Result;
+    const plain = create();
+    if (plain.kind !== 'error' || plain.code !== 'NO_NODE') return plain;
+    const missing: string[] = [];
+    for (let at = parentOf(path); !this.nodes.has(at); at = parentOf(at)) missing.unshift(at);
+    const base = parentOf(missing[0]!);
+    if (missing[0]!.split('/').length - 1 <= requiredDepth) return refuse('NO_NODE');
+    if (path.split('/').length - 1 > 64) return refuse('TOO_MANY_NODES');
+    if (this.nodes.get(base)!.kind === 'ephemeral') return refuse('NO_CHILDREN_FOR_EPHEMERALS');
+    if (this.#exceeds(base, missing.length + 1, data?.length ?? 0)) return refuse('QUOTA_EXCEEDED');
+    for (const parent of missing) this.#insert(parent, null, now);
+    return create();
   }
 
   #insert(

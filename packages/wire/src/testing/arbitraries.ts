@@ -99,6 +99,10 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
   set,
   remove,
   fc.record({ kind: fc.constantFrom('registerWrite' as const, 'registerGuess' as const), value: bytes }),
+  fc
+    .tuple(create, u53)
+    .map(([plain, requiredDepth]) => ({ ...plain, kind: 'createWithParents' as const, requiredDepth })),
+  fc.record({ kind: fc.constant('put' as const), path, data, requiredDepth: u53 }),
   fc.record({
     kind: fc.constant('transaction' as const),
     compares: fc.array(compare, { maxLength: 4 }),

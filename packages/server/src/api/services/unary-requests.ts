@@ -25,6 +25,7 @@ import type { Admission } from '../../coordination/request/admission.js';
 import { admitWrite, type WriteRules } from '../../coordination/request/admit-write.js';
 import { deadlineOf, type GiveUp } from '../../coordination/request/deadline.js';
 import { badArguments, rejected, type Failure } from '../../base/failure.js';
+import { resultOfParents } from '../../coordination/request/parents.js';
 import { awaitRead, type ReadPathDependencies } from '../../coordination/request/read-path.js';
 import {
   submitWrite,
@@ -32,6 +33,7 @@ import {
   type WriteReply,
   type WriteRequest,
 } from '../../coordination/request/write-path.js';
+import type { LevelGate } from '../../replica/levels/level-gate.js';
 import { permitOf } from '../rpc/rpc-call.js';
 import {
   awaitedBy,
@@ -40,13 +42,14 @@ import {
   type SessionCredentials,
 } from '../../coordination/session/session-access.js';
 import { credentialsOf } from './session-ref.js';
-import { readWriteId } from './write-id.js';
+import { readWriteId, reusedWriteId } from './write-id.js';
 import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
 
 /** The parts of the server that unary calls of all services use. */
 export interface UnaryRequestsDependencies extends WriteRules, WritePathDependencies, ReadPathDependencies {
   readonly serverId: ServerId;
   readonly state: ZnodeStateMachine;
+  readonly levelGate: Pick<LevelGate, 'refusal' | 'refusalOfParentsField'>;
   readonly admission: Admission;
   readonly access: SessionAccess;
   readonly requestTimeoutMs: number;
@@ -129,19 +132,25 @@ export class UnaryRequests {
       const encoded = encodeCommand(command, { writeId, session: credentials?.session });
       const operation = admitWrite(this.#dependencies, encoded, permit);
       if ('code' in operation) return end(operation);
+      const mayBeRetriedAsCreate = command.kind === 'createWithParents' && writeId !== undefined;
+      const refusal = mayBeRetriedAsCreate ? this.#dependencies.levelGate.refusalOfParentsField() : undefined;
+      if (refusal !== undefined) return end(refusal);
+      const hasParents = command.kind === 'put' || command.kind === 'createWithParents';
+      const audited = hasParents ? encoded : operation;
       const request = { operation, hasWriteId: writeId !== undefined, deadlineMs: this.#deadline(context) };
       return this.#admitted(
         { permit, bytes: operation.byteLength + WRITE_BYTES, awaits: credentials && awaitedBy(credentials) },
         end,
         (settle) => {
           const onReply = (reply: WriteReply): void => {
-            permit?.auditWrite(operation, reply.kind === 'failure' ? reply.failure.code : reply.result);
-            if (reply.kind === 'failure') settle(reply.failure);
-            else if (reply.result.kind === 'error') settle(failureOfResult(reply.result));
-            else {
-              const { zxid } = reply.result;
-              settle(undefined, respond(reply.result, this.header(zxid)) ?? reusedWriteId(zxid));
+            if (reply.kind === 'failure') {
+              permit?.auditWrite(audited, reply.failure.code);
+              return settle(reply.failure);
             }
+            const result = hasParents ? resultOfParents(encoded, reply.result) : reply.result;
+            permit?.auditWrite(audited, result);
+            if (result.kind === 'error') return settle(failureOfResult(result));
+            return settle(undefined, respond(result, this.header(result.zxid)) ?? reusedWriteId(result.zxid));
           };
           const giveUp =
             credentials === undefined
@@ -151,7 +160,7 @@ export class UnaryRequests {
           return (why) => {
             // Audit a cancelled write too. Otherwise a caller could avoid the audit log by not
             // waiting for the response.
-            if (why === 'cancelled') permit.auditWrite(operation, 'OUTCOME_UNKNOWN');
+            if (why === 'cancelled') permit.auditWrite(audited, 'OUTCOME_UNKNOWN');
             giveUp(why);
           };
         },
@@ -388,12 +397,4 @@ function isFailure(reply: unknown): reply is Failure {
 function failureOfResult(result: Extract<Result, { kind: 'error' }>): Failure {
   const { outcome, retryable } = ERROR_CODES[result.code];
   return { code: result.code, outcome, retryable, path: result.path, zxid: result.zxid };
-}
-
-function reusedWriteId(zxid: Zxid): Failure {
-  return rejected('BAD_ARGUMENTS', {
-    message:
-      'This write id was used before for another kind of write, so this write was not applied. Use a new request_id.',
-    zxid,
-  });
 }

@@ -5,6 +5,7 @@ import {
   CreateResponseSchema,
   DeleteRecursiveResponseSchema,
   DeleteResponseSchema,
+  PutResponseSchema,
   SetQuotaResponseSchema,
   SetResponseSchema,
   type CreateRequest,
@@ -19,7 +20,7 @@ import { checked, pathFailure, valueFailure } from './request-checks.js';
 import { statToProto } from '../../coordination/watch/stat-codec.js';
 import { readTransaction, transactionToProto } from './transaction-codec.js';
 
-type Writes = 'create' | 'set' | 'delete' | 'deleteRecursive' | 'transact' | 'setQuota';
+type Writes = 'create' | 'put' | 'set' | 'delete' | 'deleteRecursive' | 'transact' | 'setQuota';
 
 /**
  * Implements ZnodeService's writes: converts each request to a command, and its result to a
@@ -29,7 +30,7 @@ export function znodeWrites(unary: UnaryRequests): Pick<ServiceImpl<typeof Znode
   return { ...nodeWrites(unary), ...treeWrites(unary) };
 }
 
-function nodeWrites(unary: UnaryRequests): Pick<ServiceImpl<typeof ZnodeService>, 'create' | 'set' | 'delete'> {
+function nodeWrites(unary: UnaryRequests): Pick<ServiceImpl<typeof ZnodeService>, 'create' | 'put' | 'set' | 'delete'> {
   return {
     create: (request, context) =>
       unary.write(
@@ -46,6 +47,21 @@ function nodeWrites(unary: UnaryRequests): Pick<ServiceImpl<typeof ZnodeService>
               })
             : undefined,
         request.session,
+      ),
+    put: ({ path, data, writeId, session }, context) =>
+      unary.write(
+        context,
+        checked([pathFailure(path, false), valueFailure(data, unary.valueBytesMax, path)], {
+          kind: 'put',
+          path,
+          data: data ?? null,
+        }),
+        writeId,
+        (result, header) =>
+          result.kind === 'set' || (result.kind === 'created' && result.path === path)
+            ? create(PutResponseSchema, { header, stat: statToProto(result.stat), created: result.kind === 'created' })
+            : undefined,
+        session,
       ),
     set: ({ path, data, expectedVersion, writeId, session }, context) =>
       unary.write(
@@ -108,7 +124,8 @@ function createCommand(request: CreateRequest, valueBytesMax: number): Command |
     return badArguments('Set either mode or the older field sequential, not both.');
   }
   const asked = sequential ? CreateMode.PERSISTENT_SEQUENTIAL : mode;
-  return readCreate({ ...request, mode: asked }, valueBytesMax, session !== undefined);
+  const command = readCreate({ ...request, mode: asked }, valueBytesMax, session !== undefined);
+  return 'code' in command || !request.parents ? command : { ...command, kind: 'createWithParents' };
 }
 
 function quotaCommand(path: string, quota: ProtoQuota | undefined): Command | Failure {

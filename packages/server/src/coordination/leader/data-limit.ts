@@ -15,7 +15,10 @@ export interface DataLimitDependencies {
   readonly logger: Logger;
 }
 
-/** Safety margin. A write that leaves this much free space is accepted without being decoded. */
+/**
+ * Safety margin, which also covers the parents that one write may create. A write that leaves this
+ * much free space is accepted without being decoded.
+ */
 const SLACK_BYTES = 1 << 20;
 /** A write adds at most this many times its size, as a transaction of creates with ACLs can. */
 const GROWTH_FACTOR_MAX = 64;

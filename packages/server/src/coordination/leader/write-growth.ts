@@ -1,5 +1,5 @@
 import { aclBytes, type ZnodeStateMachine } from '@zkl/state-machine';
-import type { Command, TransactionOperation } from '@zkl/wire';
+import { isValidPath, type Command, type TransactionOperation } from '@zkl/wire';
 
 /** The state machine reads needed to estimate how much data a write adds. */
 export type GrowthState = Pick<ZnodeStateMachine, 'exists' | 'register'>;
@@ -21,6 +21,13 @@ function growthOfStep(
   step: Exclude<Command, { kind: 'transaction' }> | TransactionOperation,
   state: GrowthState,
 ): number {
+  if (step.kind === 'createWithParents')
+    return growthOfParents(step.path, state) + growthOfStep({ ...step, kind: 'create' }, state);
+  if (step.kind === 'put') {
+    const length = lengthAt(step.path, state);
+    if (length !== undefined) return (step.data?.length ?? 0) - length;
+    return growthOfStep({ ...step, kind: 'createWithParents', mode: 'persistent' }, state);
+  }
   if (step.kind === 'create') {
     const isThere = step.ifAbsent === true && lengthAt(step.path, state) !== undefined;
     const fixedBytes = ZNODE_BYTES + (step.acl === undefined ? 0 : aclBytes(step.acl));
@@ -33,6 +40,19 @@ function growthOfStep(
     return length === undefined ? 0 : (step.data?.length ?? 0) - length;
   }
   return step.kind === 'delete' ? -(lengthAt(step.path, state) ?? 0) : 0;
+}
+
+function growthOfParents(path: string, state: GrowthState): number {
+  if (!isValidPath(path, true)) return 0;
+  const ends = Array.from(path.matchAll(/\//g), ({ index }) => index);
+  // Binary search for the deepest ancestor that exists, since a path may have 2,048 components.
+  let [found, missing] = [0, ends.length];
+  while (missing - found > 1) {
+    const middle = (found + missing) >> 1;
+    if (lengthAt(path.slice(0, ends[middle]), state) === undefined) missing = middle;
+    else found = middle;
+  }
+  return (ends.length - missing) * ZNODE_BYTES + ends.at(-1)! - ends[found]!;
 }
 
 /** Returns the length of the znode's data, or undefined if the znode does not exist. */

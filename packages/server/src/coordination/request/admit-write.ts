@@ -1,9 +1,10 @@
-import { CommandReader, KIND_MASK, levelOfKind } from '@zkl/wire';
+import { CommandReader, createsParents, KIND_MASK, levelOfKind } from '@zkl/wire';
 import { rejected, type Failure } from '../../base/failure.js';
 import { writeTooLargeMessage } from '../../options/message-sizes.js';
 import type { LevelGate } from '../../replica/levels/level-gate.js';
 import type { Permit } from '../../security/auth/permit.js';
 import { CallerStamper } from '../../security/auth/caller-stamper.js';
+import { admitParents } from './parents.js';
 
 /** The server state and limits against which `admitWrite` checks a write. */
 export interface WriteRules {
@@ -28,7 +29,8 @@ const reader = new CommandReader();
  *
  * The caller's grants are checked before the feature level and the size, because those errors
  * describe the cluster (its members, their releases, its limits), which an unauthorised caller must
- * not learn. An accepted write is returned without a copy unless the caller's name must be added.
+ * not learn. An accepted write is returned without a copy unless the caller's name must be added,
+ * or `admitParents` rewrites it.
  *
  * @param permit - Undefined on a server without access control.
  * @param stamper - A connection that pipelines writes must pass the same one for all of them.
@@ -43,9 +45,14 @@ export function admitWrite(
   if (!reader.read(command, 0, command.length)) return tooLarge(rules, command) ?? unreadable(rules, command[0]);
   const prepared = prepare?.(reader, command) ?? command;
   if ('code' in prepared) return prepared;
-  const failure = permit?.checkCommand(reader) ?? rules.levelGate.refusal(command[0]);
+  const failure = permit?.checkCommand(reader);
   if (failure !== undefined) return failure;
-  const named = stamper?.named(prepared, rules.state.rules.level) ?? prepared;
+  const levelFailure = rules.levelGate.refusal(command[0]);
+  const logged = createsParents(reader.kind)
+    ? admitParents(reader, prepared, permit?.requiredDepth(reader) ?? 0, levelFailure, rules.writeBytesMax)
+    : (levelFailure ?? prepared);
+  if ('code' in logged) return logged;
+  const named = stamper?.named(logged, rules.state.rules.level) ?? logged;
   return tooLarge(rules, named) ?? named;
 }
 

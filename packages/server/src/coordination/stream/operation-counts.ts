@@ -11,6 +11,8 @@ const OTHER = 0;
 const NAMES: Readonly<Record<number, string>> = {
   [OTHER]: 'other',
   [w.KIND_CREATE]: 'create',
+  [w.KIND_CREATE_WITH_PARENTS]: 'createWithParents',
+  [w.KIND_PUT]: 'put',
   [w.KIND_SET]: 'set',
   [w.KIND_DELETE]: 'delete',
   [w.KIND_DELETE_RECURSIVE]: 'deleteRecursive',

@@ -1,6 +1,7 @@
 import type { Zxid } from '@zkl/consensus';
 import { decodeResult, KIND_AS, KIND_MASK, KIND_SESSION_OPEN, tagOf, type ErrorCode, type Result } from '@zkl/wire';
 import type { Permit } from '../../security/auth/permit.js';
+import { resultOfParents } from '../request/parents.js';
 
 /**
  * Tracks one client message for flow control. Its `bytes` count against the limits until `left`,
@@ -19,6 +20,8 @@ export class StreamWrite {
   readonly kind = 'write';
   /** The encoded command, exactly as it will be appended to the log. */
   readonly operation: Uint8Array;
+  /** For a write that creates parents: the client's command, which `operation` may replace. */
+  parentsRequest: Uint8Array | undefined;
   readonly hasWriteId: boolean;
   readonly ordered: boolean;
   readonly ticket: OperationsTicket;
@@ -57,6 +60,13 @@ export class StreamWrite {
     return result?.kind === 'error' && result.code === 'CLIENT_FORGOTTEN';
   }
 
+  /** Stores the result. `encoded` is its encoding, if the write was forwarded to the leader. */
+  setResult(result: Result, encoded: Uint8Array | undefined): void {
+    const own = this.parentsRequest === undefined ? result : resultOfParents(this.parentsRequest, result);
+    this.result = own === result ? (encoded ?? result) : own;
+    if (own.kind === 'error') this.resultCode = own.code;
+  }
+
   /** Returns the result to send. That of a new session has the timeout that clients receive. */
   resultFor(permit: Permit | undefined): Result | Uint8Array | undefined {
     if (permit === undefined || (tagOf(this.operation) & KIND_MASK) !== KIND_SESSION_OPEN) return this.result;
@@ -75,7 +85,10 @@ export class StreamWrite {
    */
   audit(): void {
     if (this.auditedFor === undefined) return;
-    this.auditedFor.auditWrite(this.operation, this.#decoded() ?? this.failure ?? 'OUTCOME_UNKNOWN');
+    this.auditedFor.auditWrite(
+      this.parentsRequest ?? this.operation,
+      this.#decoded() ?? this.failure ?? 'OUTCOME_UNKNOWN',
+    );
     this.auditedFor = undefined;
   }
 }

@@ -100,7 +100,7 @@ export class WritePipeline {
     if (target === 0) {
       this.#dependencies.propose(write.operation, (reply) => {
         if (round !== this.#round) return;
-        if (reply.kind === 'applied') this.#onResult(write, reply.result, reply.result);
+        if (reply.kind === 'applied') this.#onResult(write, reply.result);
         else this.#onNoResult(write, reply);
       });
     } else {
@@ -120,7 +120,8 @@ export class WritePipeline {
     const zxid = zxidOfSetResult(answer);
     if (zxid !== undefined) {
       this.#inFlight -= 1;
-      this.#succeed(write, answer, zxid);
+      write.result = answer;
+      this.#succeed(write, zxid);
       this.#settle();
       return;
     }
@@ -129,7 +130,7 @@ export class WritePipeline {
     else this.#onResult(write, result, answer);
   }
 
-  #onResult(write: StreamWrite, result: Result, answer: Result | Uint8Array): void {
+  #onResult(write: StreamWrite, result: Result, encoded?: Uint8Array): void {
     this.#inFlight -= 1;
     // OUT_OF_ORDER is expected if an earlier write is still pending: resend this one after it.
     // Otherwise the client itself skipped a write, and must receive the error.
@@ -138,14 +139,13 @@ export class WritePipeline {
       write.state = 'waiting';
       this.#holding = true;
     } else {
-      if (result.kind === 'error') write.resultCode = result.code;
-      this.#succeed(write, answer, result.zxid);
+      write.setResult(result, encoded);
+      this.#succeed(write, result.zxid);
     }
     this.#settle();
   }
 
-  #succeed(write: StreamWrite, answer: Result | Uint8Array, zxid: Zxid): void {
-    write.result = answer;
+  #succeed(write: StreamWrite, zxid: Zxid): void {
     write.zxid = zxid;
     write.state = 'done';
     this.#backoff.reset();

@@ -1,7 +1,7 @@
 import { CommandReader, CompareReader, KIND_AS, KIND_TRANSACTION, PATH_BYTES_MAX } from '@zkl/wire';
 import type { Caller } from './caller.js';
 import { KIND_NEEDS, NEEDS, UNKNOWN, type Requirement } from './needs.js';
-import { READ, describeRights } from './rights.js';
+import { READ, WRITE, describeRights } from './rights.js';
 
 /** A right that a call requires and the caller does not have. */
 export interface MissingRight {
@@ -53,6 +53,20 @@ export function missingRightForCommand(caller: Caller, reader: CommandReader): M
   const end = reader.sequential ? endOfParent(reader) : reader.pathEnd;
   if (caller.may(rights, bytes, pathStart, end)) return undefined;
   return { method: line.method, needs: describeRights(rights), path: textOf(bytes, pathStart, end) };
+}
+
+/**
+ * Counts the ancestors of the command's path that the caller may not write. A grant covers its
+ * subtree, so they are the leading components of the path.
+ */
+export function unwritableDepth(caller: Caller, { bytes, pathStart, pathEnd }: CommandReader): number {
+  let depth = 0;
+  for (let at = pathStart + 1; at < pathEnd; at++) {
+    if (bytes[at] !== SLASH) continue;
+    if (caller.may(WRITE, bytes, pathStart, at)) break;
+    depth++;
+  }
+  return depth;
 }
 
 /**

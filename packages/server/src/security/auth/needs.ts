@@ -32,6 +32,7 @@ function methods(service: string, need: Need, ...names: string[]): [string, Need
 export const METHOD_NEEDS: ReadonlyMap<string, Need> = new Map([
   ...methods('zkl.v1.ZnodeService', 'any grant', 'Get', 'Exists', 'ListChildren', 'MultiRead', 'Count', 'GetQuota'),
   ...methods('zkl.v1.ZnodeService', 'any grant', 'Create', 'Set', 'Delete', 'DeleteRecursive', 'Transact', 'SetQuota'),
+  ...methods('zkl.v1.ZnodeService', 'any grant', 'Put'),
   ...methods('zkl.v1.HistoryService', 'any grant', 'GetHistory'),
   ...methods('zkl.v1.RegisterService', 'any grant', 'Read', 'Write', 'Guess'),
   ...methods('zkl.v1.WatchService', 'any grant', 'Watch'),
@@ -66,6 +67,8 @@ export function needsGrant(path: string): boolean {
  */
 export const KIND_NEEDS: ReadonlyMap<number, Requirement> = new Map<number, Requirement>([
   [w.KIND_CREATE, { method: 'Create', rights: WRITE }],
+  [w.KIND_CREATE_WITH_PARENTS, { method: 'CreateWithParents', rights: WRITE }],
+  [w.KIND_PUT, { method: 'Put', rights: WRITE }],
   [w.KIND_SET, { method: 'Set', rights: WRITE }],
   [w.KIND_DELETE, { method: 'Delete', rights: WRITE }],
   [w.KIND_DELETE_RECURSIVE, { method: 'DeleteRecursive', rights: WRITE }],

@@ -5,7 +5,7 @@ import { rejected, shownPath, type Failure } from '../../base/failure.js';
 import { auditEntriesOf } from './audit-write.js';
 import { ANYONE } from './caller.js';
 import { identify, type Identity, type Origin, type Trust } from './identify.js';
-import { missingRight, missingRightForCommand, type MissingRight } from './missing-rights.js';
+import { missingRight, missingRightForCommand, unwritableDepth, type MissingRight } from './missing-rights.js';
 import { KIND_NEEDS, METHOD_NEEDS, UNKNOWN, type Requirement } from './needs.js';
 import type { Refusals } from './refusals.js';
 import { hasMark, withMark, withoutMark } from './session-mark.js';
@@ -142,6 +142,11 @@ export class Permit {
     if (failure !== undefined || !reader.hasWriteId) return failure;
     const isLong = reader.clientChars >= CLIENT_ID_CHARS_MIN;
     return isLong ? undefined : this.#refuse('BAD_ARGUMENTS', methodOf(reader), SHORT_ID);
+  }
+
+  /** The number of leading path components that this authorized command must not create. */
+  requiredDepth(reader: CommandReader): number {
+    return this.isEnforced ? unwritableDepth(this.#identity.caller, reader) : 0;
   }
 
   /**

@@ -14,7 +14,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file zkl/v1/znode.proto.
  */
 export const file_zkl_v1_znode: GenFile = /*@__PURE__*/
-  fileDesc("ChJ6a2wvdjEvem5vZGUucHJvdG8SBnprbC52MSLaAQoNQ3JlYXRlUmVxdWVzdBIhCgh3cml0ZV9pZBgBIAEoCzIPLnprbC52MS5Xcml0ZUlkEgwKBHBhdGgYAiABKAkSEQoEZGF0YRgDIAEoDEgAiAEBEhIKCnNlcXVlbnRpYWwYBCABKAgSIAoEbW9kZRgFIAEoDjISLnprbC52MS5DcmVhdGVNb2RlEg4KBnR0bF9tcxgGIAEoBBIRCglpZl9hYnNlbnQYByABKAgSIwoHc2Vzc2lvbhgIIAEoCzISLnprbC52MS5TZXNzaW9uUmVmQgcKBV9kYXRhInMKDkNyZWF0ZVJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIMCgRwYXRoGAIgASgJEhoKBHN0YXQYAyABKAsyDC56a2wudjEuU3RhdBIPCgdjcmVhdGVkGAQgASgIIj0KCkdldFJlcXVlc3QSDAoEcGF0aBgBIAEoCRIhCgRyZWFkGAIgASgLMhMuemtsLnYxLlJlYWRPcHRpb25zIm0KC0dldFJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIRCgRkYXRhGAIgASgMSACIAQESGgoEc3RhdBgDIAEoCzIMLnprbC52MS5TdGF0QgcKBV9kYXRhIrIBCgpTZXRSZXF1ZXN0EiEKCHdyaXRlX2lkGAEgASgLMg8uemtsLnYxLldyaXRlSWQSDAoEcGF0aBgCIAEoCRIRCgRkYXRhGAMgASgMSACIAQESHQoQZXhwZWN0ZWRfdmVyc2lvbhgEIAEoEUgBiAEBEiMKB3Nlc3Npb24YBSABKAsyEi56a2wudjEuU2Vzc2lvblJlZkIHCgVfZGF0YUITChFfZXhwZWN0ZWRfdmVyc2lvbiJRCgtTZXRSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISGgoEc3RhdBgCIAEoCzIMLnprbC52MS5TdGF0IpkBCg1EZWxldGVSZXF1ZXN0EiEKCHdyaXRlX2lkGAEgASgLMg8uemtsLnYxLldyaXRlSWQSDAoEcGF0aBgCIAEoCRIdChBleHBlY3RlZF92ZXJzaW9uGAMgASgRSACIAQESIwoHc2Vzc2lvbhgEIAEoCzISLnprbC52MS5TZXNzaW9uUmVmQhMKEV9leHBlY3RlZF92ZXJzaW9uIjgKDkRlbGV0ZVJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlciJACg1FeGlzdHNSZXF1ZXN0EgwKBHBhdGgYASABKAkSIQoEcmVhZBgCIAEoCzITLnprbC52MS5SZWFkT3B0aW9ucyJiCg5FeGlzdHNSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISHwoEc3RhdBgCIAEoCzIMLnprbC52MS5TdGF0SACIAQFCBwoFX3N0YXQilAEKE0xpc3RDaGlsZHJlblJlcXVlc3QSDAoEcGF0aBgBIAEoCRIhCgRyZWFkGAIgASgLMhMuemtsLnYxLlJlYWRPcHRpb25zEhEKCXBhZ2Vfc2l6ZRgDIAEoDRITCgtzdGFydF9hZnRlchgEIAEoCRIRCgl3aXRoX3N0YXQYBSABKAgSEQoJd2l0aF9kYXRhGAYgASgIIlsKBUNoaWxkEgwKBG5hbWUYASABKAkSHwoEc3RhdBgCIAEoCzIMLnprbC52MS5TdGF0SACIAQESEQoEZGF0YRgDIAEoDEgBiAEBQgcKBV9zdGF0QgcKBV9kYXRhIokBChRMaXN0Q2hpbGRyZW5SZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISHwoIY2hpbGRyZW4YAiADKAsyDS56a2wudjEuQ2hpbGQSDAoEbW9yZRgDIAEoCBIaCgRzdGF0GAQgASgLMgwuemtsLnYxLlN0YXQiogEKFkRlbGV0ZVJlY3Vyc2l2ZVJlcXVlc3QSIQoId3JpdGVfaWQYASABKAsyDy56a2wudjEuV3JpdGVJZBIMCgRwYXRoGAIgASgJEh0KEGV4cGVjdGVkX3ZlcnNpb24YAyABKBFIAIgBARIjCgdzZXNzaW9uGAQgASgLMhIuemtsLnYxLlNlc3Npb25SZWZCEwoRX2V4cGVjdGVkX3ZlcnNpb24iUgoXRGVsZXRlUmVjdXJzaXZlUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEg8KB2RlbGV0ZWQYAiABKA0iyQEKD1RyYW5zYWN0UmVxdWVzdBIhCgh3cml0ZV9pZBgBIAEoCzIPLnprbC52MS5Xcml0ZUlkEicKC2NvbXBhcmlzb25zGAIgAygLMhIuemtsLnYxLkNvbXBhcmlzb24SHwoEdGhlbhgDIAMoCzIRLnprbC52MS5PcGVyYXRpb24SJAoJb3RoZXJ3aXNlGAQgAygLMhEuemtsLnYxLk9wZXJhdGlvbhIjCgdzZXNzaW9uGAUgASgLMhIuemtsLnYxLlNlc3Npb25SZWYixAEKCkNvbXBhcmlzb24SDAoEcGF0aBgBIAEoCRIiCghyZWxhdGlvbhgCIAEoDjIQLnprbC52MS5SZWxhdGlvbhIRCgd2ZXJzaW9uGAMgASgRSAASEgoIY3ZlcnNpb24YBCABKBFIABIPCgVjenhpZBgFIAEoBEgAEg8KBW16eGlkGAYgASgESAASHgoFdmFsdWUYByABKAsyDS56a2wudjEuVmFsdWVIABIQCgZleGlzdHMYCCABKAhIAEIJCgdvcGVyYW5kIiMKBVZhbHVlEhEKBGRhdGEYASABKAxIAIgBAUIHCgVfZGF0YSLqAgoJT3BlcmF0aW9uEikKBmNyZWF0ZRgBIAEoCzIXLnprbC52MS5DcmVhdGVPcGVyYXRpb25IABIjCgNzZXQYAiABKAsyFC56a2wudjEuU2V0T3BlcmF0aW9uSAASKQoGZGVsZXRlGAMgASgLMhcuemtsLnYxLkRlbGV0ZU9wZXJhdGlvbkgAEjMKEGRlbGV0ZV9yZWN1cnNpdmUYBCABKAsyFy56a2wudjEuRGVsZXRlT3BlcmF0aW9uSAASJwoFY2hlY2sYBSABKAsyFi56a2wudjEuQ2hlY2tPcGVyYXRpb25IABItCgxjaGVja19hYnNlbnQYBiABKAsyFS56a2wudjEuUGF0aE9wZXJhdGlvbkgAEiQKA2dldBgHIAEoCzIVLnprbC52MS5QYXRoT3BlcmF0aW9uSAASJwoGZXhpc3RzGAggASgLMhUuemtsLnYxLlBhdGhPcGVyYXRpb25IAEIGCgRraW5kIoABCg9DcmVhdGVPcGVyYXRpb24SDAoEcGF0aBgBIAEoCRIRCgRkYXRhGAIgASgMSACIAQESIAoEbW9kZRgDIAEoDjISLnprbC52MS5DcmVhdGVNb2RlEg4KBnR0bF9tcxgEIAEoBBIRCglpZl9hYnNlbnQYBSABKAhCBwoFX2RhdGEibAoMU2V0T3BlcmF0aW9uEgwKBHBhdGgYASABKAkSEQoEZGF0YRgCIAEoDEgAiAEBEh0KEGV4cGVjdGVkX3ZlcnNpb24YAyABKBFIAYgBAUIHCgVfZGF0YUITChFfZXhwZWN0ZWRfdmVyc2lvbiJTCg9EZWxldGVPcGVyYXRpb24SDAoEcGF0aBgBIAEoCRIdChBleHBlY3RlZF92ZXJzaW9uGAIgASgRSACIAQFCEwoRX2V4cGVjdGVkX3ZlcnNpb24iOAoOQ2hlY2tPcGVyYXRpb24SDAoEcGF0aBgBIAEoCRIYChBleHBlY3RlZF92ZXJzaW9uGAIgASgRIh0KDVBhdGhPcGVyYXRpb24SDAoEcGF0aBgBIAEoCSKJAQoQVHJhbnNhY3RSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISEAoIY29tcGFyZWQYAiABKAgSEQoJY29tbWl0dGVkGAMgASgIEigKB3Jlc3VsdHMYBCADKAsyFy56a2wudjEuT3BlcmF0aW9uUmVzdWx0Iq4CCg9PcGVyYXRpb25SZXN1bHQSKAoGY3JlYXRlGAEgASgLMhYuemtsLnYxLkNyZWF0ZVJlc3BvbnNlSAASIgoDc2V0GAIgASgLMhMuemtsLnYxLlNldFJlc3BvbnNlSAASMQoGZGVsZXRlGAMgASgLMh8uemtsLnYxLkRlbGV0ZVJlY3Vyc2l2ZVJlc3BvbnNlSAASIgoDZ2V0GAQgASgLMhMuemtsLnYxLkdldFJlc3BvbnNlSAASKAoGZXhpc3RzGAUgASgLMhYuemtsLnYxLkV4aXN0c1Jlc3BvbnNlSAASHAoEZG9uZRgGIAEoCzIMLnprbC52MS5Eb25lSAASJgoHZmFpbHVyZRgHIAEoCzITLnprbC52MS5FcnJvckRldGFpbEgAQgYKBGtpbmQiBgoERG9uZSJbChBNdWx0aVJlYWRSZXF1ZXN0EiQKBXJlYWRzGAEgAygLMhUuemtsLnYxLlJlYWRPcGVyYXRpb24SIQoEcmVhZBgCIAEoCzITLnprbC52MS5SZWFkT3B0aW9ucyKcAQoNUmVhZE9wZXJhdGlvbhIkCgNnZXQYASABKAsyFS56a2wudjEuUGF0aE9wZXJhdGlvbkgAEicKBmV4aXN0cxgCIAEoCzIVLnprbC52MS5QYXRoT3BlcmF0aW9uSAASNAoNbGlzdF9jaGlsZHJlbhgDIAEoCzIbLnprbC52MS5MaXN0Q2hpbGRyZW5SZXF1ZXN0SABCBgoEa2luZCJgChFNdWx0aVJlYWRSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISIwoHcmVzdWx0cxgCIAMoCzISLnprbC52MS5SZWFkUmVzdWx0IsEBCgpSZWFkUmVzdWx0EiIKA2dldBgBIAEoCzITLnprbC52MS5HZXRSZXNwb25zZUgAEigKBmV4aXN0cxgCIAEoCzIWLnprbC52MS5FeGlzdHNSZXNwb25zZUgAEjUKDWxpc3RfY2hpbGRyZW4YAyABKAsyHC56a2wudjEuTGlzdENoaWxkcmVuUmVzcG9uc2VIABImCgdmYWlsdXJlGAQgASgLMhMuemtsLnYxLkVycm9yRGV0YWlsSABCBgoEa2luZCI/CgxDb3VudFJlcXVlc3QSDAoEcGF0aBgBIAEoCRIhCgRyZWFkGAIgASgLMhMuemtsLnYxLlJlYWRPcHRpb25zIkYKDUNvdW50UmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEg0KBWNvdW50GAIgASgEIqcBCgVRdW90YRIXCgpjb3VudF9zb2Z0GAEgASgESACIAQESFwoKY291bnRfaGFyZBgCIAEoBEgBiAEBEhcKCmJ5dGVzX3NvZnQYAyABKARIAogBARIXCgpieXRlc19oYXJkGAQgASgESAOIAQFCDQoLX2NvdW50X3NvZnRCDQoLX2NvdW50X2hhcmRCDQoLX2J5dGVzX3NvZnRCDQoLX2J5dGVzX2hhcmQiQgoPR2V0UXVvdGFSZXF1ZXN0EgwKBHBhdGgYASABKAkSIQoEcmVhZBgCIAEoCzITLnprbC52MS5SZWFkT3B0aW9ucyKFAQoQR2V0UXVvdGFSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISIQoFcXVvdGEYAiABKAsyDS56a2wudjEuUXVvdGFIAIgBARINCgVjb3VudBgDIAEoBBINCgVieXRlcxgEIAEoBEIICgZfcXVvdGEibwoPU2V0UXVvdGFSZXF1ZXN0EiEKCHdyaXRlX2lkGAEgASgLMg8uemtsLnYxLldyaXRlSWQSDAoEcGF0aBgCIAEoCRIhCgVxdW90YRgDIAEoCzINLnprbC52MS5RdW90YUgAiAEBQggKBl9xdW90YSI6ChBTZXRRdW90YVJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlcir9AQoKQ3JlYXRlTW9kZRIbChdDUkVBVEVfTU9ERV9VTlNQRUNJRklFRBAAEhoKFkNSRUFURV9NT0RFX1BFUlNJU1RFTlQQARIZChVDUkVBVEVfTU9ERV9FUEhFTUVSQUwQAhIlCiFDUkVBVEVfTU9ERV9QRVJTSVNURU5UX1NFUVVFTlRJQUwQAxIkCiBDUkVBVEVfTU9ERV9FUEhFTUVSQUxfU0VRVUVOVElBTBAEEhkKFUNSRUFURV9NT0RFX0NPTlRBSU5FUhAFEhMKD0NSRUFURV9NT0RFX1RUTBAGEh4KGkNSRUFURV9NT0RFX1RUTF9TRVFVRU5USUFMEAcqeQoIUmVsYXRpb24SGAoUUkVMQVRJT05fVU5TUEVDSUZJRUQQABISCg5SRUxBVElPTl9FUVVBTBABEhYKElJFTEFUSU9OX05PVF9FUVVBTBACEhEKDVJFTEFUSU9OX0xFU1MQAxIUChBSRUxBVElPTl9HUkVBVEVSEAQyiwYKDFpub2RlU2VydmljZRI3CgZDcmVhdGUSFS56a2wudjEuQ3JlYXRlUmVxdWVzdBoWLnprbC52MS5DcmVhdGVSZXNwb25zZRIzCgNHZXQSEi56a2wudjEuR2V0UmVxdWVzdBoTLnprbC52MS5HZXRSZXNwb25zZSIDkAIBEi4KA1NldBISLnprbC52MS5TZXRSZXF1ZXN0GhMuemtsLnYxLlNldFJlc3BvbnNlEjcKBkRlbGV0ZRIVLnprbC52MS5EZWxldGVSZXF1ZXN0GhYuemtsLnYxLkRlbGV0ZVJlc3BvbnNlEjwKBkV4aXN0cxIVLnprbC52MS5FeGlzdHNSZXF1ZXN0GhYuemtsLnYxLkV4aXN0c1Jlc3BvbnNlIgOQAgESTgoMTGlzdENoaWxkcmVuEhsuemtsLnYxLkxpc3RDaGlsZHJlblJlcXVlc3QaHC56a2wudjEuTGlzdENoaWxkcmVuUmVzcG9uc2UiA5ACARJSCg9EZWxldGVSZWN1cnNpdmUSHi56a2wudjEuRGVsZXRlUmVjdXJzaXZlUmVxdWVzdBofLnprbC52MS5EZWxldGVSZWN1cnNpdmVSZXNwb25zZRI9CghUcmFuc2FjdBIXLnprbC52MS5UcmFuc2FjdFJlcXVlc3QaGC56a2wudjEuVHJhbnNhY3RSZXNwb25zZRJFCglNdWx0aVJlYWQSGC56a2wudjEuTXVsdGlSZWFkUmVxdWVzdBoZLnprbC52MS5NdWx0aVJlYWRSZXNwb25zZSIDkAIBEjkKBUNvdW50EhQuemtsLnYxLkNvdW50UmVxdWVzdBoVLnprbC52MS5Db3VudFJlc3BvbnNlIgOQAgESQgoIR2V0UXVvdGESFy56a2wudjEuR2V0UXVvdGFSZXF1ZXN0GhguemtsLnYxLkdldFF1b3RhUmVzcG9uc2UiA5ACARI9CghTZXRRdW90YRIXLnprbC52MS5TZXRRdW90YVJlcXVlc3QaGC56a2wudjEuU2V0UXVvdGFSZXNwb25zZUIOWgx6a2wvdjE7emtsdjFQAGIGcHJvdG8z", [file_zkl_v1_common]);
+  fileDesc("ChJ6a2wvdjEvem5vZGUucHJvdG8SBnprbC52MSLrAQoNQ3JlYXRlUmVxdWVzdBIhCgh3cml0ZV9pZBgBIAEoCzIPLnprbC52MS5Xcml0ZUlkEgwKBHBhdGgYAiABKAkSEQoEZGF0YRgDIAEoDEgAiAEBEhIKCnNlcXVlbnRpYWwYBCABKAgSIAoEbW9kZRgFIAEoDjISLnprbC52MS5DcmVhdGVNb2RlEg4KBnR0bF9tcxgGIAEoBBIRCglpZl9hYnNlbnQYByABKAgSIwoHc2Vzc2lvbhgIIAEoCzISLnprbC52MS5TZXNzaW9uUmVmEg8KB3BhcmVudHMYCSABKAhCBwoFX2RhdGEicwoOQ3JlYXRlUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEgwKBHBhdGgYAiABKAkSGgoEc3RhdBgDIAEoCzIMLnprbC52MS5TdGF0Eg8KB2NyZWF0ZWQYBCABKAgiPQoKR2V0UmVxdWVzdBIMCgRwYXRoGAEgASgJEiEKBHJlYWQYAiABKAsyEy56a2wudjEuUmVhZE9wdGlvbnMibQoLR2V0UmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEhEKBGRhdGEYAiABKAxIAIgBARIaCgRzdGF0GAMgASgLMgwuemtsLnYxLlN0YXRCBwoFX2RhdGEisgEKClNldFJlcXVlc3QSIQoId3JpdGVfaWQYASABKAsyDy56a2wudjEuV3JpdGVJZBIMCgRwYXRoGAIgASgJEhEKBGRhdGEYAyABKAxIAIgBARIdChBleHBlY3RlZF92ZXJzaW9uGAQgASgRSAGIAQESIwoHc2Vzc2lvbhgFIAEoCzISLnprbC52MS5TZXNzaW9uUmVmQgcKBV9kYXRhQhMKEV9leHBlY3RlZF92ZXJzaW9uIlEKC1NldFJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIaCgRzdGF0GAIgASgLMgwuemtsLnYxLlN0YXQifgoKUHV0UmVxdWVzdBIhCgh3cml0ZV9pZBgBIAEoCzIPLnprbC52MS5Xcml0ZUlkEgwKBHBhdGgYAiABKAkSEQoEZGF0YRgDIAEoDEgAiAEBEiMKB3Nlc3Npb24YBCABKAsyEi56a2wudjEuU2Vzc2lvblJlZkIHCgVfZGF0YSJiCgtQdXRSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISGgoEc3RhdBgCIAEoCzIMLnprbC52MS5TdGF0Eg8KB2NyZWF0ZWQYAyABKAgimQEKDURlbGV0ZVJlcXVlc3QSIQoId3JpdGVfaWQYASABKAsyDy56a2wudjEuV3JpdGVJZBIMCgRwYXRoGAIgASgJEh0KEGV4cGVjdGVkX3ZlcnNpb24YAyABKBFIAIgBARIjCgdzZXNzaW9uGAQgASgLMhIuemtsLnYxLlNlc3Npb25SZWZCEwoRX2V4cGVjdGVkX3ZlcnNpb24iOAoORGVsZXRlUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyIkAKDUV4aXN0c1JlcXVlc3QSDAoEcGF0aBgBIAEoCRIhCgRyZWFkGAIgASgLMhMuemtsLnYxLlJlYWRPcHRpb25zImIKDkV4aXN0c1Jlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIfCgRzdGF0GAIgASgLMgwuemtsLnYxLlN0YXRIAIgBAUIHCgVfc3RhdCKUAQoTTGlzdENoaWxkcmVuUmVxdWVzdBIMCgRwYXRoGAEgASgJEiEKBHJlYWQYAiABKAsyEy56a2wudjEuUmVhZE9wdGlvbnMSEQoJcGFnZV9zaXplGAMgASgNEhMKC3N0YXJ0X2FmdGVyGAQgASgJEhEKCXdpdGhfc3RhdBgFIAEoCBIRCgl3aXRoX2RhdGEYBiABKAgiWwoFQ2hpbGQSDAoEbmFtZRgBIAEoCRIfCgRzdGF0GAIgASgLMgwuemtsLnYxLlN0YXRIAIgBARIRCgRkYXRhGAMgASgMSAGIAQFCBwoFX3N0YXRCBwoFX2RhdGEiiQEKFExpc3RDaGlsZHJlblJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIfCghjaGlsZHJlbhgCIAMoCzINLnprbC52MS5DaGlsZBIMCgRtb3JlGAMgASgIEhoKBHN0YXQYBCABKAsyDC56a2wudjEuU3RhdCKiAQoWRGVsZXRlUmVjdXJzaXZlUmVxdWVzdBIhCgh3cml0ZV9pZBgBIAEoCzIPLnprbC52MS5Xcml0ZUlkEgwKBHBhdGgYAiABKAkSHQoQZXhwZWN0ZWRfdmVyc2lvbhgDIAEoEUgAiAEBEiMKB3Nlc3Npb24YBCABKAsyEi56a2wudjEuU2Vzc2lvblJlZkITChFfZXhwZWN0ZWRfdmVyc2lvbiJSChdEZWxldGVSZWN1cnNpdmVSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISDwoHZGVsZXRlZBgCIAEoDSLJAQoPVHJhbnNhY3RSZXF1ZXN0EiEKCHdyaXRlX2lkGAEgASgLMg8uemtsLnYxLldyaXRlSWQSJwoLY29tcGFyaXNvbnMYAiADKAsyEi56a2wudjEuQ29tcGFyaXNvbhIfCgR0aGVuGAMgAygLMhEuemtsLnYxLk9wZXJhdGlvbhIkCglvdGhlcndpc2UYBCADKAsyES56a2wudjEuT3BlcmF0aW9uEiMKB3Nlc3Npb24YBSABKAsyEi56a2wudjEuU2Vzc2lvblJlZiLEAQoKQ29tcGFyaXNvbhIMCgRwYXRoGAEgASgJEiIKCHJlbGF0aW9uGAIgASgOMhAuemtsLnYxLlJlbGF0aW9uEhEKB3ZlcnNpb24YAyABKBFIABISCghjdmVyc2lvbhgEIAEoEUgAEg8KBWN6eGlkGAUgASgESAASDwoFbXp4aWQYBiABKARIABIeCgV2YWx1ZRgHIAEoCzINLnprbC52MS5WYWx1ZUgAEhAKBmV4aXN0cxgIIAEoCEgAQgkKB29wZXJhbmQiIwoFVmFsdWUSEQoEZGF0YRgBIAEoDEgAiAEBQgcKBV9kYXRhIuoCCglPcGVyYXRpb24SKQoGY3JlYXRlGAEgASgLMhcuemtsLnYxLkNyZWF0ZU9wZXJhdGlvbkgAEiMKA3NldBgCIAEoCzIULnprbC52MS5TZXRPcGVyYXRpb25IABIpCgZkZWxldGUYAyABKAsyFy56a2wudjEuRGVsZXRlT3BlcmF0aW9uSAASMwoQZGVsZXRlX3JlY3Vyc2l2ZRgEIAEoCzIXLnprbC52MS5EZWxldGVPcGVyYXRpb25IABInCgVjaGVjaxgFIAEoCzIWLnprbC52MS5DaGVja09wZXJhdGlvbkgAEi0KDGNoZWNrX2Fic2VudBgGIAEoCzIVLnprbC52MS5QYXRoT3BlcmF0aW9uSAASJAoDZ2V0GAcgASgLMhUuemtsLnYxLlBhdGhPcGVyYXRpb25IABInCgZleGlzdHMYCCABKAsyFS56a2wudjEuUGF0aE9wZXJhdGlvbkgAQgYKBGtpbmQigAEKD0NyZWF0ZU9wZXJhdGlvbhIMCgRwYXRoGAEgASgJEhEKBGRhdGEYAiABKAxIAIgBARIgCgRtb2RlGAMgASgOMhIuemtsLnYxLkNyZWF0ZU1vZGUSDgoGdHRsX21zGAQgASgEEhEKCWlmX2Fic2VudBgFIAEoCEIHCgVfZGF0YSJsCgxTZXRPcGVyYXRpb24SDAoEcGF0aBgBIAEoCRIRCgRkYXRhGAIgASgMSACIAQESHQoQZXhwZWN0ZWRfdmVyc2lvbhgDIAEoEUgBiAEBQgcKBV9kYXRhQhMKEV9leHBlY3RlZF92ZXJzaW9uIlMKD0RlbGV0ZU9wZXJhdGlvbhIMCgRwYXRoGAEgASgJEh0KEGV4cGVjdGVkX3ZlcnNpb24YAiABKBFIAIgBAUITChFfZXhwZWN0ZWRfdmVyc2lvbiI4Cg5DaGVja09wZXJhdGlvbhIMCgRwYXRoGAEgASgJEhgKEGV4cGVjdGVkX3ZlcnNpb24YAiABKBEiHQoNUGF0aE9wZXJhdGlvbhIMCgRwYXRoGAEgASgJIokBChBUcmFuc2FjdFJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIQCghjb21wYXJlZBgCIAEoCBIRCgljb21taXR0ZWQYAyABKAgSKAoHcmVzdWx0cxgEIAMoCzIXLnprbC52MS5PcGVyYXRpb25SZXN1bHQirgIKD09wZXJhdGlvblJlc3VsdBIoCgZjcmVhdGUYASABKAsyFi56a2wudjEuQ3JlYXRlUmVzcG9uc2VIABIiCgNzZXQYAiABKAsyEy56a2wudjEuU2V0UmVzcG9uc2VIABIxCgZkZWxldGUYAyABKAsyHy56a2wudjEuRGVsZXRlUmVjdXJzaXZlUmVzcG9uc2VIABIiCgNnZXQYBCABKAsyEy56a2wudjEuR2V0UmVzcG9uc2VIABIoCgZleGlzdHMYBSABKAsyFi56a2wudjEuRXhpc3RzUmVzcG9uc2VIABIcCgRkb25lGAYgASgLMgwuemtsLnYxLkRvbmVIABImCgdmYWlsdXJlGAcgASgLMhMuemtsLnYxLkVycm9yRGV0YWlsSABCBgoEa2luZCIGCgREb25lIlsKEE11bHRpUmVhZFJlcXVlc3QSJAoFcmVhZHMYASADKAsyFS56a2wudjEuUmVhZE9wZXJhdGlvbhIhCgRyZWFkGAIgASgLMhMuemtsLnYxLlJlYWRPcHRpb25zIpwBCg1SZWFkT3BlcmF0aW9uEiQKA2dldBgBIAEoCzIVLnprbC52MS5QYXRoT3BlcmF0aW9uSAASJwoGZXhpc3RzGAIgASgLMhUuemtsLnYxLlBhdGhPcGVyYXRpb25IABI0Cg1saXN0X2NoaWxkcmVuGAMgASgLMhsuemtsLnYxLkxpc3RDaGlsZHJlblJlcXVlc3RIAEIGCgRraW5kImAKEU11bHRpUmVhZFJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIjCgdyZXN1bHRzGAIgAygLMhIuemtsLnYxLlJlYWRSZXN1bHQiwQEKClJlYWRSZXN1bHQSIgoDZ2V0GAEgASgLMhMuemtsLnYxLkdldFJlc3BvbnNlSAASKAoGZXhpc3RzGAIgASgLMhYuemtsLnYxLkV4aXN0c1Jlc3BvbnNlSAASNQoNbGlzdF9jaGlsZHJlbhgDIAEoCzIcLnprbC52MS5MaXN0Q2hpbGRyZW5SZXNwb25zZUgAEiYKB2ZhaWx1cmUYBCABKAsyEy56a2wudjEuRXJyb3JEZXRhaWxIAEIGCgRraW5kIj8KDENvdW50UmVxdWVzdBIMCgRwYXRoGAEgASgJEiEKBHJlYWQYAiABKAsyEy56a2wudjEuUmVhZE9wdGlvbnMiRgoNQ291bnRSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISDQoFY291bnQYAiABKAQipwEKBVF1b3RhEhcKCmNvdW50X3NvZnQYASABKARIAIgBARIXCgpjb3VudF9oYXJkGAIgASgESAGIAQESFwoKYnl0ZXNfc29mdBgDIAEoBEgCiAEBEhcKCmJ5dGVzX2hhcmQYBCABKARIA4gBAUINCgtfY291bnRfc29mdEINCgtfY291bnRfaGFyZEINCgtfYnl0ZXNfc29mdEINCgtfYnl0ZXNfaGFyZCJCCg9HZXRRdW90YVJlcXVlc3QSDAoEcGF0aBgBIAEoCRIhCgRyZWFkGAIgASgLMhMuemtsLnYxLlJlYWRPcHRpb25zIoUBChBHZXRRdW90YVJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIhCgVxdW90YRgCIAEoCzINLnprbC52MS5RdW90YUgAiAEBEg0KBWNvdW50GAMgASgEEg0KBWJ5dGVzGAQgASgEQggKBl9xdW90YSJvCg9TZXRRdW90YVJlcXVlc3QSIQoId3JpdGVfaWQYASABKAsyDy56a2wudjEuV3JpdGVJZBIMCgRwYXRoGAIgASgJEiEKBXF1b3RhGAMgASgLMg0uemtsLnYxLlF1b3RhSACIAQFCCAoGX3F1b3RhIjoKEFNldFF1b3RhUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyKv0BCgpDcmVhdGVNb2RlEhsKF0NSRUFURV9NT0RFX1VOU1BFQ0lGSUVEEAASGgoWQ1JFQVRFX01PREVfUEVSU0lTVEVOVBABEhkKFUNSRUFURV9NT0RFX0VQSEVNRVJBTBACEiUKIUNSRUFURV9NT0RFX1BFUlNJU1RFTlRfU0VRVUVOVElBTBADEiQKIENSRUFURV9NT0RFX0VQSEVNRVJBTF9TRVFVRU5USUFMEAQSGQoVQ1JFQVRFX01PREVfQ09OVEFJTkVSEAUSEwoPQ1JFQVRFX01PREVfVFRMEAYSHgoaQ1JFQVRFX01PREVfVFRMX1NFUVVFTlRJQUwQByp5CghSZWxhdGlvbhIYChRSRUxBVElPTl9VTlNQRUNJRklFRBAAEhIKDlJFTEFUSU9OX0VRVUFMEAESFgoSUkVMQVRJT05fTk9UX0VRVUFMEAISEQoNUkVMQVRJT05fTEVTUxADEhQKEFJFTEFUSU9OX0dSRUFURVIQBDK7BgoMWm5vZGVTZXJ2aWNlEjcKBkNyZWF0ZRIVLnprbC52MS5DcmVhdGVSZXF1ZXN0GhYuemtsLnYxLkNyZWF0ZVJlc3BvbnNlEjMKA0dldBISLnprbC52MS5HZXRSZXF1ZXN0GhMuemtsLnYxLkdldFJlc3BvbnNlIgOQAgESLgoDU2V0EhIuemtsLnYxLlNldFJlcXVlc3QaEy56a2wudjEuU2V0UmVzcG9uc2USLgoDUHV0EhIuemtsLnYxLlB1dFJlcXVlc3QaEy56a2wudjEuUHV0UmVzcG9uc2USNwoGRGVsZXRlEhUuemtsLnYxLkRlbGV0ZVJlcXVlc3QaFi56a2wudjEuRGVsZXRlUmVzcG9uc2USPAoGRXhpc3RzEhUuemtsLnYxLkV4aXN0c1JlcXVlc3QaFi56a2wudjEuRXhpc3RzUmVzcG9uc2UiA5ACARJOCgxMaXN0Q2hpbGRyZW4SGy56a2wudjEuTGlzdENoaWxkcmVuUmVxdWVzdBocLnprbC52MS5MaXN0Q2hpbGRyZW5SZXNwb25zZSIDkAIBElIKD0RlbGV0ZVJlY3Vyc2l2ZRIeLnprbC52MS5EZWxldGVSZWN1cnNpdmVSZXF1ZXN0Gh8uemtsLnYxLkRlbGV0ZVJlY3Vyc2l2ZVJlc3BvbnNlEj0KCFRyYW5zYWN0EhcuemtsLnYxLlRyYW5zYWN0UmVxdWVzdBoYLnprbC52MS5UcmFuc2FjdFJlc3BvbnNlEkUKCU11bHRpUmVhZBIYLnprbC52MS5NdWx0aVJlYWRSZXF1ZXN0GhkuemtsLnYxLk11bHRpUmVhZFJlc3BvbnNlIgOQAgESOQoFQ291bnQSFC56a2wudjEuQ291bnRSZXF1ZXN0GhUuemtsLnYxLkNvdW50UmVzcG9uc2UiA5ACARJCCghHZXRRdW90YRIXLnprbC52MS5HZXRRdW90YVJlcXVlc3QaGC56a2wudjEuR2V0UXVvdGFSZXNwb25zZSIDkAIBEj0KCFNldFF1b3RhEhcuemtsLnYxLlNldFF1b3RhUmVxdWVzdBoYLnprbC52MS5TZXRRdW90YVJlc3BvbnNlQg5aDHprbC92MTt6a2x2MVAAYgZwcm90bzM", [file_zkl_v1_common]);
 
 /**
  * @generated from message zkl.v1.CreateRequest
@@ -74,6 +74,16 @@ export type CreateRequest = Message<"zkl.v1.CreateRequest"> & {
    * @generated from field: zkl.v1.SessionRef session = 8;
    */
   session?: SessionRef | undefined;
+
+  /**
+   * Also creates the missing ancestors, as persistent znodes with null data, in the same atomic
+   * write. Fails with NO_NODE if one is missing that the caller may not write. Servers before
+   * release 0.3 ignore this field, or reject it in JSON. A cluster that is being upgraded responds
+   * with UNIMPLEMENTED to `parents` with a write id, until it has feature level 3.
+   *
+   * @generated from field: bool parents = 9;
+   */
+  parents: boolean;
 };
 
 /**
@@ -234,6 +244,69 @@ export const SetResponseSchema: GenMessage<SetResponse> = /*@__PURE__*/
   messageDesc(file_zkl_v1_znode, 5);
 
 /**
+ * @generated from message zkl.v1.PutRequest
+ */
+export type PutRequest = Message<"zkl.v1.PutRequest"> & {
+  /**
+   * @generated from field: zkl.v1.WriteId write_id = 1;
+   */
+  writeId?: WriteId | undefined;
+
+  /**
+   * @generated from field: string path = 2;
+   */
+  path: string;
+
+  /**
+   * @generated from field: optional bytes data = 3;
+   */
+  data?: Uint8Array | undefined;
+
+  /**
+   * As in SetRequest.
+   *
+   * @generated from field: zkl.v1.SessionRef session = 4;
+   */
+  session?: SessionRef | undefined;
+};
+
+/**
+ * Describes the message zkl.v1.PutRequest.
+ * Use `create(PutRequestSchema)` to create a new message.
+ */
+export const PutRequestSchema: GenMessage<PutRequest> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_znode, 6);
+
+/**
+ * @generated from message zkl.v1.PutResponse
+ */
+export type PutResponse = Message<"zkl.v1.PutResponse"> & {
+  /**
+   * @generated from field: zkl.v1.ResponseHeader header = 1;
+   */
+  header?: ResponseHeader | undefined;
+
+  /**
+   * @generated from field: zkl.v1.Stat stat = 2;
+   */
+  stat?: Stat | undefined;
+
+  /**
+   * True if the znode was created, false if it existed.
+   *
+   * @generated from field: bool created = 3;
+   */
+  created: boolean;
+};
+
+/**
+ * Describes the message zkl.v1.PutResponse.
+ * Use `create(PutResponseSchema)` to create a new message.
+ */
+export const PutResponseSchema: GenMessage<PutResponse> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_znode, 7);
+
+/**
  * @generated from message zkl.v1.DeleteRequest
  */
 export type DeleteRequest = Message<"zkl.v1.DeleteRequest"> & {
@@ -267,7 +340,7 @@ export type DeleteRequest = Message<"zkl.v1.DeleteRequest"> & {
  * Use `create(DeleteRequestSchema)` to create a new message.
  */
 export const DeleteRequestSchema: GenMessage<DeleteRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 6);
+  messageDesc(file_zkl_v1_znode, 8);
 
 /**
  * @generated from message zkl.v1.DeleteResponse
@@ -284,7 +357,7 @@ export type DeleteResponse = Message<"zkl.v1.DeleteResponse"> & {
  * Use `create(DeleteResponseSchema)` to create a new message.
  */
 export const DeleteResponseSchema: GenMessage<DeleteResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 7);
+  messageDesc(file_zkl_v1_znode, 9);
 
 /**
  * @generated from message zkl.v1.ExistsRequest
@@ -306,7 +379,7 @@ export type ExistsRequest = Message<"zkl.v1.ExistsRequest"> & {
  * Use `create(ExistsRequestSchema)` to create a new message.
  */
 export const ExistsRequestSchema: GenMessage<ExistsRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 8);
+  messageDesc(file_zkl_v1_znode, 10);
 
 /**
  * @generated from message zkl.v1.ExistsResponse
@@ -330,7 +403,7 @@ export type ExistsResponse = Message<"zkl.v1.ExistsResponse"> & {
  * Use `create(ExistsResponseSchema)` to create a new message.
  */
 export const ExistsResponseSchema: GenMessage<ExistsResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 9);
+  messageDesc(file_zkl_v1_znode, 11);
 
 /**
  * @generated from message zkl.v1.ListChildrenRequest
@@ -378,7 +451,7 @@ export type ListChildrenRequest = Message<"zkl.v1.ListChildrenRequest"> & {
  * Use `create(ListChildrenRequestSchema)` to create a new message.
  */
 export const ListChildrenRequestSchema: GenMessage<ListChildrenRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 10);
+  messageDesc(file_zkl_v1_znode, 12);
 
 /**
  * @generated from message zkl.v1.Child
@@ -405,7 +478,7 @@ export type Child = Message<"zkl.v1.Child"> & {
  * Use `create(ChildSchema)` to create a new message.
  */
 export const ChildSchema: GenMessage<Child> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 11);
+  messageDesc(file_zkl_v1_znode, 13);
 
 /**
  * @generated from message zkl.v1.ListChildrenResponse
@@ -443,7 +516,7 @@ export type ListChildrenResponse = Message<"zkl.v1.ListChildrenResponse"> & {
  * Use `create(ListChildrenResponseSchema)` to create a new message.
  */
 export const ListChildrenResponseSchema: GenMessage<ListChildrenResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 12);
+  messageDesc(file_zkl_v1_znode, 14);
 
 /**
  * @generated from message zkl.v1.DeleteRecursiveRequest
@@ -479,7 +552,7 @@ export type DeleteRecursiveRequest = Message<"zkl.v1.DeleteRecursiveRequest"> & 
  * Use `create(DeleteRecursiveRequestSchema)` to create a new message.
  */
 export const DeleteRecursiveRequestSchema: GenMessage<DeleteRecursiveRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 13);
+  messageDesc(file_zkl_v1_znode, 15);
 
 /**
  * @generated from message zkl.v1.DeleteRecursiveResponse
@@ -503,7 +576,7 @@ export type DeleteRecursiveResponse = Message<"zkl.v1.DeleteRecursiveResponse"> 
  * Use `create(DeleteRecursiveResponseSchema)` to create a new message.
  */
 export const DeleteRecursiveResponseSchema: GenMessage<DeleteRecursiveResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 14);
+  messageDesc(file_zkl_v1_znode, 16);
 
 /**
  * @generated from message zkl.v1.TransactRequest
@@ -544,7 +617,7 @@ export type TransactRequest = Message<"zkl.v1.TransactRequest"> & {
  * Use `create(TransactRequestSchema)` to create a new message.
  */
 export const TransactRequestSchema: GenMessage<TransactRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 15);
+  messageDesc(file_zkl_v1_znode, 17);
 
 /**
  * Comparison tests one field of a znode against an operand, using `relation`. If the znode does not
@@ -613,7 +686,7 @@ export type Comparison = Message<"zkl.v1.Comparison"> & {
  * Use `create(ComparisonSchema)` to create a new message.
  */
 export const ComparisonSchema: GenMessage<Comparison> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 16);
+  messageDesc(file_zkl_v1_znode, 18);
 
 /**
  * @generated from message zkl.v1.Value
@@ -632,7 +705,7 @@ export type Value = Message<"zkl.v1.Value"> & {
  * Use `create(ValueSchema)` to create a new message.
  */
 export const ValueSchema: GenMessage<Value> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 17);
+  messageDesc(file_zkl_v1_znode, 19);
 
 /**
  * Operation is one step of a transaction. It sees the effects of the earlier steps.
@@ -704,7 +777,7 @@ export type Operation = Message<"zkl.v1.Operation"> & {
  * Use `create(OperationSchema)` to create a new message.
  */
 export const OperationSchema: GenMessage<Operation> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 18);
+  messageDesc(file_zkl_v1_znode, 20);
 
 /**
  * @generated from message zkl.v1.CreateOperation
@@ -741,7 +814,7 @@ export type CreateOperation = Message<"zkl.v1.CreateOperation"> & {
  * Use `create(CreateOperationSchema)` to create a new message.
  */
 export const CreateOperationSchema: GenMessage<CreateOperation> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 19);
+  messageDesc(file_zkl_v1_znode, 21);
 
 /**
  * @generated from message zkl.v1.SetOperation
@@ -768,7 +841,7 @@ export type SetOperation = Message<"zkl.v1.SetOperation"> & {
  * Use `create(SetOperationSchema)` to create a new message.
  */
 export const SetOperationSchema: GenMessage<SetOperation> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 20);
+  messageDesc(file_zkl_v1_znode, 22);
 
 /**
  * @generated from message zkl.v1.DeleteOperation
@@ -790,7 +863,7 @@ export type DeleteOperation = Message<"zkl.v1.DeleteOperation"> & {
  * Use `create(DeleteOperationSchema)` to create a new message.
  */
 export const DeleteOperationSchema: GenMessage<DeleteOperation> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 21);
+  messageDesc(file_zkl_v1_znode, 23);
 
 /**
  * @generated from message zkl.v1.CheckOperation
@@ -812,7 +885,7 @@ export type CheckOperation = Message<"zkl.v1.CheckOperation"> & {
  * Use `create(CheckOperationSchema)` to create a new message.
  */
 export const CheckOperationSchema: GenMessage<CheckOperation> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 22);
+  messageDesc(file_zkl_v1_znode, 24);
 
 /**
  * @generated from message zkl.v1.PathOperation
@@ -829,7 +902,7 @@ export type PathOperation = Message<"zkl.v1.PathOperation"> & {
  * Use `create(PathOperationSchema)` to create a new message.
  */
 export const PathOperationSchema: GenMessage<PathOperation> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 23);
+  messageDesc(file_zkl_v1_znode, 25);
 
 /**
  * @generated from message zkl.v1.TransactResponse
@@ -869,7 +942,7 @@ export type TransactResponse = Message<"zkl.v1.TransactResponse"> & {
  * Use `create(TransactResponseSchema)` to create a new message.
  */
 export const TransactResponseSchema: GenMessage<TransactResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 24);
+  messageDesc(file_zkl_v1_znode, 26);
 
 /**
  * @generated from message zkl.v1.OperationResult
@@ -931,7 +1004,7 @@ export type OperationResult = Message<"zkl.v1.OperationResult"> & {
  * Use `create(OperationResultSchema)` to create a new message.
  */
 export const OperationResultSchema: GenMessage<OperationResult> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 25);
+  messageDesc(file_zkl_v1_znode, 27);
 
 /**
  * @generated from message zkl.v1.Done
@@ -944,7 +1017,7 @@ export type Done = Message<"zkl.v1.Done"> & {
  * Use `create(DoneSchema)` to create a new message.
  */
 export const DoneSchema: GenMessage<Done> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 26);
+  messageDesc(file_zkl_v1_znode, 28);
 
 /**
  * @generated from message zkl.v1.MultiReadRequest
@@ -966,7 +1039,7 @@ export type MultiReadRequest = Message<"zkl.v1.MultiReadRequest"> & {
  * Use `create(MultiReadRequestSchema)` to create a new message.
  */
 export const MultiReadRequestSchema: GenMessage<MultiReadRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 27);
+  messageDesc(file_zkl_v1_znode, 29);
 
 /**
  * @generated from message zkl.v1.ReadOperation
@@ -1001,7 +1074,7 @@ export type ReadOperation = Message<"zkl.v1.ReadOperation"> & {
  * Use `create(ReadOperationSchema)` to create a new message.
  */
 export const ReadOperationSchema: GenMessage<ReadOperation> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 28);
+  messageDesc(file_zkl_v1_znode, 30);
 
 /**
  * @generated from message zkl.v1.MultiReadResponse
@@ -1025,7 +1098,7 @@ export type MultiReadResponse = Message<"zkl.v1.MultiReadResponse"> & {
  * Use `create(MultiReadResponseSchema)` to create a new message.
  */
 export const MultiReadResponseSchema: GenMessage<MultiReadResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 29);
+  messageDesc(file_zkl_v1_znode, 31);
 
 /**
  * @generated from message zkl.v1.ReadResult
@@ -1066,7 +1139,7 @@ export type ReadResult = Message<"zkl.v1.ReadResult"> & {
  * Use `create(ReadResultSchema)` to create a new message.
  */
 export const ReadResultSchema: GenMessage<ReadResult> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 30);
+  messageDesc(file_zkl_v1_znode, 32);
 
 /**
  * @generated from message zkl.v1.CountRequest
@@ -1088,7 +1161,7 @@ export type CountRequest = Message<"zkl.v1.CountRequest"> & {
  * Use `create(CountRequestSchema)` to create a new message.
  */
 export const CountRequestSchema: GenMessage<CountRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 31);
+  messageDesc(file_zkl_v1_znode, 33);
 
 /**
  * @generated from message zkl.v1.CountResponse
@@ -1112,7 +1185,7 @@ export type CountResponse = Message<"zkl.v1.CountResponse"> & {
  * Use `create(CountResponseSchema)` to create a new message.
  */
 export const CountResponseSchema: GenMessage<CountResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 32);
+  messageDesc(file_zkl_v1_znode, 34);
 
 /**
  * Quota limits the number of znodes and the bytes in a subtree, including its root. An absent field
@@ -1148,7 +1221,7 @@ export type Quota = Message<"zkl.v1.Quota"> & {
  * Use `create(QuotaSchema)` to create a new message.
  */
 export const QuotaSchema: GenMessage<Quota> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 33);
+  messageDesc(file_zkl_v1_znode, 35);
 
 /**
  * @generated from message zkl.v1.GetQuotaRequest
@@ -1170,7 +1243,7 @@ export type GetQuotaRequest = Message<"zkl.v1.GetQuotaRequest"> & {
  * Use `create(GetQuotaRequestSchema)` to create a new message.
  */
 export const GetQuotaRequestSchema: GenMessage<GetQuotaRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 34);
+  messageDesc(file_zkl_v1_znode, 36);
 
 /**
  * @generated from message zkl.v1.GetQuotaResponse
@@ -1208,7 +1281,7 @@ export type GetQuotaResponse = Message<"zkl.v1.GetQuotaResponse"> & {
  * Use `create(GetQuotaResponseSchema)` to create a new message.
  */
 export const GetQuotaResponseSchema: GenMessage<GetQuotaResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 35);
+  messageDesc(file_zkl_v1_znode, 37);
 
 /**
  * @generated from message zkl.v1.SetQuotaRequest
@@ -1237,7 +1310,7 @@ export type SetQuotaRequest = Message<"zkl.v1.SetQuotaRequest"> & {
  * Use `create(SetQuotaRequestSchema)` to create a new message.
  */
 export const SetQuotaRequestSchema: GenMessage<SetQuotaRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 36);
+  messageDesc(file_zkl_v1_znode, 38);
 
 /**
  * @generated from message zkl.v1.SetQuotaResponse
@@ -1254,7 +1327,7 @@ export type SetQuotaResponse = Message<"zkl.v1.SetQuotaResponse"> & {
  * Use `create(SetQuotaResponseSchema)` to create a new message.
  */
 export const SetQuotaResponseSchema: GenMessage<SetQuotaResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_znode, 37);
+  messageDesc(file_zkl_v1_znode, 39);
 
 /**
  * CreateMode has the same modes as ZooKeeper. Each number is ZooKeeper's plus one.
@@ -1397,6 +1470,17 @@ export const ZnodeService: GenService<{
     methodKind: "unary";
     input: typeof SetRequestSchema;
     output: typeof SetResponseSchema;
+  },
+  /**
+   * Sets the data of a znode, or creates it as a persistent znode with its missing parents, in one
+   * atomic write: see CreateRequest.parents. Servers before release 0.3 respond with UNIMPLEMENTED.
+   *
+   * @generated from rpc zkl.v1.ZnodeService.Put
+   */
+  put: {
+    methodKind: "unary";
+    input: typeof PutRequestSchema;
+    output: typeof PutResponseSchema;
   },
   /**
    * @generated from rpc zkl.v1.ZnodeService.Delete
