@@ -1,5 +1,5 @@
 /** Presses Tab in the real bash, zsh and fish, and checks the arguments that `zkl` receives. */
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
@@ -52,7 +52,10 @@ const SHELLS = [
   ['fish', 'fish --no-config -i', 'zkl completion fish | source'],
 ] as const;
 
-describe.each(SHELLS)('%s', (name, program, setup) => {
+/** The pseudo-terminal comes from util-linux's `script`; that of BSD has no `--version`. */
+const hasPrograms = ['script', 'bash', 'zsh', 'fish'].every((name) => spawnSync(name, ['--version']).status === 0);
+
+describe.skipIf(!hasPrograms).each(SHELLS)('%s', (name, program, setup) => {
   let terminal: ReturnType<typeof spawn>;
   let screen = '';
   let runs = 0;
