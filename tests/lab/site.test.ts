@@ -104,12 +104,13 @@ describe.skipIf(chromiumPath === undefined)('in Chromium', () => {
     const page = await open('docs/operating/run.html', DESKTOP);
     for (const [query, result, address] of [
       ['kill the leader', /guided tour.*Kill the leader/, /docs\/tour\.html#6-kill-the-leader$/],
-      ['withLock', /recipes\/with-lock.*withLock\(\)$/, /api\/.*with-lock\.html#withlock$/],
+      ['withLock', /recipes\/with-lock > Functions > withLock\(\)\W*$/, /api\/.*with-lock\.html#withlock$/],
     ] as const) {
-      await page.getByRole('button', { name: 'Search' }).click();
+      await page.getByRole('button', { name: 'Search', exact: true }).click();
       await page.getByRole('searchbox').fill(query);
-      await page.getByRole('link', { name: result }).click();
+      await page.getByLabel(result).click();
       await page.waitForURL(address);
+      await page.getByRole('searchbox').waitFor({ state: 'detached' });
     }
     await page.getByRole('heading', { name: 'withLock()' }).waitFor();
   });

@@ -35,6 +35,8 @@ export async function buildSite({ sourcesUrl, siteUrl }: SiteOptions): Promise<s
   const env = { ...process.env, SITE_SOURCES_URL: sourcesUrl, SITE_URL: siteUrl };
   run('TypeDoc', process.execPath, ['--import', 'tsx', join(PROJECT, 'api-reference.ts')], { cwd: ROOT, env });
   run('VitePress', process.execPath, ['node_modules/vitepress/bin/vitepress.js', 'build'], { env });
+  // Servers send this page for any path, where its relative URLs would leave it blank.
+  rmSync(join(BUILT, '404.html'));
 
   const files = readdirSync(BUILT, { recursive: true, encoding: 'utf8' }).map((path) => path.replaceAll(sep, '/'));
   const deadLinks = findDeadLinks(files, (path) => readFileSync(join(BUILT, path), 'utf8'));
