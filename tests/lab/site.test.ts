@@ -136,7 +136,7 @@ describe.skipIf(chromiumPath === undefined)('in Chromium', () => {
     const page = await open('index.html', PHONE);
     await page.getByRole('img', { name: 'Five servers' }).click();
     await page.getByRole('button', { name: 'Kill the leader' }).click();
-    await page.getByText('took over. Nothing is lost.').first().waitFor();
+    await page.getByRole('heading', { name: 'took over. Nothing is lost.' }).waitFor();
     await page.getByRole('link', { name: 'Docs' }).click();
     await page.getByRole('main').getByRole('link', { name: 'Options', exact: true }).click();
     await page.getByRole('cell', { name: 'ZKL_LIMITS_VALUE_BYTES_MAX' }).waitFor();

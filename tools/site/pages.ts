@@ -77,7 +77,9 @@ function markdownPage(text: string, resolve: (target: string) => string): string
 /** The first paragraph, shortened to whole sentences if it is too long for a link preview. */
 function descriptionOf(text: string): string {
   const paragraphs = withoutCode(text).split(/\n\s*\n/);
-  const first = plainText(paragraphs.find((paragraph) => /^(?:[\w`]|\*\*|\[(?!!))/.test(paragraph)) ?? '');
+  const first = plainText(
+    paragraphs.find((paragraph) => /^(?!Generated from )(?:[\w`]|\*\*|\[(?!!))/.test(paragraph)) ?? '',
+  );
   if (first.length <= DESCRIPTION_LENGTH_MAX) return first;
   const start = first.slice(0, DESCRIPTION_LENGTH_MAX);
   return /^.*\.(?= )/.exec(start)?.[0] ?? start.replace(/ \S*$/, '…');

@@ -7,10 +7,12 @@ type Renderer = Parameters<NonNullable<MarkdownOptions['config']>>[0];
 const HTML_BLOCK = /^(?:<!--[^]*?-->|(?:<\/?details>|<summary>[^<\n]*<\/summary>)+)[ \t]*$/my;
 const HTML_INLINE = /<br ?\/?>|<a id="[\w$-]+"><\/a>|<!--[^]*?-->/y;
 
-/** Tables with more columns hold figures, which are easier to compare if the table scrolls. */
-const STACKED_COLUMNS_MAX = 5;
-/** About the number of characters that fit into one line on a phone. */
+/** About the number of characters in a line of a table, on a phone and on a desktop. */
 const PHONE_LINE_LENGTH = 45;
+const DESKTOP_LINE_LENGTH = 100;
+/** The width that a column of sentences needs to be readable, and that of a cell's padding. */
+const PROSE_COLUMN_LENGTH = 25;
+const PADDING_LENGTH = 3;
 
 export const markdown: MarkdownOptions = {
   html: false,
@@ -59,26 +61,39 @@ function escapeInterpolation(md: Renderer): void {
   md.renderer.renderInline = (...args) => render(...args).replaceAll('{{', '&#123;&#123;');
 }
 
-/** On a phone, the stylesheet shows each row of a wide table as a block with labelled lines. */
+/** If a table does not fit, the stylesheet shows each row as a block with labelled lines. */
 function labelTableCells(md: Renderer): void {
   md.core.ruler.push('label_table_cells', ({ tokens }) => {
-    const textAfter = (index: number): string =>
-      (tokens[index + 1]?.children ?? []).map(({ type, content }) => (type === 'html_inline' ? '' : content)).join('');
     let table = tokens[0];
-    let labels: string[] = [];
-    let row: string[] = [];
+    let rows: string[][] = [];
     for (const [index, token] of tokens.entries()) {
-      if (token.type === 'table_open') [table, labels] = [token, []];
-      else if (token.type === 'th_open') labels.push(textAfter(index));
-      else if (token.type === 'tr_open') row = [];
-      else if (token.type === 'td_open') {
-        if (row.length > 0 && labels.length > 2 && labels[row.length]) token.attrSet('data-label', labels[row.length]!);
-        row.push(textAfter(index));
-        if (labels.length > STACKED_COLUMNS_MAX) table?.attrSet('class', 'figures');
-        else if (row.join('').length > PHONE_LINE_LENGTH) table?.attrSet('class', 'stacked');
+      if (token.type === 'table_open') [table, rows] = [token, []];
+      else if (token.type === 'tr_open') rows.push([]);
+      else if (token.type === 'table_close') table?.attrSet('class', layoutOf(rows));
+      else if (token.type === 'th_open' || token.type === 'td_open') {
+        const [labels = [], row = []] = [rows[0], rows.at(-1)];
+        const label = labels[row.length];
+        // A row with two cells is a term and its description, which need no labels.
+        if (label && labels.length > 2 && row.length > 0) token.attrSet('data-label', label);
+        const parts = (tokens[index + 1]?.children ?? []).filter(({ type }) => type !== 'html_inline');
+        row.push(parts.map(({ content }) => content).join(''));
       }
     }
   });
+}
+
+function layoutOf(rows: readonly (readonly string[])[]): 'blocks' | 'blocks-on-phone' | 'grid' {
+  const longest = (texts: readonly string[]): number => Math.max(...texts.map(({ length }) => length));
+  const columns = rows[0]!.map((_, index) => rows.map((row) => row[index] ?? ''));
+  const widthOf = (lengthOf: (cells: string[]) => number): number =>
+    columns.reduce((sum, cells) => sum + lengthOf(cells) + PADDING_LENGTH, 0);
+  const isProse = (cells: readonly string[]): boolean => longest(cells) > DESKTOP_LINE_LENGTH;
+  const wrappedWidth = widthOf((cells) =>
+    Math.max(longest(cells.join(' ').split(/[ -]/)), isProse(cells) ? PROSE_COLUMN_LENGTH : 0),
+  );
+  // Figures are easier to compare in columns, even if the table has to scroll.
+  if (wrappedWidth > DESKTOP_LINE_LENGTH && columns.some(isProse)) return 'blocks';
+  return widthOf(longest) > PHONE_LINE_LENGTH ? 'blocks-on-phone' : 'grid';
 }
 
 /** The lab is not a VitePress page, and the router leaves links with a target to the browser. */
