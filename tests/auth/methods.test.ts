@@ -61,6 +61,7 @@ const CASES: Readonly<Record<string, readonly [request: object, allowed: string]
   ListSessions: [{}, 'ops monitor'],
   ListLocks: [at, READERS],
   DescribeZnode: [at, READERS],
+  ListAttributes: [at, READERS],
   EndSession: [{ sessionId: 1n }, 'ops'],
   Backup: [{ cancel: true }, 'ops'],
   ReadLog: [{}, 'ops'],

@@ -2,6 +2,7 @@ import {
   InspectService,
   LockMode as ProtoMode,
   type DescribeZnodeResponse,
+  type ListAttributesResponse,
   type ListLocksResponse,
   type LockEntry as ProtoEntry,
   type SessionInfo as ProtoSession,
@@ -14,9 +15,9 @@ import type { Caller } from '../client/caller.js';
 import type { ClusterAccess } from '../cluster/cluster-access.js';
 import { requireHeader } from '../cluster/question.js';
 import { fieldsOf } from '../codec/cluster-codec.js';
-import { badArguments, flag, show, wholeNumber } from '../options/validate.js';
+import { badArguments, flag, show, wholeNumber, zxid } from '../options/validate.js';
 import { onAbort } from '../signals/on-abort.js';
-import type { Overview, ZnodeDescription } from './overview-types.js';
+import type { AttributesPage, ListAttributesOptions, Overview, ZnodeDescription } from './overview-types.js';
 import { toOverview } from './overview.js';
 import type {
   EndSessionOptions,
@@ -29,7 +30,7 @@ import type {
   SessionPage,
 } from './session-types.js';
 
-const { overview, listSessions, listLocks, describeZnode, endSession } = InspectService.method;
+const { overview, listSessions, listLocks, describeZnode, listAttributes, endSession } = InspectService.method;
 
 /** How often `endSession` repeats its request, because a new leader does not know of it. */
 const REPEAT_MS = 500;
@@ -150,6 +151,28 @@ export class Inspector {
       changesSinceMs: changesSinceMs || undefined,
     });
     return this.#access.read({ method: describeZnode, isNew: true, path, request: () => request, result }, options);
+  }
+
+  /**
+   * Returns one page of the znodes at or below `path` that are containers, or have a TTL, a quota
+   * or a ZooKeeper ACL. Needs the right `read` at `path`.
+   */
+  async listAttributes(path: string, options: ListAttributesOptions = {}): Promise<AttributesPage> {
+    checkCallOptions('listAttributes', options, ['cursor', 'atLeast']);
+    const request = {
+      path: this.#caller.rooted(path),
+      cursor: text('cursor', options.cursor),
+      atLeastZxid: zxid('atLeast', options.atLeast),
+    };
+    const result = ({ header, znodes, nextCursor }: ListAttributesResponse): AttributesPage => ({
+      zxid: requireHeader(header).zxid,
+      znodes: znodes.map(({ path: full, czxid, container, ttlMs, hasQuota, hasAcl }) => ({
+        path: this.#caller.unrooted(full),
+        ...{ czxid, container, ttlMs: Number(ttlMs) || undefined, hasQuota, hasAcl },
+      })),
+      next: nextCursor || undefined,
+    });
+    return this.#access.read({ method: listAttributes, isNew: true, path, request: () => request, result }, options);
   }
 
   /**

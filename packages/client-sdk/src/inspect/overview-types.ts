@@ -1,3 +1,4 @@
+import type { CallOptions } from '../api/call-options.js';
 import type { ClusterLevel, Member, ServerRole, ServerStatus } from '../api/cluster-results.js';
 
 /** A server started or stopped serving. */
@@ -106,4 +107,32 @@ export interface ZnodeDescription extends Pick<Overview, 'changesSinceMs'> {
   readonly container: boolean;
   /** Undefined unless the znode has a TTL. */
   readonly ttlMs: number | undefined;
+}
+
+/** Options of {@link Inspector.listAttributes}. */
+export interface ListAttributesOptions extends CallOptions {
+  /** The `next` of the previous page. Default: the first page. */
+  readonly cursor?: string | undefined;
+  /** Waits until the responding server has applied this zxid. */
+  readonly atLeast?: bigint | undefined;
+}
+
+/** What the stat of a znode does not show. */
+export interface ZnodeAttributes extends Pick<ZnodeDescription, 'container' | 'ttlMs'> {
+  readonly path: string;
+  /** Distinguishes the znode from earlier and later ones at the same path. */
+  readonly czxid: bigint;
+  readonly hasQuota: boolean;
+  /** The znode has an ACL other than ZooKeeper's open ACL. */
+  readonly hasAcl: boolean;
+}
+
+/** The result of {@link Inspector.listAttributes}. */
+export interface AttributesPage {
+  /** The zxid of the state that this page shows. */
+  readonly zxid: bigint;
+  /** Parents first. May be empty although more pages follow. */
+  readonly znodes: readonly ZnodeAttributes[];
+  /** The cursor of the next page; undefined after the last. */
+  readonly next: string | undefined;
 }

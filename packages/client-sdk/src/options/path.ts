@@ -24,12 +24,13 @@ const encoder = new TextEncoder();
  */
 export function requirePath(path: unknown, prefix = false): string {
   if (typeof path !== 'string') throw badArguments(`Invalid path: ${show(path)}`, 'Pass a string');
-  const problem = findProblem(path, prefix);
+  const problem = findPathProblem(path, prefix);
   if (problem === undefined) return path;
   throw badArguments(`The path ${show(path)} ${problem}`, undefined, path);
 }
 
-function findProblem(path: string, prefix: boolean): string | undefined {
+/** Says why a path is invalid, such as `has an empty segment`; undefined if it is valid. */
+export function findPathProblem(path: string, prefix = false): string | undefined {
   if (!path.startsWith('/')) return 'does not start with /';
   if (FORBIDDEN.test(path)) return 'has an invalid character';
   // A character takes at most three bytes, so most paths need not be encoded for this check.

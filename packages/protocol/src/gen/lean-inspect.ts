@@ -63,6 +63,16 @@ const registry = /*@__PURE__*/ describeOutline({
       ttlMs: 4,
       changesSinceMs: 1,
     },
+    ListAttributesRequest: {
+      path: 9,
+      cursor: 9,
+      atLeastZxid: 4,
+    },
+    ListAttributesResponse: {
+      header: "ResponseHeader",
+      znodes: [2,"ZnodeAttributes","repeated"],
+      nextCursor: 9,
+    },
     EndSessionRequest: {
       sessionId: 4,
       history: 12,
@@ -127,6 +137,14 @@ const registry = /*@__PURE__*/ describeOutline({
       waiters: [3,"LockEntry","repeated"],
       holderCount: 13,
       waiterCount: 13,
+    },
+    ZnodeAttributes: {
+      path: 9,
+      czxid: 4,
+      container: 8,
+      ttlMs: 4,
+      hasQuota: 8,
+      hasAcl: 8,
     },
     Member: {
       serverId: 13,
@@ -231,6 +249,7 @@ const registry = /*@__PURE__*/ describeOutline({
       ListSessions: ["ListSessionsRequest","ListSessionsResponse",false,false],
       ListLocks: ["ListLocksRequest","ListLocksResponse",false,false],
       DescribeZnode: ["DescribeZnodeRequest","DescribeZnodeResponse",false,false],
+      ListAttributes: ["ListAttributesRequest","ListAttributesResponse",false,false],
       EndSession: ["EndSessionRequest","EndSessionResponse",false,false],
     },
   },
@@ -252,6 +271,10 @@ export type DescribeZnodeRequest = full.DescribeZnodeRequest;
 export const DescribeZnodeRequestSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.DescribeZnodeRequest") as typeof full.DescribeZnodeRequestSchema;
 export type DescribeZnodeResponse = full.DescribeZnodeResponse;
 export const DescribeZnodeResponseSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.DescribeZnodeResponse") as typeof full.DescribeZnodeResponseSchema;
+export type ListAttributesRequest = full.ListAttributesRequest;
+export const ListAttributesRequestSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ListAttributesRequest") as typeof full.ListAttributesRequestSchema;
+export type ListAttributesResponse = full.ListAttributesResponse;
+export const ListAttributesResponseSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ListAttributesResponse") as typeof full.ListAttributesResponseSchema;
 export type EndSessionRequest = full.EndSessionRequest;
 export const EndSessionRequestSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.EndSessionRequest") as typeof full.EndSessionRequestSchema;
 export type EndSessionResponse = full.EndSessionResponse;
@@ -270,6 +293,8 @@ export type SessionInfo = full.SessionInfo;
 export const SessionInfoSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.SessionInfo") as typeof full.SessionInfoSchema;
 export type LockInfo = full.LockInfo;
 export const LockInfoSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.LockInfo") as typeof full.LockInfoSchema;
+export type ZnodeAttributes = full.ZnodeAttributes;
+export const ZnodeAttributesSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ZnodeAttributes") as typeof full.ZnodeAttributesSchema;
 export type Member = full.Member;
 export const MemberSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.Member") as typeof full.MemberSchema;
 export type StatusResponse = full.StatusResponse;

@@ -42,6 +42,7 @@ export function inspectService(dependencies: Dependencies): ServiceImpl<typeof p
     listSessions: (request, context) => inspector.listSessions(request, context),
     listLocks: (request, context) => inspector.listLocks(request, context),
     describeZnode: (request, context) => inspector.describeZnode(request, context),
+    listAttributes: (request, context) => inspector.listAttributes(request, context),
     endSession: (request, context) => inspector.endSession(request, context),
   };
 }
@@ -117,6 +118,28 @@ class Inspector {
     const { container, ttlMs } = unary.state.expiryOf(path);
     const { changesSinceMs } = coordination.inspection.activity;
     return create(p.DescribeZnodeResponseSchema, { header, container, ttlMs: BigInt(ttlMs), changesSinceMs });
+  }
+
+  async listAttributes(request: p.ListAttributesRequest, context: HandlerContext): Promise<p.ListAttributesResponse> {
+    const { unary } = this.#dependencies;
+    const { path, cursor, atLeastZxid } = request;
+    const isInside = cursor === path || cursor.startsWith(path === '/' ? path : `${path}/`);
+    const invalid =
+      pathFailure(path, false) ??
+      (cursor === ''
+        ? undefined
+        : isInside
+          ? pathFailure(cursor, false)
+          : badArguments('The cursor is outside the path.'));
+    const read = create(p.ReadOptionsSchema, { consistency: p.Consistency.LOCAL, atLeastZxid });
+    await this.#steps.take(1);
+    const list = (header: p.ResponseHeader): p.ListAttributesResponse => {
+      const { found, next = '' } = unary.state.scanAttributes(path, cursor || undefined);
+      const znodes = found.map((each) => ({ ...each, czxid: zxidToBigint(each.czxid), ttlMs: BigInt(each.ttlMs) }));
+      return create(p.ListAttributesResponseSchema, { header, znodes, nextCursor: next });
+    };
+    const denial = (): Failure | undefined => permitOf(context)?.check(NEEDS.attributes, path);
+    return unary.read(context, read, (header) => denial() ?? list(header), invalid);
   }
 
   async endSession(

@@ -42,7 +42,7 @@ export const METHOD_NEEDS: ReadonlyMap<string, Need> = new Map([
   ...methods('zkl.v1.ClusterService', 'any grant', 'ListMembers', 'GetLimits'),
   ...methods('zkl.v1.ClusterService', 'observe', 'Status', 'GetLevel'),
   ...methods('zkl.v1.ClusterService', 'operate', 'PlanLevel', 'SetLimits', 'RemoveMembers', 'TransferLeadership'),
-  ...methods('zkl.v1.InspectService', 'any grant', 'ListLocks', 'DescribeZnode'),
+  ...methods('zkl.v1.InspectService', 'any grant', 'ListLocks', 'DescribeZnode', 'ListAttributes'),
   ...methods('zkl.v1.InspectService', 'observe', 'Overview', 'ListSessions'),
   ...methods('zkl.v1.InspectService', 'operate', 'EndSession'),
   ...methods('zkl.v1.BackupService', 'operate', 'Backup', 'ReadLog'),
@@ -126,6 +126,7 @@ export const NEEDS = {
   watch: { method: 'Watch', rights: READ },
   history: { method: 'GetHistory', rights: READ },
   describe: { method: 'DescribeZnode', rights: READ },
+  attributes: { method: 'ListAttributes', rights: READ },
   locks: { method: 'ListLocks', rights: READ },
   /** The names, callers and addresses of lock holders and waiters. */
   clients: { method: 'ListLocks', need: 'observe' },

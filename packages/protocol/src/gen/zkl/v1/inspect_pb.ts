@@ -16,7 +16,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file zkl/v1/inspect.proto.
  */
 export const file_zkl_v1_inspect: GenFile = /*@__PURE__*/
-  fileDesc("ChR6a2wvdjEvaW5zcGVjdC5wcm90bxIGemtsLnYxIhEKD092ZXJ2aWV3UmVxdWVzdCKWAgoQT3ZlcnZpZXdSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISMAoLbWVtYmVyX2xpc3QYAiABKAsyGy56a2wudjEuTGlzdE1lbWJlcnNSZXNwb25zZRIlCgdyZXBvcnRzGAMgAygLMhQuemtsLnYxLk1lbWJlclJlcG9ydBITCgtyZW1vdmVkX2lkcxgEIAMoDRIkCgdzZWNvbmRzGAUgAygLMhMuemtsLnYxLldyaXRlU2Vjb25kEg4KBm5vd19tcxgGIAEoARIYChBjaGFuZ2VzX3NpbmNlX21zGAcgASgBEhwKBWxldmVsGAggASgLMg0uemtsLnYxLkxldmVsItwBCgxNZW1iZXJSZXBvcnQSJgoGc3RhdHVzGAEgASgLMhYuemtsLnYxLlN0YXR1c1Jlc3BvbnNlEigKDHJvbGVfY2hhbmdlcxgCIAMoCzISLnprbC52MS5Sb2xlQ2hhbmdlEhIKCmRhdGFfYnl0ZXMYAyABKAQSFgoOZGF0YV9ieXRlc19tYXgYBCABKAQSMAoLbWVtYmVyX2xpc3QYBSABKAsyGy56a2wudjEuTGlzdE1lbWJlcnNSZXNwb25zZRIcCgVsZXZlbBgGIAEoCzINLnprbC52MS5MZXZlbCJ6CgpSb2xlQ2hhbmdlEg0KBWF0X21zGAEgASgBEhoKBHJvbGUYAiABKA4yDC56a2wudjEuUm9sZRIPCgdzZXJ2aW5nGAMgASgIEg0KBWVwb2NoGAQgASgNEhEKCWxlYWRlcl9pZBgFIAEoDRIOCgZyZWFzb24YBiABKAkiQQoLV3JpdGVTZWNvbmQSEwoLc2Vjb25kc19hZ28YASABKA0SDgoGd3JpdGVzGAIgASgNEg0KBWVwb2NoGAMgASgNImUKE0xpc3RTZXNzaW9uc1JlcXVlc3QSEQoJcGFnZV9zaXplGAEgASgNEg4KBmN1cnNvchgCIAEoDRITCgtzZXNzaW9uX2lkcxgDIAMoBBIWCg5lcGhlbWVyYWxzX21heBgEIAEoDSKJAQoUTGlzdFNlc3Npb25zUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEiUKCHNlc3Npb25zGAIgAygLMhMuemtsLnYxLlNlc3Npb25JbmZvEhMKC25leHRfY3Vyc29yGAMgASgNEg0KBXRvdGFsGAQgASgNIscBCgtTZXNzaW9uSW5mbxISCgpzZXNzaW9uX2lkGAEgASgEEhIKCnRpbWVvdXRfbXMYAiABKA0SFwoPZXBoZW1lcmFsX2NvdW50GAMgASgNEhIKCmVwaGVtZXJhbHMYBCADKAkSJQoGY2xpZW50GAUgASgLMhUuemtsLnYxLlNlc3Npb25DbGllbnQSGgoNZXhwaXJlc19pbl9tcxgGIAEoDUgAiAEBEg4KBmVuZGluZxgHIAEoCEIQCg5fZXhwaXJlc19pbl9tcyKKAQoNU2Vzc2lvbkNsaWVudBIMCgRuYW1lGAEgASgJEg4KBmNhbGxlchgCIAEoCRIPCgdhZGRyZXNzGAMgASgJEhAKCHByb3RvY29sGAQgASgJEhEKCXNlcnZlcl9pZBgFIAEoDRIRCgljb25uZWN0ZWQYBiABKAgSEgoKYXR0YWNobWVudBgHIAEoBCJ9ChBMaXN0TG9ja3NSZXF1ZXN0EgwKBHBhdGgYASABKAkSEQoJcGFnZV9zaXplGAIgASgNEg4KBmN1cnNvchgDIAEoCRIRCgljb250ZW5kZWQYBCABKAgSEAoIY29udGFpbnMYBSABKAkSEwoLZW50cmllc19tYXgYBiABKA0imAEKEUxpc3RMb2Nrc1Jlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIfCgVsb2NrcxgCIAMoCzIQLnprbC52MS5Mb2NrSW5mbxITCgtuZXh0X2N1cnNvchgDIAEoCRIlCghzZXNzaW9ucxgEIAMoCzITLnprbC52MS5TZXNzaW9uSW5mbyKMAQoITG9ja0luZm8SDAoEcGF0aBgBIAEoCRIiCgdob2xkZXJzGAIgAygLMhEuemtsLnYxLkxvY2tFbnRyeRIiCgd3YWl0ZXJzGAMgAygLMhEuemtsLnYxLkxvY2tFbnRyeRIUCgxob2xkZXJfY291bnQYBCABKA0SFAoMd2FpdGVyX2NvdW50GAUgASgNIo8BCglMb2NrRW50cnkSDAoEcGF0aBgBIAEoCRIeCgRtb2RlGAIgASgOMhAuemtsLnYxLkxvY2tNb2RlEhIKCnNlc3Npb25faWQYAyABKAQSDQoFY3p4aWQYBCABKAQSFQoNY3JlYXRlZF9hdF9tcxgFIAEoARIRCgRkYXRhGAYgASgMSACIAQFCBwoFX2RhdGEiJAoURGVzY3JpYmVabm9kZVJlcXVlc3QSDAoEcGF0aBgBIAEoCSJ8ChVEZXNjcmliZVpub2RlUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEhEKCWNvbnRhaW5lchgCIAEoCBIOCgZ0dGxfbXMYAyABKAQSGAoQY2hhbmdlc19zaW5jZV9tcxgEIAEoASI4ChFFbmRTZXNzaW9uUmVxdWVzdBISCgpzZXNzaW9uX2lkGAEgASgEEg8KB2hpc3RvcnkYAiABKAwiagoSRW5kU2Vzc2lvblJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIaCg1leHBpcmVzX2luX21zGAIgASgNSACIAQFCEAoOX2V4cGlyZXNfaW5fbXMqfQoITG9ja01vZGUSGQoVTE9DS19NT0RFX1VOU1BFQ0lGSUVEEAASFwoTTE9DS19NT0RFX0VYQ0xVU0lWRRABEhIKDkxPQ0tfTU9ERV9SRUFEEAISEwoPTE9DS19NT0RFX1dSSVRFEAMSFAoQTE9DS19NT0RFX1BFUk1JVBAEMogDCg5JbnNwZWN0U2VydmljZRJCCghPdmVydmlldxIXLnprbC52MS5PdmVydmlld1JlcXVlc3QaGC56a2wudjEuT3ZlcnZpZXdSZXNwb25zZSIDkAIBEk4KDExpc3RTZXNzaW9ucxIbLnprbC52MS5MaXN0U2Vzc2lvbnNSZXF1ZXN0GhwuemtsLnYxLkxpc3RTZXNzaW9uc1Jlc3BvbnNlIgOQAgESRQoJTGlzdExvY2tzEhguemtsLnYxLkxpc3RMb2Nrc1JlcXVlc3QaGS56a2wudjEuTGlzdExvY2tzUmVzcG9uc2UiA5ACARJRCg1EZXNjcmliZVpub2RlEhwuemtsLnYxLkRlc2NyaWJlWm5vZGVSZXF1ZXN0Gh0uemtsLnYxLkRlc2NyaWJlWm5vZGVSZXNwb25zZSIDkAIBEkgKCkVuZFNlc3Npb24SGS56a2wudjEuRW5kU2Vzc2lvblJlcXVlc3QaGi56a2wudjEuRW5kU2Vzc2lvblJlc3BvbnNlIgOQAgJCDloMemtsL3YxO3prbHYxYgZwcm90bzM", [file_zkl_v1_cluster, file_zkl_v1_common]);
+  fileDesc("ChR6a2wvdjEvaW5zcGVjdC5wcm90bxIGemtsLnYxIhEKD092ZXJ2aWV3UmVxdWVzdCKWAgoQT3ZlcnZpZXdSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISMAoLbWVtYmVyX2xpc3QYAiABKAsyGy56a2wudjEuTGlzdE1lbWJlcnNSZXNwb25zZRIlCgdyZXBvcnRzGAMgAygLMhQuemtsLnYxLk1lbWJlclJlcG9ydBITCgtyZW1vdmVkX2lkcxgEIAMoDRIkCgdzZWNvbmRzGAUgAygLMhMuemtsLnYxLldyaXRlU2Vjb25kEg4KBm5vd19tcxgGIAEoARIYChBjaGFuZ2VzX3NpbmNlX21zGAcgASgBEhwKBWxldmVsGAggASgLMg0uemtsLnYxLkxldmVsItwBCgxNZW1iZXJSZXBvcnQSJgoGc3RhdHVzGAEgASgLMhYuemtsLnYxLlN0YXR1c1Jlc3BvbnNlEigKDHJvbGVfY2hhbmdlcxgCIAMoCzISLnprbC52MS5Sb2xlQ2hhbmdlEhIKCmRhdGFfYnl0ZXMYAyABKAQSFgoOZGF0YV9ieXRlc19tYXgYBCABKAQSMAoLbWVtYmVyX2xpc3QYBSABKAsyGy56a2wudjEuTGlzdE1lbWJlcnNSZXNwb25zZRIcCgVsZXZlbBgGIAEoCzINLnprbC52MS5MZXZlbCJ6CgpSb2xlQ2hhbmdlEg0KBWF0X21zGAEgASgBEhoKBHJvbGUYAiABKA4yDC56a2wudjEuUm9sZRIPCgdzZXJ2aW5nGAMgASgIEg0KBWVwb2NoGAQgASgNEhEKCWxlYWRlcl9pZBgFIAEoDRIOCgZyZWFzb24YBiABKAkiQQoLV3JpdGVTZWNvbmQSEwoLc2Vjb25kc19hZ28YASABKA0SDgoGd3JpdGVzGAIgASgNEg0KBWVwb2NoGAMgASgNImUKE0xpc3RTZXNzaW9uc1JlcXVlc3QSEQoJcGFnZV9zaXplGAEgASgNEg4KBmN1cnNvchgCIAEoDRITCgtzZXNzaW9uX2lkcxgDIAMoBBIWCg5lcGhlbWVyYWxzX21heBgEIAEoDSKJAQoUTGlzdFNlc3Npb25zUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEiUKCHNlc3Npb25zGAIgAygLMhMuemtsLnYxLlNlc3Npb25JbmZvEhMKC25leHRfY3Vyc29yGAMgASgNEg0KBXRvdGFsGAQgASgNIscBCgtTZXNzaW9uSW5mbxISCgpzZXNzaW9uX2lkGAEgASgEEhIKCnRpbWVvdXRfbXMYAiABKA0SFwoPZXBoZW1lcmFsX2NvdW50GAMgASgNEhIKCmVwaGVtZXJhbHMYBCADKAkSJQoGY2xpZW50GAUgASgLMhUuemtsLnYxLlNlc3Npb25DbGllbnQSGgoNZXhwaXJlc19pbl9tcxgGIAEoDUgAiAEBEg4KBmVuZGluZxgHIAEoCEIQCg5fZXhwaXJlc19pbl9tcyKKAQoNU2Vzc2lvbkNsaWVudBIMCgRuYW1lGAEgASgJEg4KBmNhbGxlchgCIAEoCRIPCgdhZGRyZXNzGAMgASgJEhAKCHByb3RvY29sGAQgASgJEhEKCXNlcnZlcl9pZBgFIAEoDRIRCgljb25uZWN0ZWQYBiABKAgSEgoKYXR0YWNobWVudBgHIAEoBCJ9ChBMaXN0TG9ja3NSZXF1ZXN0EgwKBHBhdGgYASABKAkSEQoJcGFnZV9zaXplGAIgASgNEg4KBmN1cnNvchgDIAEoCRIRCgljb250ZW5kZWQYBCABKAgSEAoIY29udGFpbnMYBSABKAkSEwoLZW50cmllc19tYXgYBiABKA0imAEKEUxpc3RMb2Nrc1Jlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIfCgVsb2NrcxgCIAMoCzIQLnprbC52MS5Mb2NrSW5mbxITCgtuZXh0X2N1cnNvchgDIAEoCRIlCghzZXNzaW9ucxgEIAMoCzITLnprbC52MS5TZXNzaW9uSW5mbyKMAQoITG9ja0luZm8SDAoEcGF0aBgBIAEoCRIiCgdob2xkZXJzGAIgAygLMhEuemtsLnYxLkxvY2tFbnRyeRIiCgd3YWl0ZXJzGAMgAygLMhEuemtsLnYxLkxvY2tFbnRyeRIUCgxob2xkZXJfY291bnQYBCABKA0SFAoMd2FpdGVyX2NvdW50GAUgASgNIo8BCglMb2NrRW50cnkSDAoEcGF0aBgBIAEoCRIeCgRtb2RlGAIgASgOMhAuemtsLnYxLkxvY2tNb2RlEhIKCnNlc3Npb25faWQYAyABKAQSDQoFY3p4aWQYBCABKAQSFQoNY3JlYXRlZF9hdF9tcxgFIAEoARIRCgRkYXRhGAYgASgMSACIAQFCBwoFX2RhdGEiJAoURGVzY3JpYmVabm9kZVJlcXVlc3QSDAoEcGF0aBgBIAEoCSJ8ChVEZXNjcmliZVpub2RlUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEhEKCWNvbnRhaW5lchgCIAEoCBIOCgZ0dGxfbXMYAyABKAQSGAoQY2hhbmdlc19zaW5jZV9tcxgEIAEoASJMChVMaXN0QXR0cmlidXRlc1JlcXVlc3QSDAoEcGF0aBgBIAEoCRIOCgZjdXJzb3IYAiABKAkSFQoNYXRfbGVhc3RfenhpZBgDIAEoBCJ+ChZMaXN0QXR0cmlidXRlc1Jlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchInCgZ6bm9kZXMYAiADKAsyFy56a2wudjEuWm5vZGVBdHRyaWJ1dGVzEhMKC25leHRfY3Vyc29yGAMgASgJInUKD1pub2RlQXR0cmlidXRlcxIMCgRwYXRoGAEgASgJEg0KBWN6eGlkGAIgASgEEhEKCWNvbnRhaW5lchgDIAEoCBIOCgZ0dGxfbXMYBCABKAQSEQoJaGFzX3F1b3RhGAUgASgIEg8KB2hhc19hY2wYBiABKAgiOAoRRW5kU2Vzc2lvblJlcXVlc3QSEgoKc2Vzc2lvbl9pZBgBIAEoBBIPCgdoaXN0b3J5GAIgASgMImoKEkVuZFNlc3Npb25SZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISGgoNZXhwaXJlc19pbl9tcxgCIAEoDUgAiAEBQhAKDl9leHBpcmVzX2luX21zKn0KCExvY2tNb2RlEhkKFUxPQ0tfTU9ERV9VTlNQRUNJRklFRBAAEhcKE0xPQ0tfTU9ERV9FWENMVVNJVkUQARISCg5MT0NLX01PREVfUkVBRBACEhMKD0xPQ0tfTU9ERV9XUklURRADEhQKEExPQ0tfTU9ERV9QRVJNSVQQBDLeAwoOSW5zcGVjdFNlcnZpY2USQgoIT3ZlcnZpZXcSFy56a2wudjEuT3ZlcnZpZXdSZXF1ZXN0GhguemtsLnYxLk92ZXJ2aWV3UmVzcG9uc2UiA5ACARJOCgxMaXN0U2Vzc2lvbnMSGy56a2wudjEuTGlzdFNlc3Npb25zUmVxdWVzdBocLnprbC52MS5MaXN0U2Vzc2lvbnNSZXNwb25zZSIDkAIBEkUKCUxpc3RMb2NrcxIYLnprbC52MS5MaXN0TG9ja3NSZXF1ZXN0GhkuemtsLnYxLkxpc3RMb2Nrc1Jlc3BvbnNlIgOQAgESUQoNRGVzY3JpYmVabm9kZRIcLnprbC52MS5EZXNjcmliZVpub2RlUmVxdWVzdBodLnprbC52MS5EZXNjcmliZVpub2RlUmVzcG9uc2UiA5ACARJUCg5MaXN0QXR0cmlidXRlcxIdLnprbC52MS5MaXN0QXR0cmlidXRlc1JlcXVlc3QaHi56a2wudjEuTGlzdEF0dHJpYnV0ZXNSZXNwb25zZSIDkAIBEkgKCkVuZFNlc3Npb24SGS56a2wudjEuRW5kU2Vzc2lvblJlcXVlc3QaGi56a2wudjEuRW5kU2Vzc2lvblJlc3BvbnNlIgOQAgJCDloMemtsL3YxO3prbHYxYgZwcm90bzM", [file_zkl_v1_cluster, file_zkl_v1_common]);
 
 /**
  * @generated from message zkl.v1.OverviewRequest
@@ -658,6 +658,121 @@ export const DescribeZnodeResponseSchema: GenMessage<DescribeZnodeResponse> = /*
   messageDesc(file_zkl_v1_inspect, 14);
 
 /**
+ * @generated from message zkl.v1.ListAttributesRequest
+ */
+export type ListAttributesRequest = Message<"zkl.v1.ListAttributesRequest"> & {
+  /**
+   * The root of the subtree. It need not exist.
+   *
+   * @generated from field: string path = 1;
+   */
+  path: string;
+
+  /**
+   * The next_cursor of the previous page, or empty for the first page.
+   *
+   * @generated from field: string cursor = 2;
+   */
+  cursor: string;
+
+  /**
+   * Waits until the server has applied this zxid.
+   *
+   * @generated from field: uint64 at_least_zxid = 3;
+   */
+  atLeastZxid: bigint;
+};
+
+/**
+ * Describes the message zkl.v1.ListAttributesRequest.
+ * Use `create(ListAttributesRequestSchema)` to create a new message.
+ */
+export const ListAttributesRequestSchema: GenMessage<ListAttributesRequest> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_inspect, 15);
+
+/**
+ * @generated from message zkl.v1.ListAttributesResponse
+ */
+export type ListAttributesResponse = Message<"zkl.v1.ListAttributesResponse"> & {
+  /**
+   * @generated from field: zkl.v1.ResponseHeader header = 1;
+   */
+  header?: ResponseHeader | undefined;
+
+  /**
+   * Parents first. A page may be empty although more follow. A znode that exists during the whole
+   * listing appears exactly once.
+   *
+   * @generated from field: repeated zkl.v1.ZnodeAttributes znodes = 2;
+   */
+  znodes: ZnodeAttributes[];
+
+  /**
+   * Empty after the last page.
+   *
+   * @generated from field: string next_cursor = 3;
+   */
+  nextCursor: string;
+};
+
+/**
+ * Describes the message zkl.v1.ListAttributesResponse.
+ * Use `create(ListAttributesResponseSchema)` to create a new message.
+ */
+export const ListAttributesResponseSchema: GenMessage<ListAttributesResponse> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_inspect, 16);
+
+/**
+ * ZnodeAttributes holds what the stat of a znode does not show.
+ *
+ * @generated from message zkl.v1.ZnodeAttributes
+ */
+export type ZnodeAttributes = Message<"zkl.v1.ZnodeAttributes"> & {
+  /**
+   * @generated from field: string path = 1;
+   */
+  path: string;
+
+  /**
+   * Distinguishes the znode from earlier and later ones at the same path.
+   *
+   * @generated from field: uint64 czxid = 2;
+   */
+  czxid: bigint;
+
+  /**
+   * @generated from field: bool container = 3;
+   */
+  container: boolean;
+
+  /**
+   * 0 unless the znode has a TTL.
+   *
+   * @generated from field: uint64 ttl_ms = 4;
+   */
+  ttlMs: bigint;
+
+  /**
+   * @generated from field: bool has_quota = 5;
+   */
+  hasQuota: boolean;
+
+  /**
+   * True if the znode's ACL is not ZooKeeper's open ACL.
+   *
+   * @generated from field: bool has_acl = 6;
+   */
+  hasAcl: boolean;
+};
+
+/**
+ * Describes the message zkl.v1.ZnodeAttributes.
+ * Use `create(ZnodeAttributesSchema)` to create a new message.
+ */
+export const ZnodeAttributesSchema: GenMessage<ZnodeAttributes> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_inspect, 17);
+
+/**
  * @generated from message zkl.v1.EndSessionRequest
  */
 export type EndSessionRequest = Message<"zkl.v1.EndSessionRequest"> & {
@@ -681,7 +796,7 @@ export type EndSessionRequest = Message<"zkl.v1.EndSessionRequest"> & {
  * Use `create(EndSessionRequestSchema)` to create a new message.
  */
 export const EndSessionRequestSchema: GenMessage<EndSessionRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 15);
+  messageDesc(file_zkl_v1_inspect, 18);
 
 /**
  * @generated from message zkl.v1.EndSessionResponse
@@ -706,7 +821,7 @@ export type EndSessionResponse = Message<"zkl.v1.EndSessionResponse"> & {
  * Use `create(EndSessionResponseSchema)` to create a new message.
  */
 export const EndSessionResponseSchema: GenMessage<EndSessionResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 16);
+  messageDesc(file_zkl_v1_inspect, 19);
 
 /**
  * @generated from enum zkl.v1.LockMode
@@ -798,6 +913,17 @@ export const InspectService: GenService<{
     methodKind: "unary";
     input: typeof DescribeZnodeRequestSchema;
     output: typeof DescribeZnodeResponseSchema;
+  },
+  /**
+   * Returns one page of the znodes in a subtree that are containers, or have a TTL, a quota or a
+   * ZooKeeper ACL.
+   *
+   * @generated from rpc zkl.v1.InspectService.ListAttributes
+   */
+  listAttributes: {
+    methodKind: "unary";
+    input: typeof ListAttributesRequestSchema;
+    output: typeof ListAttributesResponseSchema;
   },
   /**
    * Makes the leader reject the session's heartbeats. The session expires when its timeout has

@@ -1,0 +1,94 @@
+import { MODE_CONTAINER, PATH_BYTES_MAX, utf8Length, writeUtf8, type Zxid } from '@zkl/wire';
+import type { ColumnStore } from '../store/column-store.js';
+import type { TreeReader } from './tree-reader.js';
+
+/** What the stat of a znode does not show. */
+interface Attributes {
+  readonly path: string;
+  readonly czxid: Zxid;
+  readonly container: boolean;
+  /** 0 unless the znode has a TTL. */
+  readonly ttlMs: number;
+  readonly hasQuota: boolean;
+  readonly hasAcl: boolean;
+}
+
+/** One step of a scan. `next` is the last path that it visited, or undefined at the end. */
+export interface AttributeScan {
+  readonly found: readonly Attributes[];
+  readonly next: string | undefined;
+}
+
+/** The limits of one step, which blocks the event loop and must fit into one response. */
+const VISITS_MAX = 8_192;
+const FOUND_BYTES_MAX = 131_072;
+const FOUND_CHARGE_BYTES = 64;
+const CHILDREN_AT_ONCE = 64;
+
+/** A znode whose children are being visited. */
+interface Level {
+  readonly node: number;
+  /** Its path with a trailing slash. */
+  readonly prefix: string;
+  /** The name of the last child that was fetched. */
+  after: string;
+  /** The children that were fetched and not visited yet. The next one is last. */
+  waiting: number[];
+}
+
+/**
+ * Visits a subtree depth-first, and returns the znodes that are containers or have a TTL, a quota
+ * or an ACL. The cursor is a path, so any server can continue a scan, even if that znode is gone.
+ *
+ * @param after - The `next` of the previous step: a valid path at or below `root`.
+ */
+export function scanAttributes(store: ColumnStore, tree: TreeReader, root: string, after?: string): AttributeScan {
+  const found: Attributes[] = [];
+  const nameBytes = new Uint8Array(PATH_BYTES_MAX);
+  let foundBytes = 0;
+  const visit = (node: number, prefix: string): void => {
+    const container = store.extras.mode(node) === MODE_CONTAINER;
+    const ttlMs = store.extras.ttlMsOf(node);
+    const hasQuota = store.quotas.get(node) !== undefined;
+    const hasAcl = store.acls.get(node) !== undefined;
+    if (!container && ttlMs === 0 && !hasQuota && !hasAcl) return;
+    const path = prefix === '' ? root : prefix + store.name(node);
+    found.push({ path, czxid: store.stat(node).czxid, container, ttlMs, hasQuota, hasAcl });
+    foundBytes += FOUND_CHARGE_BYTES + utf8Length(path);
+  };
+  const levels = levelsAt(tree, root, after ?? root);
+  if (after === undefined && levels[0] !== undefined) visit(levels[0].node, '');
+  let visits = 0;
+  for (let level = levels.at(-1); level !== undefined; level = levels.at(-1)) {
+    if (level.waiting.length === 0) {
+      const end = writeUtf8(level.after, nameBytes, 0);
+      level.waiting = store.childrenAfter(level.node, nameBytes, 0, end, CHILDREN_AT_ONCE).reverse();
+      if (level.waiting[0] !== undefined) level.after = store.name(level.waiting[0]);
+    }
+    const node = level.waiting.pop();
+    if (node === undefined) {
+      levels.pop();
+      continue;
+    }
+    visit(node, level.prefix);
+    if (++visits === VISITS_MAX || foundBytes >= FOUND_BYTES_MAX)
+      return { found, next: level.prefix + store.name(node) };
+    if (store.childCount(node) > 0)
+      levels.push({ node, prefix: `${level.prefix}${store.name(node)}/`, after: '', waiting: [] });
+  }
+  return { found, next: undefined };
+}
+
+/** The state of a scan that has just visited `path`, for those of its ancestors that exist. */
+function levelsAt(tree: TreeReader, root: string, path: string): Level[] {
+  const levels: Level[] = [];
+  let prefix = root === '/' ? root : `${root}/`;
+  const names = path.length > prefix.length ? path.slice(prefix.length).split('/') : [];
+  for (const after of [...names, '']) {
+    const node = tree.find(prefix.slice(0, -1) || '/');
+    if (node < 0) break;
+    levels.push({ node, prefix, after, waiting: [] });
+    prefix += `${after}/`;
+  }
+  return levels;
+}
