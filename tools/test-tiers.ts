@@ -23,6 +23,7 @@ export const NIGHTLY_FILES: readonly string[] = [
   'tests/cli/completion.test.ts',
   'tests/cli/demo.test.ts',
   'tests/cli/examples.test.ts',
+  'tests/cli/import-export-page.test.ts',
   'tests/cli/security-page.test.ts',
   'tests/cli/zookeeper-page.test.ts',
   'tests/deploy/pods.test.ts',

@@ -1,6 +1,7 @@
 /** `npm run bench -- <what>`: measures clusters of server processes on this machine. */
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { benchBackup } from './bench-backup.js';
+import { benchExport } from './bench-export.js';
 import { benchImport } from './bench-import.js';
 import { benchInspect } from './bench-inspect.js';
 import { benchMembers } from './bench-members.js';
@@ -91,6 +92,14 @@ program
   .option('--seconds <n>', 'of writes without a backup, before each', positive, 6)
   .option('--fresh', 'save with --fresh', false)
   .action((options: Parameters<typeof benchBackup>[0]) => benchBackup(options, print));
+program
+  .command('export')
+  .description('time, CPU and peak memory of zkl import, export and du for a large subtree')
+  .option('--servers <n>', 'server processes', positive, 3)
+  .option('--znodes <n>', 'in the subtree', positive, 1_000_000)
+  .option('--children <n>', 'of each parent', positive, 1_000)
+  .option('--value-bytes <n>', 'of each znode', positive, 100)
+  .action((options: Parameters<typeof benchExport>[0]) => benchExport(options, print));
 program
   .command('import')
   .description("importing ZooKeeper's files, and the first start after it")

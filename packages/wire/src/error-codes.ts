@@ -135,7 +135,7 @@ export const ERROR_CODES = {
   DISK_FULL: retryable(0, "The server's disk is full: free some space; reads still work."),
   MEMORY_FULL: rejected(
     0,
-    'The servers have no memory left for more data: delete data, or give them more memory; reads still work.',
+    'The servers have no memory left for more data: delete data (`zkl du` and `zkl find` show where it is), or give them more memory; reads still work.',
   ),
   THROTTLED: retryable(-127, 'The server is overloaded: slow down and try again.'),
   TOO_MANY_CONNECTIONS: retryable(

@@ -50,6 +50,15 @@ export function duration(name: string, maxMs: number, minMs = 1): (text: string)
   };
 }
 
+/** Returns a parser that converts a size (`500`, `100k`, `1.5MiB`) to bytes. It throws UsageError. */
+export function byteSize(name: string): (text: string) => number {
+  return (text) => {
+    const [, number, unit = ''] = /^(\d{1,15}(?:\.\d{1,3})?) ?(?:([kmg])i?)?b?$/i.exec(text) ?? [];
+    if (number !== undefined) return Number(number) * 1024 ** ['', 'k', 'm', 'g'].indexOf(unit.toLowerCase());
+    throw new UsageError(`${name} must be a size, not "${text}"`, 'Use bytes, or a unit of 1,024: 500, 100k, 1M.');
+  };
+}
+
 /** Parses a session timeout, up to the client's maximum. The server may grant a shorter one. */
 export const sessionTimeout = duration('--session-timeout', 86_400_000);
 

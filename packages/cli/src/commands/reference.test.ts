@@ -103,6 +103,7 @@ paths and prints no error. Of many children it offers about ${NAMES_MAX}: type m
 | 1 | failed; no write was applied, except by a job (see below) |
 | 2 | usage error: an invalid argument, option or path, or an unknown server; nothing was applied |
 | 3 | failed or interrupted, and a write may have been applied: read before you write again |
+| 4 | \`apply --check\` or \`import --check\` found differences |
 | 130 | interrupted by Ctrl-C or SIGTERM; no write was applied, except by a job |
 
 When \`lock\` or \`elect\` runs a command, it exits with that command's exit code. The command receives

@@ -26,9 +26,9 @@ export function beginningOf(bytes: Uint8Array): Beginning {
   return { encoding: 'utf-8', markBytes: 0 };
 }
 
-/** A strict decoder: it keeps byte-order marks, and throws a TypeError for invalid bytes. */
-export function decoderOf(encoding: Encoding): TextDecoder {
-  return new TextDecoder(encoding, { fatal: true, ignoreBOM: true });
+/** A decoder that keeps byte-order marks. If `fatal`, it throws a TypeError for invalid bytes. */
+export function decoderOf(encoding: Encoding, fatal = true): TextDecoder {
+  return new TextDecoder(encoding, { fatal, ignoreBOM: true });
 }
 
 /** The text of a whole file; undefined when it is neither UTF-8 nor UTF-16. */

@@ -33,11 +33,16 @@ export class CommandError extends Error {
   override readonly name = 'CommandError';
   readonly code: string;
   readonly hint: string | undefined;
+  /** What the command has written, if it is one that writes. */
+  readonly effect: string | undefined;
+  readonly exitCode: number;
 
-  constructor(code: string, message: string, hint?: string) {
+  constructor(code: string, message: string, hint?: string, outcome: { effect?: string; exitCode?: number } = {}) {
     super(message);
     this.code = code;
     this.hint = hint;
+    this.effect = outcome.effect;
+    this.exitCode = outcome.exitCode ?? EXIT_FAILED;
   }
 }
 
@@ -62,7 +67,7 @@ export function explainError(error: unknown, isWrite: boolean, unknownHint = REA
   if (error instanceof ClusterError)
     return plain(error.code, error.message, error.hint, wrongUsage.has(error.code) ? EXIT_USAGE : EXIT_FAILED);
   if (error instanceof UsageError) return plain('USAGE', error.message, error.hint, EXIT_USAGE);
-  if (error instanceof CommandError) return plain(error.code, error.message, error.hint, EXIT_FAILED);
+  if (error instanceof CommandError) return plain(error.code, error.message, error.hint, error.exitCode, error.effect);
   if (isAbort(error)) return plain('INTERRUPTED', 'interrupted', undefined, EXIT_INTERRUPTED);
   const { code, message } =
     error instanceof Error ? (error as NodeJS.ErrnoException) : { code: undefined, message: String(error) };
@@ -81,14 +86,20 @@ export function formatExplanation(explanation: Explanation, style: Style): strin
   return lines.join('\n');
 }
 
-function plain(code: string, happened: string, hint: string | undefined, exitCode: number): Explanation {
+function plain(
+  code: string,
+  happened: string,
+  hint: string | undefined,
+  exitCode: number,
+  effect?: string,
+): Explanation {
   return {
     code,
     happened,
-    effect: undefined,
+    effect,
     hint,
     exitCode,
-    json: { error: { code, message: happened, hint } },
+    json: { error: { code, message: happened, effect, hint } },
   };
 }
 
@@ -142,6 +153,7 @@ const hints: Readonly<Record<string, string>> = {
   CREDENTIALS_REFUSED: 'Check --token-file, ZKL_TOKEN and --cert-file. Servers reload a changed policy within 10 s.',
   TLS_FAILED: 'Check --ca-file, --cert-file and --key-file. `cert show <file>` prints the certificates in a file.',
   QUOTA_EXCEEDED: 'Inspect the quota with `quota <path>`, and change it with `quota set`.',
+  MEMORY_FULL: 'See what uses the memory with `du` and `find --larger-than 100k`, and delete what is not needed.',
   TOO_MANY_NODES: 'Delete smaller subtrees one at a time.',
   NO_QUORUM: 'A majority of the voters must be up. Check them with `status`, and start those that are down.',
   NOT_SYNCED: 'Check with `status` that a quorum of the servers is serving, then try again.',

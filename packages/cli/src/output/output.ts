@@ -1,3 +1,6 @@
+import { once } from 'node:events';
+import type { Writable } from 'node:stream';
+import { setImmediate } from 'node:timers/promises';
 import { createStyle, type Style } from './style.js';
 import { fitLines } from './wrap.js';
 
@@ -103,6 +106,13 @@ export class Output {
   raw(data: Uint8Array | string): void {
     this.#streams.out.write(data);
     if (data.length > 0) this.#isInLine = data.at(-1) !== '\n' && data.at(-1) !== 10;
+  }
+
+  /** Waits until standard output can take more, and lets signals and write errors be handled. */
+  async drained(signal: AbortSignal): Promise<void> {
+    const { out } = this.#streams;
+    if ((out as Partial<Writable>).writableNeedDrain) await once(out, 'drain', { signal });
+    await setImmediate();
   }
 
   /** Terminates a partial line left by `raw`, which the next prompt would otherwise overwrite. */

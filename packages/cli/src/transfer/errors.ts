@@ -1,0 +1,13 @@
+import { CommandError, EXIT_USAGE } from '../output/explain-error.js';
+
+export const NO_EFFECT = 'none: nothing was changed';
+
+/** An export or a directory cannot be used. `place` is such as `app.json, line 3, column 5`. */
+export function invalidInput(place: string, problem: string, hint: string): CommandError {
+  return new CommandError('INVALID_INPUT', `${place}: ${problem}`, hint, { effect: NO_EFFECT, exitCode: EXIT_USAGE });
+}
+
+/** The command stopped before its first write. */
+export function refused(code: string, message: string, hint: string): CommandError {
+  return new CommandError(code, message, hint, { effect: NO_EFFECT });
+}

@@ -1,0 +1,93 @@
+import { comparePaths, type Entry, isBelow, nameOf, toAbsolute } from './entry.js';
+import { refused } from './errors.js';
+
+/** The state that a plan changes. */
+export interface Destination extends Iterable<Entry> {
+  readonly root: string;
+  readonly zxid: bigint;
+}
+
+/** What happens to one znode. */
+export interface Step {
+  /**
+   * `extra` is a znode that the source does not have, and that stays because nothing is pruned.
+   * `kept` is one that pruning must not delete.
+   */
+  readonly kind: 'create' | 'update' | 'delete' | 'unchanged' | 'extra' | 'kept';
+  /** Absolute. */
+  readonly path: string;
+  /** The znode in the source, if it is there. */
+  readonly wanted?: Entry;
+  /** The znode in the destination, if it is there. */
+  readonly current?: Entry;
+  /** The zxid at which `current` was read. The step fails if the znode has changed since. */
+  readonly since: bigint;
+}
+
+export interface PlanOptions {
+  /** Delete the znodes, and clear the data, that the source does not have. */
+  readonly prune: boolean;
+  /** Names that pruning leaves alone, together with their descendants. */
+  readonly isProtected?: ((name: string) => boolean) | undefined;
+}
+
+export function isWrite({ kind }: Step): boolean {
+  return kind === 'create' || kind === 'update' || kind === 'delete';
+}
+
+/**
+ * Merges two trees into the steps that make the destination match the source. The steps can be
+ * applied in order: parents are created first, and deleted last.
+ *
+ * @throws CommandError if the source has a znode that is ephemeral in the destination.
+ */
+export function* plan(source: Iterable<Entry>, destination: Destination, options: PlanOptions): Generator<Step> {
+  const { root, zxid: since } = destination;
+  /** The ancestors of the current path that only the destination has, outermost first. */
+  const open: { readonly current: Entry; readonly isProtected: boolean; isKept: boolean }[] = [];
+  const close = (): Step => {
+    const { current, isKept } = open.pop()!;
+    if (isKept && open.length > 0) open.at(-1)!.isKept = true;
+    return { kind: isKept ? 'kept' : 'delete', path: toAbsolute(root, current.path), current, since };
+  };
+  for (const [wanted, current] of pairs(source, destination)) {
+    const relative = (wanted ?? current!).path;
+    const path = toAbsolute(root, relative);
+    while (open.length > 0 && !isBelow(relative, open.at(-1)!.current.path)) yield close();
+    if (wanted && current) yield { kind: kindOf(path, wanted, current, options), path, wanted, current, since };
+    else if (wanted) yield { kind: 'create', path, wanted, since };
+    else if (!options.prune) yield { kind: 'extra', path, current: current!, since };
+    else {
+      const isProtected = open.at(-1)?.isProtected === true || options.isProtected?.(nameOf(relative)) === true;
+      open.push({ current: current!, isProtected, isKept: isProtected || current!.ephemeral === true || path === '/' });
+    }
+  }
+  while (open.length > 0) yield close();
+}
+
+function kindOf(path: string, wanted: Entry, current: Entry, { prune }: PlanOptions): 'update' | 'unchanged' {
+  if (current.ephemeral) {
+    const hint = "Leave it out, or wait until its session ends. `stat <path>` shows the session's id.";
+    throw refused('EPHEMERAL_ZNODE', `${path} is an ephemeral znode, which belongs to a session`, hint);
+  }
+  if (wanted.data === undefined && !prune) return 'unchanged';
+  const isSame =
+    wanted.data && current.data ? Buffer.compare(wanted.data, current.data) === 0 : !wanted.data && !current.data;
+  return isSame ? 'unchanged' : 'update';
+}
+
+/** Yields the entries of both trees for each path that either has. */
+function* pairs(left: Iterable<Entry>, right: Iterable<Entry>): Generator<[Entry | undefined, Entry | undefined]> {
+  const others = right[Symbol.iterator]();
+  let other = others.next();
+  for (const entry of left) {
+    for (; !other.done && comparePaths(other.value.path, entry.path) < 0; other = others.next())
+      yield [undefined, other.value];
+    if (other.done || other.value.path !== entry.path) yield [entry, undefined];
+    else {
+      yield [entry, other.value];
+      other = others.next();
+    }
+  }
+  for (; !other.done; other = others.next()) yield [undefined, other.value];
+}

@@ -1,0 +1,78 @@
+import { findPathProblem } from '@zkl/client-sdk/inspect';
+import { callOptions, type Context } from '../commands/context.js';
+import { showName } from '../output/bytes.js';
+import { CommandError, UsageError } from '../output/explain-error.js';
+import { hexZxid } from '../output/zxid.js';
+import { type Entry, toAbsolute } from './entry.js';
+import { Examples, progress } from './report.js';
+import { readSnapshot, type Snapshot, type SnapshotOptions } from './snapshot.js';
+
+/** Checks a path before any long work starts. @throws UsageError */
+export function requirePath(path: string): void {
+  const problem = findPathProblem(path);
+  if (problem !== undefined) throw new UsageError(`the path "${path}" ${problem}`, 'See `help` for the usage.');
+}
+
+/** Reads a snapshot, and shows progress if that takes long. */
+export async function readSubtree(
+  context: Context,
+  root: string,
+  options: Pick<SnapshotOptions, 'at' | 'withAttributes'>,
+): Promise<Snapshot> {
+  const onProgress = progress(context.output, (count) => `read ${count} znodes of ${showName(root)}`);
+  return readSnapshot(await context.connection.client(), root, { ...options, call: callOptions(context), onProgress });
+}
+
+/** The subtree that `export`, `cp` or `mv` reads. Iterating it skips ephemeral znodes. */
+export class Source implements Iterable<Entry>, Disposable {
+  readonly snapshot: Snapshot;
+  /** These describe the latest pass, so they are complete once that has ended. */
+  count = 0;
+  ephemerals = new Examples();
+  quotas = new Examples();
+  acls = new Examples();
+
+  private constructor(snapshot: Snapshot) {
+    this.snapshot = snapshot;
+  }
+
+  /** @throws CommandError NO_NODE, and what `readSnapshot` throws. */
+  static async read(context: Context, root: string, at?: bigint): Promise<Source> {
+    const snapshot = await readSubtree(context, root, { at, withAttributes: true });
+    const [top] = snapshot;
+    if (top !== undefined) return new Source(snapshot);
+    snapshot[Symbol.dispose]();
+    if (at === undefined) throw new CommandError('NO_NODE', `there is no znode ${root}`, 'Check the path with `ls`.');
+    const what = `there was no znode ${root} at zxid ${hexZxid(at)}`;
+    throw new CommandError('NO_NODE', what, 'Check the path and the zxid with `history <path>`.');
+  }
+
+  *[Symbol.iterator](): Generator<Entry> {
+    [this.count, this.ephemerals, this.quotas, this.acls] = [0, new Examples(), new Examples(), new Examples()];
+    const { root } = this.snapshot;
+    for (const entry of this.snapshot) {
+      if (entry.ephemeral) {
+        this.ephemerals.add(toAbsolute(root, entry.path));
+        continue;
+      }
+      if (entry.hasQuota) this.quotas.add(toAbsolute(root, entry.path));
+      if (entry.hasAcl) this.acls.add(toAbsolute(root, entry.path));
+      this.count += 1;
+      yield entry;
+    }
+  }
+
+  /** What a copy of the subtree lacks. */
+  get notes(): string[] {
+    const { ephemerals, quotas, snapshot } = this;
+    return [
+      ...(ephemerals.count > 0 ? [`Left out ${ephemerals.describe('ephemeral znode')}.`] : []),
+      ...(quotas.count > 0 ? [`Left out ${quotas.describe('quota')}: see \`quota\` and \`quota set\`.`] : []),
+      ...snapshot.notes,
+    ];
+  }
+
+  [Symbol.dispose](): void {
+    this.snapshot[Symbol.dispose]();
+  }
+}

@@ -1,0 +1,59 @@
+import { showName } from '../output/bytes.js';
+import type { Output } from '../output/output.js';
+import { countOf } from '../output/stat.js';
+
+const PROGRESS_INTERVAL_MS = 2_000;
+const EXAMPLES_MAX = 3;
+const CHUNK_CHARS = 65_536;
+
+/** Returns a function that prints `describe(count)` to standard error, at most every two seconds. */
+export function progress(output: Output, describe: (count: number) => string): (count: number) => void {
+  let dueMs = performance.now() + PROGRESS_INTERVAL_MS;
+  return (count) => {
+    if (performance.now() < dueMs) return;
+    dueMs = performance.now() + PROGRESS_INTERVAL_MS;
+    output.note(output.style.quiet(describe(count)));
+  };
+}
+
+/** Counts paths, and keeps the first few for a message. */
+export class Examples {
+  count = 0;
+  readonly #paths: string[] = [];
+
+  add(path: string): void {
+    if (++this.count <= EXAMPLES_MAX) this.#paths.push(path);
+  }
+
+  /** Such as `5 znodes (/a, /b, /c, ...)`. */
+  describe(one: string, many = `${one}s`): string {
+    const more = this.count > EXAMPLES_MAX ? ', ...' : '';
+    return `${countOf(this.count, one, many)} (${this.#paths.join(', ')}${more})`;
+  }
+}
+
+/** Prints notes to standard error. With `--json` they belong in the result instead. */
+export function showNotes(output: Output, notes: readonly string[]): void {
+  for (const note of notes) output.note(`${output.style.warn('note')}  ${showName(note)}`);
+}
+
+/** Joins small pieces of text, so that a million lines do not cost a million system calls. */
+export function* inChunks(pieces: Iterable<string>): Generator<string> {
+  let chunk = '';
+  for (const piece of pieces) {
+    chunk += piece;
+    if (chunk.length < CHUNK_CHARS) continue;
+    yield chunk;
+    chunk = '';
+  }
+  if (chunk !== '') yield chunk;
+}
+
+/** Prints a text of any length, no faster than it is read. */
+export async function printAll(output: Output, pieces: Iterable<string>, signal: AbortSignal): Promise<void> {
+  for (const chunk of inChunks(pieces)) {
+    signal.throwIfAborted();
+    output.raw(chunk);
+    await output.drained(signal);
+  }
+}

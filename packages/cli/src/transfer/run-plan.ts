@@ -1,0 +1,181 @@
+import { type Client, isZklError } from '@zkl/client-sdk';
+import { answer, callOptions, type Context } from '../commands/context.js';
+import { CommandError, EXIT_OK, EXIT_UNKNOWN, explainError } from '../output/explain-error.js';
+import type { JsonObject } from '../output/output.js';
+import { countOf } from '../output/stat.js';
+import { forEachItem, parentOf } from './entry.js';
+import { NO_EFFECT, refused } from './errors.js';
+import { isWrite, type Step } from './plan.js';
+import { Examples, printAll, progress, showNotes } from './report.js';
+import { diffLines, writtenLines } from './show-changes.js';
+import type { Snapshot } from './snapshot.js';
+import { Batcher, writeChanges } from './write-changes.js';
+
+/** The exit code of `--check` if there are differences. */
+const EXIT_DIFFERENT = 4;
+/** How many of the writes are listed afterwards. */
+const LISTED_MAX = 100;
+
+/** The steps of a plan by their kind. */
+export type Totals = Readonly<Record<Step['kind'], Examples>>;
+
+/** A plan, and how its command wants it to be checked and reported. */
+export interface Job {
+  /** The fields that identify the command in its JSON result. */
+  readonly result: JsonObject;
+  readonly destination: Snapshot;
+  /** Returns the steps. It is called for each pass: to check, to write and to print. */
+  readonly steps: () => Iterable<Step>;
+  /** Called before the first write. Throws to refuse the plan, or returns notes for the user. */
+  readonly review: (totals: Totals) => readonly string[];
+  /** For `cp` and `mv`: the result in place of the list of writes. A dry run then shows no data. */
+  readonly summary?: () => string;
+  /** What to do if another client has changed a znode meanwhile. */
+  readonly changedHint: (isPartial: boolean) => string;
+  readonly options: Readonly<Record<string, unknown>>;
+  readonly beganMs: number;
+}
+
+/** Checks a plan completely, then writes it or shows it as a diff. @returns The exit code. */
+export async function runPlan(context: Context, job: Job): Promise<number> {
+  const { output, signal } = context;
+  const { destination, options } = job;
+  const client = await context.connection.client();
+  const parents = await missingParents(context, client, destination);
+  function* steps(): Generator<Step> {
+    let isFirst = true;
+    for (const step of job.steps()) {
+      if (isFirst && step.kind === 'create') yield* parents;
+      isFirst = false;
+      yield step;
+    }
+  }
+  function* writes(): Generator<Step> {
+    for (const step of steps()) if (isWrite(step)) yield step;
+  }
+  const { totals, transactions, acls } = await survey(steps(), signal);
+  const notes = [...job.review(totals), ...checkAcls(acls, options)];
+  showNotes(output, notes);
+  const count = totals.create.count + totals.update.count + totals.delete.count;
+  const dryRun = options.dryRun === true || options.check === true;
+  const exitCode = options.check === true && count > 0 ? EXIT_DIFFERENT : EXIT_OK;
+  let written = { zxid: destination.zxid, transactions };
+  if (count > 0 && !dryRun) written = await write(context, job, writes(), count, transactions);
+  using _exit = exitCodeOnClosedPipe(context, exitCode);
+  if (count > 0 && dryRun) await printAll(output, await diffLines(output, writes(), !job.summary), signal);
+  // Ctrl-C must not turn a finished write into exit code 130, which says that nothing was written.
+  else if (count > 0 && !job.summary)
+    await printAll(output, writtenLines(output, writes(), LISTED_MAX), signal).catch(() => undefined);
+  const { create, update, delete: remove, unchanged } = totals;
+  const counts = { created: create.count, updated: update.count, deleted: remove.count, unchanged: unchanged.count };
+  const object = { ...job.result, dryRun, ...counts, transactions: written.transactions, notes };
+  await answer(context, { zxid: written.zxid, elapsedMs: performance.now() - job.beganMs }, object, () => [
+    !dryRun && job.summary ? job.summary() : summarize(totals, dryRun, transactions),
+  ]);
+  return exitCode;
+}
+
+/** The steps that create the missing ancestors of the destination. */
+async function missingParents(context: Context, client: Client, { root, zxid }: Snapshot): Promise<Step[]> {
+  const steps: Step[] = [];
+  for (let path = parentOf(root); path !== ''; path = parentOf(path)) {
+    const exists = await client.exists(path, callOptions(context)).catch((error: unknown) => {
+      // A caller who may not see this znode may not create it either.
+      if (!isZklError(error, 'NO_AUTH')) throw error;
+      return true;
+    });
+    if (exists) break;
+    steps.unshift({ kind: 'create', path, wanted: { path, data: null }, since: zxid });
+  }
+  return steps;
+}
+
+async function survey(
+  steps: Iterable<Step>,
+  signal: AbortSignal,
+): Promise<{ totals: Totals; transactions: number; acls: Examples }> {
+  const kinds = ['create', 'update', 'delete', 'unchanged', 'extra', 'kept'];
+  const totals = Object.fromEntries(kinds.map((kind) => [kind, new Examples()])) as Totals;
+  const batcher = new Batcher();
+  const acls = new Examples();
+  await forEachItem(steps, signal, (step) => {
+    totals[step.kind].add(step.path);
+    if (isWrite(step)) batcher.add(step);
+    if (step.wanted?.hasAcl && !step.current?.hasAcl) acls.add(step.path);
+  });
+  return { totals, transactions: batcher.count, acls };
+}
+
+function checkAcls(acls: Examples, { dropAcls }: Job['options']): string[] {
+  if (acls.count === 0) return [];
+  const what = `${acls.describe('znode')} would lack the ZooKeeper ACL of the original, which cannot be copied`;
+  if (dropAcls === true) return [`No ACL protects ${acls.describe('znode')}. Set it with a ZooKeeper client.`];
+  throw refused('HAS_ACL', what, 'Use a ZooKeeper client, or pass --drop-acls and set the ACLs afterwards.');
+}
+
+function summarize(totals: Totals, dryRun: boolean, transactions: number): string {
+  const { create, update, delete: remove, unchanged } = totals;
+  if (transactions === 0) return `no changes: ${countOf(unchanged.count, 'znode', 'znodes')} up to date`;
+  if (!dryRun)
+    return `${create.count} created, ${update.count} updated, ${remove.count} deleted, ${unchanged.count} unchanged`;
+  const split = transactions > 1 ? `, in ${transactions} transactions` : '';
+  return `dry run: ${create.count} to create, ${update.count} to update, ${remove.count} to delete${split}`;
+}
+
+async function write(
+  context: Context,
+  job: Job,
+  writes: Iterable<Step>,
+  count: number,
+  planned: number,
+): Promise<{ zxid: bigint; transactions: number }> {
+  const { output, signal } = context;
+  using _exit = exitCodeOnClosedPipe(context, EXIT_UNKNOWN);
+  let isAnnounced = false;
+  const announce = async (): Promise<void> => {
+    if (isAnnounced) return;
+    isAnnounced = true;
+    const text = `${count} changes do not fit into one transaction, so they are not atomic. If the command stops, run it again to finish.`;
+    output.event({ event: 'notAtomic', changes: count }, () => `${output.style.warn('note')}  ${text}`);
+    await output.drained(signal);
+  };
+  if (planned > 1) await announce();
+  const written = { zxid: 0n, transactions: 0 };
+  let done = 0;
+  const show = progress(output, () => `wrote ${done} of ${count} changes (${Math.floor((100 * done) / count)} %)`);
+  try {
+    await writeChanges(await context.connection.client(), writes, {
+      call: callOptions(context),
+      onSplit: announce,
+      onCommitted: (writesCommitted, zxid) => {
+        Object.assign(written, { zxid, transactions: written.transactions + 1 });
+        show((done += writesCommitted));
+      },
+    });
+  } catch (error) {
+    throw explainFailure(error, job, done, count);
+  }
+  return written;
+}
+
+/** Says how far a failed command got. Exit code 3 means that something may have been written. */
+function explainFailure(error: unknown, job: Job, done: number, count: number): unknown {
+  const isUnknown = isZklError(error) && error.outcome === 'unknown';
+  const { code, happened, hint } = explainError(error, false);
+  if (code !== 'CHANGED' && done === 0 && !isUnknown) return error;
+  if (done === 0 && !isUnknown) return new CommandError(code, happened, job.changedHint(false), { effect: NO_EFFECT });
+  const again = 'Run the command again to finish: it skips what is already done.';
+  const advice = code === 'CHANGED' ? job.changedHint(true) : isUnknown || !hint ? again : `${hint} ${again}`;
+  const effect =
+    done === 0
+      ? 'UNKNOWN: the first transaction may have been applied, or may yet be'
+      : `PARTIAL: ${done} of ${count} changes were applied${isUnknown ? ', and perhaps one more transaction' : ''}`;
+  return new CommandError(code, happened, advice, { effect, exitCode: EXIT_UNKNOWN });
+}
+
+/** A closed standard output ends the process at once, with this exit code in place of 0. */
+function exitCodeOnClosedPipe({ shell }: Context, code: number): Disposable {
+  const previous = process.exitCode;
+  if (!shell && code !== EXIT_OK) process.exitCode = code;
+  return { [Symbol.dispose]: () => void (process.exitCode = previous) };
+}

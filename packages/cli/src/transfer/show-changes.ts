@@ -1,0 +1,73 @@
+import type { structuredPatch } from 'diff';
+import { asText, jsonValue, showName, showValue } from '../output/bytes.js';
+import type { Output } from '../output/output.js';
+import type { Style } from '../output/style.js';
+import type { Step } from './plan.js';
+
+const DONE: Readonly<Record<string, string>> = { create: 'created', update: 'updated', delete: 'deleted' };
+/** Comparing texts that differ in more lines takes too long, so they are shown as replaced. */
+const EDITS_MAX = 2_000;
+
+/** The lines that list what was written: at most `limit` in text mode, and all with `--json`. */
+export function* writtenLines({ json, style }: Output, writes: Iterable<Step>, limit: number): Generator<string> {
+  let count = 0;
+  for (const { kind, path } of writes) {
+    if (json) yield `${JSON.stringify({ ok: true, change: kind, path })}\n`;
+    else if (++count > limit) return yield `${style.quiet('...')}\n`;
+    else yield `${style.good(DONE[kind]!)} ${showName(path)}\n`;
+  }
+}
+
+/** The lines of a dry run. With `withValues`, each write is followed by the change of its data. */
+export async function diffLines(
+  output: Output,
+  writes: Iterable<Step>,
+  withValues: boolean,
+): Promise<Iterable<string>> {
+  const { structuredPatch: patch } = await import('diff');
+  const { json, style } = output;
+  return (function* () {
+    for (const { kind, path, wanted, current } of writes) {
+      const [before, after] = [current && (current.data ?? null), wanted && (wanted.data ?? null)];
+      if (json) {
+        const values = withValues && { before: current && jsonValue(before), after: wanted && jsonValue(after) };
+        yield `${JSON.stringify({ ok: true, change: kind, path, ...values })}\n`;
+        continue;
+      }
+      yield `${style.strong(`${kind} ${showName(path)}`)}\n`;
+      if (withValues) for (const line of compare(before, after, patch)) yield `  ${paint(line, style)}\n`;
+    }
+  })();
+}
+
+type Value = Uint8Array | null | undefined;
+
+/** Texts of several lines are compared line by line. Other values are quoted, to show whitespace. */
+function compare(before: Value, after: Value, patch: typeof structuredPatch): string[] {
+  if (!before && !after) return [];
+  const [old, text] = [before ? asText(before) : '', after ? asText(after) : ''];
+  const hunks =
+    old !== undefined && text !== undefined && (/\n./s.test(old) || /\n./s.test(text))
+      ? patch('', '', old, text, undefined, undefined, {
+          context: 3,
+          maxEditLength: old && text ? EDITS_MAX : Infinity,
+        })?.hunks
+      : undefined;
+  if (hunks === undefined) {
+    return [
+      ...(before === undefined ? [] : [`-${showValue(before)}`]),
+      ...(after === undefined ? [] : [`+${showValue(after)}`]),
+    ];
+  }
+  return hunks.flatMap(({ oldStart, oldLines, newStart, newLines, lines }) => [
+    `@@ -${oldLines && oldStart},${oldLines} +${newLines && newStart},${newLines} @@`,
+    ...lines.map(showName),
+  ]);
+}
+
+function paint(line: string, style: Style): string {
+  const visible = line.replaceAll('\ufeff', '\\u{feff}');
+  if (line.startsWith('+')) return style.good(visible);
+  if (line.startsWith('-')) return style.bad(visible);
+  return line.startsWith(' ') ? visible : style.quiet(visible);
+}

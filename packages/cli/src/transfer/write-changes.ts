@@ -1,0 +1,125 @@
+import { type CallOptions, type Client, isZklError, type Transaction } from '@zkl/client-sdk';
+import { CommandError } from '../output/explain-error.js';
+import { hexZxid } from '../output/zxid.js';
+import type { Step } from './plan.js';
+
+/** The limits on one transaction, with room for its header. Comparisons count as operations. */
+const OPERATIONS_MAX = 1_024;
+const WRITE_BYTES_MAX = 4 * 1024 * 1024 - 4_096;
+const REPLACED_BYTES_MAX = 16 * 1024 * 1024;
+/** What an operation adds to either size, in addition to its path and data. */
+const OPERATION_BYTES = 256;
+
+/** Divides a sequence of writes into transactions. */
+export class Batcher {
+  /** The number of transactions so far. */
+  count = 0;
+  #operations = OPERATIONS_MAX;
+  #writeBytes = 0;
+  #replacedBytes = 0;
+
+  /** Adds a write, and returns true if it starts a new transaction. */
+  add({ path, wanted, current }: Step): boolean {
+    const pathBytes = Buffer.byteLength(path);
+    // The write to an existing znode comes with a comparison.
+    const operations = current ? 2 : 1;
+    const writeBytes = OPERATION_BYTES + pathBytes * operations + (wanted?.data?.length ?? 0);
+    const replacedBytes = OPERATION_BYTES + pathBytes + (current?.data?.length ?? 0);
+    const isFull =
+      this.#operations + operations > OPERATIONS_MAX ||
+      this.#writeBytes + writeBytes > WRITE_BYTES_MAX ||
+      this.#replacedBytes + replacedBytes > REPLACED_BYTES_MAX;
+    if (isFull) [this.count, this.#operations, this.#writeBytes, this.#replacedBytes] = [this.count + 1, 0, 0, 0];
+    this.#operations += operations;
+    this.#writeBytes += writeBytes;
+    this.#replacedBytes += replacedBytes;
+    return isFull;
+  }
+}
+
+export interface WriteOptions {
+  readonly call: CallOptions;
+  /** Called after each transaction, with the number of writes in it. */
+  readonly onCommitted: (writes: number, zxid: bigint) => void;
+  /** Called before a transaction is split because the servers have a lower size limit. */
+  readonly onSplit: () => Promise<void>;
+}
+
+/**
+ * Commits the writes in order, in as few transactions as possible. Only one is in flight, so
+ * nothing is written after a failure: `mv` relies on that to delete only what it has copied.
+ *
+ * @throws CommandError CHANGED if a znode has changed since it was read; ZklError.
+ */
+export async function writeChanges(client: Client, writes: Iterable<Step>, options: WriteOptions): Promise<void> {
+  const batcher = new Batcher();
+  let batch: Step[] = [];
+  let inFlight: Promise<void> | undefined;
+  try {
+    for (const step of writes) {
+      if (batcher.add(step) && batch.length > 0) {
+        await inFlight;
+        inFlight = commit(client, batch, options);
+        // The failure is handled by the next `await`. Meanwhile, let the request leave.
+        await Promise.race([inFlight.catch(() => undefined), new Promise(setImmediate)]);
+        batch = [];
+      }
+      batch.push(step);
+    }
+  } finally {
+    await inFlight;
+  }
+  if (batch.length > 0) await commit(client, batch, options);
+}
+
+async function commit(client: Client, batch: readonly Step[], options: WriteOptions): Promise<void> {
+  const { call, onCommitted, onSplit } = options;
+  const transaction = client.transaction();
+  // A version would not do: it starts at 0 again if the znode is deleted and created.
+  for (const { path, current, since } of batch) if (current) transaction.when(path, { mzxid: ['<', since + 1n] });
+  for (const step of batch) addOperation(transaction, step);
+  try {
+    const { branch, zxid } = await transaction.commit(call);
+    if (branch === 'then') return onCommitted(batch.length, zxid);
+  } catch (error) {
+    if (!isZklError(error)) throw error;
+    if (error.code === 'MESSAGE_TOO_LARGE' && error.outcome === 'rejected' && batch.length > 1) {
+      await onSplit();
+      await commit(client, batch.slice(0, batch.length >> 1), options);
+      return commit(client, batch.slice(batch.length >> 1), options);
+    }
+    const step = batch.find(({ path }) => path === error.path);
+    const what = CONFLICTS[error.code];
+    throw step && what ? changed(step, what) : error;
+  }
+  throw await findChanged(client, batch, call);
+}
+
+const CONFLICTS: Readonly<Record<string, string>> = {
+  NODE_EXISTS: 'was created',
+  NO_NODE: 'has lost its parent',
+  NO_CHILDREN_FOR_EPHEMERALS: 'now has an ephemeral parent',
+  NOT_EMPTY: 'has a new child',
+};
+
+function addOperation(transaction: Transaction, { kind, path, wanted }: Step): void {
+  const data = wanted?.data ?? null;
+  if (kind === 'delete') transaction.delete(path);
+  else if (kind === 'update') transaction.set(path, data);
+  else if (wanted?.container) transaction.create(path, data, { mode: 'container' });
+  else transaction.create(path, data, { ttlMs: wanted?.ttlMs });
+}
+
+/** A transaction does not say which comparison failed. */
+async function findChanged(client: Client, batch: readonly Step[], call: CallOptions): Promise<Error> {
+  const guarded = batch.filter(({ current }) => current);
+  const stats = await Promise.all(guarded.map(({ path }) => client.exists(path, call)));
+  const index = stats.findIndex((stat, at) => stat === undefined || stat.mzxid > guarded[at]!.since);
+  const step = guarded[Math.max(index, 0)]!;
+  const stat = stats[Math.max(index, 0)];
+  return changed(step, !stat ? 'was deleted' : stat.czxid > step.since ? 'was deleted and created again' : 'was set');
+}
+
+function changed({ path, since }: Step, what: string): CommandError {
+  return new CommandError('CHANGED', `${path} ${what} after it was compared at zxid ${hexZxid(since)}`);
+}

@@ -1,0 +1,49 @@
+import { asText } from '../output/bytes.js';
+import type { JsonObject } from '../output/output.js';
+import type { Entry } from './entry.js';
+
+/** The value of `format`. A file that older releases would misread needs a new one. */
+export const FORMAT = 'zkl-export/1';
+
+/**
+ * Characters that JSON allows unescaped, but that terminals interpret or editors drop: controls,
+ * line separators, bidirectional marks, the byte-order mark and the replacement character.
+ */
+const INVISIBLE = /[\u007f-\u009f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff\ufffd]/g;
+
+/**
+ * Yields the text of an export in pieces. Each znode has its own line, and nothing depends on the
+ * time or the cluster, so equal subtrees give equal files.
+ *
+ * @param result - With `--json`, returns the fields that follow the znodes. The document is then
+ *   one line, like every other result.
+ */
+export function* exportText(entries: Iterable<Entry>, result?: () => JsonObject): Generator<string> {
+  const newline = result ? '' : '\n';
+  const indent = result ? '' : '\n  ';
+  yield `{"format": "${FORMAT}", "znodes": [`;
+  let separator = '';
+  for (const entry of entries) {
+    yield `${separator}${indent}${formatEntry(entry)}`;
+    separator = ',';
+  }
+  yield `${newline}]${result ? `, ${JSON.stringify({ ok: true, ...result() }).slice(1)}` : '}'}\n`;
+}
+
+function formatEntry({ path, data, container, ttlMs, hasAcl }: Entry): string {
+  let fields = `"path": ${quote(path.slice(1) || '.')}, ${formatValue(data)}`;
+  if (container) fields += ', "container": true';
+  if (ttlMs !== undefined) fields += `, "ttlMs": ${ttlMs}`;
+  if (hasAcl) fields += ', "hasAcl": true';
+  return `{${fields}}`;
+}
+
+function formatValue(data: Entry['data']): string {
+  if (!data) return '"value": null';
+  const text = data.includes(0) ? undefined : asText(data);
+  return text === undefined ? `"valueBase64": "${Buffer.from(data).toString('base64')}"` : `"value": ${quote(text)}`;
+}
+
+function quote(text: string): string {
+  return JSON.stringify(text).replace(INVISIBLE, (mark) => `\\u${mark.charCodeAt(0).toString(16).padStart(4, '0')}`);
+}

@@ -1,0 +1,172 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { symlink } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Cleanup } from '../support/cleanup.js';
+import { startZkl } from './run-zkl.js';
+import { numbered, type Site, startSite } from './transfer-site.js';
+
+const cleanup = new Cleanup();
+let site: Site;
+beforeAll(async () => void (site = await startSite(cleanup)));
+afterAll(() => cleanup[Symbol.asyncDispose]());
+
+test('a dry run prints a diff and writes nothing; --check exits with 4 until it is applied', async () => {
+  const root = await site.tree({ file: 'a\nb\nc\n', old: '\x1b[2J', port: '80', same: '' });
+  const directory = await site.files({ file: 'a\nB\r\nc\n', 'new\u202e': Buffer.from([0xff]), port: '80\n', same: '' });
+  const before = await site.dump(root);
+  const { code, stdout } = await site.run(['apply', directory, root, '--prune', '--dry-run']);
+  expect(code).toBe(0);
+  expect(stdout.replaceAll(root, '').replace(/zxid .*\n$/, '')).toBe(String.raw`update /file
+  @@ -1,3 +1,3 @@
+   a
+  -b
+  +B\r
+   c
+create /new\u{202e}
+  +1 bytes 0xff
+delete /old
+  -"\u{1b}[2J"
+update /port
+  -"80"
+  +"80\n"
+dry run: 1 to create, 2 to update, 1 to delete
+`);
+  const check = await site.run(['apply', directory, root, '--check', '--json']);
+  expect(check.code).toBe(4);
+  expect(check.lines().slice(-2)).toMatchObject([
+    { change: 'update', path: `${root}/port`, before: { value: '80' }, after: { value: '80\n' } },
+    { dryRun: true, created: 1, updated: 2, deleted: 0, unchanged: 2 },
+  ]);
+  expect(await site.dump(root)).toEqual(before);
+  expect((await site.run(['apply', directory, root])).stderr).toContain(`does not have 1 znode (${root}/old)`);
+  expect((await site.run(['apply', directory, root, '--check'])).code).toBe(0);
+});
+
+test.each([
+  ['a', 'was set', (path: string) => site.client.set(path, 'theirs')],
+  ['a', 'was deleted after', (path: string) => site.client.delete(path)],
+  [
+    'a',
+    'was deleted and created again',
+    (path: string) => site.client.transaction().delete(path).create(path, '1').commit(),
+  ],
+  ['new', 'was created', (path: string) => site.client.create(path, 'theirs')],
+  ['old', 'was set', (path: string) => site.client.set(path, 'theirs')],
+  ['old', 'has a new child', (path: string) => site.client.create(`${path}/theirs`)],
+])('nothing is written if %s %s the diff, in the same run or since --base', async (name, what, change) => {
+  const directory = await site.files({ a: '2', b: '2', new: '2' });
+  for (const isOneRun of [true, false]) {
+    const root = await site.tree({ a: '1', b: '1', old: '1' });
+    const words = ['apply', directory, root, '--prune'];
+    const base = ['--base', String((await site.run([...words, '--dry-run', '--json'])).lines().at(-1)?.zxid)];
+    let theirs: unknown;
+    const act = async (): Promise<void> => {
+      await change(`${root}/${name}`);
+      theirs = await site.dump(root);
+    };
+    if (!isOneRun) await act();
+    const { code, stderr } = await (isOneRun ? site.run(words, { beforeCommit: act }) : site.run([...words, ...base]));
+    expect([code, stderr]).toEqual([1, expect.stringContaining(`CHANGED  ${root}/${name} ${what}`)]);
+    expect(await site.dump(root)).toEqual(theirs);
+  }
+});
+
+test('hidden files and backups are skipped, and such znodes are not pruned', async () => {
+  const files = { a: '1', '.git/HEAD': 'x', '.env': 'x', 'a~': 'x', '#a#': 'x', 'a.bak': 'x', 'Thumbs.db': 'x' };
+  const [directory, root] = [await site.files(files), await site.tree({ a: '0', '.own': null, '.own/child': 'kept' })];
+  expect((await site.run(['apply', directory, root, '--prune'])).stderr).toContain('Skipped 5 hidden or backup files');
+  expect(await site.dump(root)).toEqual({ '.': null, a: '1', '.own': null, '.own/child': 'kept' });
+  await site.run(['apply', directory, root, '--prune', '--all']);
+  expect(await site.dump(root)).toEqual({ ...files, '.': null, '.git/HEAD': undefined });
+});
+
+test('a directory without .value keeps the data of its znode, unless pruning', async () => {
+  const [directory, root] = [await site.files({ 'a/b': '1' }), await site.tree({ a: 'own' })];
+  await site.run(['apply', directory, root]);
+  expect(await site.dump(root)).toEqual({ '.': null, a: 'own', 'a/b': '1' });
+  await site.run(['apply', directory, root, '--prune']);
+  expect(await site.dump(root)).toEqual({ '.': null, a: null, 'a/b': '1' });
+});
+
+test('files are stored byte for byte, and --text gives the same value for every editor', async () => {
+  const binary = Buffer.from('a\0\r\n');
+  const files = { unix: 'a\nb\n', windows: '\ufeffa\r\nb\r\n', wide: Buffer.from('\ufeffa\r\nb', 'utf16le'), binary };
+  const [directory, root] = [await site.files(files), site.newPath()];
+  expect((await site.run(['apply', directory, root])).stderr).toContain('byte-order mark in 2 files');
+  expect(await site.dump(root)).toMatchObject({ unix: 'a\nb\n', windows: '\xef\xbb\xbfa\r\nb\r\n' });
+  await site.run(['apply', directory, root, '--text']);
+  expect(await site.dump(root)).toEqual({ '.': null, unix: 'a\nb', windows: 'a\nb', wide: 'a\nb', binary: 'a\0\r\n' });
+});
+
+test('a mounted ConfigMap is read through its links', async () => {
+  const [directory, root] = [await site.files({ '..2026_01_01/key': 'value' }), site.newPath()];
+  await symlink('..2026_01_01', join(directory, '..data'));
+  await symlink('..data/key', join(directory, 'key'));
+  await symlink('key', join(directory, '..2026_01_01/alias'));
+  await site.run(['apply', directory, root]);
+  expect(await site.dump(root)).toEqual({ '.': null, key: 'value', alias: 'value' });
+});
+
+test('a directory that cannot be applied changes nothing, and the error names the file', async () => {
+  const linked = async (target: string): Promise<string> => {
+    const directory = await site.files({ a: '1' });
+    await symlink(target, join(directory, 'link'));
+    return directory;
+  };
+  const root = site.newPath();
+  for (const [directory, message] of [
+    [join(site.directory, 'typo'), 'typo: cannot be read: no such file or directory'],
+    [join(await site.files({ a: '1' }), 'a'), 'a: not a directory'],
+    [await site.files({ a: '1', 'z\x1b': '' }), 'z\\u{1b}: cannot be a znode'],
+    [await site.files({ a: '1', big: Buffer.alloc(1_048_577) }), 'big: 1048577 bytes are too many'],
+    [await linked('missing'), 'link: cannot be read'],
+    [await linked('.'), 'link: a symbolic link to its own ancestor'],
+    [await linked(await site.files({ other: '1' })), 'which is outside the directory'],
+  ] as const) {
+    const { code, stderr } = await site.run(['apply', directory, root, '--prune']);
+    expect([code, stderr]).toEqual([2, expect.stringContaining(message)]);
+  }
+  expect(await site.client.exists(root)).toBeUndefined();
+});
+
+test('pruning with an empty or unrelated directory, or at the root, requires --force', async () => {
+  const root = await site.tree({ a: '1' });
+  const empty = await site.files({});
+  for (const [directory, path] of [
+    [empty, root],
+    [await site.files({ 'README.md': '' }), root],
+    [await site.files({ [`${root}/a`]: '1' }), '/'],
+  ] as const)
+    expect((await site.run(['apply', directory, path, '--prune'])).stderr).toContain('PRUNE_REFUSED');
+  expect(await site.dump(root)).toEqual({ '.': null, a: '1' });
+  await site.run(['apply', empty, root, '--prune', '--force']);
+  expect(await site.dump(root)).toEqual({ '.': null });
+});
+
+test('ephemeral znodes and their parents are neither pruned nor overwritten', async () => {
+  const root = await site.tree({ a: '1', locks: null, 'locks/free': null, 'locks/held': null });
+  await using session = await site.client.session();
+  await session.create(`${root}/locks/held/me`, 'x', { mode: 'ephemeral' });
+  expect((await site.run(['apply', await site.files({ a: '2' }), root, '--prune'])).code).toBe(0);
+  const expected = { '.': null, a: '2', locks: null, 'locks/held': null, 'locks/held/me': 'x' };
+  expect(await site.dump(root)).toEqual(expected);
+  const refused = await site.run(['apply', await site.files({ a: '3', 'locks/held/me': 'y' }), root]);
+  expect([refused.code, refused.stderr]).toEqual([1, expect.stringContaining('EPHEMERAL_ZNODE')]);
+  expect(await site.dump(root)).toEqual(expected);
+});
+
+test('a closed pipe never makes unfinished work look like success', async () => {
+  const withClosedPipe = async (...words: string[]): Promise<unknown> => {
+    const { command, args, options } = startZkl.commandLine([...words, '--endpoints', site.endpoint]);
+    const child = spawn(command, args, { ...options, stdio: ['ignore', 'pipe', 'ignore'] });
+    child.stdout.destroy();
+    return (await once(child, 'close'))[0];
+  };
+  const [directory, root] = [await site.files({ a: '1' }), site.newPath()];
+  expect(await withClosedPipe('apply', directory, root, '--check')).toBe(4);
+  expect(await withClosedPipe('apply', directory, root)).toBe(0);
+  expect(await site.dump(root)).toEqual({ '.': null, a: '1' });
+  expect(await withClosedPipe('cp', await site.tree(numbered(1_100)), site.newPath(), '--json')).toBe(3);
+});
