@@ -50,7 +50,7 @@ export function duration(name: string, maxMs: number, minMs = 1): (text: string)
   };
 }
 
-/** Returns a parser that converts a size (`500`, `100k`, `1.5MiB`) to bytes. It throws UsageError. */
+/** Returns a parser that converts a size (`500`, `100k`, `1.5MiB`) to bytes, or throws. */
 export function byteSize(name: string): (text: string) => number {
   return (text) => {
     const [, number, unit = ''] = /^(\d{1,15}(?:\.\d{1,3})?) ?(?:([kmg])i?)?b?$/i.exec(text) ?? [];

@@ -6,7 +6,7 @@ const PROGRESS_INTERVAL_MS = 2_000;
 const EXAMPLES_MAX = 3;
 const CHUNK_CHARS = 65_536;
 
-/** Returns a function that prints `describe(count)` to standard error, at most every two seconds. */
+/** Returns a function that prints `describe(count)` as a note, at most every two seconds. */
 export function progress(output: Output, describe: (count: number) => string): (count: number) => void {
   let dueMs = performance.now() + PROGRESS_INTERVAL_MS;
   return (count) => {

@@ -147,7 +147,7 @@ async function showUsage(context: Context, root: string, options: Options): Prom
   );
 }
 
-/** Adds up parts that are in tree order, and yields the total of each path after its descendants. */
+/** Adds up parts in tree order, and yields the total of each path after its descendants. */
 function* sumSubtrees(parts: Iterable<Usage>): Generator<Usage> {
   const open: Usage[] = [];
   const close = (): Usage => {

@@ -42,7 +42,7 @@ export async function diffLines(
 
 type Value = Uint8Array | null | undefined;
 
-/** Texts of several lines are compared line by line. Other values are quoted, to show whitespace. */
+/** Compares texts of several lines line by line. Other values are quoted, to show whitespace. */
 function compare(before: Value, after: Value, patch: typeof structuredPatch): string[] {
   if (!before && !after) return [];
   const [old, text] = [before ? asText(before) : '', after ? asText(after) : ''];
