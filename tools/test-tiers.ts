@@ -53,6 +53,7 @@ export const NIGHTLY_FILES: readonly string[] = [
   'tests/upgrade/locks.test.ts',
   'tests/upgrade/old-clients.test.ts',
   'tests/upgrade/other-cluster.test.ts',
+  'tests/upgrade/parents.test.ts',
   'tests/zookeeper/applications/clickhouse.test.ts',
   'tests/zookeeper/applications/patroni.test.ts',
   'tests/zookeeper/clients/go-and-tls.test.ts',

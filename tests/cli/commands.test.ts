@@ -54,6 +54,14 @@ describe('one-shot commands', () => {
     );
   });
 
+  test('create -p and put create the missing parents, and the error of a plain create says so', async () => {
+    const lines = ['create /p/a/b', 'create -p /p/a/b x', 'cd /p', 'put c/d 1', 'put c/d 2', 'get c/d', 'put c/d'];
+    const { stdout, stderr } = await shell(lines);
+    expect(stderr).toMatch(/^NO_NODE {2}There is no znode \/p\/a, .* use `create -p`\.\n/);
+    expect(stdout).toMatch(/^created \/p\/a\/b\n.*^created \/p\/c\/d\n.*^set \/p\/c\/d\n.*^"2"\n/ms);
+    expect(stderr).toContain("missing required argument 'data'");
+  });
+
   test('an error tells what happened, that nothing was written, and what to do; the exit code is not 0', async () => {
     const missing = await one(['get', '/nowhere']);
     expect([missing.code, missing.stdout]).toEqual([1, '']);

@@ -117,18 +117,22 @@ const transaction = fc.tuple(step, step, step).map(([{ path }, one, other]): Com
   else: [other],
 }));
 
+const withParents = fc
+  .tuple(step, fc.constantFrom('put', 'createWithParents'))
+  .map(([one, kind]): Command => ({ ...one, kind }));
+
 /** The paths that a command would read or change. */
 function touched(one: Command | TransactionOperation): string[] {
   if (one.kind === 'transaction')
     return [...one.compares.map(({ path }) => path), ...[...one.then, ...one.else].flatMap(touched)];
   if (!('path' in one) || (one.kind === 'exists' && one.path === '/')) return [];
-  return [one.kind === 'create' && isSequential(one.mode) ? `${one.path}0` : one.path];
+  return ['mode' in one && isSequential(one.mode) ? `${one.path}0` : one.path];
 }
 
 const rights: FuzzTarget = {
   name: 'server-rights',
   covers: inAuth('missing-rights'),
-  valid: fc.oneof(step, transaction).map((command) => encodeCommand(command)),
+  valid: fc.oneof(step, withParents, transaction).map((command) => encodeCommand(command)),
   run: (input) => {
     const reader = new CommandReader();
     if (!reader.read(input, 0, input.length)) return 'malformed';

@@ -25,7 +25,7 @@ function bundle(entry: string, format: 'esm' | 'iife' = 'esm', target = 'esnext'
 }
 
 describe('the entry for browsers', () => {
-  it('is bundled without any module of Node.js, into 61 KB with gzip', async () => {
+  it('is bundled without any module of Node.js, into 62 KB with gzip', async () => {
     const { metafile, outputFiles } = await bundle('./index.ts');
     const inputs = Object.keys(metafile.inputs);
     expect(
@@ -36,7 +36,7 @@ describe('the entry for browsers', () => {
     // The client takes its descriptors from @zkl/protocol/lean alone.
     expect(inputs.filter((input) => input.includes('/gen/zkl/'))).toEqual([]);
     expect(outputFiles[0]!.text, 'encoders that only servers need').not.toContain('case"raiseLevel"');
-    expect(gzipSync(outputFiles[0]!.contents).byteLength).toBeLessThanOrEqual(61_000);
+    expect(gzipSync(outputFiles[0]!.contents).byteLength).toBeLessThanOrEqual(62_000);
   });
 
   it('has the code for telemetry only in the entry for that, and nothing of OpenTelemetry', async () => {

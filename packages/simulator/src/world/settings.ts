@@ -108,6 +108,8 @@ export interface WorldSettings {
   readonly sessionEndEveryMs: number;
   /** Whether clients make znodes with a time to live. */
   readonly ttls: boolean;
+  /** Whether clients call `put`, and `create` with `parents`. */
+  readonly parents: boolean;
   /** Ephemerals that go together with their session: those above it go in steps before. */
   readonly ephemeralsTogether: number;
   /** How many clients talk to one server only, whatever it is. */
@@ -188,6 +190,8 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
     mirrors: random.chance(0.4),
     sessionEndEveryMs: drawSessionEndEveryMs(seed),
     ttls: later.chance(0.3),
+    // Planted bugs name the seeds that find them, which another actor would change.
+    parents: new Random(seed, 3_202).chance(0.2) && (options.plantedBugs?.size ?? 0) === 0,
     ephemeralsTogether: later.pick([1, 2, 4, 10_000]),
     slips: later.chance(0.2) ? [later.pick(SLIPS), later.pick(SLIPS)] : [],
     slipEvery: UNITS_PER_TICK * later.pick([10, 30]),
@@ -268,6 +272,7 @@ function drawMixed(seed: number, servers: number | undefined): Partial<WorldSett
     elections: false,
     mirrors: false,
     ttls: false,
+    parents: false,
     sessionEndEveryMs: 0,
     snapshotEveryBytes: random.pick([2_000, 8_000, 1 << 20]),
     safetyMs: random.pick([1_000, 1_000, 2_000]),

@@ -1,6 +1,7 @@
 import type { WorldClient } from '../client.js';
 import { makeCall } from './call.js';
 import { mirrorActor } from './mirror-actor.js';
+import { parentsActor } from './parents-actor.js';
 import { sessionActor } from './session-actor.js';
 import { ttlActor } from './ttl-actor.js';
 import { watchActor } from './watch-actor.js';
@@ -14,6 +15,7 @@ export function startActors(client: WorldClient): void {
     for (let n = 1; n <= settings.actors; n++)
       client.act(`calls ${n}`, () => callsActor(client, client.client, 'client'));
     client.act('sessions', () => sessionActor(client));
+    if (settings.parents) client.act('parents', () => parentsActor(client));
     if (settings.ttls) client.act('times to live', () => ttlActor(client));
     if (settings.mirrors) client.act('mirror', () => mirrorActor(client));
     // They go on for as long as the client lives: in the end they must have caught up.

@@ -1,0 +1,48 @@
+import { createClient as createRpcClient } from '@connectrpc/connect';
+import { createClient } from '@zkl/client-sdk';
+import { ZnodeService } from '@zkl/protocol';
+import { expect, it } from 'vitest';
+import { connectTo, detailOf } from '../edge/clients.js';
+import { Cleanup } from '../support/cleanup.js';
+import { PATIENCE_MS, until } from '../support/until.js';
+import { MixedCluster } from './mixed-cluster.js';
+import { thisRelease } from './programs.js';
+import { isInHistory, ReleaseSource } from './release-source.js';
+
+const RELEASE = { name: '0.2.0', commit: '04a1b83' };
+
+it.skipIf(!isInHistory(RELEASE.commit))(
+  'put and parents work through an upgraded server, and release 0.2 rejects them cleanly',
+  async () => {
+    await using cleanup = new Cleanup();
+    const source = await ReleaseSource.of(RELEASE.commit);
+    cleanup.add(() => source.remove());
+    const file = await source.program('server', 'packages/server/src/bin/zkl-server.ts');
+    const cluster = cleanup.use(await MixedCluster.start({ release: RELEASE.name, namesHistory: true, file }));
+    const leader = await cluster.leader();
+    const upgraded = (leader % 3) + 1;
+    await cluster.stop(upgraded);
+    await cluster.spawn(upgraded, thisRelease(process.env['ZKL_SERVER_PROGRAM'] as string));
+    await cluster.counts(upgraded);
+    const clientOf = (id: number) =>
+      cleanup.use(createClient({ endpoints: [cluster.endpoints[id - 1]!], discover: false, timeoutMs: PATIENCE_MS }));
+    const znodesOf = (id: number) =>
+      createRpcClient(ZnodeService, connectTo(cleanup, `http://${cluster.endpoints[id - 1]}`));
+    const [old, current] = [clientOf(leader), clientOf(upgraded)];
+
+    expect(await current.put('/a/b/c', '1')).toMatchObject({ created: true });
+    await current.create('/d/e', '2', { parents: true });
+    // The writes behind a rejected one are still applied.
+    const calls = [old.put('/f/g', '3'), old.create('/f/g', '3', { parents: true }), old.set('/a/b/c', '4')];
+    const rejected = { reason: { code: 'UNIMPLEMENTED', outcome: 'rejected' } };
+    expect(await Promise.allSettled(calls)).toMatchObject([rejected, rejected, { value: { stat: { version: 1 } } }]);
+
+    const request = { path: '/f/g', parents: true };
+    expect(await detailOf(znodesOf(leader).create(request))).toMatchObject({ code: 'NO_NODE' });
+    const withId = { ...request, writeId: { clientId: 'c', requestId: 1n } };
+    expect(await detailOf(znodesOf(upgraded).create(withId))).toMatchObject({ code: 'UNIMPLEMENTED' });
+    expect(await old.exists('/f')).toBeUndefined();
+    await until(() => cluster.equalStates());
+  },
+  240_000,
+);
