@@ -134,6 +134,16 @@ describe.each([3, 2])('at feature level %i', (level) => {
     ]);
   });
 
+  it('puts the largest value, and explains why a larger one or a deeper path fails', async () => {
+    for (const created of [true, false])
+      expect(await ops.put('/large/a', new Uint8Array(1 << 20))).toMatchObject({ created });
+    const large = await failure(ops.put('/larger/a', new Uint8Array((1 << 20) + 1)));
+    expect(large).toMatchObject({ code: 'VALUE_TOO_LARGE', outcome: 'rejected' });
+    expect(await ops.exists('/larger')).toBeUndefined();
+    const { message } = await failure(ops.put('/deep'.repeat(65), 'x'));
+    expect(message).toMatch(level < 3 ? /^UNIMPLEMENTED.*feature level/ : /^TOO_MANY_NODES.*over 64 components/);
+  });
+
   it('creates a missing chroot, and writes typed values', async () => {
     const node = clientOf('ops', { chroot: '/tenant/app' }).node('/limits/eu', jsonCodec<{ rps: number }>());
     await node.put({ rps: 1 });
