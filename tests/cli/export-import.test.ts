@@ -1,5 +1,7 @@
+import { execFile } from 'node:child_process';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { requests } from '@zkl/zookeeper/testing';
 import fc from 'fast-check';
@@ -7,7 +9,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fileWith, startGuarded, tokenOf } from '../auth/support.js';
 import { Cleanup } from '../support/cleanup.js';
 import { openSession } from '../zookeeper/harness.js';
-import { zkl } from './run-zkl.js';
+import { startZkl, zkl } from './run-zkl.js';
 import { type Contents, numbered, runInProcess, type Site, startSite } from './transfer-site.js';
 
 const cleanup = new Cleanup();
@@ -198,6 +200,13 @@ test('an interrupted import exits with 3, and a second attempt finishes it', asy
   ]);
   expect((await site.run(words)).stdout).toContain('477 created, 0 updated, 0 deleted, 1024 unchanged');
   expect(await site.dump(to)).toEqual(await site.dump(from));
+});
+
+test('an export that does not fit into its output file fails, even in its last write', async () => {
+  const { command, args, options } = startZkl.commandLine(['export', await site.tree({ a: 'x'.repeat(5_000) })]);
+  const script = `trap '' XFSZ; ulimit -f 1; exec "$@" --endpoints ${site.endpoint} > "$0"`;
+  const run = promisify(execFile)('sh', ['-c', script, join(site.directory, 'cut.json'), command, ...args], options);
+  await expect(run).rejects.toMatchObject({ code: 1, stderr: expect.stringContaining('is incomplete') as unknown });
 });
 
 test('a transaction is split if the servers have a lower size limit', async () => {

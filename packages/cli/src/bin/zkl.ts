@@ -8,6 +8,10 @@ import { main } from '../main.js';
 for (const stream of [process.stdout, process.stderr]) {
   stream.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code === 'EPIPE' && stream === process.stdout) process.exit();
+    if (stream === process.stdout && ['ENOSPC', 'EDQUOT', 'EFBIG'].includes(error.code ?? '')) {
+      console.error(`zkl: the output is incomplete, because it cannot be written: ${error.message}`);
+      process.exit(process.exitCode ?? 1);
+    }
     if (error.code !== 'EPIPE' && error.code !== 'EIO') throw error;
   });
 }

@@ -37,16 +37,19 @@ export function showNotes(output: Output, notes: readonly string[]): void {
   for (const note of notes) output.note(`${output.style.warn('note')}  ${showName(note)}`);
 }
 
-/** Joins small pieces of text, so that a million lines do not cost a million system calls. */
+/** Joins the pieces of some lines, so that a million of them do not cost a million system calls. */
 export function* inChunks(pieces: Iterable<string>): Generator<string> {
   let chunk = '';
   for (const piece of pieces) {
+    if (chunk.length >= CHUNK_CHARS) {
+      yield chunk;
+      chunk = '';
+    }
     chunk += piece;
-    if (chunk.length < CHUNK_CHARS) continue;
-    yield chunk;
-    chunk = '';
   }
-  if (chunk !== '') yield chunk;
+  // Node.js ignores a short write to a redirected standard output. Writing the final newline on its
+  // own turns a disk that fills up during the last chunk into an error.
+  if (chunk !== '') yield* [chunk.slice(0, -1), chunk.slice(-1)];
 }
 
 /** Prints a text of any length, no faster than it is read. */
