@@ -93,12 +93,15 @@ async function ask(
   const reply = await exchange(session, path, body, headers);
   const end = reply.trailers['grpc-status'] === undefined ? reply.headers : reply.trailers;
   const details = end['grpc-status-details-bin'];
+  const detail = details === undefined ? undefined : detailIn(Buffer.from(String(details), 'base64'));
+  const { code, retryable = false } = (detail ?? {}) as { code?: string; retryable?: boolean };
+  expect([end['zkl-error-code'], end['zkl-error-retryable']]).toEqual([code, code && String(retryable)]);
   return {
     httpStatus: reply.headers[':status'],
     contentType: String(reply.headers['content-type']).replace(/\+proto$/, ''),
     status: end['grpc-status'],
     message: decodeURIComponent((end['grpc-message'] as string | undefined) ?? ''),
-    detail: details === undefined ? undefined : detailIn(Buffer.from(String(details), 'base64')),
+    detail,
     body: reply.body.byteLength === 0 ? undefined : messageIn(method.output, reply.body),
   };
 }

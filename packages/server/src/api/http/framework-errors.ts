@@ -2,6 +2,7 @@ import { toBinary } from '@bufbuild/protobuf';
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import { Code, encodeBinaryHeader } from '@connectrpc/connect';
 import type { UniversalServerResponse } from '@connectrpc/connect/protocol';
+import { findTrailerError } from '@connectrpc/connect/protocol-grpc';
 import { ErrorDetailSchema, type ErrorDetail } from '@zkl/protocol';
 import type { ErrorCode } from '@zkl/state-machine';
 import { errorDetail } from '../rpc/connect-error.js';
@@ -129,12 +130,24 @@ export function addGrpcDetail(trailer: Headers): void {
   const message = decodeURIComponent(trailer.get('grpc-message') ?? '');
   if (trailer.has('grpc-status-details-bin')) {
     trailer.set('grpc-message', encodeGrpcMessage(message));
+    const [detail] = findTrailerError(trailer)?.findDetails(ErrorDetailSchema) ?? [];
+    if (detail !== undefined) addPlainDetail(trailer, detail);
     return;
   }
   const typed = typedError(code, message, Code.Internal);
   trailer.set('grpc-status', String(typed.code));
   trailer.set('grpc-message', encodeGrpcMessage(typed.message));
   trailer.set('grpc-status-details-bin', encodeBinaryHeader(encodeStatus(typed)));
+  addPlainDetail(trailer, typed.detail);
+}
+
+/**
+ * Repeats the fields that a retry loop needs as text. Some gRPC libraries, such as Python's, cannot
+ * decode a typed detail without further packages.
+ */
+function addPlainDetail(trailer: Headers, { code, retryable }: ErrorDetail): void {
+  trailer.set('zkl-error-code', code);
+  trailer.set('zkl-error-retryable', String(retryable));
 }
 
 /**
