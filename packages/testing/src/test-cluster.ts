@@ -284,7 +284,12 @@ export class TestCluster implements AsyncDisposable {
     }
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** Closes the cluster's clients and stops its servers. `await using` calls this. */
+  async close(): Promise<void> {
     this.#stopWarning();
     this.heal();
     for (const server of this.servers) if (server.state === 'paused') server.resume();
