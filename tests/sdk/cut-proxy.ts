@@ -15,6 +15,8 @@ export class CutProxy implements AsyncDisposable {
   done = 0;
   /** While true no answer gets to a client, and requests go through as ever; until `cut`. */
   muted = false;
+  /** A request that contains this text sets `muted`, so its own response is the first one lost. */
+  muteAfter: string | undefined;
 
   private constructor(target: string) {
     const [host = '', port = ''] = target.split(':');
@@ -55,7 +57,10 @@ export class CutProxy implements AsyncDisposable {
         if (!this.#silent.delete(socket)) other.destroy();
       });
     }
-    client.on('data', (chunk) => this.#silent.has(client) || server.write(chunk));
+    client.on('data', (chunk) => {
+      if (this.muteAfter !== undefined && chunk.includes(this.muteAfter)) this.muted = true;
+      if (!this.#silent.has(client)) server.write(chunk);
+    });
     server.on('data', (chunk) => {
       if (this.#silent.has(server)) return;
       // The first answer is the server's HTTP/2 settings.

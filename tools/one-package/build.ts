@@ -17,7 +17,7 @@ mkdirSync('dist/cjs', { recursive: true });
 writeFileSync('dist/cjs/package.json', '{ "type": "commonjs" }\n');
 // esbuild runs in its own process, concurrently with the generation of the types.
 const code = makeCode(library, COMMANDS);
-await makeTypes(library, sourcesOf(packages));
+if (!process.argv.includes('--no-types')) await makeTypes(library, sourcesOf(packages));
 
 const { dependencies = {} } = readManifest('.');
 const peers = library.flatMap((entry) => entry.peers);

@@ -17,7 +17,7 @@ it('warns when fake timers stall the cluster', async () => {
   expect(warning).toContain('fake timers have replaced setImmediate');
 });
 
-it('serves calls under the fake timers that the README recommends', async () => {
+it('serves calls under the fake timers that the manual recommends', async () => {
   await using cluster = await startTestCluster({ servers: 1, timeoutMs: 60_000 });
   const client = cluster.client({ timeoutMs: 60_000 });
   vi.useFakeTimers({ toFake: ['Date', 'setTimeout', 'clearTimeout'], shouldAdvanceTime: true });

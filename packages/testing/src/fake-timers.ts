@@ -17,7 +17,7 @@ export function warnOfFakeTimers(): () => void {
     if (isPending) {
       clearInterval(timer);
       process.emitWarning(
-        'The test cluster is stalled, because fake timers have replaced setImmediate. Leave it real: see "Fake timers" in the README of @zkl/testing',
+        'The test cluster is stalled, because fake timers have replaced setImmediate. Leave it real: see "Fake timers" in docs/testing-your-app.md',
         { code: 'ZKL_FAKE_TIMERS' },
       );
       return;
