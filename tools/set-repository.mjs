@@ -17,7 +17,7 @@ for (const folder of [...workspaces, 'tools/release/zkl-server', '.']) {
   const manifest = JSON.parse(readFileSync(`${folder}/package.json`, 'utf8'));
   // The root is published as `zkl`, without its `private` field.
   if (manifest.private && folder !== '.') continue;
-  manifest.repository = { type: 'git', url: `git+${url}.git`, directory: folder };
+  manifest.repository = { type: 'git', url: `git+${url}.git`, directory: folder === '.' ? undefined : folder };
   manifest.homepage = `${url}/tree/${posix.join(`v${manifest.version}`, folder)}#readme`;
   manifest.bugs = { url: `${url}/issues` };
   writeFileSync(`${folder}/package.json`, `${JSON.stringify(manifest, null, 2)}\n`);
@@ -25,6 +25,7 @@ for (const folder of [...workspaces, 'tools/release/zkl-server', '.']) {
   const page = readFileSync(`${folder}/README.md`, 'utf8');
   const links = /(?<=\]\()(?![a-z]+:|#)[^)\s]+(?=\))/g;
   /** @param {string} target */
-  const whole = (target) => `${url}/blob/v${manifest.version}/${posix.join(folder, target)}`;
+  const whole = (target) =>
+    `${url}/${target.endsWith('.png') ? 'raw' : 'blob'}/v${manifest.version}/${posix.join(folder, target)}`;
   writeFileSync(`${folder}/README.md`, page.replace(links, whole));
 }
