@@ -6,6 +6,7 @@ import {
   type MessageInitShape,
   type MessageShape,
 } from '@bufbuild/protobuf';
+import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import {
   Client,
@@ -185,7 +186,9 @@ describe('reflection', () => {
     // The message holds no slash for gRPC to mangle; the path is in the typed detail.
     expect(error!.details).toMatch(/^NO_NODE: The znode/);
     const detail = error!.metadata.get('grpc-status-details-bin')[0] as Buffer;
-    const inner = detail.subarray(detail.indexOf('zkl.v1.ErrorDetail') + 'zkl.v1.ErrorDetail'.length + 2);
+    // The type's name is followed by a tag of one byte, and by the detail with its length.
+    const afterTag = detail.subarray(detail.indexOf('zkl.v1.ErrorDetail') + 'zkl.v1.ErrorDetail'.length + 1);
+    const inner = new BinaryReader(afterTag).bytes();
     expect(fromBinary(ErrorDetailSchema, inner)).toMatchObject({
       code: 'NO_NODE',
       number: -101,
