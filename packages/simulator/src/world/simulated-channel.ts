@@ -199,7 +199,7 @@ export class SimulatedChannel implements Channel {
       case 'message':
         return this.#streams.get(message.id)?.onMessage(message.bytes);
       case 'taken':
-        return this.#streams.get(message.id)?.onTaken(message.bytes);
+        return this.#streams.get(message.id)?.onTaken();
       case 'end': {
         const stream = this.#streams.get(message.id);
         this.#streams.delete(message.id);
@@ -244,6 +244,8 @@ class SimulatedStream implements ChannelStream {
   readonly #listener: StreamListener;
   readonly #bufferedBytesMax: number;
   readonly #hooks: StreamHooks;
+  /** The sizes of the messages that the server has yet to read, before hooks shorten them. */
+  readonly #sizes: number[] = [];
   #buffered = 0;
   #isFull = false;
   #isOver = false;
@@ -256,6 +258,7 @@ class SimulatedStream implements ChannelStream {
 
   send(message: Uint8Array): boolean {
     if (this.#isOver) return true;
+    this.#sizes.push(message.byteLength);
     this.#buffered += message.byteLength;
     this.#hooks.send(message.slice());
     if (this.#buffered > this.#bufferedBytesMax) this.#isFull = true;
@@ -282,8 +285,8 @@ class SimulatedStream implements ChannelStream {
     this.#listener.onMessage(bytes);
   }
 
-  onTaken(bytes: number): void {
-    this.#buffered -= bytes;
+  onTaken(): void {
+    this.#buffered -= this.#sizes.shift()!;
     if (!this.#isFull || this.#isOver || this.#buffered > 0) return;
     this.#isFull = false;
     this.#listener.onDrain();
