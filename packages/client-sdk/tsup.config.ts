@@ -12,6 +12,7 @@ const recipes = [
   'lock',
   'multi-lock',
   'only-one',
+  'partitions',
   'persistent-ephemeral',
   'queue',
   'read-write-lock',

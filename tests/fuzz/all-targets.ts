@@ -9,6 +9,7 @@ import { hostileServerTargets } from './targets/hostile-server.js';
 import { hostileWebTargets } from './targets/hostile-web.js';
 import { logStoreTargets } from './targets/log-store.js';
 import { memberListTargets } from './targets/member-list.js';
+import { partitionTargets } from './targets/partitions.js';
 import { peerTargets } from './targets/peer.js';
 import { peerControlTargets } from './targets/peer-control.js';
 import { stateMachineTargets } from './targets/state-machine.js';
@@ -36,6 +37,7 @@ export const allTargets: readonly FuzzTarget[] = [
   ...telemetryTargets,
   ...tlsTargets,
   ...clientTargets,
+  ...partitionTargets,
   ...hostileServerTargets,
   ...hostileWebTargets,
   ...endpointTargets,

@@ -8,6 +8,7 @@ import { Group } from '@zkl/client-sdk/recipes/group';
 import { LeaderElection } from '@zkl/client-sdk/recipes/leader-election';
 import { MultiLock } from '@zkl/client-sdk/recipes/multi-lock';
 import { onlyOne } from '@zkl/client-sdk/recipes/only-one';
+import { withPartitions } from '@zkl/client-sdk/recipes/partitions';
 import { enqueue, Queue } from '@zkl/client-sdk/recipes/queue';
 import { ReadWriteLock } from '@zkl/client-sdk/recipes/read-write-lock';
 import { runOnce } from '@zkl/client-sdk/recipes/run-once';
@@ -138,6 +139,10 @@ const RECIPES: Record<string, (path: string, session: Session, client: Client) =
     const group = new Group(session, path);
     await group.join(session, 'a');
     await group.follow().then(release);
+  },
+  partitions: (path, _, client) => {
+    const stop = new AbortController();
+    return withPartitions(client, path, 2, () => stop.abort(), { signal: stop.signal });
   },
   queue: async (path, session) => {
     const [item] = await Promise.all([new Queue(session, path).take(), enqueue(session, path, 'x')]);

@@ -29,8 +29,8 @@ export async function openPatiently(client: Pick<Client, 'session'>, options: Se
 }
 
 /** Waits between two attempts. Returns early if the signal is aborted. */
-export async function pause(signal: AbortSignal | undefined): Promise<void> {
-  using pausing = joinSignals([signal], PAUSE_MS);
+export async function pause(signal: AbortSignal | undefined, delayMs = PAUSE_MS): Promise<void> {
+  using pausing = joinSignals([signal], delayMs);
   await new Promise<void>((resolve) => {
     onAbort(pausing.signal, resolve);
   });

@@ -7,6 +7,7 @@ import { DoubleBarrier } from './double-barrier.js';
 import { LeaderElection, leaderTerms } from './leader-election.js';
 import { Lock } from './lock.js';
 import { MultiLock } from './multi-lock.js';
+import { withPartitions } from './partitions.js';
 import { Queue } from './queue.js';
 import { ReadWriteLock } from './read-write-lock.js';
 import { runOnce } from './run-once.js';
@@ -35,6 +36,7 @@ describe('a recipe refuses options that it does not have', () => {
     ['lead', both, () => new LeaderElection(session, '/a').lead(wrong)],
     ['leaders', 'signal', () => new LeaderElection(session, '/a').leaders(wrong).next()],
     ['leaderTerms', 'data, sessionTimeoutMs, signal', () => leaderTerms(client, '/a', wrong).next()],
+    ['withPartitions', 'signal, onError, data, sessionTimeoutMs', () => withPartitions(client, '/a', 1, work, wrong)],
     ['take', both, () => new Queue(session, '/a').take(wrong)],
     ['raise', 'ephemeral', () => new Barrier(client, '/a').raise(wrong)],
     ['wait', both, () => new Barrier(client, '/a').wait(wrong)],

@@ -1,0 +1,236 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Client } from '@zkl/client-sdk';
+import { Inspector } from '@zkl/client-sdk/inspect';
+import { withPartitions } from '@zkl/client-sdk/recipes/partitions';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { withResolvers } from '../../packages/client-sdk/src/signals/with-resolvers.js';
+import { Cluster } from '../support/cluster.js';
+import { NEVER_MS, PATIENCE_MS, until } from '../support/until.js';
+import { CutProxy } from './cut-proxy.js';
+import { TestWorkers, untilRevoked, type Owned } from './partition-workers.js';
+
+let cluster: Cluster;
+let client: Client;
+
+beforeAll(async () => {
+  cluster = await Cluster.start(3);
+  client = cluster.client({ timeoutMs: PATIENCE_MS });
+});
+afterAll(() => cluster[Symbol.asyncDispose]());
+
+const childrenOf = async (path: string): Promise<number> => (await client.exists(path))?.numChildren ?? 0;
+
+describe('rebalancing', () => {
+  it('moves only the partitions that a join or a leave requires', async () => {
+    await using group = new TestWorkers('/moves/orders');
+    const first = group.start(client, 12);
+    await group.untilCounts(12);
+    expect(new Set(first.owned.keys())).toEqual(new Set(Array(12).keys()));
+    group.start(client, 12);
+    await group.untilCounts(6, 6);
+    group.start(client, 12);
+    await group.untilCounts(4, 4, 4);
+    // The first worker is also the one that computes the assignment.
+    await first.stop();
+    await group.untilCounts(0, 6, 6);
+    expect(group.calls).toHaveLength(12 + 6 + 4 + 4);
+  });
+
+  it('keeps surplus workers as standbys', async () => {
+    await using group = new TestWorkers('/standby');
+    const first = group.start(client, ['only']);
+    await group.untilCounts(1);
+    const standby = group.start(client, ['only']);
+    await until(async () => (await childrenOf('/standby/workers')) === 2);
+    await first.stop();
+    await until(() => standby.owned.has('only'));
+    expect(group.calls).toHaveLength(2);
+  });
+
+  it('runs every listed partition during a rolling deploy, each on a worker that lists it', async () => {
+    await using group = new TestWorkers('/deploy');
+    const old = group.start(client, ['a', 'b', 'removed']);
+    await group.untilCounts(3);
+    const next = group.start(client, ['a', 'b', 'c', 'd', '__proto__']);
+    await group.untilCounts(3, 3);
+    expect([...next.owned.keys()].sort()).toEqual(['__proto__', 'c', 'd']);
+    await old.stop();
+    await group.untilCounts(0, 5);
+    expect(group.calls).toHaveLength(8);
+  });
+});
+
+describe('a handler', () => {
+  it('delays only its own handover until it finishes, and shows in the list of locks', async () => {
+    await using group = new TestWorkers('/slow');
+    const finish = withResolvers<void>();
+    const handler = (owned: Owned) => (owned.partition === 0 ? finish.promise : untilRevoked(owned));
+    const old = group.start(client, 2, { handler, data: 'old' });
+    await group.untilCounts(2);
+    let hasStopped = false;
+    void old.stop().then(() => (hasStopped = true));
+    const next = group.start(client, 2, { data: 'next' });
+    await until(async () => next.owned.has(1) && (await childrenOf('/slow/partitions/0')) === 2);
+    const { locks } = await new Inspector(client).listLocks('/slow');
+    const shown = locks.map(({ path, holders, waiters }) => [
+      path,
+      ...[...holders, ...waiters].map(({ data }) => new TextDecoder().decode(data)),
+    ]);
+    expect([hasStopped, next.owned.has(0)]).toEqual([false, false]);
+    finish.resolve();
+    expect(shown).toEqual([
+      ['/slow/partitions/0', 'old', 'next'],
+      ['/slow/partitions/1', 'next'],
+    ]);
+    await until(() => hasStopped && next.owned.has(0));
+  });
+
+  it('that returns early keeps its partition, and is not called again', async () => {
+    await using group = new TestWorkers('/early');
+    group.start(client, 2, { handler: () => undefined });
+    await group.untilCounts(2);
+    group.start(client, 2);
+    await group.untilCounts(1, 1);
+    expect(group.calls).toHaveLength(3);
+  });
+
+  it('that throws stops its worker, after the other handlers have finished', async () => {
+    await using group = new TestWorkers('/throws');
+    const [failure, fail] = [new Error('no database'), withResolvers<void>()];
+    let hasFinished = false;
+    const handler = async (owned: Owned): Promise<void> => {
+      if (owned.partition === 0) return fail.promise;
+      await untilRevoked(owned);
+      await client.exists('/');
+      hasFinished = true;
+    };
+    const worker = group.start(client, 2, { handler });
+    await group.untilCounts(2);
+    fail.reject(failure);
+    await expect(worker.finished).rejects.toBe(failure);
+    expect([hasFinished, await childrenOf('/throws/workers')]).toEqual([true, 0]);
+  });
+
+  it('that throws is called again if there is onError, which receives no aborts', async () => {
+    await using group = new TestWorkers('/retry');
+    const failures = [new Error('first'), new Error('second')];
+    const errors: unknown[] = [];
+    const handler = ({ partition, signal }: Owned): Promise<void> => {
+      if (partition === 0 && errors.length < 2) throw failures[errors.length]!;
+      return delay(NEVER_MS, undefined, { signal });
+    };
+    const worker = group.start(client, 2, { handler, onError: (...args) => void errors.push(args) });
+    await until(() => group.calls.length === 4 && worker.owned.size === 2);
+    await worker.stop();
+    expect(errors).toEqual(failures.map((failure) => [failure, 0]));
+  });
+
+  it('that throws after its signal was aborted does not stop its worker, unless onError throws', async () => {
+    await using group = new TestWorkers('/late');
+    const failure = new Error('flush failed');
+    const handler = (owned: Owned) => untilRevoked(owned).then(() => Promise.reject(failure));
+    const onError = (error: unknown): never => {
+      throw error;
+    };
+    group.start(client, 2, { handler });
+    await group.untilCounts(2);
+    const strict = group.start(client, 2, { handler, onError });
+    await group.untilCounts(1, 1);
+    await expect(strict.stop()).rejects.toBe(failure);
+    await group.untilCounts(2, 0);
+  });
+});
+
+describe('a worker', () => {
+  it('loses its partitions with its session, and joins again when its handlers have finished', async () => {
+    await using proxy = await CutProxy.start(cluster.endpoints[0]!);
+    await using cutOff = cluster.client({ endpoints: [proxy.address], discover: false });
+    await using group = new TestWorkers('/expiry');
+    const finish = withResolvers<void>();
+    const errors: unknown[] = [];
+    const handler = (owned: Owned) => finish.promise.then(() => untilRevoked(owned));
+    group.start(cutOff, 2, { sessionTimeoutMs: 1_500, handler, onError: (error) => void errors.push(error) });
+    await group.untilCounts(2);
+    proxy.muted = true;
+    group.start(client, 2);
+    await group.untilCounts(0, 2);
+    proxy.cut();
+    await until(() => errors.length === 2);
+    const workers = await childrenOf('/expiry/workers');
+    finish.resolve();
+    expect(workers).toBe(1);
+    expect(errors[0]).toMatchObject({ name: 'TimeoutError', message: expect.stringContaining('/expiry') as string });
+    await group.untilCounts(1, 1);
+  });
+
+  it('finishes when its client is closed', async () => {
+    await using group = new TestWorkers('/closed');
+    const own = cluster.client();
+    const worker = group.start(own, 2);
+    await group.untilCounts(2);
+    group.start(client, 2);
+    await group.untilCounts(1, 1);
+    await own.close();
+    await worker.finished;
+    await group.untilCounts(0, 2);
+  });
+
+  it('recovers when another client overwrites or deletes its znodes', async () => {
+    await using group = new TestWorkers('/damaged');
+    const worker = group.start(client, 2);
+    await group.untilCounts(2);
+    await client.create('/damaged/workers/note', 'not a worker');
+    await client.set('/damaged/workers', '{"assignment":7}');
+    await until(async () => (await client.get('/damaged/workers')).text().includes('worker-'));
+    await client.deleteRecursive('/damaged/partitions/0');
+    await until(() => group.calls.length === 3 && worker.owned.size === 2);
+    await client.deleteRecursive('/damaged');
+    await until(() => group.calls.length >= 5 && worker.owned.size === 2);
+  });
+
+  it('rejects with an error that no retry resolves, and leaves the group', async () => {
+    await using group = new TestWorkers('/quota');
+    await client.create('/quota');
+    await client.setQuota('/quota', { countHard: 6 });
+    await expect(group.start(client, 8).finished).rejects.toMatchObject({ code: 'QUOTA_EXCEEDED' });
+    expect(await childrenOf('/quota/workers')).toBe(0);
+  });
+
+  it('is not interrupted by the failure of the leader', async () => {
+    await using group = new TestWorkers('/failover');
+    group.start(client, 4);
+    await group.untilCounts(4);
+    const leader = await cluster.untilLeader();
+    await cluster.kill([leader]);
+    group.start(client, 4);
+    await group.untilCounts(2, 2);
+    expect(group.calls).toHaveLength(6);
+    await cluster.serve([leader]);
+  });
+});
+
+it.each<[message: string, path: unknown, partitions: unknown, handler?: unknown, options?: unknown]>([
+  ['Invalid path: "/"', '/', 1],
+  ['ends with /', '/invalid/', 1],
+  ['Invalid partitions: 0', '/invalid', 0],
+  ['Invalid partitions: 4097', '/invalid', 4_097],
+  ['Invalid partitions: "8"', '/invalid', '8'],
+  ['Invalid partitions: an array of length 0', '/invalid', []],
+  ['Invalid partition name: 1', '/invalid', [1]],
+  ['Invalid partition name: "a/b"', '/invalid', ['a/b']],
+  ['Invalid partition name: ".."', '/invalid', ['..']],
+  ['Invalid partition name: "é', '/invalid', ['é'.repeat(61)]],
+  ['"a" is listed twice', '/invalid', ['a', 'a']],
+  ['Invalid handler: an object', '/invalid', 1, {}],
+  ['Invalid options', '/invalid', 1, undefined, null],
+  ['Invalid onError', '/invalid', 1, undefined, { onError: true }],
+  ['Invalid data', '/invalid', 1, undefined, { data: 1 }],
+  ['Invalid sessionTimeoutMs', '/invalid', 1, undefined, { sessionTimeoutMs: 0 }],
+  ['Invalid retryDelayMs', '/invalid', 1, undefined, { retryDelayMs: -1 }],
+])('rejects invalid arguments: %s', async (message, path, partitions, handler = untilRevoked, options = {}) => {
+  const call = withPartitions as (...args: unknown[]) => Promise<void>;
+  await expect(call(client, path, partitions, handler, options)).rejects.toMatchObject({
+    code: 'BAD_ARGUMENTS',
+    message: expect.stringContaining(message) as string,
+  });
+});
