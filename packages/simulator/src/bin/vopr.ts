@@ -40,6 +40,8 @@ async function main(): Promise<void> {
     .option('--no-members', 'never change the members')
     .option('--zookeeper', 'worlds: add ZooKeeper clients to every seed (by default, to a share of them)')
     .option('--no-zookeeper', 'worlds: never add ZooKeeper clients')
+    .option('--partitions', 'worlds: add workers that share partitions to every seed (by default, to a share of them)')
+    .option('--no-partitions', 'worlds: never add workers that share partitions')
     .option('--trace', 'tell the story of the seed', false)
     .option('--minimise', 'find milder settings with which the seed still fails, and tell that story', false)
     .option('--history <file>', 'write what the clients of the seed (of nodes or a world) saw, as JSON lines')

@@ -101,6 +101,7 @@ export const WORLD_DESCRIPTIONS: BugDescriptions = {
   'sleep-is-not-counted': "The client's uptime clock stops while its machine is suspended.",
   'release-by-name': "Releasing a lock deletes whichever znode has the name of the holder's queue entry.",
   'token-does-not-grow': 'The session id is used as the fencing token.',
+  'partition-released-early': 'A revoked partition is handed over while its handler is still running.',
   'promises-not-compared': 'Peers do not report the promises that a server has forgotten.',
   'ids-not-compared': "Peers accept a server that has another cluster's data.",
   'limits-not-compared': 'Peers accept a server that has different limits.',

@@ -31,6 +31,7 @@ export interface Flags {
   readonly mixed: boolean;
   readonly members?: boolean;
   readonly zookeeper?: boolean;
+  readonly partitions?: boolean;
 }
 
 /** Does at one level what the command was asked for. Exit code 1 when a property did not hold. */
@@ -42,12 +43,13 @@ export class LevelCommand<S extends CommonSettings, R extends Run<S>, O extends 
   constructor(level: Level<S, R, O>, flags: Flags) {
     this.#level = level;
     this.#flags = flags;
-    const { servers, bugs, mixed, members, zookeeper } = flags;
+    const { servers, bugs, mixed, members, zookeeper, partitions } = flags;
     this.#draw = {
       servers,
       mixed,
       members,
       zookeeper,
+      partitions,
       plantedBugs: bugs === undefined ? undefined : new Set(bugs.split('+')),
     };
   }

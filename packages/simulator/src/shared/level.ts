@@ -25,6 +25,8 @@ export interface DrawOptions<S> {
   readonly members?: boolean | undefined;
   /** Worlds: whether there are ZooKeeper clients. By default there are in a share of the seeds. */
   readonly zookeeper?: boolean | undefined;
+  /** Worlds: whether clients share partitions. By default they do in a share of the seeds. */
+  readonly partitions?: boolean | undefined;
   /** Replaces what was drawn: for a bug that few runs would meet, and for the minimiser. */
   readonly override?: Partial<S> | undefined;
 }

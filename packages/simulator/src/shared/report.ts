@@ -11,12 +11,14 @@ export function describeAgain(
     mixed = false,
     members,
     zookeeper,
+    partitions,
   }: {
     readonly servers?: number;
     readonly bugs?: string;
     readonly mixed?: boolean;
     readonly members?: boolean;
     readonly zookeeper?: boolean;
+    readonly partitions?: boolean;
   } = {},
 ): string {
   const flags = [
@@ -25,6 +27,7 @@ export function describeAgain(
     mixed ? ' --mixed' : '',
     members === undefined ? '' : members ? ' --members' : ' --no-members',
     zookeeper === undefined ? '' : zookeeper ? ' --zookeeper' : ' --no-zookeeper',
+    partitions === undefined ? '' : partitions ? ' --partitions' : ' --no-partitions',
   ].join('');
   return `npm run vopr -- --level ${level} --seed ${seed}${flags} --trace`;
 }

@@ -2,7 +2,7 @@ import type { Block, LogWrite } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import type { WatchStep } from '@zkl/client-sdk';
 import type { CommittedLog, SessionLifetime } from '../shared/committed-log.js';
-import type { CallRecord, HoldRecord, RecordedClient, SessionRecord, WatchRecord } from './records.js';
+import type { CallRecord, HoldRecord, RecordedClient, SessionRecord, WatchRecord, WorkerRecord } from './records.js';
 import type { WorldHistory } from './client-history.js';
 import type { MemberLists } from './members/member-lists.js';
 import type { WorldServer } from './server.js';
@@ -41,6 +41,9 @@ export interface WorldChecker extends ZooKeeperChecker {
   onCall?(call: CallRecord): void;
   onStep?(watch: WatchRecord, step: WatchStep): void;
   onHeld?(hold: HoldRecord): void;
+  onWorker?(worker: WorkerRecord): void;
+  /** What has yet to happen after the faults have ended, or undefined if nothing has. */
+  pending?(): string | undefined;
   /** The whole of a mirror, after one of its steps. */
   onMirror?(client: RecordedClient, path: string, zxid: number, znodes: ReadonlyMap<string, string | null>): void;
   /** All faults have ended, and everything has settled. */

@@ -7,7 +7,7 @@ import type { ChannelHooks } from './channel-hooks.js';
 import { SimulatedChannel } from './simulated-channel.js';
 import type { CallServer } from './server-connection.js';
 import { VirtualProcess, type Machine } from './virtual-process.js';
-import type { CallRecord, HoldRecord, SessionRecord, WatchRecord } from './records.js';
+import type { CallRecord, HoldRecord, SessionRecord, WatchRecord, WorkerRecord } from './records.js';
 import type { WatchStep } from '@zkl/client-sdk';
 import { CLIENTS_FROM, type Party, type WorldNetwork } from './network.js';
 import type { WorldHistory } from './client-history.js';
@@ -45,6 +45,7 @@ export interface WorldClientSurroundings {
   onStep(watch: WatchRecord, step: WatchStep): void;
   onSession(session: SessionRecord): void;
   onHeld(hold: HoldRecord): void;
+  onWorker(worker: WorkerRecord): void;
   onMirror(client: WorldClient, path: string, zxid: number, znodes: ReadonlyMap<string, string | null>): void;
   count(what: string): void;
   violate(property: string, message: string): void;

@@ -102,6 +102,7 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
       onStep: (watch: WatchRecord, step: WatchStep) => this.each((checker) => checker.onStep?.(watch, step)),
       onSession: (session) => this.sessions.set(session.id, session),
       onHeld: (hold: HoldRecord) => this.each((checker) => checker.onHeld?.(hold)),
+      onWorker: (worker) => this.each((checker) => checker.onWorker?.(worker)),
       onMirror: (client, path, zxid, znodes) => this.each((checker) => checker.onMirror?.(client, path, zxid, znodes)),
     };
     this.faults = new WorldFaults({
@@ -222,6 +223,7 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
     this.faults.healAll();
     for (const client of this.#programs) client.stop();
     yield* this.#settle('after the faults have ended');
+    yield* this.until(() => this.#pending().length === 0, 'a recipe has not recovered');
     for (const client of this.#programs) client.lastCalls();
     yield* this.#settle('after the last calls');
     if (operator?.isCalm === false) {
@@ -321,6 +323,10 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
     );
   }
 
+  #pending(): string[] {
+    return this.checkers.flatMap((checker) => checker.pending?.() ?? []);
+  }
+
   #hasCaughtUp(): boolean {
     const { committed } = this;
     return this.#watches.every((watch) => {
@@ -350,7 +356,8 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
     const watches = this.#watches
       .filter(({ isOver }) => !isOver)
       .map(({ name, client, told }) => `${client.name} ${name} was told up to ${told?.toString(16) ?? 'nothing'}`);
-    return [...servers, ...(this.#members ? [this.#members.operator.describe()] : []), ...busy, ...watches].join('; ');
+    const operator = this.#members ? [this.#members.operator.describe()] : [];
+    return [...servers, ...operator, ...busy, ...watches, ...this.#pending()].join('; ');
   }
 
   #onApplied(server: WorldServer, block: Block, state: ZnodeStateMachine): void {

@@ -74,6 +74,7 @@ function* milderSettings(settings: WorldSettings): Iterable<Partial<WorldSetting
   for (const faults of withoutOneKind(settings.faults)) yield { faults };
   if (settings.actors > 1) yield { actors: 1 };
   if (settings.watches > 0) yield { watches: settings.watches - 1 };
+  if (settings.partitions !== undefined) yield { partitions: undefined };
   if (settings.mirrors) yield { mirrors: false };
   if (settings.sessionEndEveryMs > 0) yield { sessionEndEveryMs: 0 };
   if (settings.locks) yield { locks: false };

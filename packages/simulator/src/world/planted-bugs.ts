@@ -22,7 +22,8 @@ const bug = (
 
 /** A bug in how servers manage members. The seed draws the size of the cluster. */
 function memberBug(name: string, by: readonly string[], from: number): PlantedWorldBug {
-  return { switches: [name], from, within: 30, knownAs: '', by, override: { sessionEndEveryMs: 0 }, members: true };
+  const override = { sessionEndEveryMs: 0, partitions: undefined };
+  return { switches: [name], from, within: 30, knownAs: '', by, override, members: true };
 }
 
 /** A bug in how servers serve ZooKeeper clients. */
@@ -56,6 +57,7 @@ const SMALL: Partial<WorldSettings> = {
   thinkMs: 30,
   unaryShare: 0,
   ttls: false,
+  partitions: undefined,
   sessionEndEveryMs: 0,
   ephemeralsTogether: 10_000,
   slips: [],
@@ -218,6 +220,21 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
     189,
   ),
   bug('token-does-not-grow', 10, ['one-holder'], HOLDING),
+  bug('partition-released-early', 5, ['one-holder'], {
+    ...HOLDING,
+    locks: false,
+    faultEvery: 0,
+    partitions: {
+      count: 4,
+      workers: 1,
+      listsDiffer: false,
+      lifetimeMs: 500,
+      finishMs: 200,
+      failureRate: 0,
+      rebalanceDelayMs: 0,
+      retryDelayMs: 0,
+    },
+  }),
   bug('promises-not-compared', 5, ['who-forgot-is-repaired'], { ...MISTAKEN, slips: ['oldCopy'] }),
   bug(
     'ids-not-compared',

@@ -78,6 +78,17 @@ export interface HoldRecord {
   readonly isOver: () => boolean;
 }
 
+/** One call of `withPartitions`. */
+export interface WorkerRecord {
+  readonly name: string;
+  /** The partitions that it lists. */
+  readonly accepts: readonly number[];
+  /** False once it was asked to stop, or its process has died. */
+  readonly isRunning: () => boolean;
+  /** The partitions whose handlers were called, and whose signals are not aborted. */
+  readonly owned: ReadonlySet<number>;
+}
+
 /** A session as its client has it. */
 export interface SessionRecord {
   readonly client: RecordedClient;

@@ -5,6 +5,7 @@ import type { DrawOptions } from '../shared/level.js';
 import { drawWorldBounds, type WorldBounds } from './bounds.js';
 import { drawWorldMembers, type WorldMemberSettings } from './members/settings.js';
 import type { WorldNetworkSettings } from './network.js';
+import { drawPartitions, type PartitionSettings } from './partition-settings.js';
 import { FIRST_RELEASE, SECOND_RELEASE } from './releases.js';
 import { drawZooKeeper, type ZooKeeperSettings } from './zookeeper/settings.js';
 
@@ -74,6 +75,8 @@ export interface WorldSettings {
   readonly members: WorldMemberSettings | undefined;
   /** Undefined if there are no ZooKeeper clients. */
   readonly zookeeper: ZooKeeperSettings | undefined;
+  /** Undefined if the clients share no partitions. */
+  readonly partitions: PartitionSettings | undefined;
   /** The number of native clients. */
   readonly clients: number;
   readonly heartbeatMs: number;
@@ -162,6 +165,7 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
     servers: options.servers ?? servers,
     members: undefined,
     zookeeper: undefined,
+    partitions: drawPartitions(seed, options),
     clients: random.between(1, 4),
     heartbeatMs: random.between(25, Math.floor(electionTimeoutMs / 4)),
     electionTimeoutMs,

@@ -2,6 +2,7 @@ import type { WorldClient } from '../client.js';
 import { makeCall } from './call.js';
 import { mirrorActor } from './mirror-actor.js';
 import { parentsActor } from './parents-actor.js';
+import { partitionsActor, stopWorkers } from './partitions-actor.js';
 import { sessionActor } from './session-actor.js';
 import { ttlActor } from './ttl-actor.js';
 import { watchActor } from './watch-actor.js';
@@ -18,6 +19,8 @@ export function startActors(client: WorldClient): void {
     if (settings.parents) client.act('parents', () => parentsActor(client));
     if (settings.ttls) client.act('times to live', () => ttlActor(client));
     if (settings.mirrors) client.act('mirror', () => mirrorActor(client));
+    for (let n = 1; n <= (settings.partitions?.workers ?? 0); n++)
+      client.act(`worker ${n}`, () => partitionsActor(client, settings.partitions!));
     // They go on for as long as the client lives: in the end they must have caught up.
     for (let n = 1; n <= settings.watches; n++) {
       const [calls, lane] = client.random.chance(0.3) ? [client.listener, 'listener'] : [client.client, 'client'];
@@ -28,6 +31,7 @@ export function startActors(client: WorldClient): void {
 
 /** What every client does when all faults have ended: it must be served. */
 export function lastCalls(client: WorldClient): void {
+  stopWorkers(client);
   client.act('the last calls', async () => {
     for (let made = 0; made < 10; made++) {
       if (await makeCall(client, sequentialPlan({ client, calls: client.client, lane: 'client', path: '' }))) return;

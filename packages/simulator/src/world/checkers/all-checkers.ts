@@ -11,6 +11,7 @@ import { historyHolds } from './history-holds.js';
 import { memberChanges } from './member-changes.js';
 import { mirrorIsState } from './mirror-is-state.js';
 import { oneHolder } from './one-holder.js';
+import { partitionsAreShared } from './partitions-are-shared.js';
 import { realTimeOrder } from './real-time-order.js';
 import { sessionsEndInTime } from './sessions-end-in-time.js';
 import { watchesAreSlices } from './watches-are-slices.js';
@@ -34,6 +35,7 @@ export const ALL_WORLD_CHECKERS: readonly WorldCheckerFactory[] = [
   clientKnowsFirst,
   sessionsEndInTime,
   oneHolder,
+  partitionsAreShared,
   mirrorIsState,
   zookeeperOrder,
   zookeeperWrites,

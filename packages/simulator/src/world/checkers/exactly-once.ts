@@ -1,5 +1,6 @@
 import type { Change } from '../../shared/committed-log.js';
 import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
+import { PARTITIONS_PATH } from '../partition-settings.js';
 import type { CallRecord } from '../records.js';
 
 /** A call's write is in the history once, where its answer says; at most once when no answer came; never when it was rejected. */
@@ -14,7 +15,8 @@ export function exactlyOnce(world: WorldView): WorldChecker {
     onHealed: () => {
       const writes = new Map<string, Change[]>();
       for (const change of world.committed.changes) {
-        if (typeof change.data !== 'string') continue;
+        // The values of actors are unique, but the recipe `partitions` repeats its own.
+        if (typeof change.data !== 'string' || change.path.startsWith(PARTITIONS_PATH)) continue;
         const same = writes.get(change.data);
         if (same === undefined) writes.set(change.data, [change]);
         else same.push(change);

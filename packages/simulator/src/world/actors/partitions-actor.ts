@@ -1,0 +1,118 @@
+import type { Session, SessionOptions } from '@zkl/client-sdk';
+import { withPartitions, type OwnedPartition } from '@zkl/client-sdk/recipes/partitions';
+import { joinSignals, onAbort } from '@zkl/client-sdk/signals';
+import type { WorldClient } from '../client.js';
+import { PARTITIONS_PATH, type PartitionSettings } from '../partition-settings.js';
+import type { WorkerRecord } from '../records.js';
+
+const FAILURE = new Error('the handler fails on purpose');
+
+/** The workers that outlast the faults, so that the checker can wait for a balanced assignment. */
+const lastWorkers = new WeakMap<WorldClient, SimulatedWorker[]>();
+
+/** Replaces a worker again and again while the faults last, and leaves the last one running. */
+export async function partitionsActor(client: WorldClient, settings: PartitionSettings): Promise<void> {
+  for (;;) {
+    const worker = new SimulatedWorker(client, settings);
+    using lifetime = joinSignals([client.stopping.signal], client.random.below(2 * settings.lifetimeMs));
+    await untilAborted(lifetime.signal);
+    if (client.stopping.signal.aborted)
+      return void lastWorkers.set(client, [...(lastWorkers.get(client) ?? []), worker]);
+    await worker.stop();
+  }
+}
+
+/** Stops the client's remaining workers, which must finish in time. */
+export function stopWorkers(client: WorldClient): void {
+  for (const worker of lastWorkers.get(client) ?? []) client.act(`the end of ${worker.name}`, () => worker.stop());
+}
+
+class SimulatedWorker implements WorkerRecord {
+  readonly name: string;
+  readonly accepts: readonly number[];
+  readonly owned = new Set<number>();
+  readonly #client: WorldClient;
+  readonly #settings: PartitionSettings;
+  readonly #stop = new AbortController();
+  readonly #finished: Promise<void>;
+  #session: Session | undefined;
+
+  constructor(client: WorldClient, settings: PartitionSettings) {
+    const count = settings.listsDiffer ? client.random.between(1, settings.count) : settings.count;
+    this.name = `worker ${client.newValue()}`;
+    this.accepts = Array.from({ length: count }, (_, partition) => partition);
+    this.#client = client;
+    this.#settings = settings;
+    client.around.onWorker(this);
+    client.tell(`starts ${this.name} with ${count} partitions`);
+    const session = (options?: SessionOptions): Promise<Session> => this.#open(options);
+    this.#finished = withPartitions({ session }, PARTITIONS_PATH, count, (owned) => this.#handle(owned), {
+      signal: this.#stop.signal,
+      sessionTimeoutMs: client.around.settings.sessionTimeoutMs,
+      rebalanceDelayMs: settings.rebalanceDelayMs,
+      retryDelayMs: settings.retryDelayMs,
+      onError: (error) => {
+        if (error === FAILURE) client.around.count('partition handler failed');
+        else if ((error as Error).name === 'TimeoutError') client.around.count('partition handler overdue');
+        else throw error;
+      },
+    });
+    client.background(this.name, () => this.#finished);
+  }
+
+  readonly isRunning = (): boolean => this.#client.process.isAlive && !this.#stop.signal.aborted;
+
+  stop(): Promise<void> {
+    this.#client.tell(`stops ${this.name}`);
+    this.#stop.abort();
+    return this.#finished;
+  }
+
+  async #open(options: SessionOptions | undefined): Promise<Session> {
+    this.#session = await this.#client.client.session(options);
+    this.#client.noteSession(this.#session);
+    return this.#session;
+  }
+
+  #handle(owned: OwnedPartition<number>): Promise<void> {
+    const [client, session] = [this.#client, this.#session!];
+    const { partition, signal, token } = owned;
+    let isFinished = false;
+    client.tell(`${this.name} owns partition ${partition} with 0x${token.toString(16)}`);
+    client.around.count('partition owned');
+    client.around.onHeld({
+      client,
+      path: `${PARTITIONS_PATH}/partitions/${partition}`,
+      token: Number(token),
+      sessionId: Number(session.id),
+      isOver: () => (isFinished && signal.aborted) || client.isSessionOver(session),
+    });
+    this.owned.add(partition);
+    onAbort(signal, () => this.owned.delete(partition));
+    const working = this.#work(owned, session).finally(() => (isFinished = true));
+    const isPlanted = client.around.settings.plantedBugs.has('partition-released-early');
+    return isPlanted ? Promise.race([working, untilAborted(signal)]) : working;
+  }
+
+  async #work(owned: OwnedPartition<number>, session: Session): Promise<void> {
+    const client = this.#client;
+    const { random, stopping } = client;
+    const { failureRate, finishMs } = this.#settings;
+    if (random.chance(failureRate)) return;
+    const willFail = random.chance(failureRate);
+    for (let isAborted = false; !isAborted;) {
+      using step = joinSignals([owned.signal], 1 + random.below(400));
+      await untilAborted(step.signal);
+      const isOver = client.isSessionOver(session);
+      isAborted = owned.signal.aborted;
+      if (isOver && !isAborted)
+        client.around.violate('partition-signal-aborts', `${this.name} works on ${owned.partition} without a session`);
+      if (willFail && !stopping.signal.aborted) throw FAILURE;
+    }
+    if (finishMs > 0) await client.sleep(random.below(finishMs));
+  }
+}
+
+function untilAborted(signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => void onAbort(signal, resolve));
+}
