@@ -15,6 +15,7 @@ export type Project = 'unit' | 'integration' | 'isolated';
 
 /** Files that are too slow for every change. */
 export const NIGHTLY_FILES: readonly string[] = [
+  'benchmarks/src/interrupted.test.ts',
   'packages/simulator/src/world/rollback.test.ts',
   'packages/simulator/src/world/zookeeper/client.test.ts',
   'tests/auth/bodies.test.ts',

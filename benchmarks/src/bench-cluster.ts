@@ -1,4 +1,4 @@
-import { mkdtemp } from 'node:fs/promises';
+import { mkdtemp, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { startProcessCluster, type ProcessCluster } from '@zkl/cli/cluster';
@@ -10,19 +10,23 @@ export async function withCluster<T>(
   options: {
     readonly servers: number;
     readonly tls?: boolean | undefined;
+    /** The text of a policy file. Requires `tls`; the cluster's client is the caller `zkl:ops`. */
+    readonly policy?: string | undefined;
     readonly serverArgs?: readonly string[] | undefined;
     readonly environment?: Readonly<Record<string, string>> | undefined;
   },
   body: (cluster: ProcessCluster) => Promise<T>,
 ): Promise<T> {
   const folder = await mkdtemp(join(tmpdir(), 'zkl-bench-'));
-  const { servers: size, serverArgs = [], environment } = options;
+  const { servers: size, serverArgs = [], environment, policy } = options;
+  if (policy !== undefined) await writeFile(join(folder, 'policy.yaml'), policy);
   const server = await buildProgram('@zkl/server', 'zkl-server');
   try {
     const cluster = await startProcessCluster({
       folder,
       size,
       tls: options.tls,
+      policy: policy !== undefined,
       environment,
       serverProgram: server.program,
       serverArgs: ['--log-level', 'warn', ...serverArgs],

@@ -7,7 +7,7 @@
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp } from 'node:fs/promises';
 import { connect, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -24,6 +24,7 @@ import {
   WatchScope,
   ZnodeService,
 } from '@zkl/protocol';
+import { startReaper } from '../../tests/build/reaper.js';
 
 const SESSIONS = Number(process.argv[2] ?? 10_000);
 const WATCHERS = Number(process.argv[3] ?? 1_000);
@@ -214,24 +215,19 @@ async function fanOut(connections: Connections, index: number, label: string): P
   );
 }
 
+startReaper();
 const folder = await mkdtemp(join(tmpdir(), 'zkl-coordination-'));
-const servers = [1, 2, 3].map((id) => start(id, folder));
+for (const id of [1, 2, 3]) start(id, folder);
 const connections = new Connections();
-try {
-  for (const port of ports) {
-    for (let serving = 0; serving !== 1;) {
-      serving = await metric(port, 'zkl_serving').catch(() => 0);
-      await delay(50);
-    }
+for (const port of ports) {
+  for (let serving = 0; serving !== 1;) {
+    serving = await metric(port, 'zkl_serving').catch(() => 0);
+    await delay(50);
   }
-  const leader = (await Promise.all(ports.map((port) => metric(port, 'zkl_leading')))).indexOf(1);
-  await fanOut(connections, leader, 'the leader');
-  await fanOut(connections, (leader + 1) % 3, 'a follower');
-  await idleSessions(connections);
-} finally {
-  connections.close();
-  for (const server of servers) server.kill('SIGKILL');
-  await delay(100);
-  await rm(folder, { recursive: true, force: true });
 }
+const leader = (await Promise.all(ports.map((port) => metric(port, 'zkl_leading')))).indexOf(1);
+await fanOut(connections, leader, 'the leader');
+await fanOut(connections, (leader + 1) % 3, 'a follower');
+await idleSessions(connections);
+connections.close();
 process.exit(0);

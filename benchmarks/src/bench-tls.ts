@@ -1,6 +1,9 @@
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
+import nodeTls, { type EphemeralKeyInfo } from 'node:tls';
 import type { ProcessCluster } from '@zkl/cli/cluster';
-import { withCluster } from './bench-cluster.js';
+import { serverCpuMs, withCluster } from './bench-cluster.js';
 import { usageOf } from './compare/systems/usage.js';
 import { builtSdk } from './locks/built-sdk.js';
 import { Cleanup } from './locks/cleanup.js';
@@ -13,12 +16,22 @@ export interface BenchTlsOptions {
   readonly seconds: number;
   readonly clients: number;
   readonly kills: number;
+  /** The size of the policy in the cluster with TLS. Default: no policy. */
+  readonly grants?: number | undefined;
+  /** The key exchange that the clients offer. Default: that of the host's OpenSSL configuration. */
+  readonly ecdhCurve?: string | undefined;
 }
 
 type Settings = BenchTlsOptions & Pick<Sdk, 'createClient'>;
 
 /** The cluster in clear text, and the one with TLS. */
 type Pair<T> = readonly [T, T];
+
+interface Failover {
+  readonly elapsedMs: number;
+  /** The CPU time of the clients and the surviving servers. */
+  readonly cpuMs: number;
+}
 
 const WARM_UP_TURNS = 4;
 
@@ -28,12 +41,15 @@ const WARM_UP_TURNS = 4;
  */
 export async function benchTls(options: BenchTlsOptions, print: (line: string) => void): Promise<void> {
   await using cleanup = new Cleanup();
+  if (options.ecdhCurve !== undefined) nodeTls.DEFAULT_ECDH_CURVE = options.ecdhCurve;
+  const policy = options.grants === undefined ? undefined : policyWith(options.grants);
   const settings = { ...options, createClient: (await builtSdk(cleanup)).createClient };
   const row = (what: string, digits: number, figures: Pair<number[]>): void =>
     print(what.padEnd(48) + figures.map((values) => summaryOf(values, digits).padStart(28)).join(''));
   await withCluster({ servers: 3 }, (clear) =>
-    withCluster({ servers: 3, tls: true }, async (secure) => {
+    withCluster({ servers: 3, tls: true, policy }, async (secure) => {
       const clusters = [clear, secure] as const;
+      print(`key exchange: ${await keyExchangeOf(secure)}; policy: ${policy ? `${options.grants} grants` : 'none'}`);
       print(`${'median (least to most)'.padEnd(48)}${'clear text'.padStart(28)}${'TLS'.padStart(28)}`);
       // First: a server that has worked has memory to spare, and would not grow.
       row(
@@ -43,19 +59,48 @@ export async function benchTls(options: BenchTlsOptions, print: (line: string) =
       );
       row('writes/s, 256 in flight', 0, await writes(clusters, 256, settings));
       row('one write at a time, p50 in ms', 3, await writes(clusters, 1, settings));
-      const failovers = await inTurns(clusters, options.kills, (one) => failoverMs(one, settings));
-      row(`leader killed to ${options.clients} clients written, ms`, 0, failovers);
+      const [clearRuns, secureRuns] = await inTurns(clusters, options.kills, (one) => failOver(one, settings));
+      const figure = (name: keyof Failover): Pair<number[]> => [
+        clearRuns.map((run) => run[name]),
+        secureRuns.map((run) => run[name]),
+      ];
+      row(`leader killed to ${options.clients} clients written, ms`, 0, figure('elapsedMs'));
+      row('  CPU time of clients and servers, ms', 0, figure('cpuMs'));
     }),
   );
 }
 
+/**
+ * A policy that gives the benchmark's client a grant for its subtree and one for each of its
+ * znodes, so that every write looks up its path among them.
+ */
+function policyWith(grants: number): string {
+  const ofZnodes = Array.from({ length: grants - 1 }, (_, index) => `/bench/node-${index}`);
+  // JSON is valid YAML.
+  return JSON.stringify({
+    callers: { ops: { certificate: 'zkl:ops' } },
+    grants: ['/bench', ...ofZnodes].map((path) => ({ to: 'ops', path, allow: ['read', 'write'] })),
+    cluster: [{ to: 'ops', allow: ['operate'] }],
+  });
+}
+
+/** The group that a handshake negotiates. With P-384 it costs twice as much as with X25519. */
+async function keyExchangeOf(cluster: ProcessCluster): Promise<string> {
+  const { hostname: host, port } = new URL(`https://${cluster.member(1).address}`);
+  const socket = nodeTls.connect({ host, port: Number(port), ca: cluster.tls && readFileSync(cluster.tls.caFile) });
+  await once(socket, 'secureConnect');
+  const { name = 'unknown' } = socket.getEphemeralKeyInfo() as Partial<EphemeralKeyInfo>;
+  socket.destroy();
+  return name;
+}
+
 /** Who begins changes with each round. */
-async function inTurns<T>(
+async function inTurns<T, R>(
   sides: Pair<T>,
   rounds: number,
-  turn: (side: T, round: number) => Promise<number>,
-): Promise<Pair<number[]>> {
-  const figures: Pair<number[]> = [[], []];
+  turn: (side: T, round: number) => Promise<R>,
+): Promise<Pair<R[]>> {
+  const figures: Pair<R[]> = [[], []];
   for (let round = 0; round < rounds; round++)
     for (const at of round % 2 === 0 ? ([0, 1] as const) : ([1, 0] as const))
       figures[at].push(await turn(sides[at], round));
@@ -88,7 +133,7 @@ async function connectMany(
   const clients = Array.from({ length: settings.clients }, () => settings.createClient(options));
   cleanup.defer(() => Promise.all(clients.map((client) => client.close())));
   for (let at = 0; at < clients.length; at += 50)
-    await Promise.all(clients.slice(at, at + 50).map((client) => client.get('/')));
+    await Promise.all(clients.slice(at, at + 50).map((client) => client.exists('/bench')));
   return clients;
 }
 
@@ -105,19 +150,25 @@ async function idleKb(cluster: ProcessCluster, id: number, settings: Settings): 
   return ((await bytesWithMore()) - before) / settings.clients / 1_000;
 }
 
-async function failoverMs(cluster: ProcessCluster, settings: Settings): Promise<number> {
+async function failOver(cluster: ProcessCluster, settings: Settings): Promise<Failover> {
   await using cleanup = new Cleanup();
-  const { id, address } = await cluster.leader();
-  // The leader first, so that clients have no connection to the next one yet.
-  const clients = await connectMany(cleanup, cluster, [...new Set([address, ...cluster.endpoints])], settings);
+  const { id } = await cluster.leader();
+  const clients = await connectMany(cleanup, cluster, cluster.endpoints, settings);
+  const usedCpuMs = async (): Promise<number> => {
+    const { user, system } = process.cpuUsage();
+    const survivors = [...(await serverCpuMs(cluster))].filter(([serverId]) => serverId !== id);
+    return survivors.reduce((sum, [, ms]) => sum + ms, (user + system) / 1_000);
+  };
   const writeAll = (): Promise<unknown> => Promise.all(clients.map((client) => client.set('/bench', 'x')));
   await writeAll();
+  const cpuBeforeMs = await usedCpuMs();
   const killedAtMs = performance.now();
   await cluster.kill(id);
   await writeAll();
   const elapsedMs = performance.now() - killedAtMs;
+  const cpuMs = (await usedCpuMs()) - cpuBeforeMs;
   await cluster.restart(id);
-  return elapsedMs;
+  return { elapsedMs, cpuMs };
 }
 
 function summaryOf(values: readonly number[], digits: number): string {

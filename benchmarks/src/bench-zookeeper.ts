@@ -5,11 +5,11 @@
 import { join } from 'node:path';
 import { buildProgram } from '../../tests/build/build-program.js';
 import { Cleanup } from '../../tests/support/cleanup.js';
-import { numberOf, untilAborted } from './compare/bench.js';
+import { numberOf } from './compare/bench.js';
 import { Generator } from './compare/generators/generator.js';
 import { currentLoad } from './compare/machine.js';
 import { buildZooKeeperLoad } from './compare/peers/find-peers.js';
-import { Cluster, removeLeftovers } from './compare/systems/cluster.js';
+import { Cluster } from './compare/systems/cluster.js';
 import { usageOf } from './compare/systems/usage.js';
 import { zklServers } from './compare/systems/zkl.js';
 import { zookeeperServers } from './compare/systems/zookeeper.js';
@@ -64,44 +64,30 @@ const SERVERS = 3;
 const LEAD_IN_MS = 200;
 const SESSION_TIMEOUT_MS = 30_000;
 
-/** Runs the benchmark. SIGINT and SIGTERM stop all processes and remove their directories. */
+/** Runs the benchmark, and prints each round and the medians. */
 export async function benchZooKeeper(options: ZooKeeperBenchOptions, print: Print): Promise<void> {
-  const stop = new AbortController();
-  const onSignal = (): void => stop.abort();
-  process.on('SIGINT', onSignal).on('SIGTERM', onSignal);
-  try {
-    await using cleanup = new Cleanup();
-    const sides = await startSides(cleanup, options, stop.signal, print);
-    printMedians(await untilAborted(stop.signal, runRounds(sides, options, print)), print);
-  } catch (error) {
-    if (!stop.signal.aborted) throw error;
-    print('interrupted');
-    process.exitCode = 1;
-  } finally {
-    process.off('SIGINT', onSignal).off('SIGTERM', onSignal);
-  }
+  await using cleanup = new Cleanup();
+  const sides = await startSides(cleanup, options, print);
+  printMedians(await runRounds(sides, options, print), print);
 }
 
 async function startSides(
   cleanup: Cleanup,
   { connections, to, valueBytes }: ZooKeeperBenchOptions,
-  signal: AbortSignal,
   print: Print,
 ): Promise<Side[]> {
   const zookeeper = await buildZooKeeperLoad(print);
   if (zookeeper === undefined) throw new Error('Install the packages libzookeeper-java and default-jdk-headless.');
   print(`ZooKeeper ${zookeeper.version}, Node.js ${process.version}, load average ${currentLoad().toFixed(2)}`);
-  await removeLeftovers();
   const server = await buildProgram('@zkl/server', 'zkl-server');
   cleanup.add(() => server.remove());
   const sides: Side[] = [];
   for (const kind of [zklServers(server.program, ['--zookeeper-enabled']), zookeeperServers(zookeeper)]) {
-    signal.throwIfAborted();
     const cluster = cleanup.use(await Cluster.start(kind, SERVERS));
     const endpoints = (await cluster.endpoints())[to === 'leader' ? 0 : 1]!;
     const args = { mode: 'turns', endpoints, connections, 'value-bytes': valueBytes, 'timeout-ms': SESSION_TIMEOUT_MS };
     const client = cleanup.use(Generator.start(zookeeper.load, args, join(cluster.logFolder, 'generator.log')));
-    await untilAborted(signal, client.next('ready'));
+    await client.next('ready');
     sides.push({ cluster, client });
   }
   return sides;

@@ -1,5 +1,6 @@
 /** `npm run bench -- <what>`: measures clusters of server processes on this machine. */
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { startReaper } from '../../tests/build/reaper.js';
 import { benchBackup } from './bench-backup.js';
 import { benchExport } from './bench-export.js';
 import { benchImport } from './bench-import.js';
@@ -145,6 +146,8 @@ program
   .option('--seconds <n>', 'of each turn', Number, 1)
   .option('--clients <n>', 'that are idle, and that lose their leader', positive, 1_000)
   .option('--kills <n>', 'of the leader', positive, 3)
+  .option('--grants <n>', 'enforce a policy with this many grants in the cluster with TLS', positive)
+  .option('--ecdh-curve <name>', "the clients' key exchange, such as X25519; default: as OpenSSL is configured")
   .action((options: Parameters<typeof benchTls>[0]) => benchTls(options, print));
 program
   .command('metrics')
@@ -170,4 +173,5 @@ program
   .option('--rounds <n>', 'of each other measurement; the median is reported', positive, 5)
   .action((options: Parameters<typeof benchConsole>[0]) => benchConsole(options, print));
 program.addCommand(compareCommand()).addCommand(reportCommand());
+startReaper();
 await program.parseAsync();

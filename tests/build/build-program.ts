@@ -1,7 +1,8 @@
-import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { build } from 'tsup';
+import { makeBuildDirectory } from './reaper.js';
 
 /** A program bundled from the current sources. */
 export interface ProgramBuild {
@@ -20,10 +21,7 @@ export interface ProgramBuild {
 export async function buildProgram(packageName: string, name: string): Promise<ProgramBuild> {
   const require = createRequire(import.meta.url);
   const packageFolder = dirname(require.resolve(`${packageName}/package.json`));
-  // Inside the package, so that it finds its dependencies, but hidden from linters and tests.
-  const cache = join(packageFolder, 'node_modules', '.cache');
-  await mkdir(cache, { recursive: true });
-  const outDir = await mkdtemp(join(cache, 'trial-'));
+  const outDir = await makeBuildDirectory(packageFolder, 'trial-');
   await buildFile(join(packageFolder, 'src', 'bin', `${name}.ts`), outDir);
   return { program: join(outDir, `${name}.js`), remove: () => rm(outDir, { recursive: true, force: true }) };
 }

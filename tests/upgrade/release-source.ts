@@ -1,9 +1,10 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { cp, mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
+import { cp, readFile, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build, type BuildOptions, type Plugin } from 'esbuild';
+import { makeBuildDirectory } from '../build/reaper.js';
 
 const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 
@@ -37,9 +38,7 @@ export class ReleaseSource {
 
   /** Takes it out of git. It lies where it finds what the repository has installed. */
   static async of(commit: string): Promise<ReleaseSource> {
-    const cache = join(root, 'node_modules', '.cache');
-    await mkdir(cache, { recursive: true });
-    const folder = await mkdtemp(join(cache, 'release-'));
+    const folder = await makeBuildDirectory(root, 'release-');
     const archive = execFileSync('git', ['archive', commit, 'package.json', 'packages'], {
       cwd: root,
       maxBuffer: 256 * 1024 * 1024,
@@ -65,10 +64,7 @@ export class ReleaseSource {
   }
 
   async #build(packageFolder: string, entry: BuildOptions): Promise<string> {
-    // Below the package of today, so that it finds the dependencies.
-    const cache = join(root, 'packages', packageFolder, 'node_modules', '.cache');
-    await mkdir(cache, { recursive: true });
-    const out = await mkdtemp(join(cache, 'release-'));
+    const out = await makeBuildDirectory(join(root, 'packages', packageFolder), 'release-');
     this.#built.push(out);
     const outfile = join(out, 'program.mjs');
     await build({

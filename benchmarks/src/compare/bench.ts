@@ -105,7 +105,7 @@ export function durationsOf(event: GeneratorEvent): Metrics {
 }
 
 /** What a promise resolves with, unless the signal comes first. */
-export async function untilAborted<T>(signal: AbortSignal, work: Promise<T>): Promise<T> {
+async function untilAborted<T>(signal: AbortSignal, work: Promise<T>): Promise<T> {
   let stop: (() => void) | undefined;
   const aborted = new Promise<never>((_, reject) => {
     stop = () => reject(signal.reason as Error);

@@ -9,7 +9,6 @@ import { describeGroup, type Results, type Round } from './results.js';
 import { allGroups } from './rows/all-groups.js';
 import type { Metrics, RowGroup } from './rows/row.js';
 import type { Settings } from './settings.js';
-import { removeLeftovers } from './systems/cluster.js';
 import type { SystemName } from './systems/system.js';
 import { Toolbox } from './toolbox.js';
 
@@ -32,8 +31,8 @@ export interface CompareOptions {
 type Say = (line: string) => void;
 
 /**
- * Runs zkl and its peers in turns, round by round, and writes what was measured. Ctrl-C ends it in
- * order: no process and no folder stays, and what was measured until then is written.
+ * Runs zkl and its peers in turns, round by round, and writes what was measured. After SIGINT or
+ * SIGTERM it writes what was measured until then.
  */
 export async function compare(options: CompareOptions, say: Say): Promise<boolean> {
   const stop = new AbortController();
@@ -41,7 +40,6 @@ export async function compare(options: CompareOptions, say: Say): Promise<boolea
   process.on('SIGINT', onSignal).on('SIGTERM', onSignal);
   try {
     const groups = chooseGroups(options.rows);
-    await removeLeftovers();
     const peers = await findPeers(say, options);
     await using toolbox = await Toolbox.build(peers);
     const systems = toolbox.systems.filter((system) => options.systems?.includes(system) ?? true);

@@ -1,17 +1,17 @@
-import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { buildFile } from '../../../tests/build/build-program.js';
+import { makeBuildDirectory } from '../../../tests/build/reaper.js';
 import type { Cleanup } from './cleanup.js';
 import type { Sdk } from './zkl.js';
 
 const ENTRY = fileURLToPath(new URL('../../../tests/upgrade/this-sdk.ts', import.meta.url));
-const CACHE = fileURLToPath(new URL('../../../packages/client-sdk/node_modules/.cache', import.meta.url));
+const PACKAGE = fileURLToPath(new URL('../../../packages/client-sdk', import.meta.url));
 
 /** The SDK as applications have it. What this process makes of the sources is slower. */
 export async function builtSdk(cleanup: Cleanup): Promise<Sdk> {
-  await mkdir(CACHE, { recursive: true });
-  const folder = await mkdtemp(join(CACHE, 'locks-'));
+  const folder = await makeBuildDirectory(PACKAGE, 'locks-');
   cleanup.defer(() => rm(folder, { recursive: true, force: true }));
   await buildFile(ENTRY, folder);
   return (await import(join(folder, 'this-sdk.js'))) as Sdk;

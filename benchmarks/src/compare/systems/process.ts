@@ -1,24 +1,20 @@
 import { spawn, type ChildProcess } from 'node:child_process';
-import { existsSync, openSync, closeSync } from 'node:fs';
+import { openSync, closeSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import type { Launch } from './system.js';
 
-/** Ends a child with its parent, however that ends: part of util-linux. */
-const SETPRIV = '/usr/bin/setpriv';
-
 /**
- * Starts a process that does not outlive this one.
+ * Starts a server or a load generator.
  *
  * @param logFile - Gets its error output, and its standard output unless that is piped.
  */
 export function startProcess(launch: Launch, logFile: string, io: 'log' | 'pipe'): ChildProcess {
   const { command, args, environment } = launch;
-  const line = existsSync(SETPRIV) ? [SETPRIV, '--pdeathsig', 'KILL', '--', command, ...args] : [command, ...args];
   const log = openSync(logFile, 'a');
   try {
     const stdio = io === 'log' ? (['ignore', log, log] as const) : (['pipe', 'pipe', log] as const);
     // A group of its own: Ctrl-C reaches this process alone, which then ends its children in order.
-    const child = spawn(line[0] as string, line.slice(1), {
+    const child = spawn(command, args, {
       stdio: [...stdio],
       detached: true,
       env: { ...inherited(), ...environment },
