@@ -256,6 +256,8 @@ export class OperationPipeline implements StreamConnectionEvents {
   #renewWatches(): void {
     const { open } = this.#connection;
     if (!(open instanceof ExchangeStream)) return;
+    // A pending move waits for the replies in flight, which a cancelled request never delivers.
+    if (this.#moving) return this.#connection.move();
     open.breakOff();
     this.#queue.onDown();
     this.#full = false;
