@@ -9,6 +9,11 @@ const LOOK_MS = 150;
  * Asking sooner is pointless, because followers need at least 500 ms to elect a new one.
  */
 const SUSPECT_LOOKS = 4;
+/**
+ * The same for a server that answers pings but no requests. It may be busy, or it may be a leader
+ * that has lost its followers, on which a session would expire.
+ */
+const UNANSWERED_LOOKS = 8;
 
 /** `suspect`: the server is silent, but not yet for long enough to be considered dead. */
 export type Health = 'well' | 'suspect' | 'dead';
@@ -28,6 +33,7 @@ export class Liveness {
   #lookedAtMs = this.#silentSinceMs;
   #looks = 0;
   #quietLooks = 0;
+  #unansweredLooks = 0;
 
   /** @param silenceMs - A server is declared dead after 1 to 1.5 times this much silence. */
   constructor(endpoint: Endpoint, silenceMs: number) {
@@ -44,13 +50,14 @@ export class Liveness {
   /** Checks the server's activity since the previous call. */
   look(): Health {
     const { channel } = this.#endpoint;
-    const heard = this.#endpoint.answeredSince(this.#lookedAtMs) || channel.aliveAtMs >= this.#lookedAtMs;
+    const answered = this.#endpoint.answeredSince(this.#lookedAtMs);
+    this.#quietLooks = answered || channel.aliveAtMs >= this.#lookedAtMs ? 0 : this.#quietLooks + 1;
+    this.#unansweredLooks = answered ? 0 : this.#unansweredLooks + 1;
     this.#lookedAtMs = performance.now();
-    this.#quietLooks = heard ? 0 : this.#quietLooks + 1;
     this.#looks += 1;
     if (this.#looks % this.#looksPerPeriod === 0 && !this.#mayGoOn()) return 'dead';
     if (this.#quietLooks === 1) channel.probe(2 * this.#periodMs);
-    return this.#quietLooks >= SUSPECT_LOOKS ? 'suspect' : 'well';
+    return this.#quietLooks >= SUSPECT_LOOKS || this.#unansweredLooks >= UNANSWERED_LOOKS ? 'suspect' : 'well';
   }
 
   /** Whether to wait for another period. A dead server is detected within two periods. */
