@@ -17,10 +17,10 @@ test('an idle session leaves a leader that has lost its followers, before it exp
   if ((await cluster.untilLeader()) !== 3) await admin.cluster.transferLeadership(3);
   await cluster.untilUp();
 
-  const client = cluster.client({ endpoints: [direct[3]!, direct[1]!, direct[2]!], discover: false });
+  const client = cluster.client({ endpoints: [direct[3]!] });
   const session = await client.session({ timeoutMs: 8_000 });
   await session.create('/owner', null, { mode: 'ephemeral' });
-  await until('the session to use server 3', async () => (await session.get('/owner')).serverId === 3);
+  expect((await session.set('/owner', 'x')).serverId).toBe(3);
   const states: string[] = [];
   session.onState((state) => states.push(state));
 
@@ -28,5 +28,5 @@ test('an idle session leaves a leader that has lost its followers, before it exp
   await until('the session to reconnect or expire', () => states.some((state) => state !== 'suspended'));
 
   expect(states).toEqual(['suspended', 'connected']);
-  expect((await session.get('/owner')).serverId).not.toBe(3);
+  expect((await session.set('/owner', 'x')).serverId).not.toBe(3);
 });
