@@ -158,13 +158,11 @@ export function makeError(init: ZklErrorInit): ZklError {
 }
 
 /**
- * Checks whether a caught value is a {@link ZklError}, optionally with a given code. Unlike
- * `instanceof`, it also recognises errors from another copy of this package.
- *
- * @param error - The caught value.
- * @param code - The required code. Default: any.
+ * Checks whether a caught value is a {@link ZklError}. Unlike `instanceof`, it also recognises
+ * errors from another copy of this package.
  */
 export function isZklError(error: unknown): error is ZklError;
+/** Checks whether a caught value is a {@link ZklError} with the given code. */
 export function isZklError<C extends ZklErrorCode>(error: unknown, code: C): error is ZklError & { readonly code: C };
 export function isZklError(error: unknown, code?: ZklErrorCode): boolean {
   if (typeof error !== 'object' || error === null || !(brand in error)) return false;
