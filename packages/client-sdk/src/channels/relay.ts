@@ -43,6 +43,8 @@ export class Relay {
   constructor(client: Client) {
     this.#client = client;
     this.#access = (client as Client & { caller: Caller }).caller.clusterAccess;
+    // The relayed calls include sessions and watches.
+    this.#access.router.preference.preferAlways();
     const methods = [
       AuthService.method.whoAmI,
       SessionService.method.exchange,

@@ -45,10 +45,11 @@ export class ClusterAccess {
 
   constructor(options: ResolvedOptions, open: OpenChannel) {
     this.options = options;
-    const { endpoints, messageBytesMax, tokens } = options;
+    const { endpoints, messageBytesMax, leaderAfterCalls, tokens } = options;
     this.router = new Router({
       endpoints,
       messageBytesMax,
+      leaderAfterCalls,
       open: (target) => open({ ...target, token: tokens && (() => tokens.tokenFor(target.url)) }),
     });
     this.histories = new Histories(this.router);
@@ -59,13 +60,14 @@ export class ClusterAccess {
     this.byRequests = !options.stream;
   }
 
-  /** The default destination of calls: the leader, or the server that the client is pinned to. */
+  /** The default destination of calls: the pinned server, or else the leader or any server. */
   get route(): Route {
-    return this.#routeOf({ kind: 'leader' });
+    return this.#routeOf({ kind: this.router.preference.prefersLeader ? 'leader' : 'any' });
   }
 
   /** The shared state and callbacks for a new pipeline. */
   pipelineDependencies(session: PipelineSession | undefined, isForWatches: boolean): PipelineDependencies {
+    if (session !== undefined) this.router.preference.preferAlways();
     return {
       byRequests: this.byRequests,
       isForWatches,

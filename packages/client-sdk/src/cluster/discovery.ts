@@ -92,6 +92,7 @@ export class Discovery {
     this.#epoch = epoch;
     this.#router.learnMembers(result.message);
     this.#router.learn(endpoint, result.message);
+    if (!this.#router.preference.prefersLeader) return;
     // Verify the leader's address now, so that the next stream or call can use it without delay.
     const leader = this.#router.byServerId(this.#router.leaderId);
     if (leader !== undefined && !leader.isAvoided) this.#histories.vouchesFor(leader);

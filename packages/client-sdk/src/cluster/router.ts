@@ -2,6 +2,7 @@ import type { ListMembersResponse } from '@zkl/protocol/lean';
 import type { ChannelTarget, OpenChannel } from '../channel/channel.js';
 import { parseEndpoint, type EndpointAddress } from './endpoint-address.js';
 import { Endpoint } from './endpoint.js';
+import { LeaderPreference } from './leader-preference.js';
 
 /** The maximum number of discovered servers, in addition to the configured endpoints. */
 const MEMBERS_MAX = 64;
@@ -26,6 +27,7 @@ export interface ClusterView {
 export interface RouterOptions extends Pick<ChannelTarget, 'messageBytesMax'> {
   readonly endpoints: readonly EndpointAddress[];
   readonly open: OpenChannel;
+  readonly leaderAfterCalls: number;
 }
 
 /**
@@ -35,6 +37,7 @@ export interface RouterOptions extends Pick<ChannelTarget, 'messageBytesMax'> {
 export class Router {
   /** Called after a server has refused a request. */
   onRefused: ((endpoint: Endpoint) => void) | undefined;
+  readonly preference: LeaderPreference;
   readonly #options: RouterOptions;
   /** The protocol for addresses without a scheme. */
   readonly protocol: 'http:' | 'https:';
@@ -55,6 +58,7 @@ export class Router {
   constructor(options: RouterOptions) {
     this.#options = options;
     this.protocol = options.endpoints[0]?.url.startsWith('https:') === true ? 'https:' : 'http:';
+    this.preference = new LeaderPreference(options.leaderAfterCalls);
     this.#seeds = shuffled(options.endpoints).map((where) => this.openEndpoint(where));
     this.#endpoints = this.#seeds;
   }
@@ -134,6 +138,7 @@ export class Router {
   learn(endpoint: Endpoint, view: ClusterView): void {
     if (view.serverId !== 0) endpoint.learnServerId(view.serverId);
     if (view.epoch < this.#epoch) return;
+    if (view.epoch > this.#epoch) this.preference.onNewEpoch();
     this.#epoch = view.epoch;
     if (view.leaderId !== 0) this.#leaderId = view.leaderId;
   }

@@ -33,6 +33,7 @@ describe('a connection string', () => {
       attemptTimeoutMs: 2_000,
       server: undefined,
       discover: true,
+      leaderAfterCalls: 0,
       monotonicReads: true,
       writesInFlightMax: 1_024,
       writesQueuedMax: 16_384,
@@ -43,6 +44,11 @@ describe('a connection string', () => {
       stream: true,
       chroot: '',
     });
+  });
+
+  it('lets clients with TLS stay on followers, unless they ask for the leader', () => {
+    expect(resolve('zkls://h:1').leaderAfterCalls).toBe(32);
+    expect(resolve('zkls://h:1/?leaderAfterCalls=0').leaderAfterCalls).toBe(0);
   });
 
   it('may name a root within the tree', () => {

@@ -13,6 +13,7 @@ const QUERY = new Map<string, Kind>(
     attemptTimeoutMs: 'number',
     server: 'number',
     discover: 'boolean',
+    leaderAfterCalls: 'number',
     monotonicReads: 'boolean',
     writesInFlightMax: 'number',
     writesQueuedMax: 'number',

@@ -41,6 +41,7 @@ import { ExchangeStream } from './exchange-stream.js';
 import { controlOperation, noOperation, Operation, type OperationBody, type ToResult } from './operation.js';
 import { OperationQueue } from './operation-queue.js';
 import { OperationWriter } from './operation-writer.js';
+import { preferLeaderForWatch } from './placement.js';
 import { WatchRequests } from './watch-requests.js';
 import type { StreamWatch } from './wire-watch.js';
 import { sizesOf, valueError } from './write-sizes.js';
@@ -149,6 +150,7 @@ export class OperationPipeline implements StreamConnectionEvents {
       queueMicrotask(() => watch.onEnd(error));
       return;
     }
+    preferLeaderForWatch(this.#options, () => this.reroute());
     this.#watches.add(watch);
     this.#keepAlive();
   }
@@ -402,6 +404,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   /** Records that an operation in flight has received its reply. */
   #answered(operation: Operation): void {
     this.#queue.onAnswered(operation);
+    this.#options.router.preference.countCall();
     if (operation.isWrite) this.#identity.answered(operation.requestId);
   }
 
@@ -498,6 +501,8 @@ export class OperationPipeline implements StreamConnectionEvents {
     // An operation in flight stays until its reply arrives. A numbered write stays queued, because
     // the writes behind it depend on its number.
     if (operation.inFlight) {
+      // The server may be a follower that has stopped applying writes.
+      this.#options.router.preference.preferInThisEpoch();
       // Replace the stream if this operation could block it: a read that waits for a zxid that may
       // never come, or abandoned writes while there is no quorum.
       const isStuck = operation.body.kind === 'read' && operation.body.atLeast !== undefined;

@@ -16,7 +16,7 @@ export interface StreamConnectionDependencies {
   readonly histories: Histories;
   /** Whether to send individual requests, because streams are disabled or unsupported. */
   readonly byRequests: boolean;
-  /** The destination: the leader, or the server that the client is pinned to. */
+  /** The destination: the pinned server, or else the leader or any server. */
   readonly route: () => Route;
   /** Records what a server reported about the cluster. */
   readonly onView: (endpoint: Endpoint, view: ClusterView) => void;

@@ -18,6 +18,7 @@ import { ExchangeStream } from './exchange-stream.js';
 import { IdleStream } from './idle-stream.js';
 import { whyNotLetIn } from './operation-errors.js';
 import type { StreamConnectionEvents, StreamConnectionDependencies } from './pipeline-dependencies.js';
+import { shouldMoveToLeader } from './placement.js';
 import type { Origin } from './operation.js';
 import type { SessionStream, SessionStreamEnd, SessionStreamListener } from './session-stream.js';
 import { explained } from '../channel/call-results.js';
@@ -71,15 +72,8 @@ export class StreamConnection {
 
   /** Whether the stream is on the leader (or pinned server), or no better server is known. */
   get isWellPlaced(): boolean {
-    const { router } = this.#dependencies;
-    const { leaderId } = router;
     if (this.#dependencies.route().kind === 'server') return this.#endpoint?.serverId === this.pinned;
-    if (leaderId === 0 || leaderId === this.origin.serverId) return true;
-    if (performance.now() - this.#movedAtMs < MOVE_PAUSE_MS) return true;
-    const leader = router.byServerId(leaderId);
-    if (leader?.healthyAt(performance.now()) !== true) return true;
-    // Stay until the leader's address is verified: a different cluster might respond there.
-    return !this.#dependencies.histories.vouchesFor(leader);
+    return performance.now() - this.#movedAtMs < MOVE_PAUSE_MS || !shouldMoveToLeader(this.#dependencies, this.origin);
   }
 
   /** Records a newer epoch seen in a reply, which means that there was an election. */
@@ -309,7 +303,9 @@ export class StreamConnection {
    * over as soon as they report a new leader, and keep waiting while they do not.
    */
   #onSuspect(endpoint: Endpoint): void {
-    if (this.#dependencies.route().kind !== 'leader') return;
+    const { kind } = this.#dependencies.route();
+    // Handshakes queue up after a failover, and asking another server would add one more.
+    if (kind === 'server' || (kind === 'any' && this.#state === 'opening' && this.#everOpen)) return;
     const askedAtMs = performance.now();
     this.#dependencies.askAnother(endpoint, () => {
       if (this.#endpoint !== endpoint || !this.#isWaiting() || endpoint.answeredSince(askedAtMs)) return;

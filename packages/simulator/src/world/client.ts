@@ -88,6 +88,7 @@ export class WorldClient {
       endpoints: around.seeds().map(addressOf),
       timeoutMs: settings.callTimeoutMs,
       attemptTimeoutMs: settings.attemptTimeoutMs,
+      leaderAfterCalls: settings.leaderAfterCalls,
       stream: !this.isUnary,
       server: machine.random.chance(settings.pinnedShare) ? machine.random.between(1, settings.servers) : undefined,
       writesInFlightMax: bounds.writesInFlightMax,

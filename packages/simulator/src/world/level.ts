@@ -77,6 +77,7 @@ function* milderSettings(settings: WorldSettings): Iterable<Partial<WorldSetting
   if (settings.partitions !== undefined) yield { partitions: undefined };
   if (settings.mirrors) yield { mirrors: false };
   if (settings.sessionEndEveryMs > 0) yield { sessionEndEveryMs: 0 };
+  if (settings.leaderAfterCalls > 0) yield { leaderAfterCalls: 0 };
   if (settings.locks) yield { locks: false };
   if (settings.elections) yield { elections: false };
   if (settings.keys > 1) yield { keys: 1 };

@@ -22,7 +22,7 @@ const bug = (
 
 /** A bug in how servers manage members. The seed draws the size of the cluster. */
 function memberBug(name: string, by: readonly string[], from: number): PlantedWorldBug {
-  const override = { sessionEndEveryMs: 0, partitions: undefined };
+  const override = { sessionEndEveryMs: 0, partitions: undefined, leaderAfterCalls: 0 };
   return { switches: [name], from, within: 30, knownAs: '', by, override, members: true };
 }
 
@@ -56,6 +56,7 @@ const SMALL: Partial<WorldSettings> = {
   actors: 1,
   thinkMs: 30,
   unaryShare: 0,
+  leaderAfterCalls: 0,
   ttls: false,
   partitions: undefined,
   sessionEndEveryMs: 0,

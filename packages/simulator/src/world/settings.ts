@@ -109,6 +109,8 @@ export interface WorldSettings {
   readonly mirrors: boolean;
   /** The mean time between two sessions that an operator ends; 0 for never. */
   readonly sessionEndEveryMs: number;
+  /** The client option. Above 0, clients stay on followers for a while, as they do with TLS. */
+  readonly leaderAfterCalls: number;
   /** Whether clients make znodes with a time to live. */
   readonly ttls: boolean;
   /** Whether clients call `put`, and `create` with `parents`. */
@@ -193,6 +195,7 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
     elections: random.chance(0.2),
     mirrors: random.chance(0.4),
     sessionEndEveryMs: drawSessionEndEveryMs(seed),
+    leaderAfterCalls: new Random(seed, 3_301).pick([0, 0, 0, 0, 0, 0, 4, 32]),
     ttls: later.chance(0.3),
     // Planted bugs name the seeds that find them, which another actor would change.
     parents: new Random(seed, 3_202).chance(0.2) && (options.plantedBugs?.size ?? 0) === 0,

@@ -15,6 +15,8 @@ export function startActors(client: WorldClient): void {
     await prepare(client);
     for (let n = 1; n <= settings.actors; n++)
       client.act(`calls ${n}`, () => callsActor(client, client.client, 'client'));
+    // A client with a session or a watch always uses the leader, so some must have neither.
+    if (settings.leaderAfterCalls > 0 && client.random.chance(0.5)) return;
     client.act('sessions', () => sessionActor(client));
     if (settings.parents) client.act('parents', () => parentsActor(client));
     if (settings.ttls) client.act('times to live', () => ttlActor(client));
