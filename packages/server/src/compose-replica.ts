@@ -30,8 +30,7 @@ import { addressesOf, clockOf, transportOptionsOf } from './server-dependencies.
  */
 export function composeReplica(context: RunContext): Replica {
   const { options, logger, logStore, dependencies, onFatal } = context;
-  const { serverId } = options;
-  const membership = new Membership(serverId, options.members);
+  const membership = new Membership(options.serverId, options.members);
   const { history, state } = createState(options);
   const digested = new DigestedState(state);
   const witness = new Witness(logStore);
@@ -88,20 +87,14 @@ export function composeReplica(context: RunContext): Replica {
 
   return {
     ...core,
-    members,
-    history,
-    digested,
-    view,
-    identity,
-    levels,
-    dataBytesMax,
+    ...{ members, history, digested, view, identity, levels, dataBytesMax },
     levelGate: new LevelGate({
       level: () => state.rules.level,
       members: () => levels.allMembers,
       uuid: () => state.rules.historyId,
     }),
     leaderTasks: [uuidAssigner, levels, members.controller],
-    quorumReachable: () => membership.isQuorum((id) => id === serverId || transport.isConnected(id)),
+    quorumReachable: () => membership.isQuorum((id) => id === options.serverId || transport.isConnected(id)),
   };
 }
 

@@ -9,7 +9,11 @@ const DONE: Readonly<Record<string, string>> = { create: 'created', update: 'upd
 const EDITS_MAX = 2_000;
 
 /** The lines that list what was written: at most `limit` in text mode, and all with `--json`. */
-export function* writtenLines({ json, style }: Output, writes: Iterable<Step>, limit: number): Generator<string> {
+export function* writtenLines(
+  { json, style }: Output,
+  writes: Iterable<Step>,
+  limit: number,
+): Generator<string, void, void> {
   let count = 0;
   for (const { kind, path } of writes) {
     if (json) yield `${JSON.stringify({ ok: true, change: kind, path })}\n`;

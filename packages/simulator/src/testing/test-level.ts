@@ -38,11 +38,17 @@ export function testLevel<S extends CommonSettings, R extends Run<S>, O extends 
 
     it('holds every property, from a base that the commit draws', async () => {
       const until = performance.now() + budgetMs;
+      const missing = new Set(reached);
       let done = 0;
       const totals = await runMany(level, {
         from: seedBase(),
         seeds: 1_000_000,
-        after: ({ failure }) => failure === undefined && (++done < seedsMin || performance.now() < until),
+        after: ({ failure, counts }) => {
+          for (const [kind, count] of counts) if (count > 0) missing.delete(kind);
+          // A slow machine has time for few seeds, and those may all lack one kind of workload.
+          const needed = missing.size > 0 ? 20 * seedsMin : seedsMin;
+          return failure === undefined && (++done < needed || performance.now() < until);
+        },
       });
       const failed = totals.failures.map(
         ({ seed, failure }) => `${failure?.message ?? ''}; again: ${describeAgain(level.name, seed)}`,
