@@ -1,4 +1,5 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { ColumnStore } from '../store/column-store.js';
 import { Feeder } from '../testing/blocks.js';
 import { create, removeAll } from '../testing/words.js';
 
@@ -28,4 +29,16 @@ test('a scan finds each znode with attributes once, in steps, even if its cursor
     '/app-other',
   ]);
   expect(machine.scanAttributes('/missing', undefined)).toEqual({ found: [], next: undefined });
+});
+
+test('a scan continues from a deep cursor with one lookup for each of its components', () => {
+  const feeder = new Feeder();
+  const paths = Array.from({ length: 50 }, (_, index) => '/a'.repeat(index + 1));
+  feeder.applyAll(paths.map((path) => ({ command: create(path) })));
+  const expected = [`${paths.at(-1)}/below`, '/a/a/a/later', '/a/a/later'];
+  for (const path of [...expected, '/a/a/0-earlier', '/a/outside']) feeder.make(path, 'container');
+  const lookup = vi.spyOn(ColumnStore.prototype, 'child');
+  onTestFinished(() => lookup.mockRestore());
+  expect(feeder.machine.scanAttributes('/a/a', paths.at(-1)).found.map(({ path }) => path)).toEqual(expected);
+  expect(lookup).toHaveBeenCalledTimes(paths.length);
 });

@@ -81,14 +81,16 @@ export function scanAttributes(store: ColumnStore, tree: TreeReader, root: strin
 
 /** The state of a scan that has just visited `path`, for those of its ancestors that exist. */
 function levelsAt(tree: TreeReader, root: string, path: string): Level[] {
-  const levels: Level[] = [];
+  // A lookup for each ancestor would take quadratic time, and a path can have 2,048 of them.
+  const nodes: number[] = [];
+  const last = tree.find(path, nodes);
+  if (last >= 0) nodes.push(last);
+  const names = path.split('/').slice(1);
+  const rootDepth = root === '/' ? 0 : root.split('/').length - 1;
   let prefix = root === '/' ? root : `${root}/`;
-  const names = path.length > prefix.length ? path.slice(prefix.length).split('/') : [];
-  for (const after of [...names, '']) {
-    const node = tree.find(prefix.slice(0, -1) || '/');
-    if (node < 0) break;
-    levels.push({ node, prefix, after, waiting: [] });
-    prefix += `${after}/`;
-  }
-  return levels;
+  return nodes.slice(rootDepth).map((node, index) => {
+    const level = { node, prefix, after: names[rootDepth + index] ?? '', waiting: [] };
+    prefix += `${level.after}/`;
+    return level;
+  });
 }

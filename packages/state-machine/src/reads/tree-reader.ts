@@ -79,14 +79,17 @@ export class TreeReader {
   /**
    * Validates the path, then returns the znode's slot, NO_SLOT if it does not exist, or
    * NOT_ALLOWED.
+   *
+   * @param ancestors - Receives the slots of the ancestors that exist, starting with the root.
    */
-  find(path: string): number {
+  find(path: string, ancestors?: number[]): number {
     if (path.length > PATH_BYTES_MAX) return NOT_ALLOWED;
     const bytes = this.#bytes;
     const end = writeUtf8(path, bytes, 0);
     if (!this.#scanner.scan(bytes, 0, end, false)) return NOT_ALLOWED;
     let node = this.#store.root;
     for (let i = 0; i < this.#scanner.count && node !== NO_SLOT; i++) {
+      ancestors?.push(node);
       this.#scanner.component(i, bytes, this.#name);
       node = this.#store.child(node, this.#name);
     }
