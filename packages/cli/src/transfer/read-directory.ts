@@ -25,7 +25,7 @@ export interface ReadDirectoryOptions {
 const VALUE_FILE = '.value';
 /** A Kubernetes volume keeps its files in `..<timestamp>`, to which `..data` links. */
 const KUBERNETES_DATA = '..data';
-const INTERNAL = /^(?:\.git$|\.\.)/;
+const INTERNAL = /^(?:\.git$|\.\.)/i;
 const HIDDEN_OR_BACKUP = /^\.|~$|^#.*#$|\.(?:bak|orig|rej|swp)$|^(?:thumbs\.db|desktop\.ini)$/i;
 /** UTF-16 with CRLF can shrink to a quarter. */
 const TEXT_SHRINKS_MAX = 4;
@@ -99,13 +99,24 @@ class DirectoryReader {
     throw this.#invalid(path, `cannot be a znode, because its path ${problem}`, hint);
   }
 
-  /** A link in a repository must not publish a file of the machine that applies it. */
+  /**
+   * A link in a repository must not publish a file of the machine that applies it. That includes
+   * skipped files: a CI job has its credentials in `.git/config` or `.env`.
+   */
   #resolve(link: string, path: string, within: string): string {
     const real = this.#attempt(path, () => realpathSync(link));
     const way = relative(within, real);
-    if (way.split(sep)[0] !== '..' && !isAbsolute(way)) return real;
+    const names = way.split(sep);
+    const isOutside = names[0] === '..' || isAbsolute(way);
+    const isSkipped = (name: string): boolean =>
+      name !== VALUE_FILE && !name.startsWith('..') && isSkippedName(name, this.#options.all);
+    if (!isOutside && !names.some(isSkipped)) return real;
     const hint = 'Replace the link by the file, or apply a copy that was made with `cp -RL`.';
-    throw this.#invalid(path, `a symbolic link to ${real}, which is outside the directory`, hint);
+    throw this.#invalid(
+      path,
+      `a symbolic link to ${real}, which is ${isOutside ? 'outside the directory' : 'skipped'}`,
+      hint,
+    );
   }
 
   #file(file: string, path: string, stats: Stats): Uint8Array {
