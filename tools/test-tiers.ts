@@ -30,6 +30,7 @@ export const NIGHTLY_FILES: readonly string[] = [
   'tests/cli/other-languages-page.test.ts',
   'tests/cli/security-page.test.ts',
   'tests/cli/testing-page.test.ts',
+  'tests/cli/transfer-failover.test.ts',
   'tests/cli/zookeeper-page.test.ts',
   'tests/deploy/pods.test.ts',
   'tests/fuzz/fuzz.test.ts',

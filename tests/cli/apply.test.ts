@@ -131,6 +131,40 @@ test('a directory that cannot be applied changes nothing, and the error names th
   expect(await site.client.exists(root)).toBeUndefined();
 });
 
+test('a link does not publish a skipped file', async () => {
+  const root = site.newPath();
+  for (const [name, target, ...options] of [
+    ['link', '.env'],
+    ['link', '.git/config', '--all'],
+    ['.value', '.git/config'],
+    ['..data', '.git'],
+  ] as const) {
+    const directory = await site.files({ '.env': 'secret', '.git/config': 'secret' });
+    await symlink(target, join(directory, name));
+    const { code, stderr } = await site.run(['apply', directory, root, ...options]);
+    expect([code, stderr]).toEqual([2, expect.stringContaining(`${target}, which is skipped`)]);
+  }
+  expect(await site.client.exists(root)).toBeUndefined();
+
+  const directory = await site.files({ '.env': 'wanted', '.value': 'top', 'volume/..2026_01_01/key': 'value' });
+  await symlink('.env', join(directory, 'link'));
+  await symlink('.value', join(directory, 'top'));
+  await symlink('..2026_01_01/key', join(directory, 'volume/key'));
+  await site.run(['apply', directory, root, '--all']);
+  expect(await site.dump(root)).toMatchObject({ link: 'wanted', top: 'top', 'volume/key': 'value' });
+});
+
+test('an interrupted run with --base asks for a new zxid, because it conflicts with its own writes', async () => {
+  const root = await site.tree({ a: '1', ...numbered(600) });
+  const words = ['apply', await site.files({ a: '2' }), root, '--prune', '--base'];
+  const base = async (): Promise<string> => `0x${(await site.client.get(root)).zxid.toString(16)}`;
+  const beforeCommit = (count: number, interrupt: () => void): unknown => count === 2 && interrupt();
+  const { code, stderr } = await site.run([...words, await base()], { beforeCommit });
+  expect([code, stderr]).toEqual([3, expect.stringContaining('run the command again with the new zxid')]);
+  expect((await site.run([...words, await base()])).code).toBe(0);
+  expect(await site.dump(root)).toEqual({ '.': null, a: '2' });
+});
+
 test('pruning with an empty or unrelated directory, or at the root, requires --force', async () => {
   const root = await site.tree({ a: '1' });
   const empty = await site.files({});

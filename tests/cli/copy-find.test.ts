@@ -47,6 +47,30 @@ test('overlapping paths, a missing source and an occupied destination are refuse
   ]);
 });
 
+test('an empty znode is not taken for a copy of its intended parent', async () => {
+  const root = await site.tree({ job: null, done: null, 'done/other': null });
+  for (const command of ['cp', 'mv']) {
+    const { code, stderr } = await site.run([command, `${root}/job`, `${root}/done`]);
+    expect([code, stderr]).toEqual([1, expect.stringContaining(`name the new path: ${root}/done/job`)]);
+  }
+  expect((await site.run(['mv', `${root}/job`, `${root}/done/other`])).stderr).toContain('NODE_EXISTS');
+  expect(await site.client.exists(`${root}/job`)).toBeDefined();
+});
+
+test('two moves in opposite directions do not delete both copies', async () => {
+  const [a, b] = [await site.tree(CONTENTS), await site.tree(CONTENTS)];
+  const { code, stderr } = await site.run(['mv', a, b], { beforeCommit: () => site.run(['mv', b, a]) });
+  expect([code, stderr]).toEqual([1, expect.stringContaining(`CHANGED  ${b}/a/b, the copy of ${a}/a/b, was deleted`)]);
+  expect(await site.dump(a)).toEqual(CONTENTS);
+});
+
+test('a large mv keeps the originals if another client deletes the copy', async () => {
+  const [from, to] = [await site.tree(numbered(1_022)), site.newPath()];
+  const beforeCommit = (count: number): unknown => count === 2 && site.client.deleteRecursive(to);
+  expect((await site.run(['mv', from, to], { beforeCommit })).code).toBe(3);
+  expect(await site.dump(from)).toEqual({ '.': null, ...numbered(1_022) });
+});
+
 test('mv refuses to lose an ephemeral znode or a quota', async () => {
   const [from, to] = [await site.tree({ a: '1' }), site.newPath()];
   const session = await site.client.session();

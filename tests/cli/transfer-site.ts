@@ -11,15 +11,17 @@ import { type Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { startServer, type TestServerOptions } from '../support/cluster.js';
 import { PATIENCE_MS } from '../support/until.js';
 
-/** Lets a test act at an exact moment of a command. Both count from 1. */
+/** Lets a test act at an exact moment of a command. All count from 1. */
 export interface Hooks {
   readonly beforeCommit?: (count: number, interrupt: () => void) => unknown;
+  /** Called while the transaction is in flight. */
+  readonly duringCommit?: (count: number, interrupt: () => void) => unknown;
   readonly beforeList?: (count: number) => unknown;
   readonly tokenFile?: string;
 }
 
-/** Runs a command in this process, against a real server. */
-export async function runInProcess(endpoint: string, words: readonly string[], hooks: Hooks = {}) {
+/** Runs a command in this process, against real servers, whose endpoints commas separate. */
+export async function runInProcess(endpoints: string, words: readonly string[], hooks: Hooks = {}) {
   const texts = { stdout: '', stderr: '' };
   const stream = (name: keyof typeof texts): Writable =>
     new Writable({ write: (chunk: Buffer, _, done) => done(void (texts[name] += chunk.toString())) });
@@ -27,7 +29,7 @@ export async function runInProcess(endpoint: string, words: readonly string[], h
   const streams = { out: stream('stdout'), error: stream('stderr') };
   const output = new Output({ json: parsed.globals.json === true, colors: false, streams });
   const access = hooks.tokenFile === undefined ? undefined : { tokenFile: hooks.tokenFile };
-  await using connection = new Connection({ endpoints: [endpoint], timeoutMs: PATIENCE_MS, access });
+  await using connection = new Connection({ endpoints: endpoints.split(','), timeoutMs: PATIENCE_MS, access });
   const abort = new AbortController();
   addHooks(await connection.client(), hooks, () => abort.abort());
   const code = await runCommand(
@@ -44,7 +46,7 @@ export async function runInProcess(endpoint: string, words: readonly string[], h
   return { code, ...texts, lines };
 }
 
-function addHooks(client: Client, { beforeCommit, beforeList }: Hooks, interrupt: () => void): void {
+function addHooks(client: Client, { beforeCommit, duringCommit, beforeList }: Hooks, interrupt: () => void): void {
   const [transaction, listChildren] = [client.transaction.bind(client), client.listChildren.bind(client)];
   let [commits, lists] = [0, 0];
   client.listChildren = async (...args) => {
@@ -55,8 +57,10 @@ function addHooks(client: Client, { beforeCommit, beforeList }: Hooks, interrupt
     const builder = transaction();
     const commit = builder.commit.bind(builder);
     builder.commit = async (options) => {
-      await beforeCommit?.(++commits, interrupt);
-      return commit(options);
+      const count = ++commits;
+      await beforeCommit?.(count, interrupt);
+      const [result] = await Promise.all([commit(options), duringCommit?.(count, interrupt)]);
+      return result;
     };
     return builder;
   };
@@ -68,8 +72,12 @@ export type Contents = Readonly<Record<string, string | Uint8Array | null>>;
 /** A server, a client and a directory, for the tests of the commands that move subtrees. */
 export async function startSite(cleanup: Cleanup, options?: TestServerOptions) {
   const { server } = await startServer(cleanup, options);
-  const endpoint = `127.0.0.1:${server.address.port}`;
-  const client = cleanup.use(createClient({ endpoints: [endpoint], timeoutMs: PATIENCE_MS }));
+  return siteAt(cleanup, `127.0.0.1:${server.address.port}`);
+}
+
+/** As `startSite`, for servers that are running. */
+export async function siteAt(cleanup: Cleanup, endpoint: string) {
+  const client = cleanup.use(createClient({ endpoints: endpoint.split(','), timeoutMs: PATIENCE_MS }));
   const directory = await temporaryDirectory(cleanup);
   let names = 0;
   /** Returns the subtree as Latin-1 text, by relative path, without using the code under test. */

@@ -10,7 +10,7 @@ import { refused } from './errors.js';
 import { dropAcls } from './import-commands.js';
 import { plan, type Step } from './plan.js';
 import { readSubtree, requirePath, Source } from './read-source.js';
-import { runPlan, type Totals } from './run-plan.js';
+import { RESUME_HINT, runPlan, type Totals } from './run-plan.js';
 
 type Options = Readonly<Record<string, unknown>>;
 
@@ -44,7 +44,7 @@ export const copyCommands: readonly CommandSpec[] = [
     summary: 'move a znode and its descendants',
     teaches:
       'It copies the subtree, and deletes each original only if that is unchanged since it was ' +
-      'copied, so a concurrent write is never lost. Up to 341 znodes and 4 MiB are one ' +
+      'copied, so a concurrent write is never lost. Up to 256 znodes and 4 MiB are one ' +
       'transaction. The znodes start again at version 0, and watches see creations and ' +
       'deletions. A subtree with ephemeral znodes cannot be moved.',
     examples: ['mv /app/old /app/new'],
@@ -79,15 +79,18 @@ async function copy(
     ...{ result: { command, from, to }, destination, options, beganMs },
     *steps() {
       for (const step of plan(source, destination, { prune: false })) yield checked(step, valueBytesMax);
-      if (isMove) yield* plan([], source.snapshot, { prune: true });
+      if (!isMove) return;
+      for (const step of plan([], source.snapshot, { prune: true }))
+        yield { ...step, copy: toAbsolute(to, step.current!.path) };
     },
     review: (totals) => {
       if (isMove) checkMovable(source, options);
-      if (options.overwrite !== true) checkVacant(totals, from, to);
+      if (options.overwrite !== true) checkVacant(totals, isMove, from, to);
       return source.notes;
     },
     summary: () =>
       `${style.good(isMove ? 'moved' : 'copied')} ${countOf(source.count, 'znode', 'znodes')} from ${showName(from)} to ${showName(to)}`,
+    resumeHint: isMove ? `${RESUME_HINT} If ${from} no longer exists, the move is complete.` : RESUME_HINT,
     changedHint: (isPartial) =>
       isPartial
         ? 'No write was lost. Run the command again with --overwrite to finish, which gives the source precedence.'
@@ -121,9 +124,13 @@ function checkMovable({ ephemerals, quotas }: Source, { dropQuotas }: Options): 
  * Accepts what an interrupted run leaves: a part of the copy, or the whole copy and a part of the
  * source. Anything else would overwrite other data or mix with it.
  */
-function checkVacant({ create, update, extra }: Totals, from: string, to: string): void {
-  if (update.count === 0 && (create.count === 0 || extra.count === 0)) return;
-  const other = update.count > 0 ? `different data in ${update.describe('znode')}` : extra.describe('other znode');
+function checkVacant({ create, update, unchanged, extra }: Totals, isMove: boolean, from: string, to: string): void {
+  const hasWholeCopy = isMove && create.count === 0;
+  // Two empty roots match by chance, as in `mv /queue/job /done`, which would only delete the job.
+  if (update.count === 0 && (hasWholeCopy ? unchanged.count > 1 : extra.count === 0)) return;
+  let what = `${to} already exists`;
+  if (update.count > 0) what += `, and has different data in ${update.describe('znode')}`;
+  else if (extra.count > 0) what += `, and has ${extra.describe('other znode')}`;
   const hint = `Pass --overwrite to merge into it. To put ${from} below it, name the new path: ${toAbsolute(to, `/${nameOf(from)}`)}.`;
-  throw refused('NODE_EXISTS', `${to} already exists, and has ${other}`, hint);
+  throw refused('NODE_EXISTS', what, hint);
 }

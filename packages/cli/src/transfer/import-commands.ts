@@ -13,7 +13,7 @@ import { isSkippedName, readDirectory } from './read-directory.js';
 import { readExport } from './read-export.js';
 import { readSubtree, requirePath } from './read-source.js';
 import { Examples, progress } from './report.js';
-import { runPlan, type Totals } from './run-plan.js';
+import { RESUME_HINT, runPlan, type Totals } from './run-plan.js';
 
 type Options = Readonly<Record<string, unknown>>;
 
@@ -140,12 +140,14 @@ async function synchronize(context: Context, request: Request): Promise<number> 
   const { source, root, result, options, beganMs, isProtected } = request;
   const at = options.base as bigint | undefined;
   using destination = await readSubtree(context, root, { at, withAttributes: result.command === 'import' });
+  const reviewHint = `Review the differences with --dry-run, then run the command again${at === undefined ? '' : ' with the new zxid'}.`;
   return await runPlan(context, {
     ...{ result, destination, options, beganMs },
     steps: () => plan(source, destination, { prune: options.prune === true, isProtected }),
     review: (totals) => [...request.notes, ...reviewPruning(root, totals, options)],
-    changedHint: () =>
-      `Review the differences with --dry-run, then run the command again${at === undefined ? '' : ' with the new zxid'}.`,
+    // With the same --base, a second run would conflict with the writes of the first.
+    resumeHint: at === undefined ? RESUME_HINT : reviewHint,
+    changedHint: () => reviewHint,
   });
 }
 

@@ -22,6 +22,8 @@ export interface Step {
   readonly current?: Entry;
   /** The zxid at which `current` was read. The step fails if the znode has changed since. */
   readonly since: bigint;
+  /** For a deletion by `mv`: the absolute path of the copy. The step fails if that is gone. */
+  readonly copy?: string;
 }
 
 export interface PlanOptions {

@@ -16,6 +16,8 @@ const EXIT_DIFFERENT = 4;
 /** How many of the writes are listed afterwards. */
 const LISTED_MAX = 100;
 
+export const RESUME_HINT = 'Run the command again to finish: it skips what is already done.';
+
 /** The steps of a plan by their kind. */
 export type Totals = Readonly<Record<Step['kind'], Examples>>;
 
@@ -30,6 +32,8 @@ export interface Job {
   readonly review: (totals: Totals) => readonly string[];
   /** For `cp` and `mv`: the result in place of the list of writes. A dry run then shows no data. */
   readonly summary?: () => string;
+  /** What to do if the command has stopped after a part of its writes. */
+  readonly resumeHint: string;
   /** What to do if another client has changed a znode meanwhile. */
   readonly changedHint: (isPartial: boolean) => string;
   readonly options: Readonly<Record<string, unknown>>;
@@ -164,7 +168,7 @@ function explainFailure(error: unknown, job: Job, done: number, count: number): 
   const { code, happened, hint } = explainError(error, false);
   if (code !== 'CHANGED' && done === 0 && !isUnknown) return error;
   if (done === 0 && !isUnknown) return new CommandError(code, happened, job.changedHint(false), { effect: NO_EFFECT });
-  const again = 'Run the command again to finish: it skips what is already done.';
+  const again = job.resumeHint;
   const advice = code === 'CHANGED' ? job.changedHint(true) : isUnknown || !hint ? again : `${hint} ${again}`;
   const effect =
     done === 0

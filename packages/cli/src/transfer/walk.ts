@@ -39,6 +39,6 @@ export async function walk(client: Client, root: string, options: WalkOptions): 
 }
 
 /** Like `Promise.all`, but a failure also waits for the others, which may still use a spool. */
-export async function settleAll(promises: readonly Promise<void>[]): Promise<void> {
+async function settleAll(promises: readonly Promise<void>[]): Promise<void> {
   for (const result of await Promise.allSettled(promises)) if (result.status === 'rejected') throw result.reason;
 }

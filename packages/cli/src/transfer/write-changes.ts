@@ -19,11 +19,12 @@ export class Batcher {
   #replacedBytes = 0;
 
   /** Adds a write, and returns true if it starts a new transaction. */
-  add({ path, wanted, current }: Step): boolean {
+  add({ path, wanted, current, copy = '' }: Step): boolean {
     const pathBytes = Buffer.byteLength(path);
-    // The write to an existing znode comes with a comparison.
-    const operations = current ? 2 : 1;
-    const writeBytes = OPERATION_BYTES + pathBytes * operations + (wanted?.data?.length ?? 0);
+    // The write to an existing znode comes with a comparison, and a copy with a check.
+    const operations = (current ? 2 : 1) + (copy ? 1 : 0);
+    const pathsBytes = pathBytes * (current ? 2 : 1) + Buffer.byteLength(copy);
+    const writeBytes = OPERATION_BYTES + pathsBytes + (wanted?.data?.length ?? 0);
     const replacedBytes = OPERATION_BYTES + pathBytes + (current?.data?.length ?? 0);
     const isFull =
       this.#operations + operations > OPERATIONS_MAX ||
@@ -89,6 +90,9 @@ async function commit(client: Client, batch: readonly Step[], options: WriteOpti
       return commit(client, batch.slice(batch.length >> 1), options);
     }
     const step = batch.find(({ path }) => path === error.path);
+    const moved = batch.find(({ copy }) => copy !== undefined && copy === error.path);
+    if (moved && !step && error.code === 'NO_NODE')
+      throw new CommandError('CHANGED', `${moved.copy}, the copy of ${moved.path}, was deleted by another client`);
     const what = CONFLICTS[error.code];
     throw step && what ? changed(step, what) : error;
   }
@@ -102,8 +106,10 @@ const CONFLICTS: Readonly<Record<string, string>> = {
   NOT_EMPTY: 'has a new child',
 };
 
-function addOperation(transaction: Transaction, { kind, path, wanted }: Step): void {
+function addOperation(transaction: Transaction, { kind, path, wanted, copy }: Step): void {
   const data = wanted?.data ?? null;
+  // Unlike a comparison, a check also sees a copy that this transaction creates.
+  if (copy !== undefined) transaction.check(copy);
   if (kind === 'delete') transaction.delete(path);
   else if (kind === 'update') transaction.set(path, data);
   else if (wanted?.container) transaction.create(path, data, { mode: 'container' });
