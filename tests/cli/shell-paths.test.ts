@@ -46,6 +46,15 @@ async function create(...paths: string[]): Promise<void> {
 
 const below = async (path: string): Promise<string[]> => (await one('ls', '-R', path)).stdout.split('\n').slice(0, -1);
 
+test('watch says that it is established only on a terminal', async () => {
+  const { czxid } = (await client.create('/watched')).stat;
+  await client.set('/watched', 'changed');
+  const words = ['watch', '/watched', '--from', `0x${czxid.toString(16)}`, '--count', '1'];
+  const [terminal, piped] = await Promise.all([start(words, true).ended, one(...words)]);
+  expect(terminal).toMatchObject({ code: 0, stderr: 'watching /watched; Ctrl-C stops it\n' });
+  expect(piped).toEqual({ code: 0, stdout: terminal.stdout, stderr: '' });
+});
+
 describe('cd', () => {
   test('makes the paths of commands and transactions relative, but not their data', async () => {
     await create('/cd', '/cd/a', '/cd/q');

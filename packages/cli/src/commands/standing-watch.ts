@@ -62,13 +62,17 @@ export async function workWithWatch<T>(context: Context, title: string, work: Wa
 
 const ENDS_A_WATCH: ReadonlySet<string> = new Set(['TOO_MANY_WATCHES', 'CREDENTIALS_REFUSED', 'TLS_FAILED']);
 
-/** Waits without a timeout until the watch is established, and tells the user about any delay. */
-export async function untilStanding(watch: Watch, path: string, output: Output): Promise<void> {
+/**
+ * Waits without a timeout until the watch is established, and tells the user about any delay.
+ *
+ * @returns Whether it has printed that the watch is established, as it does after a delay.
+ */
+export async function untilStanding(watch: Watch, path: string, output: Output): Promise<boolean> {
   for (let isTold = false; ; isTold = true) {
     try {
       await watch.ready();
       if (isTold) output.note(output.style.quiet(`watching ${showName(path)}`));
-      return;
+      return isTold;
     } catch (error) {
       // These errors have terminated the watch, so waiting longer would not help.
       if (!isZklError(error) || !error.retryable || ENDS_A_WATCH.has(error.code)) throw error;

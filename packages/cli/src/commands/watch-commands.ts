@@ -85,7 +85,11 @@ export const watchCommand: CommandSpec = {
  */
 export async function showChanges(context: Context, title: string, request: WatchRequest): Promise<void> {
   await workWithWatch(context, title, (client, output, signal, onReady) =>
-    follow(client, request, output, signal, onReady),
+    follow(client, request, output, signal, (wasAnnounced) => {
+      if (!context.shell && !wasAnnounced)
+        output.noteOnTerminal(output.style.quiet(`watching ${showName(request.path)}; Ctrl-C stops it`));
+      onReady();
+    }),
   );
 }
 
@@ -94,14 +98,13 @@ async function follow(
   { path, scope: wanted, from, data, count }: WatchRequest,
   output: Output,
   signal: AbortSignal,
-  onReady: () => void,
+  onReady: (wasAnnounced: boolean) => void,
 ): Promise<void> {
   const watch = client.watch(path, { scope: wanted, from, data, signal });
   try {
     // Create the iterator first: a watch that has a consumer keeps retrying while no server is up.
     const events = watch[Symbol.asyncIterator]();
-    await untilStanding(watch, path, output);
-    onReady();
+    onReady(await untilStanding(watch, path, output));
     let seen = 0;
     for await (const event of { [Symbol.asyncIterator]: () => events }) {
       showEvent(output, event, data);

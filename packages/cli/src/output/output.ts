@@ -88,6 +88,11 @@ export class Output {
     if (!this.json && !this.#isQuiet) this.#toStandardError(text);
   }
 
+  /** Like `note`, but only if standard error is a terminal, so that scripts and logs get nothing. */
+  noteOnTerminal(text: string): void {
+    if ((this.#streams.error as Partial<NodeJS.WriteStream>).isTTY === true) this.note(text);
+  }
+
   #toStandardError(text: string): void {
     this.#streams.error.write(`${fitLines(text, columnsOf(this.#streams.error))}\n`);
   }
