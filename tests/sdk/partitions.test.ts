@@ -188,6 +188,42 @@ describe('a worker', () => {
     await until(() => group.calls.length >= 5 && worker.owned.size === 2);
   });
 
+  it('moves nothing when another client overwrites the assignment with garbage', async () => {
+    await using group = new TestWorkers('/garbage');
+    group.start(client, 6);
+    await group.untilCounts(6);
+    group.start(client, 6);
+    await group.untilCounts(3, 3);
+    const assignment = async (): Promise<string> => (await client.get('/garbage/workers')).text();
+    const before = await assignment();
+    await client.set('/garbage/workers', Uint8Array.of(0xff));
+    await until(async () => (await assignment()).includes('worker-'));
+    expect(await assignment()).toBe(before);
+  });
+
+  it('joins again when another client overwrites its list of partitions', async () => {
+    await using group = new TestWorkers('/overwritten');
+    const worker = group.start(client, 2);
+    await group.untilCounts(2);
+    const { children } = await client.listChildren('/overwritten/workers');
+    await client.set(children[0]!.path, 'garbage');
+    await until(() => group.calls.length === 4 && worker.owned.size === 2);
+  });
+
+  it('takes no other znode for a worker', async () => {
+    await using group = new TestWorkers('/foreign');
+    await client.put('/foreign/workers/backup-0000000000', '{"partitions":["0","1"]}');
+    group.start(client, 2);
+    await group.untilCounts(2);
+  });
+
+  // The limits are reached by the watches of the worker, of the coordinator, and of a lock.
+  it.each([1, 3, 5])('rejects if the server allows only %i watches', async (watchesPerStreamMax) => {
+    await using limited = await Cluster.start(1, { limits: { watchesPerStreamMax } });
+    await using group = new TestWorkers('/watches');
+    await expect(group.start(limited.client(), 2).finished).rejects.toMatchObject({ code: 'TOO_MANY_WATCHES' });
+  });
+
   it('rejects with an error that no retry resolves, and leaves the group', async () => {
     await using group = new TestWorkers('/quota');
     await client.create('/quota');

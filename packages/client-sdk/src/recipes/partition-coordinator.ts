@@ -4,8 +4,8 @@ import { isZklError } from '../api/zkl-error.js';
 import { withResolvers } from '../signals/with-resolvers.js';
 import { pause } from './lasting.js';
 import { PATIENTLY } from './own-znode.js';
-import { assignPartitions } from './partition-assignor.js';
-import { formatAssignment, parseAssignment, parseWorker } from './partition-records.js';
+import { assignPartitions, type Assignment } from './partition-assignor.js';
+import { formatAssignment, parseAssignment, parseWorker, WORKER_PREFIX } from './partition-records.js';
 import { untilAborted } from './until-aborted.js';
 
 /**
@@ -18,22 +18,27 @@ import { untilAborted } from './until-aborted.js';
 export async function coordinate(session: Session, path: string, delayMs: number, signal: AbortSignal): Promise<never> {
   await using mirror = await session.mirror(path, { signal });
   let changed = withResolvers<void>();
-  mirror.onChange(() => changed.resolve());
+  // Workers ignore data that is not an assignment, so the last valid one stays in effect.
+  const read = (): Assignment | undefined => parseAssignment(mirror.get(mirror.path)?.text() ?? '');
+  let current: Assignment = read() ?? new Map();
+  mirror.onChange(({ paths }) => {
+    if (paths.includes(mirror.path)) current = read() ?? current;
+    changed.resolve();
+  });
   for (;;) {
     await pause(mirror.signal, delayMs);
     mirror.signal.throwIfAborted();
     changed = withResolvers<void>();
-    await untilAborted(rebalance(session, mirror), signal);
+    await untilAborted(rebalance(session, mirror, current), signal);
     await untilAborted(changed.promise, mirror.signal);
   }
 }
 
-async function rebalance(session: Session, mirror: Mirror): Promise<void> {
+async function rebalance(session: Session, mirror: Mirror, current: Assignment): Promise<void> {
   const stored = mirror.get(mirror.path);
   if (stored === undefined) return;
-  const previous = stored.text();
-  const next = formatAssignment(assignPartitions(workersIn(mirror), parseAssignment(previous) ?? new Map()));
-  if (next === previous) return;
+  const next = formatAssignment(assignPartitions(workersIn(mirror), current));
+  if (next === stored.text()) return;
   try {
     await session.set(mirror.path, next, { ...PATIENTLY, version: stored.stat.version });
   } catch (error) {
@@ -47,6 +52,7 @@ function workersIn(mirror: Mirror): Map<string, ReadonlySet<string>> {
   const parsed = new Map<string, ReadonlySet<string> | undefined>();
   const workers = new Map<string, ReadonlySet<string>>();
   for (const name of mirror.children(mirror.path)) {
+    if (!name.startsWith(WORKER_PREFIX)) continue;
     const text = mirror.get(`${mirror.path}/${name}`)!.text();
     const accepts = parsed.get(text) ?? parseWorker(text);
     parsed.set(text, accepts);

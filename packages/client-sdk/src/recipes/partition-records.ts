@@ -4,6 +4,12 @@
  */
 import type { Assignment } from './partition-assignor.js';
 
+/**
+ * The start of the name of a worker's znode. With the prefix of a lock, `zkl locks` would list all
+ * workers but the oldest as waiters.
+ */
+export const WORKER_PREFIX = 'worker-';
+
 /** The data of a worker's znode: the partitions that it accepts. */
 export function formatWorker(partitions: Iterable<string>): string {
   return JSON.stringify({ partitions: [...partitions] });

@@ -8,7 +8,7 @@ import type { Holding } from './holding.js';
 import { isPassing, pause } from './lasting.js';
 import { Removal } from './own-znode.js';
 import { coordinate } from './partition-coordinator.js';
-import { formatWorker, parseAssignment } from './partition-records.js';
+import { formatWorker, parseAssignment, WORKER_PREFIX } from './partition-records.js';
 
 /**
  * How many locks a worker requests at a time. The watches on a lock start at the zxid of its
@@ -53,7 +53,8 @@ export class PartitionWorker<P> {
 
   /**
    * Joins the group, and works until `stop` is aborted, the session ends, or the worker's znode is
-   * deleted. Settles when all handlers have finished. The caller must then close the session.
+   * deleted or overwritten. Settles when all handlers have finished. The caller must then close the
+   * session.
    *
    * @throws the first error that is not transient.
    */
@@ -69,8 +70,8 @@ export class PartitionWorker<P> {
     const [session, { signal }] = [this.#session, this.#ended];
     const { path, partitions, rebalanceDelayMs } = this.#settings;
     const folder = `${path}/workers`;
-    // With the prefix of a lock, `zkl locks` would list all workers but the oldest as waiters.
-    const terms = { folder, prefix: 'worker-', data: formatWorker(partitions.keys()) };
+    const waitsFor = (prefix: string): boolean => prefix === WORKER_PREFIX;
+    const terms = { folder, prefix: WORKER_PREFIX, data: formatWorker(partitions.keys()), waitsFor };
     const entry = await Contender.join(session, terms, signal);
     const onRemoved = (failure?: Error): void => {
       if (failure !== undefined && !this.#isTransient(failure)) this.#fail(failure);
@@ -79,6 +80,7 @@ export class PartitionWorker<P> {
     const stopWatching = new Removal(session, entry, entry.czxid).tell(onRemoved);
     await Promise.all([
       this.#retry(signal, () => this.#follow(folder, entry.path.slice(folder.length + 1))),
+      this.#retry(signal, () => this.#endIfOverwritten(entry)),
       this.#retry(signal, async () => {
         if (await entry.untilFree(signal)) await coordinate(session, folder, rebalanceDelayMs, signal);
         else onRemoved();
@@ -87,6 +89,14 @@ export class PartitionWorker<P> {
     stopWatching();
     // Leave before the handlers have finished, so that a slow one delays only its own partition.
     entry.leave().catch(() => undefined);
+  }
+
+  /** With other data in its znode, the worker would never receive the partitions that it lists. */
+  #endIfOverwritten({ path, czxid }: Contender): Promise<void> {
+    return this.#session.watch(path, { types: ['set'], from: czxid, signal: this.#ended.signal }).forEach((event) => {
+      if (event.type !== 'reset' || event.nodes.some(({ stat }) => stat.version > 0))
+        this.#end(new Error(`The worker's znode ${path} was overwritten`));
+    });
   }
 
   #follow(path: string, worker: string): Promise<void> {
@@ -125,6 +135,9 @@ export class PartitionWorker<P> {
     } catch (error) {
       this.#fail(error);
     }
+    // The lock is also lost if it cannot be watched, which would happen again on every retry.
+    const lost: unknown = holding.signal.reason;
+    if (isZklError(lost) && !this.#isTransient(lost)) this.#fail(lost);
     // A refused release is retried in the background.
     holding.release().catch(() => undefined);
     await pause(revoked, this.#settings.retryDelayMs);
@@ -209,9 +222,11 @@ export class PartitionWorker<P> {
     }
   }
 
-  /** A closed client fails its calls just before it closes its sessions. */
   #isTransient(error: unknown): boolean {
-    return isPassing(error) || isZklError(error, 'CLIENT_CLOSED') || this.#session.signal.aborted;
+    // A closed client fails its calls just before it closes its sessions.
+    if (isZklError(error, 'CLIENT_CLOSED') || this.#session.signal.aborted) return true;
+    // Retrying would silently keep partitions assigned to a worker that cannot run them.
+    return isPassing(error) && !isZklError(error, 'TOO_MANY_WATCHES');
   }
 
   #fail(error: unknown): void {

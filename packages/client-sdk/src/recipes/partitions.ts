@@ -97,8 +97,8 @@ export interface PartitionsOptions<P> {
  * @returns A promise that resolves after `options.signal` was aborted or the client was closed,
  *   once all handlers have finished.
  * @throws the error of a handler (see `onError`); {@link ZklError} `BAD_ARGUMENTS`, and errors that
- *   a retry cannot resolve, such as `NO_AUTH`. The worker has then left the group, and all its
- *   handlers have finished.
+ *   a retry cannot resolve, such as `NO_AUTH` and `TOO_MANY_WATCHES`. The worker has then left the
+ *   group, and all its handlers have finished.
  *
  * @example
  * ```ts
