@@ -88,7 +88,7 @@ export class Output {
     if (!this.json && !this.#isQuiet) this.#toStandardError(text);
   }
 
-  /** Like `note`, but only if standard error is a terminal, so that scripts and logs get nothing. */
+  /** Like `note`, but only if standard error is a terminal, so that logs get nothing. */
   noteOnTerminal(text: string): void {
     if ((this.#streams.error as Partial<NodeJS.WriteStream>).isTTY === true) this.note(text);
   }
