@@ -94,7 +94,8 @@ test('files are stored byte for byte, and --text gives the same value for every 
   const binary = Buffer.from('a\0\r\n');
   const files = { unix: 'a\nb\n', windows: '\ufeffa\r\nb\r\n', wide: Buffer.from('\ufeffa\r\nb', 'utf16le'), binary };
   const [directory, root] = [await site.files(files), site.newPath()];
-  expect((await site.run(['apply', directory, root])).stderr).toContain('byte-order mark in 2 files');
+  const { stderr } = await site.run(['apply', directory, root]);
+  for (const note of ['byte-order mark in 2 files', 'CRLF line ends in 2 files']) expect(stderr).toContain(note);
   expect(await site.dump(root)).toMatchObject({ unix: 'a\nb\n', windows: '\xef\xbb\xbfa\r\nb\r\n' });
   await site.run(['apply', directory, root, '--text']);
   expect(await site.dump(root)).toEqual({ '.': null, unix: 'a\nb', windows: 'a\nb', wide: 'a\nb', binary: 'a\0\r\n' });

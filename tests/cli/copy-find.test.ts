@@ -12,6 +12,7 @@ const CONTENTS = { '.': 'top', a: '', 'a/b': null, c: '3' };
 test('cp and mv create missing parents, and a small mv is one transaction', async () => {
   const [from, copy, moved] = [await site.tree(CONTENTS), `${site.newPath()}/x/y`, site.newPath()];
   expect((await site.run(['cp', from, copy])).stdout).toContain(`copied 4 znodes from ${from} to ${copy}`);
+  expect((await site.run(['cp', from, copy])).stdout).toContain('no changes: 4 znodes up to date');
   expect((await site.run(['mv', from, moved, '--json'])).lines()).toMatchObject([
     { created: 4, deleted: 4, transactions: 1 },
   ]);

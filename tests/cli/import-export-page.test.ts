@@ -7,13 +7,19 @@ test('the page on import and export: every command does what it says', async () 
   await using cleanup = new Cleanup();
   const { server } = await startServer(cleanup);
   const project = await Project.create(cleanup);
+  await project.linkPackages();
   await project.run(`export ZKL_ENDPOINTS=127.0.0.1:${server.address.port}`);
   const blocks = blocksOf(await readPage('docs/import-export.md'));
   expect(blocks.length).toBeGreaterThan(10);
   let printed = '';
   for (const { language, text } of blocks) {
+    if (language === 'js') await project.save('follow.mjs', text);
     // Any other block shows the output of the command before it.
-    if (language !== 'sh') expect(printed).toContain(text);
+    else if (language !== 'sh') expect(printed).toContain(text);
     else for (const line of text.trim().split('\n')) printed = await project.run(line);
   }
+  const follower = project.start('node follow.mjs');
+  await follower.printed('host: ');
+  await project.run('echo db4.internal > config/db/host && npx zkl apply config /app --text');
+  await follower.printed('host: db4.internal');
 });

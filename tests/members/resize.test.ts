@@ -70,7 +70,13 @@ test(
     await client.cluster.removeMembers([2, 3]);
     await cluster.stop({ ids: [3] });
     expect(await votersAfter(cluster, 1)).toEqual([1]);
-    expect((await readdir(folder.path)).sort()).toEqual(['cluster.json', 'peer.secret', 'server-1', 'server-1.log']);
+    expect((await readdir(folder.path)).sort()).toEqual([
+      '.gitignore',
+      'cluster.json',
+      'peer.secret',
+      'server-1',
+      'server-1.log',
+    ]);
   },
   TIMEOUT_MS,
 );

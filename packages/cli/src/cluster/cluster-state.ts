@@ -4,6 +4,7 @@ import { readClusterFile, writeClusterFile, type ClusterFile, type ClusterFileMe
 import { withClusterLock } from './cluster-lock.js';
 import { ClusterError } from './errors.js';
 import { identifyFolder, isSameFolder } from './folder-identity.js';
+import { addGitIgnore } from './git-ignore.js';
 import { isRunning } from './process-identity.js';
 
 /** The original cluster that a directory was copied from, according to its cluster file. */
@@ -47,6 +48,7 @@ export class ClusterState {
     make: (existing: ClusterFile | undefined, origin: Origin | undefined) => Promise<ClusterFile>,
   ): Promise<ClusterState> {
     await mkdir(folder, { recursive: true });
+    await addGitIgnore(folder);
     return withClusterLock(folder, async () => {
       const existing = await findCluster(folder);
       const made = await make(existing?.file, existing?.origin);

@@ -7,6 +7,7 @@ import { type ClusterState, type Origin, runningMembers } from './cluster-state.
 import { clientTlsOf, TLS_FOLDER, tlsFilesOf, type ClusterTls } from './cluster-tls.js';
 import { ClusterError } from './errors.js';
 import { describeExit, describeWait } from './exit-meaning.js';
+import { removeGitIgnore } from './git-ignore.js';
 import { readMemberStatus, type MemberStatus } from './member-status.js';
 import { addressOf, serverArgs, serverEnvironment, toMember, type ClusterMember } from './members.js';
 import { SECRET_FILES, secretArgs } from './peer-secret.js';
@@ -321,7 +322,9 @@ export class ProcessCluster implements AsyncDisposable {
     await Promise.all(
       [...files, join(this.folder, CLUSTER_FILE)].map((path) => rm(path, { recursive: true, force: true })),
     );
-    for (const folder of [join(this.folder, TLS_FOLDER), this.folder]) await rmdir(folder).catch(() => undefined);
+    await rmdir(join(this.folder, TLS_FOLDER)).catch(() => undefined);
+    await removeGitIgnore(this.folder);
+    await rmdir(this.folder).catch(() => undefined);
     await this.close();
   }
 

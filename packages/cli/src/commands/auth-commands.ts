@@ -3,6 +3,7 @@ import type { Identity } from '@zkl/client-sdk';
 import { showLines } from '../output/bytes.js';
 import { CommandError, UsageError } from '../output/explain-error.js';
 import { newToken } from '../secrets/new-token.js';
+import { noteRepository } from '../secrets/note-repository.js';
 import type { CommandSpec } from './command.js';
 import { callOptions, type Context } from './context.js';
 
@@ -93,6 +94,7 @@ async function makeToken(
     { command: 'auth token', caller, hash, line, ...(file === undefined ? { token } : { file }) },
     () => `${where}\nPut this line under "callers:" in the policy:\n  ${line}`,
   );
+  if (file !== undefined) noteRepository(output, file);
 }
 
 async function writeSecret(file: string, token: string): Promise<void> {

@@ -13,6 +13,7 @@ import { TLS_FOLDER } from '../cluster/cluster-tls.js';
 import { showName } from '../output/bytes.js';
 import { UsageError } from '../output/explain-error.js';
 import { renewClusterCertificate, writeClusterSecrets } from '../secrets/cluster-secrets.js';
+import { noteRepository } from '../secrets/note-repository.js';
 import type { CommandSpec, OptionSpec } from './command.js';
 import type { Context } from './context.js';
 import { integerIn } from './option-parsers.js';
@@ -53,6 +54,7 @@ export const certCommands: readonly CommandSpec[] = [
       const files = await writeAuthority(writeOptionsOf(options));
       output.answer({ command: 'cert ca', ...files }, () => wrote(files));
       output.note('keep ca.key secret: it can sign a certificate for any identity, and servers do not need it');
+      noteRepository(output, files.keyFile);
     }),
   },
   {
@@ -68,6 +70,7 @@ export const certCommands: readonly CommandSpec[] = [
       context.output.answer({ command: 'cert server', ...files, caFile: authority.certFile }, () =>
         wrote(files, authority),
       );
+      noteRepository(context.output, files.keyFile);
     }),
   },
   {
@@ -128,6 +131,7 @@ async function client(context: Context, [caller = '']: readonly string[], option
     { command: 'cert client', ...files, caFile: authority.certFile, line },
     () => `${wrote(files, authority)}\nadd this line under "callers:" in the policy:\n  ${line}`,
   );
+  noteRepository(context.output, files.keyFile);
 }
 
 async function cluster({ output }: Context, names: readonly string[], options: Options): Promise<void> {
@@ -154,6 +158,7 @@ async function cluster({ output }: Context, names: readonly string[], options: O
   output.note(
     `keep ${authorityKeyFile} for --renew, and away from the servers: it can sign a certificate for any identity`,
   );
+  noteRepository(output, resolve(folder), authorityKeyFile);
 }
 
 async function show({ output }: Context, [file = '']: readonly string[]): Promise<void> {

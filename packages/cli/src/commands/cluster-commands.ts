@@ -26,7 +26,8 @@ export const clusterCommands: readonly CommandSpec[] = [
     teaches:
       'Each server has its own data directory and listens on one port. The command waits until ' +
       'the servers have elected a leader and are serving. They keep running after you close the ' +
-      'terminal. A stopped cluster restarts with its existing data.',
+      'terminal. A stopped cluster restarts with its existing data. The cluster directory gets a ' +
+      '.gitignore, unless it is one that you also use for other files.',
     examples: ['cluster start --size 5', 'cluster start --size 3 --port-base 7001', 'cluster start --tls'],
     options: [
       {

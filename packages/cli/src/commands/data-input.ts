@@ -1,5 +1,7 @@
 import { createReadStream } from 'node:fs';
+import { invisibleBytesOf } from '../input/decode-text.js';
 import { UsageError } from '../output/explain-error.js';
+import { showNotes } from '../transfer/report.js';
 import type { OptionSpec } from './command.js';
 import type { Context } from './context.js';
 
@@ -54,5 +56,8 @@ export async function readData(
   } finally {
     signal.removeEventListener('abort', onAbort);
   }
-  return Buffer.concat(chunks);
+  const data = Buffer.concat(chunks);
+  const invisible = invisibleBytesOf(data).join(' and ');
+  if (invisible !== '') showNotes(context.output, [`The data has ${invisible}, which --from-file does not remove.`]);
+  return data;
 }

@@ -1,5 +1,5 @@
 import { showName } from '../output/bytes.js';
-import { CommandError, UsageError } from '../output/explain-error.js';
+import { CommandError, missingZnodeHint, UsageError } from '../output/explain-error.js';
 import type { CommandSpec } from './command.js';
 import { callOptions, type Context } from './context.js';
 import { resolvePath } from './znode-paths.js';
@@ -38,7 +38,7 @@ async function changeDirectory(context: Context, [typed = '/']: readonly string[
   const path = typed === '-' ? directory.previous : resolvePath(context, typed);
   if (path === undefined) throw new UsageError('there is no previous directory', 'Use `cd <path>` first.');
   if (path !== '/' && !(await (await connection.client()).exists(path, callOptions(context))))
-    throw new CommandError('NO_NODE', `${path} does not exist`, 'Check the path with `ls`.');
+    throw new CommandError('NO_NODE', `${path} does not exist`, missingZnodeHint(path));
   directory.previous = directory.current;
   directory.current = path;
   if (output.json || typed === '-') output.verbatim({ command: 'cd', path }, () => showName(path));

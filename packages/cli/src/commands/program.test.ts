@@ -105,7 +105,23 @@ describe('a command line', () => {
     expect(() => parse('sessions kill 0x1')).toThrow(
       expect.objectContaining({ hint: 'Did you mean `sessions end <id>`? See `zkl help`.' }),
     );
-    expect(() => parse('write 1 2')).toThrow(expect.objectContaining({ hint: 'See `zkl help`.' }));
+    expect(() => parse('get /a /b')).toThrow(expect.objectContaining({ hint: 'See `zkl help`.' }));
+  });
+
+  test.each([
+    ['import /a a.json', '--from-file'],
+    ['export /a a.json', '--to-file'],
+    ['cp -r /a /b', 'always included'],
+    ['--timeout 5 find / -name a', '--name'],
+    ['ls -la', '--stat'],
+    ['cat /a', '`get`'],
+    ['mkdir -p /a', '`create -p`'],
+    ['put /a {a: 1}', 'single quotes'],
+  ])('points to the fix: %s', (line, fix) => {
+    for (const where of ['oneShot', 'shell'] as const)
+      expect(() => parse(line, where)).toThrow(
+        expect.objectContaining({ hint: expect.stringContaining(fix) as string }),
+      );
   });
 
   test('shows help and version', () => {

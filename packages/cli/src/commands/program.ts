@@ -3,8 +3,9 @@ import { UsageError } from '../output/explain-error.js';
 import { createStyle } from '../output/style.js';
 import { ACCESS_FILES, accessOfQuery, type Access } from './access.js';
 import type { CommandSpec, OptionSpec, ValueType } from './command.js';
-import { explain, usageOf } from './help-command.js';
+import { explain } from './help-command.js';
 import * as parsers from './option-parsers.js';
+import { toUsageError } from './usage-hints.js';
 
 /** A parsed command line. */
 export interface Invocation {
@@ -70,10 +71,7 @@ export function parseInvocation(
     if (error.exitCode === 0) return { printed };
     const hint = options.where === 'shell' ? 'See `help`.' : 'See `zkl help`.';
     if (error.code === 'commander.help') throw incomplete(table, words);
-    throw new UsageError(
-      error.message.replace(/^error: /, '').replace(/\n/g, ' '),
-      subcommandHint(table, error) + hint,
-    );
+    throw toUsageError(table, program.args[0] ?? '', error, hint);
   }
   // In one-shot use, the default action swallows an unknown command. Parse again without that
   // action, so that commander reports the error and suggests a similar command.
@@ -87,15 +85,6 @@ function incomplete(table: readonly CommandSpec[], words: readonly string[]): Us
   const first = words.find((word) => table.some(({ name }) => name.startsWith(`${word} `))) ?? '';
   const next = table.flatMap(({ name }) => (name.startsWith(`${first} `) ? name.slice(first.length + 1) : []));
   return new UsageError(`\`${first}\` requires a subcommand`, `Add one of: ${next.join(', ')}. See \`help ${first}\`.`);
-}
-
-/** Commander reports an unknown subcommand, as in `sessions kill ID`, as too many arguments. */
-function subcommandHint(table: readonly CommandSpec[], { message }: CommanderError): string {
-  const command = /too many arguments for '([^']+)'/.exec(message)?.[1];
-  const usages = table.flatMap((spec) =>
-    command && spec.name.startsWith(`${command} `) ? `\`${usageOf(spec)}\`` : [],
-  );
-  return usages.length === 0 ? '' : `Did you mean ${usages.join(' or ')}? `;
 }
 
 type OnChosen = (args: readonly string[], options: Readonly<Record<string, unknown>>) => void;

@@ -52,6 +52,20 @@ A flag overrides the connection string, which overrides an environment variable.
 string accepts \`caFile\`, \`certFile\`, \`keyFile\`, \`tokenFile\`, \`serverName\` and \`clearText\`. On a
 local cluster with TLS, a command without a token or certificate authenticates as \`ops\`.
 
+## Quoting
+
+zkl's shell splits a line into words as a POSIX shell does, but expands no variables or wildcards.
+It removes the quotes, also within a word, so put JSON in single quotes.
+
+| you type | the word is | rule |
+| --- | --- | --- |
+| \`'{"a": 1}'\` | \`{"a": 1}\` | single quotes keep everything between them |
+| \`"it's \\"on\\""\` | \`it's "on"\` | in double quotes, the escapes are \`\\"\`, \`\\\\\`, \`\\n\` and \`\\t\` |
+| \`two\\ words\` | \`two words\` | outside quotes, a backslash keeps the next character |
+| \`{"a":1}\` | \`{a:1}\` | the quotes are removed. If the word starts with \`{\` or \`[\`, a note says so |
+| \`""\` | empty | |
+| \`#text\` | none | a word that starts with \`#\` starts a comment |
+
 ## Relative paths
 
 In the shell, \`cd\` sets a working directory. Every znode path may then be relative, also in \`txn\`,

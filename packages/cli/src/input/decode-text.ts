@@ -40,3 +40,17 @@ export function decodeText(bytes: Uint8Array): string | undefined {
     return undefined;
   }
 }
+
+/** The text of a file that may also be binary; undefined if it is. */
+export function decodeIfText(bytes: Uint8Array): string | undefined {
+  // Without a byte-order mark, a zero byte more likely means binary data than UTF-16.
+  return beginningOf(bytes).markBytes === 0 && bytes.includes(0) ? undefined : decodeText(bytes);
+}
+
+/** Names the invisible bytes that Windows editors add, if this is a text file that has them. */
+export function invisibleBytesOf(bytes: Uint8Array): string[] {
+  const hasMark = beginningOf(bytes).markBytes > 0;
+  const text = hasMark || bytes.includes(13) ? decodeIfText(bytes) : undefined;
+  if (text === undefined) return [];
+  return [...(hasMark ? ['a byte-order mark'] : []), ...(text.includes('\r\n') ? ['CRLF line ends'] : [])];
+}

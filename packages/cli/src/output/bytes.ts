@@ -15,14 +15,15 @@ export function asText(bytes: Uint8Array): string | undefined {
 const HEX_BYTES_MAX = 64;
 
 /**
- * Formats a value for display. Text is put in double quotes, with control characters and
- * bidirectional marks escaped so that the terminal does not interpret them. Binary data is shown in
- * hexadecimal, and a missing value as `null`.
+ * Formats a value for display. Text is put in double quotes, with control characters,
+ * bidirectional marks and byte-order marks escaped, which a terminal would interpret or hide.
+ * Binary data is shown in hexadecimal, and a missing value as `null`.
  */
 export function showValue(bytes: Uint8Array | null | undefined): string {
   if (!bytes) return 'null';
   const text = asText(bytes);
-  if (text !== undefined) return `"${escapeControls(text.replace(/["\\]/g, '\\$&'))}"`;
+  if (text !== undefined)
+    return `"${escapeControls(text.replace(/["\\]/g, '\\$&')).replaceAll('\ufeff', '\\u{feff}')}"`;
   const hex = Buffer.from(bytes.subarray(0, HEX_BYTES_MAX)).toString('hex');
   return `${bytes.length} bytes 0x${hex}${bytes.length > HEX_BYTES_MAX ? '...' : ''}`;
 }

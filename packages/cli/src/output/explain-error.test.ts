@@ -57,6 +57,12 @@ describe('an error tells what happened, whether the write took effect, and what 
     expect(explainError(new Error('odd'), false)).toMatchObject({ code: 'INTERNAL', happened: 'odd', exitCode: 1 });
   });
 
+  test('an interruption has had no effect, unless the command may be between two steps', () => {
+    const effectOf = (command: string) =>
+      explainError(new DOMException('interrupted', 'AbortError'), true, undefined, false, command).effect;
+    expect([effectOf('import'), effectOf('cluster resize')]).toEqual(['none: nothing was changed', undefined]);
+  });
+
   test('what the words are to blame for ends with 2, whoever finds it', () => {
     const unknownServer = new ClusterError('UNKNOWN_SERVER', 'there is no server 9', 'Its servers are 1, 2, 3.');
     for (const error of [zklError({ code: 'BAD_ARGUMENTS' }), unknownServer])

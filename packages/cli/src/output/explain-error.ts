@@ -15,6 +15,7 @@ export const EXIT_USAGE = 2;
 export const EXIT_UNKNOWN = 3;
 export const EXIT_INTERRUPTED = 130;
 
+export const NO_EFFECT = 'none: nothing was changed';
 const READ_FIRST = 'Read before writing again: a blind retry could apply the write twice.';
 
 /** A command was invoked incorrectly. `message` says what is wrong, and `hint` how to fix it. */
@@ -61,19 +62,39 @@ export interface Explanation {
  * @param isWrite - Whether the command was one that changes something in the cluster.
  * @param unknownHint - What to do if the outcome of that change is unknown.
  * @param isLocal - Whether the servers are those of a local cluster, which `zkl cluster` manages.
+ * @param command - The name of the command that failed.
  */
-export function explainError(error: unknown, isWrite: boolean, unknownHint = READ_FIRST, isLocal = false): Explanation {
-  if (isZklError(error)) return explainZklError(error, isWrite, unknownHint, isLocal);
+export function explainError(
+  error: unknown,
+  isWrite: boolean,
+  unknownHint = READ_FIRST,
+  isLocal = false,
+  command = '',
+): Explanation {
+  if (isZklError(error)) return explainZklError(error, isWrite, unknownHint, isLocal, command);
   if (error instanceof ClusterError)
     return plain(error.code, error.message, error.hint, wrongUsage.has(error.code) ? EXIT_USAGE : EXIT_FAILED);
   if (error instanceof UsageError) return plain('USAGE', error.message, error.hint, EXIT_USAGE);
   if (error instanceof CommandError) return plain(error.code, error.message, error.hint, error.exitCode, error.effect);
-  if (isAbort(error)) return plain('INTERRUPTED', 'interrupted', undefined, EXIT_INTERRUPTED);
+  if (isAbort(error))
+    return plain(
+      'INTERRUPTED',
+      'interrupted',
+      undefined,
+      EXIT_INTERRUPTED,
+      dataWriters.has(command) ? NO_EFFECT : undefined,
+    );
   const { code, message } =
     error instanceof Error ? (error as NodeJS.ErrnoException) : { code: undefined, message: String(error) };
   // An unexpected error may have occurred after the write was sent, so the outcome is unknown.
   return plain(code ?? 'INTERNAL', message, undefined, code === undefined && isWrite ? EXIT_UNKNOWN : EXIT_FAILED);
 }
+
+/**
+ * These commands end with a plain abort only before their first write. Others, such as
+ * `cluster resize`, may be between two steps.
+ */
+const dataWriters: ReadonlySet<string> = new Set(['create', 'put', 'set', 'txn', 'import', 'apply', 'cp', 'mv']);
 
 /** Error codes that are caused by the user's arguments. */
 const wrongUsage: ReadonlySet<string> = new Set(['BAD_ARGUMENTS', 'UNKNOWN_SERVER', 'INVALID_OPTION']);
@@ -103,15 +124,22 @@ function plain(
   };
 }
 
-function explainZklError(error: ZklError, isWrite: boolean, unknownHint: string, isLocal: boolean): Explanation {
+function explainZklError(
+  error: ZklError,
+  isWrite: boolean,
+  unknownHint: string,
+  isLocal: boolean,
+  command: string,
+): Explanation {
   const { code, outcome, retryable, path, zxid } = error;
-  const hint = isWrite && outcome === 'unknown' ? unknownHint : hintOf(error, isLocal);
+  const hint = isWrite && outcome === 'unknown' ? unknownHint : hintOf(error, isLocal, command);
+  const message = withoutSdkAdvice(error.message);
   const effect = isWrite ? effectOf(error) : undefined;
   const exitCode = exitCodeOf(error, isWrite);
   const json = {
     error: {
       code,
-      message: error.message,
+      message,
       outcome: isWrite ? outcome : undefined,
       retryable,
       path,
@@ -119,7 +147,8 @@ function explainZklError(error: ZklError, isWrite: boolean, unknownHint: string,
       hint,
     },
   };
-  return { code, happened: happenedOf(error), effect, hint, exitCode, json };
+  const happened = message.startsWith(`${code}: `) ? message.slice(code.length + 2) : message;
+  return { code, happened, effect, hint, exitCode, json };
 }
 
 function exitCodeOf({ code, outcome }: ZklError, isWrite: boolean): number {
@@ -128,10 +157,16 @@ function exitCodeOf({ code, outcome }: ZklError, isWrite: boolean): number {
   return wrongUsage.has(code) ? EXIT_USAGE : EXIT_FAILED;
 }
 
-/** Strips the code, which is printed separately, and translates advice that names an SDK option. */
-function happenedOf({ code, message }: ZklError): string {
-  const text = message.startsWith(`${code}: `) ? message.slice(code.length + 2) : message;
-  return text.replace(/pass parents: true\.$/, 'use `create -p`.');
+/** Translates advice that is meant for programs, or drops it in favour of the command's hint. */
+function withoutSdkAdvice(message: string): string {
+  return message
+    .replace(/pass parents: true\.$/, 'use `create -p`.')
+    .replace(/ (?:Create it first|Delete them first, or use deleteRecursive)\.$/, '');
+}
+
+/** What to do about a znode that a command expected to exist. */
+export function missingZnodeHint(path = ''): string {
+  return `Check the path with \`ls\`.${path.includes('*') ? ' Paths have no wildcards: `find --name` searches by pattern.' : ''}`;
 }
 
 function effectOf({ outcome, zxid }: ZklError): string {
@@ -142,11 +177,10 @@ function effectOf({ outcome, zxid }: ZklError): string {
 
 const hints: Readonly<Record<string, string>> = {
   BAD_ARGUMENTS: 'See `help` for the usage of the command.',
-  NO_NODE: 'Check the path with `ls`. `create -p` and `put` create a znode with its missing parents.',
   NODE_EXISTS: 'Update the znode with `set`, or choose another path.',
   BAD_VERSION:
     'The znode has a different version than expected. Check it with `stat`, then retry with the current version.',
-  NOT_EMPTY: 'Delete its children first (`ls` lists them), or delete the whole subtree with `delete -R`.',
+  NOT_EMPTY: 'Delete its children first (`ls` lists them), or delete the whole subtree with `rm -r` or `delete -R`.',
   SESSION_EXPIRED: 'Its ephemeral znodes and locks are gone. The next command that needs a session opens a new one.',
   NO_AUTH:
     'Run `whoami` to see your identity and permissions. Authenticate as another caller with --token-file, or with --cert-file and --key-file.',
@@ -168,13 +202,17 @@ const localHints: Readonly<Record<string, string>> = {
   CONNECTION_LOSS: 'Check that the servers are running: `zkl cluster status`.',
 };
 
-function hintOf(error: ZklError, isLocal: boolean): string | undefined {
+function hintOf(error: ZklError, isLocal: boolean, command: string): string | undefined {
   // A removed server uses the error code of a server without a quorum, which all clients retry.
   if (error.retryable && error.message.includes('This server was removed from the cluster'))
     return 'Set --endpoints to the current members. `members` lists them.';
   if (error.message.endsWith('Create them one by one.')) return undefined;
   if (error.message.endsWith('Have an admin create it.'))
     return 'Run `whoami` to see your grants. Only a caller with a grant higher up can create their ancestors.';
+  if (error.code === 'NO_NODE') {
+    const isCreatable = command === 'create' || command === 'set';
+    return `${missingZnodeHint(error.path)}${isCreatable ? ' `create -p` and `put` create a znode with its missing parents.' : ''}`;
+  }
   return (isLocal ? localHints : hints)[error.code] ?? (error.retryable ? 'Try again.' : undefined);
 }
 

@@ -5,6 +5,7 @@ import { requireText } from '../input/text-lines.js';
 import { showName } from '../output/bytes.js';
 import { EXIT_FAILED, EXIT_INTERRUPTED, EXIT_OK, EXIT_UNKNOWN, UsageError } from '../output/explain-error.js';
 import type { Output } from '../output/output.js';
+import { showNotes } from '../transfer/report.js';
 import { AbovePrompt } from './above-prompt.js';
 import { complete } from './complete.js';
 import { appendHistory, HISTORY_LINES_MAX, loadHistory } from './history-file.js';
@@ -13,7 +14,7 @@ import { PipedLines } from './piped-lines.js';
 import { isUp } from './pinned-server.js';
 import { runCommand } from './run-invocation.js';
 import { showError } from './show-error.js';
-import { splitWords } from './split-words.js';
+import { quotingNotes, splitWords } from './split-words.js';
 import { TypedLines } from './typed-lines.js';
 
 /** Options of {@link runShell}. */
@@ -121,7 +122,7 @@ class Shell {
     await this.#remember(line.trim());
     this.#abort = new AbortController();
     const texts = words.map(({ text }) => text);
-    const code = await this.#runWords(texts, open, this.#abort.signal);
+    const code = await this.#runWords(texts, open, quotingNotes(line), this.#abort.signal);
     this.#abort = undefined;
     // A script continues after an error, and its next lines must not write to the wrong directory.
     if (texts.find((text) => !/^(-|\d+$)/.test(text)) === 'cd' && !this.#options.interactive)
@@ -129,7 +130,12 @@ class Shell {
     this.#note(code);
   }
 
-  async #runWords(words: readonly string[], open: string | undefined, signal: AbortSignal): Promise<number> {
+  async #runWords(
+    words: readonly string[],
+    open: string | undefined,
+    notes: readonly string[],
+    signal: AbortSignal,
+  ): Promise<number> {
     const { table, version, colors, interactive } = this.#options;
     let { output } = this.#options;
     try {
@@ -144,6 +150,7 @@ class Shell {
         return EXIT_OK;
       }
       output = output.withJson(output.json || parsed.globals.json === true, colors);
+      showNotes(output, notes);
       return await this.#runInvocation(parsed, output, signal);
     } catch (error) {
       return showError(output, error, { isWrite: false });

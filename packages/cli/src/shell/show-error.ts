@@ -16,7 +16,7 @@ export function showError(
     readonly isLocal?: boolean;
   },
 ): number {
-  const explanation = explainError(error, about.isWrite, about.unknownHint, about.isLocal);
+  const explanation = explainError(error, about.isWrite, about.unknownHint, about.isLocal, about.command);
   output.error({ command: about.command, ...explanation.json }, () => formatExplanation(explanation, output.style));
   return explanation.exitCode;
 }

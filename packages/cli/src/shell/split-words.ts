@@ -40,6 +40,16 @@ export function splitWords(line: string, escapes = OWN_ESCAPES): SplitLine {
   }
 }
 
+/** A note for each word like `{"a":1}`, whose quotes were probably meant as data. */
+export function quotingNotes(line: string): string[] {
+  return splitWords(line)
+    .words.filter(
+      ({ text, start }) =>
+        /^[{[]/.test(text) && line[start] !== "'" && readWord(line, start, OWN_ESCAPES).hasInnerQuote,
+    )
+    .map(({ text }) => `Quotes were removed, which leaves ${text}. To keep them, put the word in single quotes.`);
+}
+
 /** Splits the text before the cursor into the finished words and the one being typed. */
 export function splitAtCursor(
   line: string,
@@ -67,15 +77,19 @@ export function continueWord(text: string, open: SplitLine['open'], special: Reg
 interface RawWord {
   readonly text: string;
   readonly end: number;
+  /** Whether a quote opens after the first character of a complete word. */
+  readonly hasInnerQuote?: boolean;
   readonly open: SplitLine['open'];
 }
 
 function readWord(line: string, start: number, escapes: Escapes): RawWord {
   let text = '';
   let position = start;
+  let hasInnerQuote = false;
   while (position < line.length && !isBlank(line[position])) {
     const character = line[position] as string;
     if (character === "'" || character === '"') {
+      hasInnerQuote ||= position > start;
       const quoted = readQuoted(line, position + 1, character, escapes);
       text += quoted.text;
       position = quoted.end;
@@ -89,7 +103,7 @@ function readWord(line: string, start: number, escapes: Escapes): RawWord {
       position += 1;
     }
   }
-  return { text, end: position, open: undefined };
+  return { text, end: position, open: undefined, hasInnerQuote };
 }
 
 function readQuoted(line: string, start: number, quote: Quote, escapes: Escapes): RawWord {

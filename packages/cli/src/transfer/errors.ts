@@ -1,6 +1,4 @@
-import { CommandError, EXIT_USAGE } from '../output/explain-error.js';
-
-export const NO_EFFECT = 'none: nothing was changed';
+import { CommandError, EXIT_USAGE, NO_EFFECT } from '../output/explain-error.js';
 
 /** An export or a directory cannot be used. `place` is such as `app.json, line 3, column 5`. */
 export function invalidInput(place: string, problem: string, hint: string): CommandError {

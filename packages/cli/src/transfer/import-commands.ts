@@ -104,16 +104,18 @@ async function* chunksOf(input: Readable, name: string): AsyncGenerator<Uint8Arr
 async function applyDirectory(context: Context, directory: string, root: string, options: Options): Promise<number> {
   const beganMs = performance.now();
   const all = options.all === true;
-  const [skipped, marked] = [new Examples(), new Examples()];
+  const skipped = new Examples();
+  const invisible: Record<string, Examples> = {};
   using source = await readDirectory(directory, {
     ...{ root, all, text: options.text === true, signal: context.signal },
     valueBytesMax: await prepare(context, root),
     onSkipped: (file) => skipped.add(file),
-    onByteOrderMark: (file) => marked.add(file),
+    onInvisibleBytes: (what, file) => (invisible[what] ??= new Examples()).add(file),
   });
   const notes: string[] = [];
   if (skipped.count > 0) notes.push(`Skipped ${skipped.describe('hidden or backup file')}: see --all.`);
-  if (marked.count > 0) notes.push(`Found a byte-order mark in ${marked.describe('file')}, which --text would remove.`);
+  for (const [what, files] of Object.entries(invisible))
+    notes.push(`Kept ${what} in ${files.describe('file')}: see --text.`);
   const result = { command: 'apply', directory, path: root };
   const isProtected = (name: string): boolean => isSkippedName(name, all);
   return await synchronize(context, { source, root, result, options, beganMs, notes, isProtected });

@@ -1,7 +1,7 @@
 import { existsSync, opendirSync, readFileSync, realpathSync, type Stats, statSync } from 'node:fs';
 import { isAbsolute, join, relative, sep } from 'node:path';
 import { findPathProblem } from '@zkl/client-sdk/inspect';
-import { beginningOf, decodeText } from '../input/decode-text.js';
+import { decodeIfText, invisibleBytesOf } from '../input/decode-text.js';
 import { type Entry, forEachItem, toAbsolute, type Tree } from './entry.js';
 import { invalidInput } from './errors.js';
 import { spooled } from './spool.js';
@@ -17,8 +17,8 @@ export interface ReadDirectoryOptions {
   readonly signal: AbortSignal;
   /** Called for each file that is skipped, other than those of git and Kubernetes. */
   readonly onSkipped: (file: string) => void;
-  /** Called for each file that is stored with a byte-order mark. */
-  readonly onByteOrderMark: (file: string) => void;
+  /** Called for each result of `invisibleBytesOf` in a file that is stored unchanged. */
+  readonly onInvisibleBytes: (what: string, file: string) => void;
 }
 
 /** The file that holds the data of a znode that also has children. */
@@ -120,7 +120,7 @@ class DirectoryReader {
   }
 
   #file(file: string, path: string, stats: Stats): Uint8Array {
-    const { text, valueBytesMax, onByteOrderMark } = this.#options;
+    const { text, valueBytesMax, onInvisibleBytes } = this.#options;
     if (!stats.isFile()) throw this.#invalid(path, 'not a regular file', 'Move it out of the directory.');
     const tooLarge = (): Error =>
       this.#invalid(
@@ -132,7 +132,7 @@ class DirectoryReader {
     const bytes = this.#attempt(path, () => readFileSync(file));
     const data = text ? normalizeText(bytes) : bytes;
     if (data.length > valueBytesMax) throw tooLarge();
-    if (!text && beginningOf(bytes).markBytes > 0 && decodeText(bytes) !== undefined) onByteOrderMark(path.slice(1));
+    if (!text) for (const what of invisibleBytesOf(bytes)) onInvisibleBytes(what, path.slice(1));
     return data;
   }
 
@@ -155,7 +155,6 @@ class DirectoryReader {
  * so that the value does not depend on the editor. Binary files stay as they are.
  */
 function normalizeText(bytes: Uint8Array): Uint8Array {
-  // Without a byte-order mark, a zero byte more likely means binary data than UTF-16.
-  const text = beginningOf(bytes).markBytes === 0 && bytes.includes(0) ? undefined : decodeText(bytes);
+  const text = decodeIfText(bytes);
   return text === undefined ? bytes : Buffer.from(text.replaceAll('\r\n', '\n').replace(/\n$/, ''));
 }

@@ -1,7 +1,7 @@
 import { findPathProblem } from '@zkl/client-sdk/inspect';
 import { callOptions, type Context } from '../commands/context.js';
 import { showName } from '../output/bytes.js';
-import { CommandError, UsageError } from '../output/explain-error.js';
+import { CommandError, missingZnodeHint, UsageError } from '../output/explain-error.js';
 import { hexZxid } from '../output/zxid.js';
 import { type Entry, toAbsolute } from './entry.js';
 import { Examples, progress } from './report.js';
@@ -42,7 +42,7 @@ export class Source implements Iterable<Entry>, Disposable {
     const [top] = snapshot;
     if (top !== undefined) return new Source(snapshot);
     snapshot[Symbol.dispose]();
-    if (at === undefined) throw new CommandError('NO_NODE', `there is no znode ${root}`, 'Check the path with `ls`.');
+    if (at === undefined) throw new CommandError('NO_NODE', `there is no znode ${root}`, missingZnodeHint(root));
     const what = `there was no znode ${root} at zxid ${hexZxid(at)}`;
     throw new CommandError('NO_NODE', what, 'Check the path and the zxid with `history <path>`.');
   }

@@ -1,10 +1,10 @@
 import { type Client, isZklError } from '@zkl/client-sdk';
 import { answer, callOptions, type Context } from '../commands/context.js';
-import { CommandError, EXIT_OK, EXIT_UNKNOWN, explainError } from '../output/explain-error.js';
+import { CommandError, EXIT_OK, EXIT_UNKNOWN, explainError, NO_EFFECT } from '../output/explain-error.js';
 import type { JsonObject } from '../output/output.js';
 import { countOf } from '../output/stat.js';
 import { forEachItem, parentOf } from './entry.js';
-import { NO_EFFECT, refused } from './errors.js';
+import { refused } from './errors.js';
 import { isWrite, type Step } from './plan.js';
 import { Examples, printAll, progress, showNotes } from './report.js';
 import { diffLines, writtenLines } from './show-changes.js';
@@ -74,7 +74,7 @@ export async function runPlan(context: Context, job: Job): Promise<number> {
   const counts = { created: create.count, updated: update.count, deleted: remove.count, unchanged: unchanged.count };
   const object = { ...job.result, dryRun, ...counts, transactions: written.transactions, notes };
   await answer(context, { zxid: written.zxid, elapsedMs: performance.now() - job.beganMs }, object, () => [
-    !dryRun && job.summary ? job.summary() : summarize(totals, dryRun, transactions),
+    count > 0 && !dryRun && job.summary ? job.summary() : summarize(totals, dryRun, transactions),
   ]);
   return exitCode;
 }

@@ -7,12 +7,14 @@ import type { JsonObject } from '../../output/output.js';
 import { briefStat, countOf, jsonStat } from '../../output/stat.js';
 import type { Style } from '../../output/style.js';
 import { formatZxid } from '../../output/zxid.js';
+import { quotingNotes } from '../../shell/split-words.js';
+import { showNotes } from '../../transfer/report.js';
 import type { CommandSpec } from '../command.js';
 import { answer, callOptions, type Context, timed } from '../context.js';
 import { keepUntilInterrupted, sessionTimeoutOption, useSession } from '../own-session.js';
 import { attribution } from '../register-commands.js';
 import { resolvePath } from '../znode-paths.js';
-import { readArguments, readLines, type TransactionLine, transactionUsage } from './transaction-text.js';
+import { areStatements, readArguments, readLines, type TransactionLine, transactionUsage } from './transaction-text.js';
 
 /** Maximum number of lines read from standard input. No valid transaction is this long. */
 const LINES_MAX = 10_000;
@@ -41,6 +43,7 @@ export const transactionCommand: CommandSpec = {
   run: async (context, args, options) => {
     const lines =
       args.length > 0 ? readArguments(args, (path, use) => resolvePath(context, path, use)) : await readInput(context);
+    if (areStatements(args)) showNotes(context.output, args.flatMap(quotingNotes));
     const ephemeral = lines.some(({ isEphemeral }) => isEphemeral);
     const session = ephemeral ? await useSession(context, options) : undefined;
     const { result, elapsedMs } = await timed(() => send(session ?? context.connection, lines, callOptions(context)));
@@ -77,6 +80,7 @@ async function readInput({ output, shell, signal }: Context): Promise<Transactio
   } finally {
     signal.removeEventListener('abort', onAbort);
   }
+  showNotes(output, lines.flatMap(quotingNotes));
   return readLines(lines);
 }
 

@@ -107,6 +107,9 @@ const grammars: Readonly<Record<string, Grammar>> = {
 /** The usage of each statement, for the help. */
 export const transactionUsage: readonly string[] = Object.values(grammars).map(({ usage }) => usage);
 
+/** Whether each argument of `txn` is a statement, which is split into words again. */
+export const areStatements = ([first = '']: readonly string[]): boolean => /\s/.test(first);
+
 /**
  * Parses the arguments of `txn`. If the first argument contains whitespace, each argument is one
  * statement. Otherwise the arguments are single words, and `;` separates statements.
@@ -114,7 +117,7 @@ export const transactionUsage: readonly string[] = Object.values(grammars).map((
  * @throws UsageError
  */
 export function readArguments(args: readonly string[], resolve = asTyped): TransactionLine[] {
-  if (args[0] !== undefined && /\s/.test(args[0])) return readLines(args, resolve);
+  if (areStatements(args)) return readLines(args, resolve);
   const statements: string[][] = [[]];
   for (const word of args) {
     if (word === ';') statements.push([]);

@@ -1,0 +1,31 @@
+/** Keeps the data and secrets of a local cluster out of the git repository that contains it. */
+import { readdir, readFile, realpath, rm, writeFile } from 'node:fs/promises';
+import { basename, join, resolve } from 'node:path';
+import { CLUSTER_FILE } from './cluster-file.js';
+
+const FILE = '.gitignore';
+const TEXT = '# The data and secrets of a local zkl cluster.\n*\n';
+const CLUSTER_ENTRY = /^(?:cluster\.json.*|\w+\.lock.*|peer\.secret|policy\.yaml|tls|server-\d+(?:\.log(?:\.1)?)?)$/;
+
+/**
+ * Makes git ignore a cluster directory, unless that could hide the user's own files. An existing
+ * `.gitignore` is kept.
+ */
+export async function addGitIgnore(folder: string): Promise<void> {
+  const names = await readdir(folder);
+  if (names.includes(FILE) || !(await isDedicated(folder, names))) return;
+  await writeFile(join(folder, FILE), TEXT);
+}
+
+async function isDedicated(folder: string, names: readonly string[]): Promise<boolean> {
+  if (basename(resolve(folder)) === '.zkl') return true;
+  // An empty working directory is probably a new project.
+  if ((await realpath(folder)) === (await realpath('.'))) return false;
+  return names.length === 0 || (names.includes(CLUSTER_FILE) && names.every((name) => CLUSTER_ENTRY.test(name)));
+}
+
+/** Removes the file that `addGitIgnore` wrote, if there is nothing left to ignore. */
+export async function removeGitIgnore(folder: string): Promise<void> {
+  const text = await readFile(join(folder, FILE), 'utf8').catch(() => undefined);
+  if (text === TEXT && (await readdir(folder)).length === 1) await rm(join(folder, FILE));
+}
