@@ -351,7 +351,7 @@ class Clients implements AsyncDisposable {
   readonly all: readonly Client[];
 
   constructor({ endpoints }: Cluster, count: number) {
-    this.all = Array.from({ length: count }, () => createClient({ endpoints }));
+    this.all = Array.from({ length: count }, () => createClient({ endpoints, timeoutMs: PATIENCE_MS }));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
