@@ -1,5 +1,5 @@
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
-import { AttachResponseSchema, type ExchangeRequest } from '@zkl/protocol/lean';
+import type { AttachResponseSchema, ExchangeRequest } from '@zkl/protocol/lean';
 import { appendReply, ByteWriter } from '@zkl/wire';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { Channel } from '../channel/channel.js';

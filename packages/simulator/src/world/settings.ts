@@ -173,12 +173,7 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
     electionTimeoutMs,
     skew: random.pick([0, 0.01, 0.02]),
     lateMax: random.pick([1, 1, 4, 20]),
-    network: {
-      latencyMin: random.pick([1, 1, 4, 20]),
-      latencySpread: random.pick([1, 8, 40]),
-      noticeMax: random.pick([10, 200, 2_000]),
-      splitRate: random.pick([0, 0, 0.1]),
-    },
+    network: drawNetwork(random),
     disk: drawDisk(random),
     faults: drawFaults(random),
     faultEvery: random.chance(0.05) ? 0 : UNITS_PER_TICK * random.pick([8, 20, 40]),
@@ -228,6 +223,15 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
   const special = options.mixed === true ? drawMixed(seed, options.servers) : drawWorldMembers(drawn, options);
   const base = { ...drawn, ...special };
   return { ...(options.mixed === true ? base : drawZooKeeper(base, options)), ...options.override };
+}
+
+function drawNetwork(random: Random): WorldNetworkSettings {
+  return {
+    latencyMin: random.pick([1, 1, 4, 20]),
+    latencySpread: random.pick([1, 8, 40]),
+    noticeMax: random.pick([10, 200, 2_000]),
+    splitRate: random.pick([0, 0, 0.1]),
+  };
 }
 
 function drawDisk(random: Random): WorldSettings['disk'] {
