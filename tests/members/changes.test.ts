@@ -61,6 +61,7 @@ describe('a cluster whose members change', () => {
     const { cluster } = changing;
     await cluster.server(3).leave();
     await changing.untilMembers([1, 2]);
+    await until('the first warning', () => cluster.log.events('not_a_member', 3).length === 1);
     await cluster.server(3).resync({ reason: 'the test asks for it', setAside: false });
     await until('the second warning', () => cluster.log.events('not_a_member', 3).length === 2);
     expect(cluster.log.events('member_added')).toEqual([]);
