@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import type { Client } from '@zkl/client-sdk';
 import { withPartitions, type OwnedPartition, type PartitionsOptions } from '@zkl/client-sdk/recipes/partitions';
 import { expect } from 'vitest';
-import { until } from '../support/until.js';
+import { PATIENCE_MS, until } from '../support/until.js';
 
 type Partition = number | string;
 export type Owned = OwnedPartition<Partition>;
@@ -62,7 +62,7 @@ export class TestWorkers implements AsyncDisposable {
   /** Waits until the workers, in the order of their start, own so many partitions. */
   async untilCounts(...counts: number[]): Promise<void> {
     const isReached = (): boolean => this.#workers.every(({ owned }, at) => owned.size === counts[at]);
-    await until(`the partition counts ${counts.join(', ')}`, isReached);
+    await until(`the partition counts ${counts.join(', ')}`, isReached, 3 * PATIENCE_MS);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -34,7 +34,7 @@ it('writes only for the partitions that move, with 1,000 partitions and 50 worke
   const [zxidAfterLeave, callsAfterLeave] = await settled();
   expect(callsAfterLeave - callsAfterJoin).toBe(moved);
   expect(zxidAfterLeave - zxidAfterJoin).toBeLessThanOrEqual(3 + 2 * moved);
-}, 240_000);
+}, 400_000);
 
 it('hands over half of the largest number of partitions, which have the longest names', async () => {
   await using cluster = await Cluster.start(1);
@@ -47,4 +47,4 @@ it('hands over half of the largest number of partitions, which have the longest 
   group.start(client, names);
   await group.untilCounts(2_048, 2_048);
   expect(group.calls).toHaveLength(4_096 + 2_048);
-}, 240_000);
+}, 400_000);

@@ -5,7 +5,7 @@ it.each([
   { members: false, reached: ['write', 'read', 'event', 'setWatches', 'session resumed'] },
   { members: true, reached: ['write', 'read'] },
 ])('ZooKeeper clients are served, and every property holds (members: $members)', async ({ members, reached }) => {
-  const { failures, counts } = await runManyWorlds({ from: 1, seeds: 4, zookeeper: true, members });
+  const { failures, counts } = await runManyWorlds({ from: 1, seeds: 8, zookeeper: true, members });
   expect(failures.map(({ seed, failure }) => `seed ${seed}: ${failure?.message}`)).toEqual([]);
   for (const kind of reached) expect(counts.get(`zookeeper ${kind}`), kind).toBeGreaterThan(0);
 });
