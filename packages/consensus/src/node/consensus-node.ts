@@ -571,7 +571,9 @@ export class ConsensusNode<R> {
   async #readAtAPace(after: Zxid, maxBytes: number): Promise<LogRead> {
     const read = await this.#options.logStore.read(after, maxBytes);
     if (read.kind !== 'blocks' || this.#core?.status.serving !== true) return read;
-    await this.#pacer.pay(read.blocks.reduce((bytes, block) => bytes + block.payload.byteLength, 0));
+    const bytes = read.blocks.reduce((sum, block) => sum + block.payload.byteLength, 0);
+    // Learners share the rate. If they timed out waiting for it, their retries would use all of it.
+    await this.#pacer.pay(bytes, 0, this.#timing.syncTimeoutMs / 2);
     return read;
   }
 

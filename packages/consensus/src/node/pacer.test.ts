@@ -34,6 +34,19 @@ describe('the pacer', () => {
     expect(paid()).toBeLessThanOrEqual(105);
   });
 
+  it('limits a wait on request, and keeps no debt for the rest', async () => {
+    const { clock, pacer } = setUp();
+    let paid = 0;
+    for (let piece = 0; piece < 3; piece++) void pacer.pay(10 * MB, 0, 200).then(() => paid++);
+    await clock.pass(190);
+    expect(paid).toBe(0);
+    await clock.pass(20);
+    expect(paid).toBe(3);
+    void pacer.pay(MB).then(() => paid++);
+    await clock.pass(110);
+    expect(paid).toBe(4);
+  });
+
   it('gives all who share it one budget', async () => {
     const { clock, pacer } = setUp();
     const [one, other] = [keepPaying(pacer), keepPaying(pacer)];

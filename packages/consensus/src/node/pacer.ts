@@ -51,16 +51,19 @@ export class Pacer {
   /**
    * Resolves when the next piece may be begun: after one of so many bytes, which kept the event
    * loop for `workMs`.
+   *
+   * @param waitMsMax - Limits the wait. The part of this piece's cost beyond it is not charged.
    */
-  async pay(bytes: number, workMs = 0): Promise<void> {
+  async pay(bytes: number, workMs = 0, waitMsMax = Number.POSITIVE_INFINITY): Promise<void> {
     const nowMs = this.#options.clock.monotonicMs();
     const grown = this.#growth(nowMs);
     const isAtRest = nowMs - this.#grewMs > REST_MS;
     const rate = this.#options.bytesPerSecond * (isAtRest ? REST_FACTOR : 1);
     const bytesMs = (Math.max(0, bytes - grown) / rate) * 1_000;
     const restMs = Math.min(workMs * (WORK_PARTS - 1), WORK_WAIT_MS_MAX);
-    this.#dueMs = Math.max(Math.max(this.#dueMs, nowMs - CREDIT_MS_MAX) + bytesMs, nowMs + restMs);
-    const waitMs = this.#dueMs - nowMs;
+    const dueMs = Math.max(Math.max(this.#dueMs, nowMs - CREDIT_MS_MAX) + bytesMs, nowMs + restMs);
+    this.#dueMs = Math.max(this.#dueMs, Math.min(dueMs, nowMs + waitMsMax));
+    const waitMs = Math.min(this.#dueMs - nowMs, waitMsMax);
     if (waitMs >= WAIT_MS_MIN) await this.#wait(waitMs);
   }
 
