@@ -27,7 +27,7 @@ const EXEMPT: Readonly<Record<string, string>> = {
   'packages/client-sdk/src/recipes/counter.ts':
     'TextDecoder, which takes any bytes; a text that is no number is INVALID_VALUE, which its test tries',
   'packages/state-machine/src/reads/scan-attributes.ts': 'scans the tree, from a path that the caller has validated',
-  'packages/log-store/src/folder-lock.ts':
+  'packages/log-store/src/directory/folder-lock.ts':
     'reads the note of the process that holds the lock, for a message; what is no note is left out',
 };
 

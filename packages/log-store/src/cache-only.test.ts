@@ -1,9 +1,9 @@
 import { BlockMaker } from '@zkl/consensus/testing';
 import { describe, expect, it } from 'vitest';
-import type { Disk, DiskFile } from './disk.js';
-import { SEGMENT_HEADER_BYTES } from './format.js';
-import type { DiskOperation } from './disk-operation.js';
-import { MemoryDisk } from './memory-disk.js';
+import type { Disk, DiskFile } from './disk/disk.js';
+import { SEGMENT_HEADER_BYTES } from './base/format.js';
+import type { DiskOperation } from './disk/disk-operation.js';
+import { MemoryDisk } from './disk/memory-disk.js';
 import { openAndRead, storeOn } from './test-folder.js';
 
 /** Everything that is not durable is lost. */

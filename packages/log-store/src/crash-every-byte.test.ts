@@ -1,7 +1,7 @@
 import { BlockMaker, pattern } from '@zkl/consensus/testing';
 import { describe, expect, it } from 'vitest';
-import { SECTOR_BYTES } from './format.js';
-import type { CrashFate } from './memory-file.js';
+import { SECTOR_BYTES } from './base/format.js';
+import type { CrashFate } from './disk/memory-file.js';
 import { check, type CrashPoint, type Step, trace } from './testing/test-crash.js';
 import { Tally } from './test-tally.js';
 

@@ -2,10 +2,10 @@ import { BlockMaker, pattern } from '@zkl/consensus/testing';
 import type { LogWrite, Zxid } from '@zkl/consensus';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { MemoryDisk } from './memory-disk.js';
+import type { MemoryDisk } from './disk/memory-disk.js';
 import { check, type Step, trace } from './testing/test-crash.js';
 import { storeOn, TINY } from './test-folder.js';
-import { compareZxid, endOf, sameZxid, ZXID_ZERO } from './zxid.js';
+import { compareZxid, endOf, sameZxid, ZXID_ZERO } from './base/zxid.js';
 
 /** A story with everything in it. */
 function story(): Step[] {

@@ -1,10 +1,10 @@
 import { BlockMaker, type ComparableBlock } from '@zkl/consensus/testing';
 import { describe, expect, it } from 'vitest';
-import { HARD_STATE_FILE, sequenceOf, SEGMENT_HEADER_BYTES, snapshotZxidOf } from './format.js';
-import { MemoryDisk } from './memory-disk.js';
+import { HARD_STATE_FILE, sequenceOf, SEGMENT_HEADER_BYTES, snapshotZxidOf } from './base/format.js';
+import { MemoryDisk } from './disk/memory-disk.js';
 import { Tally } from './test-tally.js';
 import { type Contents, fillFolder, FOLDER, openAndRead } from './test-folder.js';
-import { compareZxid } from './zxid.js';
+import { compareZxid } from './base/zxid.js';
 
 describe('one flipped bit', () => {
   it('is repaired or refused wherever it is, and nothing is lost silently or served wrong', async () => {

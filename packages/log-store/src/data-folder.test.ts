@@ -54,7 +54,7 @@ describe('openDataFolder', () => {
     const script = join(root, 'holder.mjs');
     await writeFile(
       script,
-      `import { lockFolder } from ${JSON.stringify(new URL('./folder-lock.ts', import.meta.url).href)};
+      `import { lockFolder } from ${JSON.stringify(new URL('./directory/folder-lock.ts', import.meta.url).href)};
       await lockFolder(process.argv[2]); console.log('held'); setInterval(() => {}, 1000);`,
     );
     await mkdir(folder, { recursive: true });

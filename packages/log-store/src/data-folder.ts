@@ -1,9 +1,9 @@
 import { mkdir, readdir, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { FileLogStore } from './file-log-store.js';
-import { LogStoreError, NO_ROOM, systemCodeOf } from './errors.js';
-import { checkFiles, checkFolder, explainDenial } from './folder-access.js';
-import { lockFolder } from './folder-lock.js';
+import { LogStoreError, NO_ROOM, systemCodeOf } from './base/errors.js';
+import { checkFiles, checkFolder, explainDenial } from './directory/folder-access.js';
+import { lockFolder } from './directory/folder-lock.js';
 import {
   FLAG_NAME,
   HARD_STATE_FILE,
@@ -14,12 +14,12 @@ import {
   sequenceOf,
   snapshotZxidOf,
   TEMPORARY_SUFFIX,
-} from './format.js';
-import { createHardState, HARD_STATE_ZERO } from './hard-state-file.js';
-import { LOST_DIRECTORY_ADVICE, readIdentity, writeIdentity, type FolderIdentity } from './identity.js';
-import { nodeDisk } from './node-disk.js';
+} from './base/format.js';
+import { createHardState, HARD_STATE_ZERO } from './directory/hard-state-file.js';
+import { LOST_DIRECTORY_ADVICE, readIdentity, writeIdentity, type FolderIdentity } from './directory/identity.js';
+import { nodeDisk } from './disk/node-disk.js';
 import type { FileLogStoreOptions } from './options.js';
-import { endSteps } from './swap-data.js';
+import { endSteps } from './directory/swap-data.js';
 
 /** The cluster and server that a data directory must belong to, and the options of its store. */
 export interface DataFolderOptions extends FolderIdentity, Omit<FileLogStoreOptions, 'folder' | 'disk' | 'release'> {

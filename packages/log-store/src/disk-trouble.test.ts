@@ -1,10 +1,10 @@
 import { BlockMaker, comparableBlock, pattern } from '@zkl/consensus/testing';
 import { describe, expect, it } from 'vitest';
-import type { LogStoreError } from './errors.js';
-import type { DiskOperation } from './disk-operation.js';
-import { MemoryDisk } from './memory-disk.js';
+import type { LogStoreError } from './base/errors.js';
+import type { DiskOperation } from './disk/disk-operation.js';
+import { MemoryDisk } from './disk/memory-disk.js';
 import { FOLDER, openAndRead, readBlocks, storeOn } from './test-folder.js';
-import { ZXID_ZERO } from './zxid.js';
+import { ZXID_ZERO } from './base/zxid.js';
 
 const code = (expected: string): unknown => expect.objectContaining({ code: expected });
 

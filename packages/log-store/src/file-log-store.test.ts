@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { logStoreSuite } from '@zkl/consensus/testing';
 import { FileLogStore } from './file-log-store.js';
-import { MemoryDisk } from './memory-disk.js';
+import { MemoryDisk } from './disk/memory-disk.js';
 
 const tiny = { segmentBytes: 8192, cacheBytes: 4000, logRetainedBytes: 10_000, indexEveryBytes: 1000 };
 

@@ -6,26 +6,26 @@
 // This file is over 400 lines because it is the one place where segments, snapshots, hard state and
 // metadata change together. Each of those has its own file.
 import type { Block, EpochMark, LogRead, LogStore, LogWrite, RecoveredLog, SnapshotReader, Zxid } from '@zkl/consensus';
-import { DamageMemory } from './damage-memory.js';
-import { EntryCache } from './entry-cache.js';
-import { EpochMarks } from './epoch-marks.js';
-import { diskError, invariant, isDiskFull, LogStoreError } from './errors.js';
-import { FolderFormat } from './folder-format.js';
-import { FORMAT_OF_MEMBERS } from './format.js';
-import { HardStateFile } from './hard-state-file.js';
-import { LogMap } from './log-map.js';
-import { readFromDisk } from './log-reader.js';
-import { LogWriter, type WritePlan } from './log-writer.js';
-import { Mutex } from './mutex.js';
-import { Notes } from './notes-file.js';
+import { DamageMemory } from './directory/damage-memory.js';
+import { EntryCache } from './log/entry-cache.js';
+import { EpochMarks } from './log/epoch-marks.js';
+import { diskError, invariant, isDiskFull, LogStoreError } from './base/errors.js';
+import { FolderFormat } from './directory/folder-format.js';
+import { FORMAT_OF_MEMBERS } from './base/format.js';
+import { HardStateFile } from './directory/hard-state-file.js';
+import { LogMap } from './log/log-map.js';
+import { readFromDisk } from './log/log-reader.js';
+import { LogWriter, type WritePlan } from './log/log-writer.js';
+import { Mutex } from './base/mutex.js';
+import { Notes } from './directory/notes-file.js';
 import { type FileLogStoreOptions, settingsOf, type StoreSettings } from './options.js';
-import { recoverFolder, type Recovery } from './recovery.js';
-import type { SegmentFile } from './segment-file.js';
-import { finishSettingAside } from './set-aside.js';
-import { openSnapshotFile } from './snapshot-file.js';
-import { SnapshotShelf } from './snapshot-shelf.js';
-import { type Survey, surveyFolder } from './survey.js';
-import { compareZxid, endOf, follows, maxZxid, minZxid, sameZxid, ZXID_ZERO } from './zxid.js';
+import { recoverFolder, type Recovery } from './directory/recovery.js';
+import type { SegmentFile } from './log/segment-file.js';
+import { finishSettingAside } from './directory/set-aside.js';
+import { openSnapshotFile } from './snapshot/snapshot-file.js';
+import { SnapshotShelf } from './snapshot/snapshot-shelf.js';
+import { type Survey, surveyFolder } from './directory/survey.js';
+import { compareZxid, endOf, follows, maxZxid, minZxid, sameZxid, ZXID_ZERO } from './base/zxid.js';
 
 /** The components that exist only while the store is open. */
 interface Parts {

@@ -1,13 +1,13 @@
-export { decodeRecord, encodeRecord, recordBytesAt, recordOf, type DecodedRecord } from './record.js';
+export { decodeRecord, encodeRecord, recordBytesAt, recordOf, type DecodedRecord } from './log/record.js';
 export { FileLogStore } from './file-log-store.js';
 export { type FileLogStoreOptions, SEGMENT_BYTES_MIN } from './options.js';
-export { LogStoreError, type LogStoreErrorCode, type LogStoreErrorKind } from './errors.js';
-export type { Disk, DiskFile, OpenMode } from './disk.js';
-export { nodeDisk } from './node-disk.js';
-export type { DiskOperation, DiskOperationKind } from './disk-operation.js';
-export { MemoryDisk, type MemoryDiskOptions } from './memory-disk.js';
+export { LogStoreError, type LogStoreErrorCode, type LogStoreErrorKind } from './base/errors.js';
+export type { Disk, DiskFile, OpenMode } from './disk/disk.js';
+export { nodeDisk } from './disk/node-disk.js';
+export type { DiskOperation, DiskOperationKind } from './disk/disk-operation.js';
+export { MemoryDisk, type MemoryDiskOptions } from './disk/memory-disk.js';
 export { openDataFolder, readServerId, refuseUnfinishedRestore, type DataFolderOptions } from './data-folder.js';
-export type { FolderIdentity } from './identity.js';
+export type { FolderIdentity } from './directory/identity.js';
 export {
   inspectFolder,
   type FolderInspection,
@@ -15,7 +15,7 @@ export {
   type InspectedSnapshot,
   type InspectOptions,
 } from './inspect.js';
-export type { LogPosition } from './segment-file.js';
-export { lockFolder, type FolderLock } from './folder-lock.js';
+export type { LogPosition } from './log/segment-file.js';
+export { lockFolder, type FolderLock } from './directory/folder-lock.js';
 export { isDataFolder, RestoreTarget, type RestoredData } from './restore-target.js';
-export { readStoppedFolder, type StoppedFolder } from './stopped-folder.js';
+export { readStoppedFolder, type StoppedFolder } from './directory/stopped-folder.js';

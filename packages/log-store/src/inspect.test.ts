@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { inspectFolder } from './inspect.js';
-import { MemoryDisk } from './memory-disk.js';
+import { MemoryDisk } from './disk/memory-disk.js';
 import { fillFolder, FOLDER } from './test-folder.js';
 
 async function filled(): Promise<MemoryDisk> {

@@ -1,15 +1,15 @@
 import type { Block, HardState, LoggedMemberList, Zxid } from '@zkl/consensus';
-import { readDamage } from './damage-file.js';
-import type { Disk } from './disk.js';
-import { diskError, LogStoreError } from './errors.js';
-import type { HardStateRecord } from './hard-state-file.js';
-import { type FolderIdentity, readIdentity } from './identity.js';
-import { LogMap } from './log-map.js';
-import type { ScannedSegment } from './log-scan.js';
-import { nodeDisk } from './node-disk.js';
-import type { LogPosition } from './segment-file.js';
-import { verifySnapshot } from './snapshot-file.js';
-import { surveyFolder } from './survey.js';
+import { readDamage } from './directory/damage-file.js';
+import type { Disk } from './disk/disk.js';
+import { diskError, LogStoreError } from './base/errors.js';
+import type { HardStateRecord } from './directory/hard-state-file.js';
+import { type FolderIdentity, readIdentity } from './directory/identity.js';
+import { LogMap } from './log/log-map.js';
+import type { ScannedSegment } from './log/log-scan.js';
+import { nodeDisk } from './disk/node-disk.js';
+import type { LogPosition } from './log/segment-file.js';
+import { verifySnapshot } from './snapshot/snapshot-file.js';
+import { surveyFolder } from './directory/survey.js';
 
 export interface InspectedSegment {
   readonly name: string;

@@ -5,15 +5,15 @@ import { encodeSnapshotPrefix, type Block, type LoggedMemberList } from '@zkl/co
 import { BlockMaker, pattern, sampleMemberList } from '@zkl/consensus/testing';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { openDataFolder } from './data-folder.js';
-import { snapshotName } from './format.js';
-import { writeIdentity } from './identity.js';
+import { snapshotName } from './base/format.js';
+import { writeIdentity } from './directory/identity.js';
 import { inspectFolder } from './inspect.js';
-import { MemoryDisk } from './memory-disk.js';
-import { recordOf } from './record.js';
+import { MemoryDisk } from './disk/memory-disk.js';
+import { recordOf } from './log/record.js';
 import { RestoreTarget } from './restore-target.js';
-import { readStoppedFolder } from './stopped-folder.js';
+import { readStoppedFolder } from './directory/stopped-folder.js';
 import { FOLDER, storeOn } from './test-folder.js';
-import { endOf, formatZxid } from './zxid.js';
+import { endOf, formatZxid } from './base/zxid.js';
 
 const IDENTITY = { clusterId: 'orders', serverId: 1 };
 

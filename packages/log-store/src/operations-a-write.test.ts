@@ -1,8 +1,8 @@
 import { BlockMaker } from '@zkl/consensus/testing';
 import { expect, test } from 'vitest';
 import { FileLogStore } from './file-log-store.js';
-import type { DiskOperation } from './disk-operation.js';
-import { MemoryDisk } from './memory-disk.js';
+import type { DiskOperation } from './disk/disk-operation.js';
+import { MemoryDisk } from './disk/memory-disk.js';
 
 /**
  * What a write asks of the disk decides how fast it is; unlike a time, it is the same on every

@@ -1,8 +1,8 @@
 import { randomInt } from 'node:crypto';
-import type { Disk } from './disk.js';
-import { invariant } from './errors.js';
-import { CONTROL_RESERVE_BYTES, SEGMENT_HEADER_BYTES } from './format.js';
-import { nodeDisk } from './node-disk.js';
+import type { Disk } from './disk/disk.js';
+import { invariant } from './base/errors.js';
+import { CONTROL_RESERVE_BYTES, SEGMENT_HEADER_BYTES } from './base/format.js';
+import { nodeDisk } from './disk/node-disk.js';
 
 export interface FileLogStoreOptions {
   /**

@@ -2,15 +2,15 @@ import { readdir, rm, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { encodeSnapshotPrefix, type HardState, type LoggedMemberList, type Zxid } from '@zkl/consensus';
 import { checkIdentity, reach, refuseForeign } from './data-folder.js';
-import { LogStoreError } from './errors.js';
+import { LogStoreError } from './base/errors.js';
 import { FileLogStore } from './file-log-store.js';
-import { type FolderLock, lockFolder } from './folder-lock.js';
-import { HARD_STATE_FILE, META_FILE, RESTORE_FILE, RESTORE_FOLDER, sequenceOf, snapshotZxidOf } from './format.js';
-import { readHardState } from './hard-state-file.js';
-import { type FolderIdentity, writeIdentity } from './identity.js';
-import { nodeDisk } from './node-disk.js';
-import { readableIdentity, readStoppedFolder } from './stopped-folder.js';
-import { swapData, undoBrokenSwap } from './swap-data.js';
+import { type FolderLock, lockFolder } from './directory/folder-lock.js';
+import { HARD_STATE_FILE, META_FILE, RESTORE_FILE, RESTORE_FOLDER, sequenceOf, snapshotZxidOf } from './base/format.js';
+import { readHardState } from './directory/hard-state-file.js';
+import { type FolderIdentity, writeIdentity } from './directory/identity.js';
+import { nodeDisk } from './disk/node-disk.js';
+import { readableIdentity, readStoppedFolder } from './directory/stopped-folder.js';
+import { swapData, undoBrokenSwap } from './directory/swap-data.js';
 
 /** Subfolders with data that this folder had earlier. */
 const EARLIER_DATA = /^(?:before-restore|set-aside)-\d+$/;

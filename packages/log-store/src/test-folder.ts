@@ -1,9 +1,9 @@
 import { BlockMaker, type ComparableBlock, comparableBlock, digest, pattern } from '@zkl/consensus/testing';
 import type { Block, LogStore, RecoveredLog, Zxid } from '@zkl/consensus';
 import { FileLogStore } from './file-log-store.js';
-import type { MemoryDisk } from './memory-disk.js';
+import type { MemoryDisk } from './disk/memory-disk.js';
 import type { FileLogStoreOptions } from './options.js';
-import { endOf } from './zxid.js';
+import { endOf } from './base/zxid.js';
 
 /**
  * For this package's tests: a store in memory with tiny segments, and what a reader finds in it.

@@ -3,12 +3,17 @@ import { crc32 } from 'node:zlib';
 import { BlockMaker, comparableBlock, type ComparableBlock } from '@zkl/consensus/testing';
 import { decodeRecord, encodeRecord, inspectFolder, LogStoreError, MemoryDisk } from '@zkl/log-store';
 import fc from 'fast-check';
-import { DAMAGE_FILE, HARD_STATE_FILE, sequenceOf, snapshotZxidOf } from '../../../packages/log-store/src/format.js';
-import { readIdentity, writeIdentity } from '../../../packages/log-store/src/identity.js';
-import { decodeSlots } from '../../../packages/log-store/src/hard-state-file.js';
-import { scanSegment } from '../../../packages/log-store/src/segment-scan.js';
-import { decodeSegmentHeader } from '../../../packages/log-store/src/segment-header.js';
-import * as snapshot from '../../../packages/log-store/src/snapshot-format.js';
+import {
+  DAMAGE_FILE,
+  HARD_STATE_FILE,
+  sequenceOf,
+  snapshotZxidOf,
+} from '../../../packages/log-store/src/base/format.js';
+import { readIdentity, writeIdentity } from '../../../packages/log-store/src/directory/identity.js';
+import { decodeSlots } from '../../../packages/log-store/src/directory/hard-state-file.js';
+import { scanSegment } from '../../../packages/log-store/src/log/segment-scan.js';
+import { decodeSegmentHeader } from '../../../packages/log-store/src/log/segment-header.js';
+import * as snapshot from '../../../packages/log-store/src/snapshot/snapshot-format.js';
 import { fillFolder, FOLDER, openAndRead, type Contents } from '../../../packages/log-store/src/test-folder.js';
 import { recordsOf } from '../../../packages/server/src/bin/inspect-records.js';
 import { encodeCommand } from '@zkl/wire';

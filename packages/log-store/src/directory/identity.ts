@@ -1,0 +1,92 @@
+import type { ServerId } from '@zkl/consensus';
+import { checksum } from '../base/bytes.js';
+import { type Disk, readWhole, writeAtomically } from '../disk/disk.js';
+import { LogStoreError, systemCodeOf } from '../base/errors.js';
+import { FORMAT_MAX, FORMAT_VERSION, META_FILE } from '../base/format.js';
+
+/** The cluster and the server that a data directory belongs to. They never change. */
+export interface FolderIdentity {
+  readonly clusterId: string;
+  readonly serverId: ServerId;
+}
+
+/**
+ * What to do with a data directory whose identity is lost. It must not suggest putting back a copy,
+ * which would make the server forget the writes that it has acknowledged since.
+ */
+export const LOST_DIRECTORY_ADVICE =
+  'If no majority of the servers has intact data, stop all servers and run "zkl-server restore" with this or another ' +
+  'surviving data directory, or with a backup. Otherwise move this directory away, and start the server with an empty one.';
+
+const META = /^zkl data folder, format (\d+)\ncluster (.+)\nserver (\d+)\ncheck ([0-9a-f]{8})\n$/;
+
+/**
+ * The folder's identity, or undefined when it has none yet.
+ *
+ * @throws LogStoreError FOLDER_DAMAGED, FOLDER_FORMAT_UNKNOWN.
+ */
+export async function readIdentity(disk: Disk, folder: string): Promise<FolderIdentity | undefined> {
+  return (await readMeta(disk, folder))?.identity;
+}
+
+/** The format of a folder; undefined when it has no identity yet. */
+export async function readFormat(disk: Disk, folder: string): Promise<number | undefined> {
+  return (await readMeta(disk, folder))?.format;
+}
+
+/**
+ * From then on releases that do not know this format refuse the folder. Atomic and durable; false
+ * for a folder without an identity.
+ */
+export async function writeFormat(disk: Disk, folder: string, format: number): Promise<boolean> {
+  const identity = await readIdentity(disk, folder);
+  if (identity !== undefined) await writeIdentity(disk, folder, identity, format);
+  return identity !== undefined;
+}
+
+async function readMeta(
+  disk: Disk,
+  folder: string,
+): Promise<{ readonly identity: FolderIdentity; readonly format: number } | undefined> {
+  const text = await readText(disk, folder);
+  if (text === undefined) return undefined;
+  const match = META.exec(text);
+  const [, format, clusterId, serverId, check] = match ?? [];
+  if (clusterId === undefined || check !== checkOf(text.slice(0, text.lastIndexOf('check ')))) {
+    throw new LogStoreError('FOLDER_DAMAGED', `The file ${folder}/${META_FILE} is damaged. ${LOST_DIRECTORY_ADVICE}`);
+  }
+  if (!(Number(format) >= FORMAT_VERSION && Number(format) <= FORMAT_MAX)) {
+    const versions = `format ${format}, but this version reads formats up to ${FORMAT_MAX}`;
+    throw new LogStoreError(
+      'FOLDER_FORMAT_UNKNOWN',
+      `The data directory ${folder} has ${versions}: use a matching version of zkl.`,
+    );
+  }
+  return { identity: { clusterId, serverId: Number(serverId) }, format: Number(format) };
+}
+
+/** Writes `meta`, atomically and durably. */
+export async function writeIdentity(
+  disk: Disk,
+  folder: string,
+  identity: FolderIdentity,
+  format = FORMAT_VERSION,
+): Promise<void> {
+  const text = `zkl data folder, format ${format}\ncluster ${identity.clusterId}\nserver ${identity.serverId}\n`;
+  await writeAtomically(disk, folder, META_FILE, Buffer.from(`${text}check ${checkOf(text)}\n`, 'utf8'));
+}
+
+async function readText(disk: Disk, folder: string): Promise<string | undefined> {
+  try {
+    const { bytes, size } = await readWhole(disk, `${folder}/${META_FILE}`);
+    return Buffer.from(bytes.subarray(0, size)).toString('latin1');
+  } catch (error) {
+    if (systemCodeOf(error) === 'ENOENT') return undefined;
+    throw error;
+  }
+}
+
+function checkOf(text: string): string {
+  const bytes = Buffer.from(text, 'latin1');
+  return checksum(bytes, 0, bytes.byteLength).toString(16).padStart(8, '0');
+}

@@ -1,0 +1,134 @@
+import { decodeMemberList, encodeMemberList, takeRoomBefore, type Block, type MemberList } from '@zkl/consensus';
+import { checksum, viewOf } from '../base/bytes.js';
+import { LogStoreError } from '../base/errors.js';
+import { RECORD_HEADER_BYTES, RECORD_MAGIC } from '../base/format.js';
+
+/**
+ * A block as one checksummed record, little-endian, the same on disk and between servers:
+ *
+ *   0 magic       4 crc of all that follows   8 payload length   12 epoch
+ *   16 leader     20 first counter            24 count           28 previous epoch    32 previous
+ * counter
+ *   36 committed epoch   40 committed counter   44 kind   48 time (float64)   56 payload
+ *
+ * The payload of a members block is its member list. The decoded block has that list in `members`
+ * and an empty `payload`, so every reader of writes sees an empty block.
+ *
+ * The link to the block before it is a property of the block, so a record proves its place in the
+ * history wherever it stands.
+ */
+
+const KIND_WRITES = 0;
+const KIND_MEMBERS = 1;
+const UINT32_MAX = 0xffff_ffff;
+const LEADER_MAX = 65_535;
+/** What a Date holds: 100 million days from 1970. */
+const TIME_MS_MAX = 8.64e15;
+
+export interface DecodedRecord {
+  /**
+   * The block's `payload` and `record` are views of the input. Copy them before reusing that
+   * buffer.
+   */
+  readonly block: Block;
+  /** The offset at which the next record starts. */
+  readonly end: number;
+}
+
+/** Encodes a block as a record. Prefer `recordOf`, which caches the result. */
+export function encodeRecord(block: Block): Uint8Array {
+  const payload = block.members === undefined ? block.payload : encodeMemberList(block.members);
+  const inPlace = takeRoomBefore(payload, RECORD_HEADER_BYTES);
+  const record = inPlace ?? new Uint8Array(RECORD_HEADER_BYTES + payload.byteLength);
+  const view = viewOf(record);
+  view.setUint32(0, RECORD_MAGIC, true);
+  view.setUint32(8, payload.byteLength, true);
+  view.setUint32(12, block.epoch, true);
+  view.setUint32(16, block.leader, true);
+  view.setUint32(20, block.firstCounter, true);
+  view.setUint32(24, block.count, true);
+  view.setUint32(28, block.prevEpoch, true);
+  view.setUint32(32, block.prevCounter, true);
+  view.setUint32(36, block.committedEpoch, true);
+  view.setUint32(40, block.committedCounter, true);
+  view.setUint32(44, block.members === undefined ? KIND_WRITES : KIND_MEMBERS, true);
+  view.setFloat64(48, block.timeMs, true);
+  if (inPlace === undefined) record.set(payload, RECORD_HEADER_BYTES);
+  view.setUint32(4, checksum(record, 8, record.byteLength), true);
+  return record;
+}
+
+/** Returns the block's record, which is encoded on the first call and cached in the block. */
+export function recordOf(block: Block): Uint8Array {
+  block.record ??= encodeRecord(block);
+  return block.record;
+}
+
+/**
+ * Returns the length in the header of the record at `offset`, without verifying the record. Returns
+ * undefined if the header is incomplete or invalid.
+ */
+export function recordBytesAt(bytes: Uint8Array, offset: number): number | undefined {
+  if (offset + RECORD_HEADER_BYTES > bytes.byteLength) return undefined;
+  const view = viewOf(bytes);
+  if (view.getUint32(offset, true) !== RECORD_MAGIC) return undefined;
+  return RECORD_HEADER_BYTES + view.getUint32(offset + 8, true);
+}
+
+/**
+ * Decodes and verifies the record at `offset`.
+ *
+ * @throws LogStoreError RECORD_INVALID if the record is truncated, fails its checksum, or has
+ *   invalid fields.
+ */
+export function decodeRecord(bytes: Uint8Array, offset = 0): DecodedRecord {
+  const size = recordBytesAt(bytes, offset);
+  if (size === undefined) throw invalid('there is no record header');
+  const end = offset + size;
+  if (end > bytes.byteLength) throw invalid('it is cut short');
+  const view = new DataView(bytes.buffer, bytes.byteOffset + offset, RECORD_HEADER_BYTES);
+  if (view.getUint32(4, true) !== checksum(bytes, offset + 8, end)) throw invalid('its checksum is wrong');
+  const kind = view.getUint32(44, true);
+  if (kind !== KIND_WRITES && kind !== KIND_MEMBERS) throw invalid(`it has the unknown kind ${kind}`);
+  const start = offset + RECORD_HEADER_BYTES;
+  const block: Block = {
+    epoch: view.getUint32(12, true),
+    leader: view.getUint32(16, true),
+    firstCounter: view.getUint32(20, true),
+    count: view.getUint32(24, true),
+    prevEpoch: view.getUint32(28, true),
+    prevCounter: view.getUint32(32, true),
+    committedEpoch: view.getUint32(36, true),
+    committedCounter: view.getUint32(40, true),
+    timeMs: view.getFloat64(48, true),
+    payload: bytes.subarray(start, kind === KIND_MEMBERS ? start : end),
+    record: bytes.subarray(offset, end),
+  };
+  const fault = rangeFault(block);
+  if (fault !== undefined) throw invalid(fault);
+  if (kind === KIND_WRITES) return { block, end };
+  return { block: { ...block, members: membersIn(bytes.subarray(start, end)) }, end };
+}
+
+function membersIn(payload: Uint8Array): MemberList {
+  try {
+    return decodeMemberList(payload);
+  } catch (error) {
+    throw invalid((error as Error).message);
+  }
+}
+
+/** Checksums do not stop a peer that lies: a record from a socket must also make sense. */
+function rangeFault(block: Block): string | undefined {
+  if (block.count < 1 || block.firstCounter < 1) return 'it holds no write';
+  if (block.firstCounter + block.count - 1 > UINT32_MAX) return 'its counters overflow';
+  // Each write takes more than a byte, so whoever goes over the writes takes a time that the bytes
+  // were sent for.
+  if (block.count > Math.max(block.payload.byteLength, 1)) return 'it names more writes than it has room for';
+  if (block.leader < 1 || block.leader > LEADER_MAX) return 'its leader is no server id';
+  return Math.abs(block.timeMs) <= TIME_MS_MAX ? undefined : 'its time is none';
+}
+
+function invalid(why: string): LogStoreError {
+  return new LogStoreError('RECORD_INVALID', `These bytes are not a valid record: ${why}.`);
+}
