@@ -1,7 +1,7 @@
 import { createClient, type Client } from '@zkl/client-sdk';
 import { ERROR_CODE_NAMES } from '@zkl/state-machine';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { SERVER_ERROR_CODES } from '../../packages/client-sdk/src/api/error-code.js';
+import { SERVER_ERROR_CODES } from '../../packages/client-sdk/src/base/api/error-code.js';
 import { Cluster } from '../support/cluster.js';
 import { eventually, NEVER_MS, PATIENCE_MS, until } from '../support/until.js';
 import { failure } from './support.js';

@@ -18,7 +18,7 @@ import { withLock } from '@zkl/client-sdk/recipes/with-lock';
 import { zklCoordinator } from '@zkl/node-cron';
 import { Redlock } from '@zkl/redlock';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import { WriteIdentity } from '../../packages/client-sdk/src/stream/write-identity.js';
+import { WriteIdentity } from '../../packages/client-sdk/src/engine/stream/write-identity.js';
 import { Cleanup } from '../support/cleanup.js';
 import { until } from '../support/until.js';
 import { CutProxy } from './cut-proxy.js';

@@ -3,7 +3,7 @@ import type { Client } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { withPartitions } from '@zkl/client-sdk/recipes/partitions';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { withResolvers } from '../../packages/client-sdk/src/signals/with-resolvers.js';
+import { withResolvers } from '../../packages/client-sdk/src/base/signals/with-resolvers.js';
 import { Cluster } from '../support/cluster.js';
 import { NEVER_MS, PATIENCE_MS, until } from '../support/until.js';
 import { CutProxy } from './cut-proxy.js';

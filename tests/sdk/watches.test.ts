@@ -8,7 +8,7 @@ import {
   type WatchStep,
 } from '@zkl/client-sdk';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { IDLE_DELAYS } from '../../packages/client-sdk/src/stream/idle-stream.js';
+import { IDLE_DELAYS } from '../../packages/client-sdk/src/engine/stream/idle-stream.js';
 import { Cluster } from '../support/cluster.js';
 import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';

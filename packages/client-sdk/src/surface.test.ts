@@ -16,7 +16,7 @@ import {
   type Stat,
   type ZklErrorCode,
 } from './index.js';
-import { makeError } from './api/zkl-error.js';
+import { makeError } from './base/api/zkl-error.js';
 
 describe('types', () => {
   it('of calls', () => {

@@ -1,5 +1,5 @@
 /** The exports that the Node.js entry and the browser entries have in common. */
-export type { ErrorOutcome, KnownErrorCode, ZklErrorCode } from './api/error-code.js';
+export type { ErrorOutcome, KnownErrorCode, ZklErrorCode } from './base/api/error-code.js';
 export {
   AbortedError,
   BadArgumentsError,
@@ -12,16 +12,16 @@ export {
   TimeoutError,
   ZklError,
   isZklError,
-} from './api/zkl-error.js';
-export type { ZklErrorInit } from './api/zkl-error.js';
-export type { CallOptions, ReadOptions, VersionOptions } from './api/call-options.js';
-export type { ClientOptions } from './api/client-options.js';
-export type { Credentials, Grant, Identity, SecurityStatus } from './api/credentials.js';
-export { bytesCodec, jsonCodec, textCodec, type Codec, type StandardSchema } from './typed-znode/codec.js';
-export { TypedNode, type TypedValue, type UpdateOptions, type UpdateResult } from './typed-znode/typed-node.js';
-export type { TypedEvent } from './typed-znode/typed-watch.js';
-export type { HistoryChange } from './cluster/histories.js';
-export type { Session, SessionOptions, SessionState } from './api/session.js';
+} from './base/api/zkl-error.js';
+export type { ZklErrorInit } from './base/api/zkl-error.js';
+export type { CallOptions, ReadOptions, VersionOptions } from './base/api/call-options.js';
+export type { ClientOptions } from './base/api/client-options.js';
+export type { Credentials, Grant, Identity, SecurityStatus } from './base/api/credentials.js';
+export { bytesCodec, jsonCodec, textCodec, type Codec, type StandardSchema } from './client/typed-znode/codec.js';
+export { TypedNode, type TypedValue, type UpdateOptions, type UpdateResult } from './client/typed-znode/typed-node.js';
+export type { TypedEvent } from './client/typed-znode/typed-watch.js';
+export type { HistoryChange } from './engine/cluster/histories.js';
+export type { Session, SessionOptions, SessionState } from './client/api/session.js';
 export type {
   Condition,
   Relation,
@@ -30,8 +30,8 @@ export type {
   TransactionCreateOptions,
   TransactionResult,
   TransactionSteps,
-} from './api/transaction.js';
-export type { Mirror, MirrorChange, MirrorNode, MirrorOptions } from './api/mirror.js';
+} from './base/api/transaction.js';
+export type { Mirror, MirrorChange, MirrorNode, MirrorOptions } from './base/api/mirror.js';
 export type {
   ChangeEvent,
   ReadyOptions,
@@ -41,10 +41,10 @@ export type {
   WatchEvent,
   WatchOptions,
   WatchStep,
-} from './api/watch.js';
-export type { CreateModeOptions } from './api/call-options.js';
-export type { MultiReadAnswer, MultiReadItem, MultiReadResult } from './api/multi-read.js';
-export type { Calls } from './api/calls.js';
+} from './base/api/watch.js';
+export type { CreateModeOptions } from './base/api/call-options.js';
+export type { MultiReadAnswer, MultiReadItem, MultiReadResult } from './base/api/multi-read.js';
+export type { Calls } from './client/api/calls.js';
 export type {
   ChildrenOptions,
   ConditionalWriteOptions,
@@ -53,8 +53,8 @@ export type {
   DataInput,
   ReadCallOptions,
   StatusOptions,
-} from './api/call-options.js';
-export type { Client, ClientState, ClusterApi, RegisterApi } from './api/client.js';
+} from './base/api/call-options.js';
+export type { Client, ClientState, ClusterApi, RegisterApi } from './client/api/client.js';
 export type {
   ClusterLevel,
   ClusterLimits,
@@ -69,8 +69,8 @@ export type {
   ServerRole,
   ServerStatus,
   ServerStatusReport,
-} from './api/cluster-results.js';
-export type { GetOptions, HistoryOptions, ZnodeHistory, ZnodeVersion } from './api/history.js';
+} from './base/api/cluster-results.js';
+export type { GetOptions, HistoryOptions, ZnodeHistory, ZnodeVersion } from './base/api/history.js';
 export type {
   Child,
   ChildrenPage,
@@ -88,4 +88,4 @@ export type {
   SetResult,
   Stat,
   WriteResult,
-} from './api/results.js';
+} from './base/api/results.js';

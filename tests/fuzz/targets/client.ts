@@ -3,17 +3,17 @@ import { create, toBinary } from '@bufbuild/protobuf';
 import { AttachResponseSchema, ErrorDetailSchema, Outcome } from '@zkl/protocol';
 import { appendReply, ByteWriter, FrameCutter } from '@zkl/wire';
 import fc from 'fast-check';
-import { GarbledReply } from '../../../packages/client-sdk/src/cluster/question.js';
-import type { StreamingChannel, StreamListener } from '../../../packages/client-sdk/src/channel/channel.js';
-import { parseErrorBody } from '../../../packages/client-sdk/src/channel/connect-protocol.js';
-import { readGrpcStatus } from '../../../packages/client-sdk/src/channel/http2/grpc-status.js';
-import { decodeText } from '../../../packages/client-sdk/src/codec/data.js';
-import { jsonCodec } from '../../../packages/client-sdk/src/typed-znode/codec.js';
-import { AttachStream } from '../../../packages/client-sdk/src/stream/attach-stream.js';
-import { ExchangeStream } from '../../../packages/client-sdk/src/stream/exchange-stream.js';
-import type { SessionStreamListener } from '../../../packages/client-sdk/src/stream/session-stream.js';
-import { SharedBatch } from '../../../packages/client-sdk/src/watch/shared-batch.js';
-import { WatchBatches } from '../../../packages/client-sdk/src/watch/watch-batches.js';
+import { GarbledReply } from '../../../packages/client-sdk/src/engine/cluster/question.js';
+import type { StreamingChannel, StreamListener } from '../../../packages/client-sdk/src/transport/channel/channel.js';
+import { parseErrorBody } from '../../../packages/client-sdk/src/transport/channel/connect-protocol.js';
+import { readGrpcStatus } from '../../../packages/client-sdk/src/transport/http2/grpc-status.js';
+import { decodeText } from '../../../packages/client-sdk/src/engine/codec/data.js';
+import { jsonCodec } from '../../../packages/client-sdk/src/client/typed-znode/codec.js';
+import { AttachStream } from '../../../packages/client-sdk/src/engine/stream/attach-stream.js';
+import { ExchangeStream } from '../../../packages/client-sdk/src/engine/stream/exchange-stream.js';
+import type { SessionStreamListener } from '../../../packages/client-sdk/src/engine/stream/session-stream.js';
+import { SharedBatch } from '../../../packages/client-sdk/src/engine/stream/shared-batch.js';
+import { WatchBatches } from '../../../packages/client-sdk/src/client/watch/watch-batches.js';
 import { result } from '../../../packages/wire/src/testing/arbitraries.js';
 import { Random } from '../engine/random.js';
 import { bytesOfText, codeOf, must, textOf, type FuzzTarget } from '../engine/target.js';
@@ -25,7 +25,7 @@ const detail = toBinary(
 
 const errorBody: FuzzTarget = {
   name: 'client-error-body',
-  covers: ['packages/client-sdk/src/channel/connect-protocol.ts'],
+  covers: ['packages/client-sdk/src/transport/channel/connect-protocol.ts'],
   valid: fc
     .constantFrom(
       {
@@ -47,7 +47,7 @@ const errorBody: FuzzTarget = {
 
 const grpcStatus: FuzzTarget = {
   name: 'client-grpc-status',
-  covers: ['packages/client-sdk/src/channel/http2/grpc-status.ts'],
+  covers: ['packages/client-sdk/src/transport/http2/grpc-status.ts'],
   valid: fc
     .constantFrom(
       ['5', 'no%20node', 'CAUSGC=='],
@@ -196,9 +196,9 @@ function runStream(input: Uint8Array, script: Script, open: (listener: SessionSt
 const attached: FuzzTarget = {
   name: 'client-session-stream',
   covers: [
-    'packages/client-sdk/src/stream/attach-stream.ts',
-    'packages/client-sdk/src/watch/watch-batches.ts',
-    'packages/client-sdk/src/codec/wire-stat.ts',
+    'packages/client-sdk/src/engine/stream/attach-stream.ts',
+    'packages/client-sdk/src/client/watch/watch-batches.ts',
+    'packages/client-sdk/src/engine/codec/wire-stat.ts',
   ],
   valid: streamed,
   run: (input) => {
@@ -209,7 +209,7 @@ const attached: FuzzTarget = {
 
 const exchanged: FuzzTarget = {
   name: 'client-exchange-stream',
-  covers: ['packages/client-sdk/src/stream/exchange-stream.ts'],
+  covers: ['packages/client-sdk/src/engine/stream/exchange-stream.ts'],
   valid: streamed,
   run: (input) => {
     const script = new Script();
@@ -229,7 +229,7 @@ const exchanged: FuzzTarget = {
 
 const data: FuzzTarget = {
   name: 'client-data',
-  covers: ['packages/client-sdk/src/codec/data.ts', 'packages/client-sdk/src/typed-znode/codec.ts'],
+  covers: ['packages/client-sdk/src/engine/codec/data.ts', 'packages/client-sdk/src/client/typed-znode/codec.ts'],
   valid: fc.oneof(
     fc.json().map(bytesOfText),
     fc.constant(bytesOfText('{"__proto__":{"polluted":true},"constructor":{"prototype":{}}}')),

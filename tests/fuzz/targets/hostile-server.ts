@@ -150,7 +150,7 @@ async function outcomeOf(hostile: HostileServer, input: Uint8Array): Promise<str
 
 const hostileServer: FuzzTarget = {
   name: 'client-hostile-server',
-  covers: ['packages/client-sdk/src/channel/http2/http2-call.ts'],
+  covers: ['packages/client-sdk/src/transport/http2/http2-call.ts'],
   // The first byte: which call, and over what.
   valid: fc
     .tuple(fc.nat(CALLS.length * 2 - 1), fc.nat(SAMPLES.length - 1))
@@ -178,8 +178,8 @@ const talk = fc
 const hostileFrames: FuzzTarget = {
   name: 'client-hostile-frames',
   covers: [
-    'packages/client-sdk/src/channel/direct/direct-connection.ts',
-    'packages/client-sdk/src/channel/call-results.ts',
+    'packages/client-sdk/src/transport/direct/direct-connection.ts',
+    'packages/client-sdk/src/transport/channel/call-results.ts',
   ],
   valid: fc.tuple(fc.nat(CALLS.length * 2 - 1), talk).map(([call, body]) => new Uint8Array([call, ...body])),
   ...{ inputBytesMax: 4_096, runs: 24, timeMsMax: SETTLES_MS, sharesProcess: true },

@@ -10,8 +10,8 @@ import {
   ZnodeService,
 } from '@zkl/protocol';
 import fc from 'fast-check';
-import type { Channel } from '../../../packages/client-sdk/src/channel/channel.js';
-import { openFetchChannel } from '../../../packages/client-sdk/src/channel/fetch/fetch-channel.js';
+import type { Channel } from '../../../packages/client-sdk/src/transport/channel/channel.js';
+import { openFetchChannel } from '../../../packages/client-sdk/src/transport/fetch/fetch-channel.js';
 import { must, type FuzzTarget } from '../engine/target.js';
 
 const SETTLES_MS = 3_000;
@@ -60,7 +60,7 @@ const answers = new Uint8Array([
 
 const hostileWeb: FuzzTarget = {
   name: 'client-hostile-web',
-  covers: ['packages/client-sdk/src/channel/fetch/fetch-channel.ts'],
+  covers: ['packages/client-sdk/src/transport/fetch/fetch-channel.ts'],
   // The first byte: a call or a stream, and the status of its answer.
   valid: fc.nat(2 * STATUS.length - 1).map((which) => new Uint8Array([which, ...(which % 2 === 0 ? reply : answers)])),
   ...{ inputBytesMax: 4_096, runs: 24, timeMsMax: SETTLES_MS, sharesProcess: true },

@@ -17,11 +17,11 @@ import { roleOf } from '../../../packages/cli/src/completion/word-role.js';
 import { UsageError } from '../../../packages/cli/src/output/explain-error.js';
 import { loadHistory } from '../../../packages/cli/src/shell/history-file.js';
 import { continueWord, splitWords } from '../../../packages/cli/src/shell/split-words.js';
-import { requirePath } from '../../../packages/client-sdk/src/options/path.js';
+import { requirePath } from '../../../packages/client-sdk/src/base/options/path.js';
 import { decodeText } from '../../../packages/cli/src/input/decode-text.js';
 import { textLines } from '../../../packages/cli/src/input/text-lines.js';
-import { resolveOptions } from '../../../packages/client-sdk/src/options/resolve-options.js';
-import { parseEndpoint } from '../../../packages/client-sdk/src/cluster/endpoint-address.js';
+import { resolveOptions } from '../../../packages/client-sdk/src/engine/shared/resolve-options.js';
+import { parseEndpoint } from '../../../packages/client-sdk/src/base/options/endpoint-address.js';
 import { describeOptions } from '../../../packages/server/src/options/describe-options.js';
 import { loadOptions } from '../../../packages/server/src/options/load-options.js';
 import { formatAddress, parseAddress, parseMembers } from '../../../packages/server/src/options/members.js';
@@ -64,7 +64,7 @@ const connectionString: FuzzTarget = {
 
 const clientPath: FuzzTarget = {
   name: 'client-path',
-  covers: ['packages/client-sdk/src/options/path.ts'],
+  covers: ['packages/client-sdk/src/base/options/path.ts'],
   valid: texts('/a/b', '/', '/__proto__', '/a/../b', '/\u00e9\u4e2d', '/a//b', '/\ud800', `/${'x'.repeat(4_095)}`),
   run: (input) => {
     const text = textOf(input);

@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { CallOptions } from '../api/call-options.js';
-import type { Client } from '../api/client.js';
-import { isZklError, type ZklError } from '../api/zkl-error.js';
-import type { Caller } from '../client/caller.js';
-import { backoffMs } from '../cluster/backoff.js';
-import type { ClusterAccess } from '../cluster/cluster-access.js';
-import type { Endpoint } from '../cluster/endpoint.js';
-import { badArguments } from '../options/validate.js';
+import type { CallOptions } from '../base/api/call-options.js';
+import type { Client } from '../client/api/client.js';
+import { isZklError, type ZklError } from '../base/api/zkl-error.js';
+import type { Caller } from '../engine/caller.js';
+import { backoffMs } from '../base/backoff.js';
+import type { ClusterAccess } from '../engine/cluster-access.js';
+import type { Endpoint } from '../engine/cluster/endpoint.js';
+import { badArguments } from '../base/options/validate.js';
 
 /** Chooses the server to download a backup from, preferring followers to the leader. */
 export class BackupServers {

@@ -2,8 +2,8 @@
 import { randomBytes } from 'node:crypto';
 import { mkdir, open, readdir, realpath, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join, sep } from 'node:path';
-import { ZklError } from '../api/zkl-error.js';
-import { badArguments } from '../options/validate.js';
+import { ZklError } from '../base/api/zkl-error.js';
+import { badArguments } from '../base/options/validate.js';
 import type { BackupFacts } from './download.js';
 
 /** The part of a Node.js `Writable` that a backup needs. */

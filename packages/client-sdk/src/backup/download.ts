@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { BackupService, type BackupRequestSchema, type BackupResponse } from '@zkl/protocol';
-import type { CallOptions } from '../api/call-options.js';
-import { ZklError } from '../api/zkl-error.js';
-import type { ClusterAccess } from '../cluster/cluster-access.js';
-import type { Endpoint } from '../cluster/endpoint.js';
-import { historyText } from '../cluster/told-history.js';
+import type { CallOptions } from '../base/api/call-options.js';
+import { ZklError } from '../base/api/zkl-error.js';
+import type { ClusterAccess } from '../engine/cluster-access.js';
+import type { Endpoint } from '../engine/cluster/endpoint.js';
+import { historyText } from '../engine/cluster/told-history.js';
 
 /** The metadata of a backup. */
 export interface BackupFacts {

@@ -1,9 +1,9 @@
-import type { CallOptions } from '../api/call-options.js';
-import type { Client } from '../api/client.js';
-import { isZklError } from '../api/zkl-error.js';
-import { checkCallOptions } from '../calls/call-arguments.js';
-import type { Endpoint } from '../cluster/endpoint.js';
-import { badArguments, flag, show, wholeNumber } from '../options/validate.js';
+import type { CallOptions } from '../base/api/call-options.js';
+import type { Client } from '../client/api/client.js';
+import { isZklError } from '../base/api/zkl-error.js';
+import { checkCallOptions } from '../base/options/call-arguments.js';
+import type { Endpoint } from '../engine/cluster/endpoint.js';
+import { badArguments, flag, show, wholeNumber } from '../base/options/validate.js';
 import { BackupServers } from './backup-servers.js';
 import { pathTarget, streamTarget, type BackupStream, type SavedBackup, type Target } from './backup-target.js';
 import { download } from './download.js';

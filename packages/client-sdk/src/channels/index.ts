@@ -13,7 +13,7 @@ export type {
   StreamListener,
   UnaryMethod,
   UnaryResult,
-} from '../channel/channel.js';
+} from '../transport/channel/channel.js';
 export { createClientOver } from '../client/create-client-over.js';
-export type { ClientBounds } from '../options/client-bounds.js';
+export type { ClientBounds } from '../base/options/client-bounds.js';
 export { Relay, unauthorizedError, type ConnectErrorJson, type RelayListener } from './relay.js';

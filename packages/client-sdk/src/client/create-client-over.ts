@@ -1,8 +1,8 @@
-import type { OpenChannel } from '../channel/channel.js';
-import type { ClientBounds } from '../options/client-bounds.js';
-import type { ClientOptions } from '../api/client-options.js';
-import { resolveOptions } from '../options/resolve-options.js';
-import type { Client } from '../api/client.js';
+import type { OpenChannel } from '../transport/channel/channel.js';
+import type { ClientBounds } from '../base/options/client-bounds.js';
+import type { ClientOptions } from '../base/api/client-options.js';
+import { resolveOptions } from '../engine/shared/resolve-options.js';
+import type { Client } from './api/client.js';
 import { ZklClient } from './zkl-client.js';
 
 /** The reason why a client with a custom transport cannot use `zkl+srv://`. */

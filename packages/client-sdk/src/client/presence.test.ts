@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { makeError } from '../api/zkl-error.js';
-import type { ClientState } from '../api/client.js';
+import { makeError } from '../base/api/zkl-error.js';
+import type { ClientState } from './api/client.js';
 import { Presence } from './presence.js';
 
 beforeEach(() => void vi.useFakeTimers());

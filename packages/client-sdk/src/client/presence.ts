@@ -1,6 +1,6 @@
-import { isZklError } from '../api/zkl-error.js';
-import { StateFeed } from '../session/state-feed.js';
-import type { ClientState } from '../api/client.js';
+import { isZklError } from '../base/api/zkl-error.js';
+import { StateFeed } from './session/state-feed.js';
+import type { ClientState } from './api/client.js';
 
 /** The delay between a successful poll and the next, in milliseconds. */
 const ASK_EVERY_MS = 2_000;

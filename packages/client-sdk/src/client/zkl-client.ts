@@ -6,25 +6,25 @@
  */
 
 import { ClusterService } from '@zkl/protocol/lean';
-import type { OpenChannel } from '../channel/channel.js';
-import { toServerInfo } from '../codec/cluster-codec.js';
-import type { CallOptions } from '../api/call-options.js';
-import { requireServerId, TIMEOUT_MS_MAX, type ResolvedOptions } from '../options/resolve-options.js';
-import type { HistoryChange } from '../cluster/histories.js';
-import type { Route } from '../cluster/router.js';
-import { openSession } from '../session/open-session.js';
-import type { Session, SessionOptions } from '../api/session.js';
-import type { ZklSession } from '../session/zkl-session.js';
-import { checkCallOptions } from '../calls/call-arguments.js';
-import { Caller } from './caller.js';
-import type { Client, ClientState, ClusterApi, RegisterApi } from '../api/client.js';
-import type { ConnectOptions } from '../api/call-options.js';
-import type { ServerInfo } from '../api/cluster-results.js';
-import { Cluster } from '../calls/cluster.js';
-import { ClusterAccess } from '../cluster/cluster-access.js';
+import type { OpenChannel } from '../transport/channel/channel.js';
+import { toServerInfo } from '../engine/codec/cluster-codec.js';
+import type { CallOptions } from '../base/api/call-options.js';
+import { requireServerId, TIMEOUT_MS_MAX, type ResolvedOptions } from '../engine/shared/resolve-options.js';
+import type { HistoryChange } from '../engine/cluster/histories.js';
+import type { Route } from '../engine/cluster/router.js';
+import { openSession } from './session/open-session.js';
+import type { Session, SessionOptions } from './api/session.js';
+import type { ZklSession } from './session/zkl-session.js';
+import { checkCallOptions } from '../base/options/call-arguments.js';
+import { Caller } from '../engine/caller.js';
+import type { Client, ClientState, ClusterApi, RegisterApi } from './api/client.js';
+import type { ConnectOptions } from '../base/api/call-options.js';
+import type { ServerInfo } from '../base/api/cluster-results.js';
+import { Cluster } from './calls/cluster.js';
+import { ClusterAccess } from '../engine/cluster-access.js';
 import { Presence } from './presence.js';
-import { Register } from '../calls/register.js';
-import { ZklCalls } from '../calls/zkl-calls.js';
+import { Register } from './calls/register.js';
+import { ZklCalls } from './calls/zkl-calls.js';
 
 /**
  * How long `close` waits for the sessions to close, in milliseconds. After that they are left to

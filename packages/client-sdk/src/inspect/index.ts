@@ -1,4 +1,4 @@
-export { findPathProblem } from '../options/path.js';
+export { findPathProblem } from '../base/options/path.js';
 export { findDeadlocks } from './deadlocks.js';
 export { escapeControls } from './escape-controls.js';
 export { Inspector } from './inspector.js';

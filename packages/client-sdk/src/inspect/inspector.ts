@@ -7,16 +7,16 @@ import {
   type LockEntry as ProtoEntry,
   type SessionInfo as ProtoSession,
 } from '@zkl/protocol/lean-inspect';
-import type { CallOptions } from '../api/call-options.js';
-import type { Client } from '../api/client.js';
-import { isZklError, makeError } from '../api/zkl-error.js';
-import { checkCallOptions } from '../calls/call-arguments.js';
-import type { Caller } from '../client/caller.js';
-import type { ClusterAccess } from '../cluster/cluster-access.js';
-import { requireHeader } from '../cluster/question.js';
-import { fieldsOf } from '../codec/cluster-codec.js';
-import { badArguments, flag, show, wholeNumber, zxid } from '../options/validate.js';
-import { onAbort } from '../signals/on-abort.js';
+import type { CallOptions } from '../base/api/call-options.js';
+import type { Client } from '../client/api/client.js';
+import { isZklError, makeError } from '../base/api/zkl-error.js';
+import { checkCallOptions } from '../base/options/call-arguments.js';
+import type { Caller } from '../engine/caller.js';
+import type { ClusterAccess } from '../engine/cluster-access.js';
+import { requireHeader } from '../engine/cluster/question.js';
+import { fieldsOf } from '../engine/codec/cluster-codec.js';
+import { badArguments, flag, show, wholeNumber, zxid } from '../base/options/validate.js';
+import { onAbort } from '../base/signals/on-abort.js';
 import type { AttributesPage, ListAttributesOptions, Overview, ZnodeDescription } from './overview-types.js';
 import { toOverview } from './overview.js';
 import type {

@@ -1,5 +1,5 @@
-import type { CallOptions } from '../api/call-options.js';
-import type { ClusterLevel, Member, ServerRole, ServerStatus } from '../api/cluster-results.js';
+import type { CallOptions } from '../base/api/call-options.js';
+import type { ClusterLevel, Member, ServerRole, ServerStatus } from '../base/api/cluster-results.js';
 
 /** A server started or stopped serving. */
 export interface RoleChange {

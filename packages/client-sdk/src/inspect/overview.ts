@@ -1,8 +1,8 @@
 import type { MemberReport, OverviewResponse } from '@zkl/protocol/lean-inspect';
-import type { LevelMember, Member, ServerStatus } from '../api/cluster-results.js';
-import { GarbledReply, requireHeader } from '../cluster/question.js';
-import { fieldsOf, toClusterMembers, toServerRole, toServerStatus } from '../codec/cluster-codec.js';
-import { toClusterLevel } from '../codec/level-codec.js';
+import type { LevelMember, Member, ServerStatus } from '../base/api/cluster-results.js';
+import { GarbledReply, requireHeader } from '../engine/cluster/question.js';
+import { fieldsOf, toClusterMembers, toServerRole, toServerStatus } from '../engine/codec/cluster-codec.js';
+import { toClusterLevel } from '../engine/codec/level-codec.js';
 import type { DigestComparison, MemberOverview, Note, Overview } from './overview-types.js';
 import { securityNotes } from './security-notes.js';
 

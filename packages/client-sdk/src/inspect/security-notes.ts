@@ -1,5 +1,5 @@
-import type { ServerStatus } from '../api/cluster-results.js';
-import type { SecurityStatus } from '../api/credentials.js';
+import type { ServerStatus } from '../base/api/cluster-results.js';
+import type { SecurityStatus } from '../base/api/credentials.js';
 import type { Note } from './overview-types.js';
 
 type Server = Pick<ServerStatus, 'serverId' | 'security'>;

@@ -1,4 +1,4 @@
-import type { CallOptions } from '../api/call-options.js';
+import type { CallOptions } from '../base/api/call-options.js';
 
 /** The client that attached a session last. */
 export interface SessionClient {

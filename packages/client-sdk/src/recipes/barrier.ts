@@ -7,15 +7,15 @@
  * Not guaranteed: that the barrier is lifted if the process that raised it dies. For that, raise it
  * from a session with the option `ephemeral`.
  */
-import type { Calls } from '../api/calls.js';
-import { isZklError } from '../api/zkl-error.js';
-import { onlyKnown } from '../options/validate.js';
-import type { AcquireOptions } from './holding.js';
-import { PATIENTLY, removeOwn, type OwnZnode } from './own-znode.js';
-import { limitOf, reasonOf, untilEvent } from './until-aborted.js';
-import type { WatchEvent } from '../api/watch.js';
+import type { Calls } from '../client/api/calls.js';
+import { isZklError } from '../base/api/zkl-error.js';
+import { onlyKnown } from '../base/options/validate.js';
+import type { AcquireOptions } from './internal/holding.js';
+import { PATIENTLY, removeOwn, type OwnZnode } from './internal/own-znode.js';
+import { limitOf, reasonOf, untilEvent } from './internal/until-aborted.js';
+import type { WatchEvent } from '../base/api/watch.js';
 
-export type { AcquireOptions } from './holding.js';
+export type { AcquireOptions } from './internal/holding.js';
 
 /**
  * A barrier at a path whose parent must exist. The header of `recipes/barrier.ts` lists its

@@ -9,11 +9,11 @@
  * arrives, and no other caller gets the claim then. For work that must be done, use `run-once`.
  */
 import { TTL_MS_MAX } from '@zkl/wire';
-import { checkCallOptions } from '../calls/call-arguments.js';
-import type { Calls } from '../api/calls.js';
-import type { CallOptions } from '../api/call-options.js';
-import { wholeNumber } from '../options/validate.js';
-import { createClaim } from './create-claim.js';
+import { checkCallOptions } from '../base/options/call-arguments.js';
+import type { Calls } from '../client/api/calls.js';
+import type { CallOptions } from '../base/api/call-options.js';
+import { wholeNumber } from '../base/options/validate.js';
+import { createClaim } from './internal/create-claim.js';
 
 /** Options of {@link claim}. The deadline `timeoutMs` applies to each request to the cluster. */
 export interface ClaimOptions extends CallOptions {

@@ -7,11 +7,11 @@
  * Not guaranteed: throughput under contention. Updates use compare-and-set, so one succeeds at a
  * time and the others retry. This is not meant for thousands of updates per second.
  */
-import type { Calls } from '../api/calls.js';
-import type { ReadCallOptions } from '../api/call-options.js';
-import { type Codec, type StandardSchema } from '../typed-znode/codec.js';
-import type { TypedNode, TypedValue, UpdateOptions, UpdateResult } from '../typed-znode/typed-node.js';
-import { isZklError } from '../api/zkl-error.js';
+import type { Calls } from '../client/api/calls.js';
+import type { ReadCallOptions } from '../base/api/call-options.js';
+import { type Codec, type StandardSchema } from '../client/typed-znode/codec.js';
+import type { TypedNode, TypedValue, UpdateOptions, UpdateResult } from '../client/typed-znode/typed-node.js';
+import { isZklError } from '../base/api/zkl-error.js';
 
 const integers: Codec<bigint> = {
   encode: (value) => String(value),

@@ -8,15 +8,15 @@
  * Not guaranteed: that the barrier opens if a participant dies before it opens. Another participant
  * must then take its place. The path can be reused only after all participants have left.
  */
-import type { Session } from '../api/session.js';
-import { joinSignals } from '../signals/join-signals.js';
-import type { WatchEvent } from '../api/watch.js';
-import { Contender } from './contender.js';
-import type { AcquireOptions } from './holding.js';
-import { giveBack, PATIENTLY, type OwnZnode } from './own-znode.js';
-import { limitOf, reasonOf, untilAborted, untilEvent } from './until-aborted.js';
+import type { Session } from '../client/api/session.js';
+import { joinSignals } from '../base/signals/join-signals.js';
+import type { WatchEvent } from '../base/api/watch.js';
+import { Contender } from './internal/contender.js';
+import type { AcquireOptions } from './internal/holding.js';
+import { giveBack, PATIENTLY, type OwnZnode } from './internal/own-znode.js';
+import { limitOf, reasonOf, untilAborted, untilEvent } from './internal/until-aborted.js';
 
-export type { AcquireOptions } from './holding.js';
+export type { AcquireOptions } from './internal/holding.js';
 
 /** A double barrier at a path. The header of `recipes/double-barrier.ts` lists its guarantees. */
 export class DoubleBarrier {

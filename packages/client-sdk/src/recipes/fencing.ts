@@ -6,9 +6,9 @@
  * protected resource must therefore reject any fencing token that is lower than the highest one it
  * has seen. Fencing tokens are zxids, and increase from each holder of a lock to the next.
  */
-import type { Calls } from '../api/calls.js';
-import type { DataInput } from '../api/call-options.js';
-import { isZklError, makeError, type ZklError } from '../api/zkl-error.js';
+import type { Calls } from '../client/api/calls.js';
+import type { DataInput } from '../base/api/call-options.js';
+import { isZklError, makeError, type ZklError } from '../base/api/zkl-error.js';
 
 /** The error for a stale fencing token: `BAD_VERSION`, because a later holder has been seen. */
 function staleError(token: bigint, highest: bigint, path?: string): ZklError {

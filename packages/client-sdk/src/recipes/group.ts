@@ -7,13 +7,13 @@
  * Not guaranteed: that a listed member is alive right now. A member that has died stays listed
  * until its session expires.
  */
-import type { Calls } from '../api/calls.js';
-import type { Session } from '../api/session.js';
-import type { Mirror } from '../api/mirror.js';
-import { ensureFolder } from './own-znode.js';
+import type { Calls } from '../client/api/calls.js';
+import type { Session } from '../client/api/session.js';
+import type { Mirror } from '../base/api/mirror.js';
+import { ensureFolder } from './internal/own-znode.js';
 import { PersistentEphemeral } from './persistent-ephemeral.js';
-import type { Client } from '../api/client.js';
-import { isZklError } from '../api/zkl-error.js';
+import type { Client } from '../client/api/client.js';
+import { isZklError } from '../base/api/zkl-error.js';
 
 /** A member of a group. */
 export interface Member {

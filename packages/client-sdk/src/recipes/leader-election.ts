@@ -10,21 +10,21 @@
  * to should check the fencing token: if a proxy cuts the connection of a session with
  * `endsWithConnection`, the next term can start before the old leader's `signal` is aborted.
  */
-import { checkCallOptions } from '../calls/call-arguments.js';
-import type { Client } from '../api/client.js';
-import { decodeText } from '../codec/data.js';
-import { isZklError } from '../api/zkl-error.js';
-import type { CallOptions } from '../api/call-options.js';
-import { onlyKnown } from '../options/validate.js';
-import type { Session } from '../api/session.js';
-import type { AcquireOptions, Holding } from './holding.js';
-import { isPassing, openPatiently, pause } from './lasting.js';
+import { checkCallOptions } from '../base/options/call-arguments.js';
+import type { Client } from '../client/api/client.js';
+import { decodeText } from '../engine/codec/data.js';
+import { isZklError } from '../base/api/zkl-error.js';
+import type { CallOptions } from '../base/api/call-options.js';
+import { onlyKnown } from '../base/options/validate.js';
+import type { Session } from '../client/api/session.js';
+import type { AcquireOptions, Holding } from './internal/holding.js';
+import { isPassing, openPatiently, pause } from './internal/lasting.js';
 import { Lock } from './lock.js';
-import { PATIENTLY } from './own-znode.js';
-import { queueOf } from './places.js';
-import { untilAborted } from './until-aborted.js';
+import { PATIENTLY } from './internal/own-znode.js';
+import { queueOf } from './internal/places.js';
+import { untilAborted } from './internal/until-aborted.js';
 
-export type { AcquireOptions, Holding } from './holding.js';
+export type { AcquireOptions, Holding } from './internal/holding.js';
 
 /**
  * How long `leaderTerms` waits for its session to close, in milliseconds. If closing takes longer,

@@ -18,13 +18,13 @@
  * deletes the holder's znode, or a proxy cuts the connection of a session with
  * `endsWithConnection`, the next holder can start before the `signal` is aborted.
  */
-import { checkCallOptions } from '../calls/call-arguments.js';
-import { onlyKnown } from '../options/validate.js';
-import type { Session } from '../api/session.js';
-import { holdIfFree, untilFirst, type QueueTerms } from './contender.js';
-import type { AcquireOptions, Holding } from './holding.js';
+import { checkCallOptions } from '../base/options/call-arguments.js';
+import { onlyKnown } from '../base/options/validate.js';
+import type { Session } from '../client/api/session.js';
+import { holdIfFree, untilFirst, type QueueTerms } from './internal/contender.js';
+import type { AcquireOptions, Holding } from './internal/holding.js';
 
-export type { AcquireOptions, Holding } from './holding.js';
+export type { AcquireOptions, Holding } from './internal/holding.js';
 
 /** Options of {@link Lock}. */
 export interface LockOptions {

@@ -7,13 +7,13 @@
  * Not guaranteed: the same as for `lock`. A deadlock is possible with a client that acquires the
  * same locks individually in a different order.
  */
-import type { Session } from '../api/session.js';
-import { joinSignals } from '../signals/join-signals.js';
-import type { AcquireOptions, Holding } from './holding.js';
+import type { Session } from '../client/api/session.js';
+import { joinSignals } from '../base/signals/join-signals.js';
+import type { AcquireOptions, Holding } from './internal/holding.js';
 import { Lock } from './lock.js';
-import { limitOf } from './until-aborted.js';
+import { limitOf } from './internal/until-aborted.js';
 
-export type { AcquireOptions, Holding } from './holding.js';
+export type { AcquireOptions, Holding } from './internal/holding.js';
 
 /** Ownership of all locks of a {@link MultiLock}. */
 export interface MultiHolding extends AsyncDisposable {

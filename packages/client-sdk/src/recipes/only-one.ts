@@ -10,10 +10,10 @@
  * takes longer than `quietMs` can overlap the next one; to prevent that, take a lock in the job.
  */
 import { TTL_MS_MAX } from '@zkl/wire';
-import type { Calls } from '../api/calls.js';
-import type { CallOptions } from '../api/call-options.js';
-import { badArguments, onlyKnown, show, wholeNumber } from '../options/validate.js';
-import { createClaim } from './create-claim.js';
+import type { Calls } from '../client/api/calls.js';
+import type { CallOptions } from '../base/api/call-options.js';
+import { badArguments, onlyKnown, show, wholeNumber } from '../base/options/validate.js';
+import { createClaim } from './internal/create-claim.js';
 
 /** Options of {@link onlyOne}. */
 export interface OnlyOneOptions {

@@ -1,6 +1,6 @@
 import { afterAll, describe, expect, it } from 'vitest';
 import { createClientOver } from '../client/create-client-over.js';
-import type { Session } from '../api/session.js';
+import type { Session } from '../client/api/session.js';
 import { StreamServer } from '../testing/stream-server.js';
 import { Barrier } from './barrier.js';
 import { DoubleBarrier } from './double-barrier.js';

@@ -21,14 +21,14 @@
  * handler that ignores its `signal` blocks the handover for as long as its session lasts. If
  * another client deletes a lock's znode, the next owner can start before the `signal` is aborted.
  */
-import type { Client } from '../api/client.js';
-import type { Session } from '../api/session.js';
-import { isZklError } from '../api/zkl-error.js';
-import { checkCallOptions } from '../calls/call-arguments.js';
-import { findPathProblem, requirePath } from '../options/path.js';
-import { badArguments, onlyKnown, show, wholeNumber } from '../options/validate.js';
-import { openPatiently } from './lasting.js';
-import { PartitionWorker, type WorkerSettings } from './partition-worker.js';
+import type { Client } from '../client/api/client.js';
+import type { Session } from '../client/api/session.js';
+import { isZklError } from '../base/api/zkl-error.js';
+import { checkCallOptions } from '../base/options/call-arguments.js';
+import { findPathProblem, requirePath } from '../base/options/path.js';
+import { badArguments, onlyKnown, show, wholeNumber } from '../base/options/validate.js';
+import { openPatiently } from './internal/lasting.js';
+import { PartitionWorker, type WorkerSettings } from './internal/partition-worker.js';
 
 /** A worker needs up to two watches per partition, and a session may have 10,000 by default. */
 const PARTITIONS_MAX = 4_096;

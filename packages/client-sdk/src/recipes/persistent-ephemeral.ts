@@ -8,15 +8,15 @@
  * Not guaranteed: mutual exclusion; use `lock` for that. If another session owns the path, this
  * object waits until that session ends.
  */
-import { withResolvers } from '../signals/with-resolvers.js';
-import type { Client } from '../api/client.js';
-import { isZklError } from '../api/zkl-error.js';
-import type { Session } from '../api/session.js';
-import { joinSignals } from '../signals/join-signals.js';
-import { onAbort } from '../signals/on-abort.js';
-import { isPassing, openPatiently, pause } from './lasting.js';
-import { ensureFolder, PATIENTLY, type OwnZnode } from './own-znode.js';
-import { untilAborted } from './until-aborted.js';
+import { withResolvers } from '../base/signals/with-resolvers.js';
+import type { Client } from '../client/api/client.js';
+import { isZklError } from '../base/api/zkl-error.js';
+import type { Session } from '../client/api/session.js';
+import { joinSignals } from '../base/signals/join-signals.js';
+import { onAbort } from '../base/signals/on-abort.js';
+import { isPassing, openPatiently, pause } from './internal/lasting.js';
+import { ensureFolder, PATIENTLY, type OwnZnode } from './internal/own-znode.js';
+import { untilAborted } from './internal/until-aborted.js';
 
 /**
  * An ephemeral znode that is recreated after its session expires. The header of

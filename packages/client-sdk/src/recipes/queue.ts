@@ -12,19 +12,19 @@
  * fails if the claim was lost, so make the effect of the work depend on it, or on the fencing
  * token. For many thousands of items, use a message broker.
  */
-import type { Calls } from '../api/calls.js';
-import type { DataInput } from '../api/call-options.js';
-import { decodeText } from '../codec/data.js';
-import { isZklError, makeError } from '../api/zkl-error.js';
-import type { Session } from '../api/session.js';
-import { joinSignals } from '../signals/join-signals.js';
-import { SessionHolding, type AcquireOptions, type Holding } from './holding.js';
+import type { Calls } from '../client/api/calls.js';
+import type { DataInput } from '../base/api/call-options.js';
+import { decodeText } from '../engine/codec/data.js';
+import { isZklError, makeError } from '../base/api/zkl-error.js';
+import type { Session } from '../client/api/session.js';
+import { joinSignals } from '../base/signals/join-signals.js';
+import { SessionHolding, type AcquireOptions, type Holding } from './internal/holding.js';
 import { Lock } from './lock.js';
-import { ensureFolder, giveBack, PATIENTLY, Removal, type OnLoss, type OwnZnode } from './own-znode.js';
-import { queueOf } from './places.js';
-import { limitOf, reasonOf, untilAborted } from './until-aborted.js';
+import { ensureFolder, giveBack, PATIENTLY, Removal, type OnLoss, type OwnZnode } from './internal/own-znode.js';
+import { queueOf } from './internal/places.js';
+import { limitOf, reasonOf, untilAborted } from './internal/until-aborted.js';
 
-export type { AcquireOptions, Holding } from './holding.js';
+export type { AcquireOptions, Holding } from './internal/holding.js';
 
 /**
  * A claimed item. Unless it was acknowledged, releasing or disposing of it returns it to the queue.

@@ -8,11 +8,11 @@
  * Not guaranteed: the same as for `lock`. The lock is not re-entrant, and a read lock cannot be
  * upgraded to a write lock.
  */
-import type { Session } from '../api/session.js';
-import { holdIfFree, untilFirst, type QueueTerms } from './contender.js';
-import type { AcquireOptions, Holding } from './holding.js';
+import type { Session } from '../client/api/session.js';
+import { holdIfFree, untilFirst, type QueueTerms } from './internal/contender.js';
+import type { AcquireOptions, Holding } from './internal/holding.js';
 
-export type { AcquireOptions, Holding } from './holding.js';
+export type { AcquireOptions, Holding } from './internal/holding.js';
 
 const READ = 'read-';
 const WRITE = 'write-';

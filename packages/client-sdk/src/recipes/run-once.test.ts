@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { Session } from '../api/session.js';
+import type { Session } from '../client/api/session.js';
 import { runOnce } from './run-once.js';
 
 it.each([

@@ -9,16 +9,16 @@
  * the work but before recording it, another process runs the job again. Resources that the job
  * writes to should check the fencing token.
  */
-import { checkCallOptions } from '../calls/call-arguments.js';
-import { isZklError } from '../api/zkl-error.js';
-import { badArguments, show } from '../options/validate.js';
-import type { Session } from '../api/session.js';
-import { lostError, untilFirst } from './contender.js';
-import type { AcquireOptions, Holding } from './holding.js';
-import { ensureFolder, PATIENTLY, type OwnZnode } from './own-znode.js';
-import { limitOf, reasonOf } from './until-aborted.js';
+import { checkCallOptions } from '../base/options/call-arguments.js';
+import { isZklError } from '../base/api/zkl-error.js';
+import { badArguments, show } from '../base/options/validate.js';
+import type { Session } from '../client/api/session.js';
+import { lostError, untilFirst } from './internal/contender.js';
+import type { AcquireOptions, Holding } from './internal/holding.js';
+import { ensureFolder, PATIENTLY, type OwnZnode } from './internal/own-znode.js';
+import { limitOf, reasonOf } from './internal/until-aborted.js';
 
-export type { Holding } from './holding.js';
+export type { Holding } from './internal/holding.js';
 
 /** Options of {@link runOnce}. */
 export interface RunOnceOptions extends AcquireOptions {

@@ -8,16 +8,16 @@
  * were granted, but a resource that accepts several holders at once cannot simply reject all tokens
  * below the highest.
  */
-import { badArguments } from '../options/validate.js';
-import type { Session } from '../api/session.js';
-import { joinSignals } from '../signals/join-signals.js';
-import { Contender } from './contender.js';
-import type { AcquireOptions, Holding } from './holding.js';
+import { badArguments } from '../base/options/validate.js';
+import type { Session } from '../client/api/session.js';
+import { joinSignals } from '../base/signals/join-signals.js';
+import { Contender } from './internal/contender.js';
+import type { AcquireOptions, Holding } from './internal/holding.js';
 import { Lock } from './lock.js';
-import { PATIENTLY } from './own-znode.js';
-import { limitOf, reasonOf, untilAborted } from './until-aborted.js';
+import { PATIENTLY } from './internal/own-znode.js';
+import { limitOf, reasonOf, untilAborted } from './internal/until-aborted.js';
 
-export type { AcquireOptions, Holding } from './holding.js';
+export type { AcquireOptions, Holding } from './internal/holding.js';
 
 /** A counting semaphore at a path. The header of `recipes/semaphore.ts` lists its guarantees. */
 export class Semaphore {

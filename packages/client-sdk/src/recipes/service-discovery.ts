@@ -7,9 +7,9 @@
  * Not guaranteed: the same as for `group`. A picked instance may have died, so be ready to try
  * another one.
  */
-import type { Calls } from '../api/calls.js';
-import type { Client } from '../api/client.js';
-import { jsonCodec, toCodec, type StandardSchema } from '../typed-znode/codec.js';
+import type { Calls } from '../client/api/calls.js';
+import type { Client } from '../client/api/client.js';
+import { jsonCodec, toCodec, type StandardSchema } from '../client/typed-znode/codec.js';
 import { PersistentEphemeral } from './persistent-ephemeral.js';
 
 /** An instance of a service. */

@@ -9,16 +9,16 @@
  * the loss, and the fencing token. All calls on one client share a session, so they all lose their
  * locks if that session expires. If that is not acceptable, use `Lock` with a dedicated session.
  */
-import type { Client } from '../api/client.js';
-import { badArguments, flag, show } from '../options/validate.js';
-import type { Session } from '../api/session.js';
-import { lostError, untilFirst, type Contender } from './contender.js';
-import { insideLock, isInsideLock } from './enclosing-locks.js';
-import type { AcquireOptions, Holding } from './holding.js';
-import { isPassing, openPatiently, pause } from './lasting.js';
-import { limitOf, untilAborted } from './until-aborted.js';
+import type { Client } from '../client/api/client.js';
+import { badArguments, flag, show } from '../base/options/validate.js';
+import type { Session } from '../client/api/session.js';
+import { lostError, untilFirst, type Contender } from './internal/contender.js';
+import { insideLock, isInsideLock } from './internal/enclosing-locks.js';
+import type { AcquireOptions, Holding } from './internal/holding.js';
+import { isPassing, openPatiently, pause } from './internal/lasting.js';
+import { limitOf, untilAborted } from './internal/until-aborted.js';
 
-export type { AcquireOptions } from './holding.js';
+export type { AcquireOptions } from './internal/holding.js';
 
 /** Options of {@link withLock}. */
 export interface WithLockOptions extends AcquireOptions {

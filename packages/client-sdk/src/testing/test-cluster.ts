@@ -35,8 +35,8 @@ import {
 import { createServer as createHttp1Server } from 'node:http';
 import { createServer } from 'node:http2';
 import type { AddressInfo, Server, Socket } from 'node:net';
-import { withResolvers } from '../signals/with-resolvers.js';
-import { toBigint } from '../codec/zxid.js';
+import { withResolvers } from '../base/signals/with-resolvers.js';
+import { toBigint } from '../base/zxid.js';
 import { TestTree } from './test-tree.js';
 
 const NONE: Uint8Array = new Uint8Array(0);

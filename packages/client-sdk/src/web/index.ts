@@ -1,5 +1,5 @@
-import type { Client } from '../api/client.js';
-import type { ClientOptions } from '../api/client-options.js';
+import type { Client } from '../client/api/client.js';
+import type { ClientOptions } from '../base/api/client-options.js';
 import { createWebClient } from './web-client.js';
 
 export * from '../surface.js';

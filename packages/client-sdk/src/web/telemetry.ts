@@ -1,7 +1,7 @@
-import type { ClientOptions } from '../api/client-options.js';
-import type { Client } from '../api/client.js';
-import type { TelemetryOptions } from '../api/telemetry-options.js';
-import { splitTelemetry } from '../telemetry/open-telemetry.js';
+import type { ClientOptions } from '../base/api/client-options.js';
+import type { Client } from '../client/api/client.js';
+import type { TelemetryOptions } from '../base/api/telemetry-options.js';
+import { splitTelemetry } from '../engine/telemetry/open-telemetry.js';
 import { createWebClient } from './web-client.js';
 
 export * from '../surface.js';

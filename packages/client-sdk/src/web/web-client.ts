@@ -1,8 +1,8 @@
-import type { Client } from '../api/client.js';
-import { openFetchChannel } from '../channel/fetch/fetch-channel.js';
+import type { Client } from '../client/api/client.js';
+import { openFetchChannel } from '../transport/fetch/fetch-channel.js';
 import { ZklClient } from '../client/zkl-client.js';
-import { resolveOptions } from '../options/resolve-options.js';
-import type { ClientObserver } from '../telemetry/client-observer.js';
+import { resolveOptions } from '../engine/shared/resolve-options.js';
+import type { ClientObserver } from '../engine/shared/client-observer.js';
 
 const noClusterNames = {
   reason: 'browsers cannot look up SRV records',

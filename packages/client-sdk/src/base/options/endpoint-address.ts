@@ -1,0 +1,63 @@
+import { badArguments, show } from './validate.js';
+import { isClusterName, serviceNameOf } from './service-name.js';
+
+/** The maximum length of an endpoint. */
+const ENDPOINT_CHARS_MAX = 512;
+
+/** The normalised address of a server. */
+export interface EndpointAddress {
+  /** The form for messages: `host:port`, or the URL if it has TLS or a path. */
+  readonly address: string;
+  /** `http://host:port` or `https://host:port`, with any path but without a trailing slash. */
+  readonly url: string;
+  /** An SRV name, which is resolved again for each connection. */
+  readonly isClusterName?: true;
+}
+
+/**
+ * Parses `host:port`, `[ipv6]:port`, or an `http:` or `https:` URL.
+ *
+ * @param protocol - The protocol for a plain `host:port`.
+ * @returns Undefined if the address is malformed.
+ */
+export function parseEndpoint(given: string, protocol: 'http:' | 'https:' = 'http:'): EndpointAddress | undefined {
+  // Allow white space, which lists have around commas and files have at the end.
+  const text = given.trim();
+  if (text.length > ENDPOINT_CHARS_MAX || /\s/.test(text)) return undefined;
+  const isUrl = /^https?:\/\//.test(text);
+  if (!isUrl && !/^(?:\[[0-9a-fA-F:.]+\]|[^[\]:/?#@]+):\d{1,5}$/.test(text)) return undefined;
+  let url: URL;
+  try {
+    url = new URL(isUrl ? text : `${protocol}//${text}`);
+  } catch {
+    return undefined;
+  }
+  if (url.hostname === '' || url.username !== '' || url.password !== '' || url.search !== '' || url.hash !== '')
+    return undefined;
+  const port = url.port === '' ? (url.protocol === 'https:' ? '443' : '80') : url.port;
+  if (port === '0') return undefined;
+  const hostPort = `${url.hostname}:${port}`;
+  const path = url.pathname.replace(/\/+$/, '');
+  const whole = `${url.protocol}//${hostPort}${path}`;
+  return { address: url.protocol === 'http:' && path === '' ? hostPort : whole, url: whole };
+}
+
+/** Parses a configured endpoint. @throws {@link BadArgumentsError} if it is malformed. */
+export function requireEndpoint(text: unknown, protocol?: 'http:' | 'https:'): EndpointAddress {
+  if (typeof text === 'string' && isClusterName(text.trim())) return requireClusterName(text.trim(), protocol);
+  const parsed = typeof text === 'string' ? parseEndpoint(text, protocol) : undefined;
+  if (parsed !== undefined) return parsed;
+  throw badArguments(
+    `${show(text)} is not an endpoint`,
+    'Use host:port, [ipv6]:port, http://host:port or https://host:port',
+  );
+}
+
+/** Reads `zkl+srv://name`. @throws {@link BadArgumentsError} when it is malformed. */
+function requireClusterName(text: string, protocol = 'http:'): EndpointAddress {
+  const service = serviceNameOf(text);
+  const spoken = /^zkls/i.test(text) ? 'https:' : protocol;
+  // The port 80 is a placeholder: the SRV records supply the real ports.
+  if (service !== undefined) return { address: text, url: `${spoken}//${service}:80`, isClusterName: true };
+  throw badArguments(`${show(text)} is not a valid SRV name`, 'Use zkl+srv://name without a port');
+}

@@ -1,0 +1,166 @@
+import type { Identity } from '../../base/api/credentials.js';
+import type { HistoryChange } from '../../engine/cluster/histories.js';
+import type { CallOptions, ConnectOptions, ReadCallOptions, StatusOptions } from '../../base/api/call-options.js';
+import type { Calls } from './calls.js';
+import type {
+  ClusterLevel,
+  ClusterLimits,
+  ClusterMembers,
+  LevelPlan,
+  ServerInfo,
+  ServerStatus,
+  ServerStatusReport,
+} from '../../base/api/cluster-results.js';
+import type { RegisterGuessResult, RegisterReadResult, RegisterWriteResult } from '../../base/api/results.js';
+import type { Session, SessionOptions } from './session.js';
+
+/**
+ * The availability of the cluster, as seen by the client.
+ *
+ * - `connecting`: no server has responded yet.
+ * - `connected`: a majority of the servers is responding.
+ * - `suspended`: no majority has responded for at least a second. Calls wait until their deadlines.
+ *   Watches and sessions resume when the cluster is available again.
+ * - `closed`: the client was closed. This state is final.
+ */
+export type ClientState = 'connecting' | 'connected' | 'suspended' | 'closed';
+
+/**
+ * The register: a single replicated value that can be written, read and guessed. It is stored in
+ * the znode `/zkl/register`.
+ */
+export interface RegisterApi {
+  /** Writes the value. Resolves when the write is committed. It is applied exactly once. */
+  write(value: Uint8Array | string, options?: CallOptions): Promise<RegisterWriteResult>;
+  /** Reads the value. The read is linearizable by default. */
+  read(options?: ReadCallOptions): Promise<RegisterReadResult>;
+  /**
+   * Checks whether the register holds the given value. A guess goes through the leader and the log,
+   * so it is ordered with the writes. It changes only the counters of guesses and hits.
+   */
+  guess(value: Uint8Array | string, options?: CallOptions): Promise<RegisterGuessResult>;
+}
+
+/** Status and administration of the servers and the cluster. Most calls need no quorum. */
+export interface ClusterApi {
+  /**
+   * Resolves with the status of one server. With `endpoint` or `serverId`, that server is queried
+   * once, without retries. Otherwise any responding server is used.
+   */
+  status(options?: StatusOptions): Promise<ServerStatus>;
+  /**
+   * Resolves with the status of every member, ordered by server id. All members are queried
+   * concurrently, once each. If the members are not known, the client's endpoints are queried
+   * instead. A server that does not respond is reported as `failed`, and the call still resolves.
+   * Default deadline: 2,000 ms.
+   */
+  statusAll(options?: CallOptions): Promise<readonly ServerStatusReport[]>;
+  /**
+   * Resolves with the identity and the grants that a server assigns to this client. If the
+   * credentials are refused, the call still resolves, and `note` gives the reason.
+   */
+  whoami(options?: CallOptions): Promise<Identity>;
+  /**
+   * Resolves with the members of the cluster, as reported by one server, which is chosen as in
+   * {@link ClusterApi.status}. Only the leader reports their health: pass its id as `serverId`.
+   */
+  members(options?: StatusOptions): Promise<ClusterMembers>;
+  /**
+   * Removes 1 to 31 members in one change, and resolves once the member list without them is
+   * committed. Ids that are not members are ignored, so the call can be repeated. Stop the servers
+   * afterwards: one that is started again rejoins. Needs the right `operate`.
+   *
+   * @throws {@link ZklError} `BAD_ARGUMENTS` if no voter would remain; `NO_QUORUM` if too few of
+   *   the remaining voters are available; `UNIMPLEMENTED` below feature level 3.
+   */
+  removeMembers(serverIds: readonly number[], options?: CallOptions): Promise<void>;
+  /**
+   * Transfers leadership to a voter (default: the most up-to-date voter other than the leader), and
+   * resolves with the id of the new leader. Writes wait meanwhile. Without `serverId`, an attempt
+   * with an unknown outcome is not repeated. Needs the right `operate`.
+   *
+   * @throws {@link ZklError} `BAD_ARGUMENTS` if the server is not a voter; `NO_QUORUM` if it is not
+   *   available; `UNIMPLEMENTED` while a member runs release 0.2 or earlier.
+   */
+  transferLeadership(serverId?: number, options?: CallOptions): Promise<number>;
+  /**
+   * Resolves with the cluster's feature level as reported by the leader, and with when the level
+   * will be raised.
+   */
+  level(options?: CallOptions): Promise<ClusterLevel>;
+  /** Sets when the cluster raises its feature level. Resolves with the updated status. */
+  planLevel(plan: LevelPlan, options?: CallOptions): Promise<ClusterLevel>;
+  /** Resolves with the cluster-wide limits. */
+  limits(options?: CallOptions): Promise<ClusterLimits>;
+  /**
+   * Changes cluster-wide limits on all servers at once. An omitted limit keeps its value. Resolves
+   * with the new limits.
+   *
+   * @throws {@link ZklError} `UNIMPLEMENTED` while the cluster is at feature level 0;
+   *   `BAD_ARGUMENTS` if a limit is higher than some server can support.
+   */
+  setLimits(limits: Partial<ClusterLimits>, options?: CallOptions): Promise<ClusterLimits>;
+}
+
+/**
+ * A client of one cluster. It opens connections when they are first needed.
+ *
+ * *Ordering*: calls take effect in the order in which they were made, even without `await`, and
+ * even across lost connections and leader changes.
+ *
+ * *Retries*: a call is retried through lost connections, server crashes and leader changes until
+ * its deadline. Each write carries a sequence number, so the cluster applies it exactly once no
+ * matter how often it is sent.
+ *
+ * *Errors*: every error is a {@link ZklError}. At its deadline a call rejects with the last failure
+ * that it met: `TIMEOUT` if a server did not respond, `CONNECTION_LOSS` if no server could be
+ * reached, or a server's error such as `NO_QUORUM`. Any call can fail with these *common errors*,
+ * as well as with `ABORTED` and `CLIENT_CLOSED`.
+ */
+export interface Client extends Calls, AsyncDisposable {
+  readonly register: RegisterApi;
+  readonly cluster: ClusterApi;
+  /**
+   * The availability of the cluster. Once the application has read this property, the client polls
+   * the cluster every two seconds. The polling does not keep the process alive.
+   */
+  readonly state: ClientState;
+  /**
+   * Yields the current state and then each change, and finishes after `closed`. A state that has
+   * already passed when the loop asks for the next value is skipped.
+   */
+  states(): AsyncIterable<ClientState>;
+  /** Calls `callback` on every state change, in order. Returns a function that unsubscribes. */
+  onState(callback: (state: ClientState) => void): () => void;
+
+  /**
+   * Calls `callback` when the client switches to a cluster with a different cluster UUID: the
+   * cluster was bootstrapped again (`replaced`) or restored from a backup (`restored`). By then the
+   * client's sessions have expired, and calls that depended on the lost data have rejected with
+   * `OTHER_HISTORY`. Watches continue with a `reset` event. The client never switches while any
+   * server still has the data of the old cluster UUID. It also reports `restored`, with an
+   * unchanged UUID, if the cluster has lost a write that this client has seen. Returns a function
+   * that unsubscribes.
+   */
+  onHistory(callback: (change: HistoryChange) => void): () => void;
+
+  /**
+   * Opens a session, which can own ephemeral znodes: see {@link Session}.
+   *
+   * @throws {@link ZklError} `TOO_MANY_SESSIONS`, and the common errors.
+   */
+  session(options?: SessionOptions): Promise<Session>;
+
+  /**
+   * Checks that a server responds, and resolves with information about that server. Calling this is
+   * optional, because other calls connect on demand. With `serverId`, all later calls go to that
+   * server only, until `connect({ serverId: null })`. That server forwards writes to the leader.
+   */
+  connect(options?: ConnectOptions): Promise<ServerInfo>;
+  /**
+   * Closes the client. Pending and later calls reject with `CLIENT_CLOSED`. Writes that were
+   * already sent may still be applied, so first await those whose outcome matters. Closing a closed
+   * client has no effect.
+   */
+  close(): Promise<void>;
+}

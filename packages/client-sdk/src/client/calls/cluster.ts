@@ -1,0 +1,193 @@
+import type { DescMessage } from '@bufbuild/protobuf';
+import { AuthService, ClusterService } from '@zkl/protocol/lean';
+import { toClusterMembers, toIdentity, toServerStatus } from '../../engine/codec/cluster-codec.js';
+import { isZklError } from '../../base/api/zkl-error.js';
+import type { CallOptions } from '../../base/api/call-options.js';
+import { requireServerId, requireTimeout } from '../../engine/shared/resolve-options.js';
+import { badArguments, onlyKnown, show, wholeNumber } from '../../base/options/validate.js';
+import { requireEndpoint } from '../../base/options/endpoint-address.js';
+import type { Endpoint } from '../../engine/cluster/endpoint.js';
+import type { Question } from '../../engine/cluster/question.js';
+import { checkCallOptions } from '../../base/options/call-arguments.js';
+import type { Identity } from '../../base/api/credentials.js';
+import type { ClusterApi } from '../api/client.js';
+import type { StatusOptions } from '../../base/api/call-options.js';
+import { LEVEL_PLANS, toClusterLevel, toClusterLimits } from '../../engine/codec/level-codec.js';
+import type {
+  ClusterLevel,
+  ClusterLimits,
+  ClusterMembers,
+  LevelPlan,
+  ServerStatus,
+  ServerStatusReport,
+} from '../../base/api/cluster-results.js';
+import type { ClusterAccess } from '../../engine/cluster-access.js';
+
+/**
+ * The default deadline of `statusAll`, in milliseconds. It is short, so that a hanging server does
+ * not delay the other results for long.
+ */
+const STATUS_ALL_TIMEOUT_MS = 2_000;
+
+const { listMembers, removeMembers, transferLeadership, getLevel, planLevel, getLimits, setLimits } =
+  ClusterService.method;
+const STATUS = { method: ClusterService.method.status, result: toServerStatus };
+const MEMBERS = { method: listMembers, result: toClusterMembers };
+const LEADER = { kind: 'leader' } as const;
+
+/** {@link ClusterApi} */
+export class Cluster implements ClusterApi {
+  readonly #clusterAccess: ClusterAccess;
+
+  constructor(clusterAccess: ClusterAccess) {
+    this.#clusterAccess = clusterAccess;
+  }
+
+  status(options: StatusOptions = {}): Promise<ServerStatus> {
+    return this.#askServer('cluster.status', STATUS, options);
+  }
+
+  async statusAll(options: CallOptions = {}): Promise<readonly ServerStatusReport[]> {
+    checkCallOptions('cluster.statusAll', options, []);
+    const timeoutMs = requireTimeout('timeoutMs', options.timeoutMs, STATUS_ALL_TIMEOUT_MS);
+    const startedAtMs = performance.now();
+    await this.#learnMembers({ ...options, timeoutMs: Math.ceil(timeoutMs / 2) });
+    const remainingMs = Math.max(1, Math.floor(timeoutMs - (performance.now() - startedAtMs)));
+    const reports = await Promise.all(
+      this.#servers().map((endpoint) => this.#report(endpoint, { ...options, timeoutMs: remainingMs })),
+    );
+    return reports.sort((a, b) => (a.serverId ?? Infinity) - (b.serverId ?? Infinity));
+  }
+
+  async whoami(options: CallOptions = {}): Promise<Identity> {
+    checkCallOptions('cluster.whoami', options, []);
+    const question = { method: AuthService.method.whoAmI, isNew: true, result: toIdentity };
+    const identity = await this.#clusterAccess.read(question, options);
+    if (identity.caller === '') this.#clusterAccess.options.tokens?.onRefused('CREDENTIALS_REFUSED');
+    return identity;
+  }
+
+  members(options: StatusOptions = {}): Promise<ClusterMembers> {
+    return this.#askServer('cluster.members', MEMBERS, options);
+  }
+
+  async removeMembers(serverIds: readonly number[], options: CallOptions = {}): Promise<void> {
+    checkCallOptions('cluster.removeMembers', options, []);
+    if (!Array.isArray(serverIds)) throw badArguments(`Invalid server ids: ${show(serverIds)}`, 'Pass an array');
+    const asked = { serverIds: Array.from(serverIds, (id: number) => requireServerId('serverId', id)) };
+    return this.#clusterAccess.read(
+      { method: removeMembers, isNew: true, write: 'idempotent', request: () => asked, result: () => undefined },
+      options,
+    );
+  }
+
+  async transferLeadership(serverId?: number, options: CallOptions = {}): Promise<number> {
+    checkCallOptions('cluster.transferLeadership', options, []);
+    const asked = { serverId: serverId === undefined ? 0 : requireServerId('serverId', serverId) };
+    // Without a named successor, each repetition would transfer leadership once more.
+    const write = serverId === undefined ? 'once' : 'idempotent';
+    return this.#clusterAccess.read(
+      { method: transferLeadership, isNew: true, write, request: () => asked, result: (reply) => reply.leaderId },
+      options,
+    );
+  }
+
+  async level(options: CallOptions = {}): Promise<ClusterLevel> {
+    checkCallOptions('cluster.level', options, []);
+    return this.#clusterAccess.read({ method: getLevel, route: LEADER, result: toClusterLevel }, options);
+  }
+
+  /** Safe to retry, because setting a plan is idempotent. */
+  async planLevel(plan: LevelPlan, options: CallOptions = {}): Promise<ClusterLevel> {
+    checkCallOptions('cluster.planLevel', options, []);
+    if (!Object.hasOwn(LEVEL_PLANS, plan))
+      throw badArguments(`Invalid feature level plan: ${show(plan)}`, 'Pass wait, now or hold');
+    const request = () => ({ plan: LEVEL_PLANS[plan] });
+    return this.#clusterAccess.read(
+      { method: planLevel, route: LEADER, write: 'idempotent', request, result: toClusterLevel },
+      options,
+    );
+  }
+
+  async limits(options: CallOptions = {}): Promise<ClusterLimits> {
+    checkCallOptions('cluster.limits', options, []);
+    return this.#clusterAccess.read({ method: getLimits, result: toClusterLimits }, options);
+  }
+
+  /** Safe to retry, because setting limits is idempotent. */
+  async setLimits(limits: Partial<ClusterLimits>, options: CallOptions = {}): Promise<ClusterLimits> {
+    checkCallOptions('cluster.setLimits', options, []);
+    onlyKnown('the limits', limits, ['valueBytesMax', 'sessionsMax']);
+    const { valueBytesMax, sessionsMax } = limits;
+    const asked = { valueBytesMax, sessionsMax };
+    for (const [name, limit] of Object.entries(asked)) wholeNumber(name, limit, 1, Number.MAX_SAFE_INTEGER, 1);
+    const request = () => ({
+      ...(valueBytesMax !== undefined && { valueBytesMax: BigInt(valueBytesMax) }),
+      ...(sessionsMax !== undefined && { sessionsMax: BigInt(sessionsMax) }),
+    });
+    return this.#clusterAccess.read(
+      { method: setLimits, route: LEADER, write: 'idempotent', request, result: toClusterLimits },
+      options,
+    );
+  }
+
+  /** Asks the server that the options name, once, or else any server. */
+  async #askServer<I extends DescMessage, O extends DescMessage, T>(
+    name: string,
+    question: Question<I, O, T>,
+    options: StatusOptions,
+  ): Promise<T> {
+    checkCallOptions(name, options, ['endpoint', 'serverId']);
+    const { endpoint, serverId, ...call } = options;
+    const access = this.#clusterAccess;
+    if (endpoint === undefined) {
+      if (serverId === undefined) return access.read(question, call);
+      return access.ask(await access.find(requireServerId('serverId', serverId), call), question, call);
+    }
+    if (serverId !== undefined) throw badArguments(`${name} has both endpoint and serverId`, 'Pass only one of them');
+    const { router } = access;
+    const where = requireEndpoint(endpoint, router.protocol);
+    const known = router.endpoints.find(({ url }) => url === where.url);
+    if (known !== undefined) return access.ask(known, question, call);
+    const stranger = router.openEndpoint(where);
+    try {
+      return await access.ask(stranger, question, call);
+    } finally {
+      stranger.close();
+    }
+  }
+
+  /**
+   * Tries to fetch the member list. If that fails, the configured endpoints are reported instead.
+   */
+  async #learnMembers(options: CallOptions): Promise<void> {
+    if (!this.#clusterAccess.options.discover) return;
+    try {
+      await this.#clusterAccess.learnMembers(options);
+    } catch (error) {
+      if (!isZklError(error) || error.code === 'ABORTED' || error.code === 'CLIENT_CLOSED') throw error;
+    }
+  }
+
+  /** One endpoint per server, even if several lead to it. */
+  #servers(): readonly Endpoint[] {
+    const { router } = this.#clusterAccess;
+    const servers = router.endpoints.filter(
+      (endpoint) => endpoint.serverId === undefined || router.byServerId(endpoint.serverId) === endpoint,
+    );
+    // An SRV name only leads to one of the other known servers, so skip it if there are any.
+    const known = servers.filter((endpoint) => !endpoint.isClusterName);
+    return known.length > 0 ? known : servers;
+  }
+
+  async #report(endpoint: Endpoint, options: CallOptions): Promise<ServerStatusReport> {
+    const { address } = endpoint;
+    try {
+      const status = await this.#clusterAccess.ask(endpoint, STATUS, options);
+      return { kind: 'ok', address, serverId: status.serverId, status };
+    } catch (error) {
+      if (!isZklError(error) || error.code === 'ABORTED' || error.code === 'CLIENT_CLOSED') throw error;
+      return { kind: 'failed', address, serverId: endpoint.serverId, error };
+    }
+  }
+}

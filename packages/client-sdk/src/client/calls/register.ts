@@ -1,0 +1,54 @@
+import { encodeData } from '../../engine/codec/data.js';
+import { toRegisterGuessResult, toRegisterReadResult, toRegisterWriteResult } from '../../engine/codec/results.js';
+import type { CallOptions } from '../../base/api/call-options.js';
+import { badArguments, show } from '../../base/options/validate.js';
+import { attempt } from '../../base/attempt.js';
+import { checkCallOptions } from '../../base/options/call-arguments.js';
+import type { Caller } from '../../engine/caller.js';
+import type { ReadCallOptions } from '../../base/api/call-options.js';
+import type { RegisterApi } from '../api/client.js';
+import { READ_OPTION_NAMES } from '../../base/options/read-options.js';
+import type { RegisterGuessResult, RegisterReadResult, RegisterWriteResult } from '../../base/api/results.js';
+
+/** The register's path, for error messages. */
+const REGISTER_PATH = '/zkl/register';
+
+/** {@link RegisterApi} */
+export class Register implements RegisterApi {
+  readonly #caller: Caller;
+
+  constructor(caller: Caller) {
+    this.#caller = caller;
+  }
+
+  write(value: Uint8Array | string, options: CallOptions = {}): Promise<RegisterWriteResult> {
+    return attempt(() => {
+      checkCallOptions('register.write', options, []);
+      const bytes = this.#encode(value);
+      const command = { kind: 'registerWrite', value: bytes } as const;
+      return this.#caller.write(command, REGISTER_PATH, bytes.byteLength, toRegisterWriteResult, options);
+    });
+  }
+
+  read(options: ReadCallOptions = {}): Promise<RegisterReadResult> {
+    return attempt(() => {
+      checkCallOptions('register.read', options, READ_OPTION_NAMES);
+      return this.#caller.read({ kind: 'register' }, REGISTER_PATH, toRegisterReadResult, options);
+    });
+  }
+
+  guess(value: Uint8Array | string, options: CallOptions = {}): Promise<RegisterGuessResult> {
+    return attempt(() => {
+      checkCallOptions('register.guess', options, []);
+      const bytes = this.#encode(value);
+      const command = { kind: 'registerGuess', value: bytes } as const;
+      return this.#caller.write(command, REGISTER_PATH, bytes.byteLength, toRegisterGuessResult, options);
+    });
+  }
+
+  #encode(value: Uint8Array | string): Uint8Array {
+    const bytes = encodeData(value, this.#caller.clusterAccess.options.messageBytesMax, REGISTER_PATH);
+    if (bytes === undefined) throw badArguments(`Invalid value: ${show(value)}`, 'Pass a string or a Uint8Array');
+    return bytes;
+  }
+}

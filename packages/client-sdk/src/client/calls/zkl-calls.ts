@@ -1,0 +1,241 @@
+import { isSequential, type PathQuery, type Reply } from '@zkl/wire';
+import type { CallOptions } from '../../base/api/call-options.js';
+import type { Transaction } from '../../base/api/transaction.js';
+import { TransactionBuilder } from './transaction-builder.js';
+import { toCodec, type Codec, type StandardSchema } from '../typed-znode/codec.js';
+import { TypedNode } from '../typed-znode/typed-node.js';
+import { requirePath } from '../../base/options/path.js';
+import { openMirror } from '../watch/mirror.js';
+import type { Mirror, MirrorOptions } from '../../base/api/mirror.js';
+import type { Watch, WatchOptions } from '../../base/api/watch.js';
+import { ZklWatch } from '../watch/zkl-watch.js';
+import { attempt } from '../../base/attempt.js';
+import type { Caller } from '../../engine/caller.js';
+import type { GetOptions, HistoryOptions, ZnodeHistory } from '../../base/api/history.js';
+import { iterateChildren } from './children.js';
+import { getZnodeAt, readHistory } from './history.js';
+import type { Calls } from '../api/calls.js';
+import type {
+  ChildrenOptions,
+  ConditionalWriteOptions,
+  CreateOptions,
+  DataInput,
+  ReadCallOptions,
+} from '../../base/api/call-options.js';
+import { multiRead } from './multi-read.js';
+import type { MultiReadItem, MultiReadResult } from '../../base/api/multi-read.js';
+import type {
+  Child,
+  ChildrenPage,
+  CountResult,
+  CreateResult,
+  DeleteRecursiveResult,
+  GetResult,
+  PutResult,
+  Quota,
+  QuotaResult,
+  SetResult,
+  Stat,
+  WriteResult,
+} from '../../base/api/results.js';
+import { READ_OPTION_NAMES } from '../../base/options/read-options.js';
+import { checkCallOptions } from '../../base/options/call-arguments.js';
+import {
+  childrenQuery,
+  requireIfAbsent,
+  requireSessionFor,
+  requireVersion,
+  resolveCreateMode,
+} from './znode-arguments.js';
+import { encodeData } from '../../engine/codec/data.js';
+import {
+  toChildrenPage,
+  toCountResult,
+  toCreateResult,
+  toDeleteRecursiveResult,
+  toDeleteResult,
+  toExistsResult,
+  toGetResult,
+  toPutResult,
+  toQuotaResult,
+  toQuotaSetResult,
+  toSetResult,
+} from '../../engine/codec/results.js';
+import { badArguments, flag, onlyKnown, show, wholeNumber } from '../../base/options/validate.js';
+import type { Origin } from '../../engine/shared/operation.js';
+
+const CHILDREN_OPTION_NAMES = [...READ_OPTION_NAMES, 'withStat', 'withData', 'pageSize', 'startAfter'];
+
+/**
+ * The calls that clients and sessions have in common; both extend this class, so code that accepts
+ * one accepts the other. Each method validates its arguments, applies the chroot, and passes a
+ * command or query to the `Caller`.
+ */
+export abstract class ZklCalls implements Calls {
+  /** Sends the calls. */
+  protected abstract readonly caller: Caller;
+
+  create(path: string, data?: DataInput, options: CreateOptions = {}): Promise<CreateResult> {
+    return attempt(() => {
+      checkCallOptions('create', options, ['sequential', 'mode', 'ttlMs', 'ifAbsent', 'parents']);
+      const { mode, ttlMs } = resolveCreateMode(options);
+      requireSessionFor(this.caller, mode, path);
+      requirePath(path, isSequential(mode));
+      const ifAbsent = requireIfAbsent(options.ifAbsent, mode);
+      const bytes = encodeData(data, this.caller.clusterAccess.options.messageBytesMax, path);
+      const rooted = this.caller.rooted(path);
+      const kind = flag('parents', options.parents, false) ? 'createWithParents' : 'create';
+      return this.caller.write(
+        { kind, path: rooted, data: bytes ?? null, mode, ttlMs, ifAbsent },
+        path,
+        bytes?.byteLength ?? 0,
+        (reply, origin) => toCreateResult(reply, origin, rooted, this.caller.root),
+        options,
+      );
+    });
+  }
+
+  get(path: string, options: GetOptions = {}): Promise<GetResult> {
+    if (options?.at !== undefined) return getZnodeAt(this.caller, path, options);
+    return this.#readPath('get', path, toGetResult, options);
+  }
+
+  history(path: string, options: HistoryOptions = {}): Promise<ZnodeHistory> {
+    return attempt(() => readHistory(this.caller, path, options));
+  }
+
+  set(path: string, data: DataInput, options: ConditionalWriteOptions = {}): Promise<SetResult> {
+    return attempt(() => {
+      checkCallOptions('set', options, ['version']);
+      requirePath(path);
+      const expectedVersion = requireVersion(options.version);
+      const bytes = encodeData(data, this.caller.clusterAccess.options.messageBytesMax, path);
+      return this.caller.write(
+        { kind: 'set', path: this.caller.rooted(path), data: bytes ?? null, expectedVersion },
+        path,
+        bytes?.byteLength ?? 0,
+        toSetResult,
+        options,
+      );
+    });
+  }
+
+  put(path: string, data: DataInput, options: CallOptions = {}): Promise<PutResult> {
+    return attempt(() => {
+      checkCallOptions('put', options, []);
+      requirePath(path);
+      const bytes = encodeData(data, this.caller.clusterAccess.options.messageBytesMax, path);
+      const command = { kind: 'put', path: this.caller.rooted(path), data: bytes ?? null } as const;
+      return this.caller.write(command, path, bytes?.byteLength ?? 0, toPutResult, options);
+    });
+  }
+
+  delete(path: string, options: ConditionalWriteOptions = {}): Promise<WriteResult> {
+    return attempt(() => {
+      checkCallOptions('delete', options, ['version']);
+      requirePath(path);
+      const expectedVersion = requireVersion(options.version);
+      return this.caller.write(
+        { kind: 'delete', path: this.caller.rooted(path), expectedVersion },
+        path,
+        0,
+        toDeleteResult,
+        options,
+      );
+    });
+  }
+
+  deleteRecursive(path: string, options: ConditionalWriteOptions = {}): Promise<DeleteRecursiveResult> {
+    return attempt(() => {
+      checkCallOptions('deleteRecursive', options, ['version']);
+      requirePath(path);
+      const expectedVersion = requireVersion(options.version);
+      const command = { kind: 'deleteRecursive', path: this.caller.rooted(path), expectedVersion } as const;
+      return this.caller.write(command, path, 0, toDeleteRecursiveResult, options);
+    });
+  }
+
+  exists(path: string, options: ReadCallOptions = {}): Promise<Stat | undefined> {
+    return this.#readPath('exists', path, toExistsResult, options);
+  }
+
+  children(path: string, options: ChildrenOptions = {}): AsyncIterable<Child> {
+    return iterateChildren(this, path, options);
+  }
+
+  listChildren(path: string, options: ChildrenOptions = {}): Promise<ChildrenPage> {
+    return attempt(() => {
+      checkCallOptions('listChildren', options, CHILDREN_OPTION_NAMES);
+      const query = childrenQuery(path, options);
+      return this.caller.read(
+        { ...query, path: this.caller.rooted(path) },
+        path,
+        (reply, origin) => toChildrenPage(reply, origin, query),
+        options,
+      );
+    });
+  }
+
+  count(path: string, options: ReadCallOptions = {}): Promise<CountResult> {
+    return this.#readPath('count', path, toCountResult, options);
+  }
+
+  quota(path: string, options: ReadCallOptions = {}): Promise<QuotaResult> {
+    return this.#readPath('quota', path, toQuotaResult, options);
+  }
+
+  setQuota(path: string, quota: Quota | null, options: CallOptions = {}): Promise<WriteResult> {
+    return attempt(() => {
+      checkCallOptions('setQuota', options, []);
+      requirePath(path);
+      if (quota !== null) {
+        if (typeof quota !== 'object') throw badArguments(`Invalid quota: ${show(quota)}`, 'Pass an object, or null');
+        onlyKnown('the quota', quota, ['countSoft', 'countHard', 'bytesSoft', 'bytesHard']);
+        for (const [name, bound] of Object.entries(quota)) wholeNumber(name, bound, 0, Number.MAX_SAFE_INTEGER, 0);
+      }
+      return this.caller.write(
+        { kind: 'setQuota', path: this.caller.rooted(path), quota },
+        path,
+        0,
+        toQuotaSetResult,
+        options,
+      );
+    });
+  }
+
+  transaction(): Transaction {
+    return new TransactionBuilder(this.caller);
+  }
+
+  multiRead<const R extends readonly MultiReadItem[]>(
+    reads: R,
+    options: ReadCallOptions = {},
+  ): Promise<MultiReadResult<R>> {
+    return attempt(() => multiRead(this.caller, reads, options));
+  }
+
+  watch(path: string, options: WatchOptions = {}): Watch {
+    return new ZklWatch(this.caller, path, options);
+  }
+
+  mirror(path: string, options: MirrorOptions = {}): Promise<Mirror> {
+    return attempt(() => openMirror(this.caller, path, options));
+  }
+
+  node<T>(path: string, codec: Codec<T> | StandardSchema<T>): TypedNode<T> {
+    return new TypedNode(this, requirePath(path), toCodec(codec));
+  }
+
+  #readPath<T>(
+    kind: PathQuery['kind'],
+    path: string,
+    toResult: (reply: Reply, origin: Origin) => T,
+    options: ReadCallOptions,
+  ): Promise<T> {
+    return attempt(() => {
+      checkCallOptions(kind, options, kind === 'get' ? [...READ_OPTION_NAMES, 'at'] : READ_OPTION_NAMES);
+      requirePath(path);
+      return this.caller.read<T>({ kind, path: this.caller.rooted(path) }, path, toResult, options);
+    });
+  }
+}

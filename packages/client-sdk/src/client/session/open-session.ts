@@ -1,0 +1,47 @@
+import { SESSION_TIMEOUT_MS_MAX, type Reply } from '@zkl/wire';
+import { GarbledReply } from '../../engine/cluster/question.js';
+import { checkCallOptions } from '../../base/options/call-arguments.js';
+import type { Caller } from '../../engine/caller.js';
+import { flag, wholeNumber } from '../../base/options/validate.js';
+import type { SessionOptions } from '../api/session.js';
+import { SteadyClock } from './steady-clock.js';
+import { ZklSession } from './zkl-session.js';
+
+const SECRET_BYTES = 32;
+const TIMEOUT_MS_DEFAULT = 10_000;
+
+/**
+ * Implements {@link Client.session}. The client generates the session's secret, and sends it only
+ * to prove that it owns the session. The cluster stores only its hash.
+ */
+export async function openSession(
+  caller: Caller,
+  options: SessionOptions,
+  onEnd: (session: ZklSession) => void,
+): Promise<ZklSession> {
+  checkCallOptions('session', options, ['endsWithConnection']);
+  const endsWithConnection = flag('endsWithConnection', options.endsWithConnection, false);
+  const timeoutMs = wholeNumber('timeoutMs', options.timeoutMs, 1, SESSION_TIMEOUT_MS_MAX, TIMEOUT_MS_DEFAULT);
+  const secret = globalThis.crypto.getRandomValues(new Uint8Array(SECRET_BYTES));
+  const secretHash = new Uint8Array(await globalThis.crypto.subtle.digest('SHA-256', secret));
+  // Measure from before the first attempt, which may be the one that gets applied.
+  const clock = new SteadyClock();
+  const sentAtMs = clock.nowMs();
+  const command = { kind: 'sessionOpen', timeoutMs, secretHash } as const;
+  const opened = await caller.write(command, undefined, SECRET_BYTES, toOpened, { signal: options.signal });
+  const session = new ZklSession(caller.clusterAccess, {
+    id: opened.session,
+    secret,
+    timeoutMs: opened.timeoutMs,
+    clock,
+    sentAtMs,
+    endsWithConnection,
+    onEnd: () => onEnd(session),
+  });
+  return session;
+}
+
+function toOpened(reply: Reply): Extract<Reply, { kind: 'sessionOpened' }> {
+  if (reply.kind !== 'sessionOpened') throw new GarbledReply('The reply does not match the request');
+  return reply;
+}

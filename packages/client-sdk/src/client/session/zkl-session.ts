@@ -1,0 +1,263 @@
+/**
+ * The client side of a session. Locks are safe only if their holder stops trusting its session
+ * before the cluster expires it, even when the holder is disconnected or paused. The session
+ * therefore sends heartbeats, computes its own earlier expiry from the confirmed ones
+ * (`expiry-clock.ts`), and measures it on a clock that keeps running in system sleep
+ * (`steady-clock.ts`).
+ */
+
+import type { SessionId } from '@zkl/wire';
+import { Caller } from '../../engine/caller.js';
+import type { ClusterAccess } from '../../engine/cluster-access.js';
+import { ZklCalls } from '../calls/zkl-calls.js';
+import { toBigint } from '../../base/zxid.js';
+import { isZklError, makeError, type ZklError } from '../../base/api/zkl-error.js';
+import type { CallOptions } from '../../base/api/call-options.js';
+import type { HistoryChange } from '../../engine/cluster/histories.js';
+import type { PipelineSession } from '../../engine/stream/pipeline-session.js';
+import type { ClientObserver } from '../../engine/shared/client-observer.js';
+import { ExpiryClock } from './expiry-clock.js';
+import { pingDelayMs } from './ping-delay.js';
+import type { Session, SessionState } from '../api/session.js';
+import { StateFeed } from './state-feed.js';
+import type { SteadyClock } from './steady-clock.js';
+
+/** The error codes which mean that this client can no longer use the session. */
+const FINAL_CODES: ReadonlySet<string> = new Set(['SESSION_EXPIRED', 'SESSION_MOVED', 'AUTH_FAILED']);
+
+/**
+ * The maximum interval between expiry checks, in milliseconds. One long timer would not do, because
+ * timers do not count time in system sleep.
+ */
+const LOOK_MS = 1_000;
+
+/** The servers' default for `AttachWelcome.endsWithConnectionMs`, assumed until one reports it. */
+const ENDS_WITH_CONNECTION_MS = 2_000;
+
+/** The constructor argument of {@link ZklSession}. */
+export interface ZklSessionInit {
+  readonly id: SessionId;
+  readonly secret: Uint8Array;
+  readonly timeoutMs: number;
+  readonly clock: SteadyClock;
+  /** When the request that opened the session was sent, on `clock`. */
+  readonly sentAtMs: number;
+  readonly endsWithConnection: boolean;
+  readonly onEnd: () => void;
+}
+
+/** {@link Session} */
+export class ZklSession extends ZklCalls implements Session {
+  readonly id: bigint;
+  readonly timeoutMs: number;
+  protected readonly caller: Caller;
+  readonly #clusterAccess: ClusterAccess;
+  readonly #clock: SteadyClock;
+  readonly #expiry: ExpiryClock;
+  readonly #feed = new StateFeed<SessionState>('suspended');
+  readonly #controller = new AbortController();
+  readonly #onEnd: () => void;
+  #attachment = 0n;
+  #attachingSinceMs = 0;
+  /** How long the session is trusted after losing its stream; 0 means until its timeout. */
+  #endsWithConnectionMs = 0;
+  #pingTimer: ReturnType<typeof setTimeout> | undefined;
+  #expiryTimer: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(clusterAccess: ClusterAccess, init: ZklSessionInit) {
+    super();
+    this.#clusterAccess = clusterAccess;
+    this.id = toBigint(init.id);
+    this.timeoutMs = init.timeoutMs;
+    this.#onEnd = init.onEnd;
+    this.#clock = init.clock;
+    this.#expiry = new ExpiryClock(init.timeoutMs, init.sentAtMs);
+    this.caller = new Caller(clusterAccess, this.#pipelineSession(init));
+    this.#armExpiry();
+    this.#armPing();
+    this.caller.pipeline.want();
+  }
+
+  /** The client's telemetry, for use by recipes. */
+  get observer(): ClientObserver | undefined {
+    return this.#clusterAccess.options.observer;
+  }
+
+  get state(): SessionState {
+    this.#checkClock();
+    return this.#feed.state;
+  }
+
+  get signal(): AbortSignal {
+    this.#checkClock();
+    return this.#controller.signal;
+  }
+
+  get remainingMs(): number {
+    return this.#isOver ? 0 : Math.max(0, this.#expiry.expiresAtMs - this.#clock.nowMs());
+  }
+
+  states(): AsyncIterable<SessionState> {
+    return this.#feed;
+  }
+
+  onState(callback: (state: SessionState) => void): () => void {
+    return this.#feed.subscribe(callback);
+  }
+
+  async close(options: CallOptions = {}): Promise<void> {
+    if (this.#isOver) return;
+    const timeoutMs = Math.max(1, Math.floor(Math.min(this.remainingMs, this.#clusterAccess.options.timeoutMs)));
+    // Abort the signal first: once the cluster closes the session, others can take its locks.
+    this.#finish('closed', this.#error('SESSION_EXPIRED', 'was closed'));
+    try {
+      await this.#close({ timeoutMs, ...options });
+    } catch (error) {
+      if (!isZklError(error)) throw error;
+      // If the close does not reach the cluster, the session expires on its own.
+    } finally {
+      this.#release();
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+
+  /** Ends the session locally because the client is closed. The cluster expires it later. */
+  abandon(): void {
+    this.#finish('closed', this.#error('SESSION_EXPIRED', 'was closed with its client'));
+    this.#release();
+  }
+
+  /** Expires the session because the client has switched to a new cluster UUID. */
+  onHistory(kind: HistoryChange['kind']): void {
+    this.#expire('SESSION_EXPIRED', `has expired: the cluster's data were ${kind}`);
+  }
+
+  /** Reconnects if the client has been pinned to a different server. */
+  reroute(): void {
+    this.caller.pipeline.reroute();
+  }
+
+  get #isOver(): boolean {
+    return this.#feed.state === 'expired' || this.#feed.state === 'closed';
+  }
+
+  #pipelineSession({ id, secret, endsWithConnection }: ZklSessionInit): PipelineSession {
+    return {
+      id,
+      secret,
+      endsWithConnection,
+      nextAttachment: () => {
+        this.#attachingSinceMs = this.#clock.nowMs();
+        // The server may apply `endsWithConnection` before its welcome message reaches us.
+        if (endsWithConnection) this.#endsWithConnectionMs ||= ENDS_WITH_CONNECTION_MS;
+        return (this.#attachment += 1n);
+      },
+      onAttached: (endsWithConnectionMs) => {
+        this.#endsWithConnectionMs = endsWithConnectionMs;
+        this.#expiry.attached(this.#attachingSinceMs);
+        this.#setState('connected');
+      },
+      onPong: (number) => this.#expiry.confirmed(number),
+      onDetached: (isServed) => {
+        this.#expiry.detached();
+        // A stream that is replaced because one call was refused does not suspend the session. If
+        // the next stream fails to open, that does.
+        if (!isServed) this.#setState('suspended');
+      },
+      onLost: () => {
+        if (this.#endsWithConnectionMs === 0) return;
+        // The cluster may already have expired the session.
+        this.#expiry.endBy(this.#clock.nowMs() + this.#endsWithConnectionMs);
+        this.#armExpiry();
+      },
+      onRefused: (code) => {
+        if (!FINAL_CODES.has(code)) return false;
+        // We closed the session and only the reply was lost, so there is nothing left to wait for.
+        if (this.#isOver) this.#release();
+        else this.#expire(code, 'was rejected by the cluster');
+        return true;
+      },
+      onUnsupported: () => this.caller.turnToRequests(),
+      silenceMs: () => this.timeoutMs / 3,
+      isWaiting: () => this.#expiry.isWaiting,
+    };
+  }
+
+  #setState(state: 'connected' | 'suspended'): void {
+    this.#checkClock();
+    if (!this.#isOver) this.#feed.set(state);
+  }
+
+  #armPing(): void {
+    this.#pingTimer = setTimeout(this.#onPingTimer, pingDelayMs(this.timeoutMs, Date.now()));
+  }
+
+  readonly #onPingTimer = (): void => {
+    this.#checkClock();
+    const { pipeline } = this.caller;
+    if (this.#isOver) return;
+    this.#armPing();
+    if (pipeline.isOpen) pipeline.ping(this.#expiry.sent(this.#clock.nowMs()));
+    else pipeline.want();
+  };
+
+  #close(options: CallOptions): Promise<void> {
+    return this.caller.write({ kind: 'sessionClose' }, undefined, 0, () => undefined, options);
+  }
+
+  #checkClock(): void {
+    if (!this.#isOver && this.#clock.nowMs() >= this.#expiry.expiresAtMs) {
+      const failure = this.caller.pipeline.problem?.failure;
+      const why = failure?.kind === 'refused' && failure.detail ? `; it was refused with ${failure.detail.code}` : '';
+      this.#expire('SESSION_EXPIRED', `has expired: the cluster did not confirm it for ${this.timeoutMs} ms${why}`);
+    }
+  }
+
+  #armExpiry(): void {
+    clearTimeout(this.#expiryTimer);
+    if (this.#isOver) return;
+    const leftMs = Math.ceil(this.#expiry.expiresAtMs - this.#clock.nowMs());
+    this.#expiryTimer = setTimeout(() => this.#onExpiryTimer(), Math.min(LOOK_MS, Math.max(1, leftMs)));
+  }
+
+  #onExpiryTimer(): void {
+    const look = (): void => {
+      this.#checkClock();
+      this.#armExpiry();
+    };
+    // If this process was paused, a confirmation may be waiting in the socket, so process input
+    // first. That is safe, because `signal` and `state` check the clock themselves.
+    if (this.#clock.nowMs() < this.#expiry.expiresAtMs) look();
+    else this.caller.pipeline.afterInput(look);
+  }
+
+  /** @param what - The end of the error message, after "The session 0x...". */
+  #expire(code: string, what: string): void {
+    if (this.#isOver) return;
+    this.#finish('expired', this.#error(code, what));
+    this.#release();
+  }
+
+  #finish(state: 'expired' | 'closed', error: ZklError): void {
+    if (this.#isOver) return;
+    clearTimeout(this.#pingTimer);
+    clearTimeout(this.#expiryTimer);
+    this.#feed.end(state);
+    this.#controller.abort(error);
+  }
+
+  #error(code: string, what: string): ZklError {
+    const message = `The session 0x${this.id.toString(16)} ${what}`;
+    const hint = 'Its ephemeral znodes are lost: open a new session';
+    return makeError({ code, message, outcome: 'rejected', hint });
+  }
+
+  #release(): void {
+    const reason = this.#controller.signal.reason as ZklError;
+    this.caller.end(reason, this.#feed.state === 'closed');
+    this.#onEnd();
+  }
+}

@@ -1,0 +1,85 @@
+import type { DataInput } from '../../base/api/call-options.js';
+import { decodeText } from '../../engine/codec/data.js';
+import { makeError } from '../../base/api/zkl-error.js';
+import { badArguments, show } from '../../base/options/validate.js';
+
+/** Converts between values of one type and the data of a znode. */
+export interface Codec<T> {
+  /** Encodes a value. An exception is reported as `INVALID_VALUE`. */
+  readonly encode: (value: T) => DataInput | Promise<DataInput>;
+  /**
+   * Decodes a znode's data, which is null if the znode has none. An exception is reported as
+   * `INVALID_VALUE`.
+   */
+  readonly decode: (data: Uint8Array | null) => T | Promise<T>;
+}
+
+/**
+ * A validator that implements version 1 of Standard Schema (https://standardschema.dev), as the
+ * schemas of Zod, Valibot and ArkType do.
+ */
+export interface StandardSchema<T = unknown> {
+  readonly '~standard': {
+    readonly version: 1;
+    readonly vendor: string;
+    readonly validate: (value: unknown) => StandardResult<T> | Promise<StandardResult<T>>;
+    readonly types?: { readonly input: unknown; readonly output: T } | undefined;
+  };
+}
+
+type StandardResult<T> =
+  { readonly value: T; readonly issues?: undefined } | { readonly issues: readonly { readonly message: string }[] };
+
+/** Stores text as UTF-8. Null data is read as `''`. */
+export const textCodec: Codec<string> = { encode: (value) => value, decode: decodeText };
+
+/** Stores bytes unchanged. Null data is read as an empty array. */
+export const bytesCodec: Codec<Uint8Array> = { encode: (value) => value, decode: (data) => data ?? new Uint8Array(0) };
+
+/**
+ * Stores values as JSON in UTF-8.
+ *
+ * @param schema - Validates values on write and on read. A written value is stored as given. A read
+ *   returns the schema's output, with its defaults and transformations applied (such as a string to
+ *   a date). Default: no validation.
+ */
+export function jsonCodec<T>(schema?: StandardSchema<T>): Codec<T> {
+  const read = async (value: unknown): Promise<T> => {
+    if (schema === undefined) return value as T;
+    const result = await schema['~standard'].validate(value);
+    if (result.issues === undefined) return result.value;
+    throw new TypeError(result.issues.map(({ message }) => message).join('; '));
+  };
+  return {
+    encode: async (value) => {
+      const text = JSON.stringify(value) as string | undefined;
+      if (text === undefined) throw new TypeError('The value has no JSON representation');
+      if (schema !== undefined) await read(JSON.parse(text));
+      return text;
+    },
+    decode: (data) => read(JSON.parse(decodeText(data))),
+  };
+}
+
+/**
+ * Returns a codec unchanged, and wraps a schema in a JSON codec.
+ *
+ * @throws {@link BadArgumentsError} if the argument is neither.
+ */
+export function toCodec<T>(given: Codec<T> | StandardSchema<T>): Codec<T> {
+  // A schema may be a function.
+  const { '~standard': standard, encode, decode } = Object(given) as Partial<Codec<T> & StandardSchema<T>>;
+  if (standard !== undefined) return jsonCodec(given as StandardSchema<T>);
+  if (typeof encode === 'function' && typeof decode === 'function') return given as Codec<T>;
+  throw badArguments(`Invalid codec: ${show(given)}`, 'Pass a schema, or a codec such as jsonCodec()');
+}
+
+/** Runs a codec's `encode` or `decode`. @throws {@link ZklError} `INVALID_VALUE` if that throws. */
+export async function convert<R>(path: string, what: string, step: () => R | Promise<R>): Promise<R> {
+  try {
+    return await step();
+  } catch (cause) {
+    const why = cause instanceof Error ? cause.message : String(cause);
+    throw makeError({ code: 'INVALID_VALUE', message: `${what}: ${why}`, outcome: 'rejected', path, cause });
+  }
+}

@@ -1,0 +1,175 @@
+import { historyOfRead, replacedError } from '../../transport/errors/call-failure.js';
+import type { Caller } from '../../engine/caller.js';
+import { decodeText } from '../../engine/codec/data.js';
+import { onlyKnown } from '../../base/options/validate.js';
+import { joinSignals, type JoinedSignal } from '../../base/signals/join-signals.js';
+import type { Stat } from '../../base/api/results.js';
+import type { Mirror, MirrorChange, MirrorNode, MirrorOptions } from '../../base/api/mirror.js';
+import type { ChangeEvent, WatchStep } from '../../base/api/watch.js';
+import { ZklWatch } from './zkl-watch.js';
+
+/** {@link Calls.mirror} */
+export async function openMirror(caller: Caller, path: string, options: MirrorOptions): Promise<Mirror> {
+  onlyKnown('mirror', options, ['signal']);
+  const mirror = new WatchedMirror(caller, path, options.signal);
+  try {
+    await mirror.standing;
+    await mirror.reached(0n);
+  } catch (error) {
+    await mirror.close();
+    throw error;
+  }
+  return mirror;
+}
+
+interface Waiting {
+  readonly zxid: bigint;
+  readonly resolve: () => void;
+  readonly reject: (error: unknown) => void;
+}
+
+class WatchedMirror implements Mirror {
+  readonly path: string;
+  readonly #nodes = new Map<string, MirrorNode>();
+  readonly #childrenOf = new Map<string, Set<string>>();
+  readonly #callbacks = new Set<(change: MirrorChange) => void>();
+  readonly #waiting = new Set<Waiting>();
+  readonly #closing = new AbortController();
+  readonly #ending: JoinedSignal;
+  readonly #ended = new AbortController();
+  readonly #following: Promise<void>;
+  /** Resolves when a server has registered the watch, and rejects on timeout. */
+  readonly standing: Promise<unknown>;
+  #zxid: bigint | undefined;
+
+  constructor(caller: Caller, path: string, signal: AbortSignal | undefined) {
+    this.path = path;
+    this.#ending = joinSignals([signal, this.#closing.signal]);
+    const options = { scope: 'subtree', snapshot: true, data: true, stat: true, signal: this.#ending.signal } as const;
+    const watch = new ZklWatch(caller, path, options);
+    this.#following = this.#follow(watch);
+    this.standing = watch.ready();
+  }
+
+  get zxid(): bigint {
+    return this.#zxid ?? 0n;
+  }
+
+  get size(): number {
+    return this.#nodes.size;
+  }
+
+  get signal(): AbortSignal {
+    return this.#ended.signal;
+  }
+
+  get(path: string): MirrorNode | undefined {
+    return this.#nodes.get(path);
+  }
+
+  children(path: string): readonly string[] {
+    return [...(this.#childrenOf.get(path) ?? [])].sort();
+  }
+
+  nodes(): Iterable<MirrorNode> {
+    return this.#nodes.values();
+  }
+
+  async reached(zxid: bigint): Promise<void> {
+    if (this.#zxid !== undefined && this.#zxid >= zxid) return;
+    if (this.#ended.signal.aborted) throw this.#ended.signal.reason;
+    await new Promise<void>((resolve, reject) => {
+      this.#waiting.add({ zxid, resolve, reject });
+    });
+  }
+
+  onChange(callback: (change: MirrorChange) => void): () => void {
+    const own = (change: MirrorChange): void => callback(change);
+    this.#callbacks.add(own);
+    return () => this.#callbacks.delete(own);
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort();
+    await this.#following;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+
+  async #follow(watch: ZklWatch): Promise<void> {
+    try {
+      for await (const step of watch.steps()) this.#apply(step);
+      this.#end(watch.endedBy);
+    } catch (error) {
+      this.#end(error);
+    }
+  }
+
+  #end(error: unknown): void {
+    this.#ending.release();
+    this.#ended.abort(error);
+    for (const { reject } of this.#waiting) reject(error);
+    this.#waiting.clear();
+  }
+
+  #apply(step: WatchStep): void {
+    let paths: readonly string[] = [];
+    if (step.kind === 'events') paths = step.events.map((event) => this.#change(event));
+    else if (step.kind === 'reset') {
+      const before = new Map(this.#nodes);
+      this.#nodes.clear();
+      this.#childrenOf.clear();
+      for (const { path, data = null, stat } of step.reset.nodes) this.#put(path, data, stat);
+      const all = new Set([...before.keys(), ...this.#nodes.keys()]);
+      // Znodes from a different cluster UUID may have the same mzxid by chance.
+      const isOfOther = step.reset.reason === 'otherHistory';
+      paths = [...all].filter(
+        (path) => isOfOther || before.get(path)?.stat.mzxid !== this.#nodes.get(path)?.stat.mzxid,
+      );
+      if (isOfOther) this.#giveUpWaiting(step.zxid);
+    }
+    this.#zxid = step.zxid;
+    if (paths.length > 0) for (const callback of [...this.#callbacks]) callback({ zxid: step.zxid, paths });
+    for (const waiting of this.#waiting) {
+      if (waiting.zxid > step.zxid) continue;
+      this.#waiting.delete(waiting);
+      waiting.resolve();
+    }
+  }
+
+  /** Rejects waiters for later zxids, which refer to the data of the old cluster UUID. */
+  #giveUpWaiting(zxid: bigint): void {
+    for (const waiting of this.#waiting) {
+      if (waiting.zxid <= zxid) continue;
+      this.#waiting.delete(waiting);
+      waiting.reject(replacedError(historyOfRead(this.path)));
+    }
+  }
+
+  #change({ type, path, data = null, stat }: ChangeEvent): string {
+    if (type !== 'deleted') this.#put(path, data, stat!);
+    else if (this.#nodes.delete(path)) {
+      const { parent, name } = split(path);
+      const names = this.#childrenOf.get(parent);
+      names?.delete(name);
+      if (names?.size === 0) this.#childrenOf.delete(parent);
+    }
+    return path;
+  }
+
+  #put(path: string, data: Uint8Array | null, stat: Stat): void {
+    this.#nodes.set(path, { path, data, stat, text: () => decodeText(data) });
+    if (path === this.path || path === '/') return;
+    const { parent, name } = split(path);
+    const names = this.#childrenOf.get(parent);
+    if (names === undefined) this.#childrenOf.set(parent, new Set([name]));
+    else names.add(name);
+  }
+}
+
+function split(path: string): { readonly parent: string; readonly name: string } {
+  const at = path.lastIndexOf('/');
+  return { parent: at === 0 ? '/' : path.slice(0, at), name: path.slice(at + 1) };
+}

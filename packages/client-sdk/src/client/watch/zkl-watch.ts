@@ -1,0 +1,326 @@
+/**
+ * A watch must deliver every change once and in order, although streams break and consumers can be
+ * slow. It remembers the zxid up to which it has received events, and registers again from there on
+ * each new stream. Events wait in a limited buffer (`step-buffer.ts`) for an iterator
+ * (`watch-iterator.ts`) or a listener (`listener-delivery.ts`). Identical watches share one
+ * registration on the server, and their idle listeners are called as a group (`listener-group.ts`).
+ */
+
+import { REPORT_GAPS_INTERVAL_MS, type ChangeType, type WatchOptions as WireOptions } from '@zkl/wire';
+import { attempt } from '../../base/attempt.js';
+import type { Caller } from '../../engine/caller.js';
+import { deadlineError, historyOfRead } from '../../transport/errors/call-failure.js';
+import { toZxid } from '../../base/zxid.js';
+import { isZklError, makeError, type ZklError } from '../../base/api/zkl-error.js';
+import { requirePath } from '../../base/options/path.js';
+import { requireTimeout } from '../../engine/shared/resolve-options.js';
+import { badArguments, flag, onlyKnown, show, wholeNumber, zxid } from '../../base/options/validate.js';
+import { onAbort } from '../../base/signals/on-abort.js';
+import { ListenerDelivery } from './listener-delivery.js';
+import type { GroupMember, ListenerGroup } from '../../engine/stream/listener-group.js';
+import { WatchIterator, type WatchIteratorEvents } from './watch-iterator.js';
+import type { SharedBatch } from '../../engine/stream/shared-batch.js';
+import { Standing } from './standing.js';
+import { StepBuffer } from './step-buffer.js';
+import { WatchBatches } from './watch-batches.js';
+import type { OperationPipeline } from '../../engine/stream/operation-pipeline.js';
+import type { StreamWatch } from '../../engine/stream/wire-watch.js';
+import type { ReadyOptions, Watch, WatchEvent, WatchOptions, WatchStep } from '../../base/api/watch.js';
+
+const OPTION_NAMES = [
+  'scope',
+  'types',
+  'from',
+  'data',
+  'stat',
+  'previousData',
+  'snapshot',
+  'reportGaps',
+  'bufferMax',
+  'signal',
+];
+
+const CHANGE_TYPES: ReadonlySet<unknown> = new Set<ChangeType>(['created', 'set', 'deleted']);
+
+/** {@link Watch} */
+export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorEvents {
+  wire: StreamWatch['wire'];
+  place = 0;
+  readonly #caller: Caller;
+  readonly #path: string;
+  readonly #options: Omit<WireOptions, 'id' | 'from' | 'withSnapshot'>;
+  readonly #signal: AbortSignal | undefined;
+  #leaveSignal: (() => void) | undefined;
+  readonly #buffer: StepBuffer;
+  readonly #batches: WatchBatches;
+  /** The pipeline that delivers the events, once the watch has started. */
+  #pipeline: OperationPipeline | undefined;
+  /** The listener group that this watch is in, if any. The group then tracks its position. */
+  #run: ListenerGroup | undefined;
+  #isSuspended = false;
+  /** The next step must be a snapshot. */
+  #wantsSnapshot: boolean;
+  /** The value of {@link Histories.changes} when this watch last checked for a new cluster UUID. */
+  #changes: number;
+  /** The next snapshot is from a new cluster UUID. */
+  #isOfOther = false;
+  /** All events up to this zxid have been put into the buffer. */
+  #buffered: bigint | undefined;
+  #handedOut = 0n;
+  #callout: ListenerDelivery<WatchEvent> | undefined;
+  #iterated = false;
+  #ended = false;
+  #endedBy: ZklError | undefined;
+  /**
+   * The watch was started after its client or session was closed, which is reported as an error.
+   */
+  #isLate = false;
+  readonly #standing = new Standing();
+
+  constructor(caller: Caller, path: string, options: WatchOptions) {
+    onlyKnown('watch', options, OPTION_NAMES);
+    requirePath(path);
+    const { scope = 'node', signal } = options;
+    const types: readonly ChangeType[] = options.types ?? [];
+    if (!['node', 'children', 'subtree'].includes(scope)) {
+      throw badArguments(`Invalid scope: ${show(scope)}`, 'Valid scopes: node, children, subtree');
+    }
+    if (!Array.isArray(types) || !types.every((type: unknown) => CHANGE_TYPES.has(type))) {
+      throw badArguments('types is not an array of event types', 'Valid types: created, set, deleted');
+    }
+    const carried = {
+      data: flag('data', options.data, false),
+      stat: flag('stat', options.stat, false),
+      previousData: flag('previousData', options.previousData, false),
+      root: caller.root,
+    };
+    this.#caller = caller;
+    this.#changes = caller.clusterAccess.histories.changes;
+    this.#path = path;
+    this.#signal = signal;
+    this.#options = {
+      path: caller.rooted(path),
+      scope,
+      types,
+      withData: carried.data,
+      withStat: carried.stat,
+      withPreviousData: carried.previousData,
+      progressIntervalMs: flag('reportGaps', options.reportGaps, false) ? REPORT_GAPS_INTERVAL_MS : 0,
+    };
+    this.#wantsSnapshot = flag('snapshot', options.snapshot, false);
+    if (options.from !== undefined) this.#buffered = zxid('from', options.from);
+    this.#batches = new WatchBatches(carried);
+    const bufferMax = wholeNumber('bufferMax', options.bufferMax, 1, 1_000_000, 10_000);
+    this.#buffer = new StepBuffer(bufferMax, caller.clusterAccess.options.bounds.watchBytesMax, {
+      onFull: () => {
+        this.#isSuspended = true;
+        this.#pipeline?.removeWatch(this);
+      },
+      onRoom: () => {
+        this.#isSuspended = false;
+        // Register under a new id, because batches still in flight for the old id may leave a gap.
+        if (!this.#ended) this.#pipeline?.addWatch(this);
+      },
+    });
+  }
+
+  get zxid(): bigint {
+    return this.#run?.handedOut(this.place) ?? this.#handedOut;
+  }
+
+  ready(options: ReadyOptions = {}): Promise<bigint> {
+    onlyKnown('ready', options, ['timeoutMs']);
+    const timeoutMs = requireTimeout('timeoutMs', options.timeoutMs, this.#caller.clusterAccess.options.timeoutMs);
+    this.#start();
+    return this.#standing.wait(timeoutMs, () => this.#onLate(timeoutMs));
+  }
+
+  steps(): AsyncIterableIterator<WatchStep, undefined, undefined> {
+    return this.#handout((step) => [step]);
+  }
+
+  [Symbol.asyncIterator](): AsyncIterableIterator<WatchEvent, undefined, undefined> {
+    return this.#handout(eventsOf);
+  }
+
+  forEach(listener: (event: WatchEvent) => void | PromiseLike<void>): Promise<void> {
+    return attempt(() => {
+      if (typeof listener !== 'function')
+        throw badArguments(`Invalid listener: ${show(listener)}`, 'Pass a function', this.#path);
+      this.#consume();
+      this.#callout = new ListenerDelivery(this.#buffer, eventsOf, listener, this);
+      this.#start();
+      return this.#callout.over;
+    });
+  }
+
+  close(): void {
+    this.#end(undefined);
+  }
+
+  /** Why the watch has ended; undefined while it is active. */
+  get endedBy(): ZklError | undefined {
+    if (!this.#ended) return undefined;
+    // Create the error lazily: it costs more than the rest of a short watch, and is rarely read.
+    const left = { code: 'ABORTED', message: 'The watch has ended', outcome: 'rejected', path: this.#path } as const;
+    return (this.#endedBy ??= makeError(left));
+  }
+
+  #handout<T>(itemsOf: (step: WatchStep) => readonly T[]): WatchIterator<T> {
+    this.#consume();
+    const handout = new WatchIterator(this.#buffer, itemsOf, this);
+    this.#start();
+    return handout;
+  }
+
+  #consume(): void {
+    if (this.#iterated) throw badArguments('A watch can be consumed only once', 'Create another watch', this.#path);
+    this.#iterated = true;
+  }
+
+  // Callbacks of the iterator or listener that consumes the events.
+
+  onHandedOut(zxid: bigint): void {
+    this.#handedOut = zxid;
+  }
+
+  onLeft(): void {
+    this.#end(undefined);
+  }
+
+  // Callbacks of the pipeline.
+
+  get sameKey(): string {
+    const { path, scope, types, progressIntervalMs } = this.#options;
+    return `${this.#batches.key} ${scope} ${progressIntervalMs} ${[...new Set(types)].sort().join()} ${path}`;
+  }
+
+  request(): Omit<WireOptions, 'id'> | undefined {
+    if (this.#ended || this.#isSuspended) return undefined;
+    this.#followHistory();
+    const from = this.#buffered === undefined ? undefined : toZxid(this.#buffered);
+    return { ...this.#options, from, withSnapshot: this.#wantsSnapshot };
+  }
+
+  onStanding(at: bigint): void {
+    this.#buffered ??= at;
+    this.#standing.reached(at);
+  }
+
+  onBatch(batch: SharedBatch): void {
+    if (this.#ended || this.#isSuspended) return;
+    // A watch that still waits for its snapshot has no position yet.
+    const step = this.#batches.step(batch, this.#wantsSnapshot ? undefined : this.#buffered);
+    if (step === undefined) return;
+    this.#buffered = step.zxid;
+    if (step.kind !== 'reset') return this.#buffer.push(step);
+    this.#wantsSnapshot = false;
+    const { reset } = step;
+    this.#buffer.push(this.#isOfOther ? { ...step, reset: { ...reset, reason: 'otherHistory' } } : step);
+    this.#isOfOther = false;
+  }
+
+  /** After a switch to a new cluster UUID, drops the position and requests a snapshot. */
+  #followHistory(): void {
+    const { changes } = this.#caller.clusterAccess.histories;
+    if (changes === this.#changes) return;
+    this.#changes = changes;
+    if (this.#buffered === undefined) return;
+    this.#buffered = undefined;
+    this.#wantsSnapshot = true;
+    this.#isOfOther = true;
+  }
+
+  joinRun(run: ListenerGroup): boolean {
+    // A group tracks one position per member, so everything received must have been delivered.
+    if (this.#ended || this.#wantsSnapshot || this.#buffered !== this.#handedOut) return false;
+    const listener = this.#callout?.idle;
+    if (listener === undefined || !run.add(this, listener, this.zxid)) return false;
+    this.#run = run;
+    return true;
+  }
+
+  leaveRun(): void {
+    this.#run?.remove(this.place);
+  }
+
+  stepOf(batch: SharedBatch, told: bigint): WatchStep | undefined {
+    return this.#batches.step(batch, told);
+  }
+
+  onSingle(handedOut: bigint, isCalled: boolean): void {
+    this.#run = undefined;
+    this.wire?.singly.add(this);
+    this.#buffered = handedOut;
+    this.#handedOut = handedOut;
+    if (isCalled) this.#callout?.onCalled();
+  }
+
+  onAnswer(answer: unknown): void {
+    this.#callout?.onAnswer(answer);
+  }
+
+  onThrown(error: unknown): void {
+    this.#callout?.onThrown(error);
+  }
+
+  onCut(): void {
+    this.#batches.cut();
+    this.#followHistory();
+  }
+
+  onEnd(error: unknown): void {
+    // Streams are not supported: continue on the pipeline that uses individual requests.
+    if (!isZklError(error)) return this.#join();
+    this.#end(error.path === undefined ? aboutPath(error, this.#path) : error, this.#caller.isClosed && !this.#isLate);
+  }
+
+  #start(): void {
+    if (this.#pipeline !== undefined || this.#ended) return;
+    if (this.#signal !== undefined) this.#leaveSignal = onAbort(this.#signal, () => this.#onAbort());
+    if (this.#ended) return;
+    this.#isLate = this.#caller.isClosed;
+    this.#join();
+  }
+
+  #join(): void {
+    this.#pipeline = this.#caller.watchPipeline;
+    this.#pipeline.addWatch(this);
+  }
+
+  #onAbort(): void {
+    const cause: unknown = this.#signal?.reason;
+    const error = { code: 'ABORTED', message: 'The watch was aborted', outcome: 'rejected', path: this.#path } as const;
+    this.#end(makeError({ ...error, cause }), true);
+  }
+
+  /**
+   * Handles a timeout of `ready`. A watch that has a consumer keeps retrying through the outage.
+   */
+  #onLate(timeoutMs: number): ZklError {
+    const error = deadlineError(historyOfRead(this.#path), { timeoutMs }, this.#pipeline?.problem);
+    if (!this.#iterated) this.#end(error);
+    return error;
+  }
+
+  #end(error: ZklError | undefined, isWanted = false): void {
+    if (this.#ended) return;
+    this.#ended = true;
+    this.#endedBy = error;
+    this.#leaveSignal?.();
+    this.#pipeline?.removeWatch(this);
+    this.#buffer.end(error, isWanted);
+    this.#standing.end(() => this.endedBy);
+  }
+}
+
+/** Adds this watch's path to an error that ended many watches at once. */
+function aboutPath(error: ZklError, path: string): ZklError {
+  const { code, message, outcome, retryable, zxid, attempts, cause } = error;
+  return makeError({ code, message, outcome, retryable, zxid, attempts, cause, path });
+}
+
+function eventsOf(step: WatchStep): readonly WatchEvent[] {
+  if (step.kind === 'events') return step.events;
+  return step.kind === 'reset' ? [step.reset] : [];
+}

@@ -1,0 +1,152 @@
+import type { ClientCommand, Query, Reply } from '@zkl/wire';
+import { toZxid } from '../base/zxid.js';
+import type { ZklError } from '../base/api/zkl-error.js';
+import type { CallOptions } from '../base/api/call-options.js';
+import { zxid } from '../base/options/validate.js';
+import type { HistoryChange } from './cluster/histories.js';
+import { OperationPipeline } from './stream/operation-pipeline.js';
+import { endedError, UNSUPPORTED } from './stream/operation-errors.js';
+import type { PipelineSession } from './stream/pipeline-session.js';
+import type { Origin } from './shared/operation.js';
+import type { ReadCallOptions } from '../base/api/call-options.js';
+import type { ClusterAccess } from './cluster-access.js';
+import { checkConsistency } from '../base/options/read-options.js';
+
+/** Sends the writes and reads of a client, or of one of its sessions, to the cluster. */
+export class Caller {
+  readonly clusterAccess: ClusterAccess;
+  readonly #session: PipelineSession | undefined;
+  #pipeline: OperationPipeline;
+  #watchPipeline: OperationPipeline | undefined;
+  #ended: ZklError | undefined;
+  #isClosed = false;
+
+  constructor(clusterAccess: ClusterAccess, session?: PipelineSession) {
+    this.clusterAccess = clusterAccess;
+    this.#session = session;
+    this.#pipeline = this.#openPipeline();
+  }
+
+  get pipeline(): OperationPipeline {
+    return this.#pipeline;
+  }
+
+  /**
+   * The pipeline for watches. It is the pipeline of the calls if that has a bidirectional stream,
+   * and a separate one if calls are sent as individual requests.
+   */
+  get watchPipeline(): OperationPipeline {
+    if (!this.clusterAccess.byRequests) return this.#pipeline;
+    return (this.#watchPipeline ??= new OperationPipeline(this.clusterAccess.pipelineDependencies(undefined, true)));
+  }
+
+  /** The chroot: the prefix of every path on the server. */
+  get root(): string {
+    return this.clusterAccess.options.chroot;
+  }
+
+  /** Whether the application closed the client or session, as opposed to an expiry or a failure. */
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  get hasSession(): boolean {
+    return this.#session !== undefined;
+  }
+
+  /** Converts an application's path to the path on the server. */
+  rooted(path: string): string {
+    const { root } = this;
+    if (root === '') return path;
+    return path === '/' ? root : root + path;
+  }
+
+  /** Converts a path on the server to the application's path. */
+  unrooted(path: string): string {
+    return path.slice(this.root.length) || '/';
+  }
+
+  /**
+   * Rejects all pending and later calls with `error`, or with `CLIENT_CLOSED` if it is undefined.
+   *
+   * @param isClosed - The application closed the client or session, so loops over its watches
+   *   finish without an error.
+   */
+  end(error: ZklError | undefined, isClosed: boolean): void {
+    this.#ended = error;
+    this.#isClosed = isClosed;
+    for (const pipeline of [this.#pipeline, this.#watchPipeline]) {
+      if (error === undefined) pipeline?.end();
+      else pipeline?.end((operation) => endedError(operation, error));
+    }
+  }
+
+  /** See {@link OperationPipeline.onHistory}. */
+  onHistory(kind: HistoryChange['kind']): void {
+    this.#pipeline.onHistory(kind);
+    this.#watchPipeline?.onHistory(kind);
+  }
+
+  /** Falls back to individual requests, because bidirectional streams do not reach the server. */
+  turnToRequests(): void {
+    this.#pipeline = this.#openPipeline();
+    if (this.hasSession) this.#pipeline.want();
+  }
+
+  /**
+   * @param path - The path to report in errors.
+   * @param bytes - The size of the write's data.
+   */
+  write<T>(
+    command: ClientCommand,
+    path: string | undefined,
+    bytes: number,
+    toResult: (result: Reply, origin: Origin) => T,
+    options: CallOptions,
+  ): Promise<T> {
+    return this.#call((pipeline) => pipeline.call<T>({ kind: 'write', command }, path, bytes, toResult, options));
+  }
+
+  read<T>(
+    query: Query,
+    path: string | undefined,
+    toResult: (reply: Reply, origin: Origin) => T,
+    options: ReadCallOptions,
+  ): Promise<T> {
+    const atLeast = options.atLeast === undefined ? undefined : toZxid(zxid('atLeast', options.atLeast));
+    checkConsistency(options);
+    const linearizable = options.consistency !== 'local';
+    return this.#call((pipeline) =>
+      pipeline.call<T>({ kind: 'read', query, linearizable, atLeast }, path, 0, toResult, options),
+    );
+  }
+
+  #openPipeline(): OperationPipeline {
+    return new OperationPipeline(this.clusterAccess.pipelineDependencies(this.#session, false));
+  }
+
+  #call<T>(call: (pipeline: OperationPipeline) => Promise<T>): Promise<T> {
+    if (this.#ended !== undefined) return Promise.reject(this.#ended);
+    const pipeline = this.#pipeline;
+    const called = call(pipeline);
+    return pipeline.isOpen || this.clusterAccess.byRequests ? called : this.#orByRequest(pipeline, called, call);
+  }
+
+  /**
+   * Repeats a call as an individual request if streams turn out to be unsupported. That is safe
+   * because no stream has been open yet, so the call was never sent.
+   */
+  async #orByRequest<T>(
+    pipeline: OperationPipeline,
+    called: Promise<T>,
+    call: (pipeline: OperationPipeline) => Promise<T>,
+  ): Promise<T> {
+    try {
+      return await called;
+    } catch (error) {
+      if (error !== UNSUPPORTED) throw error;
+      if (this.#pipeline === pipeline) this.turnToRequests();
+      return call(this.#pipeline);
+    }
+  }
+}

@@ -1,0 +1,96 @@
+import { create, toBinary } from '@bufbuild/protobuf';
+import { AttachRequestSchema, AttachResponseSchema, SessionService } from '@zkl/protocol/lean';
+import { decodeReplies, encodeBytesField, ERROR_CODES_EDITION, onlyBytesField } from '@zkl/wire';
+import { decodeAnswer, garbled } from '../../transport/channel/call-results.js';
+import type { ChannelStream, StreamingChannel } from '../../transport/channel/channel.js';
+import {
+  LAYOUT,
+  type Hello,
+  type SessionStream,
+  type SessionStreamEnd,
+  type SessionStreamListener,
+} from './session-stream.js';
+
+/**
+ * The field numbers of `AttachRequest.operations` and `AttachResponse.replies`. Nearly every
+ * message has only that field, so it is encoded and decoded without the protobuf library.
+ */
+const OPERATIONS_FIELD = 2;
+const REPLIES_FIELD = 3;
+
+/** A session stream that runs on one bidirectional `SessionService.Attach` call. */
+export class AttachStream implements SessionStream {
+  readonly #listener: SessionStreamListener;
+  readonly #stream: ChannelStream;
+  #welcomed = false;
+  #ended = false;
+
+  constructor(channel: StreamingChannel, hello: Hello, listener: SessionStreamListener) {
+    this.#listener = listener;
+    this.#stream = channel.openStream(SessionService.method.attach, {
+      onMessage: (message) => this.#onMessage(message),
+      onDrain: () => listener.onDrain(),
+      onEnd: (end) => this.#end(end),
+    });
+    const first = { ...hello, layout: LAYOUT, codes: ERROR_CODES_EDITION };
+    this.#stream.send(toBinary(AttachRequestSchema, create(AttachRequestSchema, { hello: first })));
+  }
+
+  sendOperations(operations: Uint8Array): boolean {
+    return this.#stream.send(encodeBytesField(OPERATIONS_FIELD, operations));
+  }
+
+  ping(number: number): void {
+    this.#stream.send(toBinary(AttachRequestSchema, create(AttachRequestSchema, { ping: BigInt(number) })));
+  }
+
+  /** See {@link ChannelStream.defer}. */
+  defer(callback: () => void): void {
+    this.#stream.defer(callback);
+  }
+
+  afterInput(callback: () => void): void {
+    this.defer(() => this.defer(callback));
+  }
+
+  /** See {@link ChannelStream.keepAlive}. */
+  keepAlive(on: boolean): void {
+    this.#stream.keepAlive(on);
+  }
+
+  close(): void {
+    this.#ended = true;
+    this.#stream.close();
+  }
+
+  #onMessage(message: Uint8Array): void {
+    if (this.#ended) return;
+    const onlyReplies = this.#welcomed ? onlyBytesField(REPLIES_FIELD, message) : undefined;
+    if (onlyReplies !== undefined) return this.#onReplies(onlyReplies);
+    const response = decodeAnswer(AttachResponseSchema, message);
+    if (response.kind !== 'answer') return this.#end(response);
+    const { welcome, leader, events, replies, pong, goodbye } = response.message;
+    if (!this.#welcomed && goodbye === undefined) {
+      if (welcome?.layout !== LAYOUT) return this.#end(garbled('The stream does not start with a supported handshake'));
+      this.#welcomed = true;
+      this.#listener.onWelcome(welcome);
+    }
+    if (leader !== undefined && !this.#ended) this.#listener.onLeader(leader);
+    if (events.length > 0 && !this.#ended) this.#listener.onEvents(events);
+    if (replies.length > 0 && !this.#ended) this.#onReplies(replies);
+    if (pong > 0n && !this.#ended) this.#listener.onPong(Number(pong));
+    if (goodbye !== undefined) this.#end({ kind: 'goodbye', detail: goodbye });
+  }
+
+  #onReplies(replies: Uint8Array): void {
+    const decoded = decodeReplies(replies);
+    if (decoded === undefined) return this.#end(garbled('The reply cannot be decoded'));
+    return this.#listener.onReplies(decoded);
+  }
+
+  #end(end: SessionStreamEnd): void {
+    if (this.#ended) return;
+    this.close();
+    this.#listener.onEnd(end);
+  }
+}

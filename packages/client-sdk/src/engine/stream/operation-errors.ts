@@ -1,0 +1,111 @@
+import { create } from '@bufbuild/protobuf';
+import { ErrorDetailSchema, Outcome, type ErrorDetail } from '@zkl/protocol/lean';
+import { ERROR_CODES, type ErrorOutcome, type ErrorResult, type RefusedReply } from '@zkl/wire';
+import {
+  deadlineError,
+  interruptedError,
+  overloadedError,
+  ownRefusal,
+  type CallHistory,
+  type Problem,
+} from '../../transport/errors/call-failure.js';
+import { toBigint } from '../../base/zxid.js';
+import { isZklError, makeError, type ZklError } from '../../base/api/zkl-error.js';
+import type { Operation } from '../shared/operation.js';
+import type { Refusal } from '../../transport/channel/channel.js';
+
+/**
+ * The rejection of a pipeline's operations if streams are unsupported. `Caller` catches it and
+ * falls back to individual requests, so applications never see it.
+ */
+export const UNSUPPORTED = Symbol('no streams');
+
+/** The error codes that end a session. */
+const SESSION_CODES: ReadonlySet<string> = new Set(['SESSION_EXPIRED', 'SESSION_MOVED']);
+
+/** Whether an error code ends the session. */
+export function isOfSession(code: string): boolean {
+  return SESSION_CODES.has(code);
+}
+
+/** The state of an operation, in the form that the error builders take. */
+export function historyOf(operation: Operation): CallHistory {
+  const { path, attempts, unsettled, isWrite, body } = operation;
+  const command = body.kind === 'write' ? body.command.kind : undefined;
+  return { kind: isWrite ? 'write' : 'read', path, command, attempts, unsettled };
+}
+
+/** The error for an operation whose pipeline was closed. */
+export function closedError(operation: Operation): ZklError {
+  return interruptedError(historyOf(operation), { abortReason: undefined }, 'closed');
+}
+
+/**
+ * Adapts the error that ended a pipeline to one operation. The outcome becomes `unknown` for a
+ * write that was sent and not answered.
+ */
+export function endedError(operation: Operation, error: ZklError): ZklError {
+  const { path, attempts, unsettled } = operation;
+  if (!unsettled) return error;
+  return makeError({ code: error.code, message: error.message, outcome: 'unknown', path, attempts, cause: error });
+}
+
+export function overloaded(operation: Operation): ZklError {
+  return overloadedError(historyOf(operation));
+}
+
+export function abortedError(operation: Operation, signal: AbortSignal): ZklError {
+  return interruptedError(historyOf(operation), { abortReason: signal.reason as unknown }, 'aborted');
+}
+
+/**
+ * The error for a write whose outcome is unknowable, because the cluster has forgotten the client.
+ */
+export function forgottenError(operation: Operation): ZklError {
+  return makeError({
+    code: 'CLIENT_FORGOTTEN',
+    message: 'The client was disconnected for so long that the cluster dropped the results of its writes',
+    outcome: 'unknown',
+    path: operation.path,
+    hint: 'Read the affected znodes before you retry',
+    attempts: operation.attempts,
+  });
+}
+
+/**
+ * The error for an operation whose deadline has passed. If it was never sent, a slow server is not
+ * named as the cause, because that server never received it.
+ */
+export function deadlineOf(operation: Operation, problem: Problem | undefined, server: number | undefined): ZklError {
+  const last = problem?.failure.kind === 'slow' && operation.attempts === 0 ? undefined : problem;
+  return deadlineError({ ...historyOf(operation), server }, operation, last);
+}
+
+/** Converts an error reply on the stream into the refusal that a unary call would get. */
+export function toRefusal(reply: ErrorResult | RefusedReply): {
+  readonly failure: Refusal;
+  readonly outcome: ErrorOutcome;
+  readonly retryable: boolean;
+} {
+  const entry = ERROR_CODES[reply.code];
+  const { outcome, retryable } = reply.kind === 'refused' ? reply : entry;
+  const detail = create(ErrorDetailSchema, {
+    code: reply.code,
+    number: entry.number,
+    outcome: outcome === 'rejected' ? Outcome.REJECTED : Outcome.UNKNOWN,
+    retryable,
+    path: reply.path ?? '',
+    leaderId: reply.kind === 'refused' ? reply.leaderId : 0,
+    // Only an `error` reply was ordered in the log. The zxid of a `refused` reply is merely the
+    // server's position.
+    zxid: reply.kind === 'error' ? toBigint(reply.zxid) : 0n,
+    hint: entry.hint,
+  });
+  return { failure: { kind: 'refused', code: '', message: '', detail }, outcome, retryable };
+}
+
+/** If a unary call failed because of auth or TLS, returns that as a refusal of all calls. */
+export function whyNotLetIn(error: unknown): ErrorDetail | undefined {
+  if (!isZklError(error) || !['NO_AUTH', 'CREDENTIALS_REFUSED', 'TLS_FAILED'].includes(error.code)) return undefined;
+  return ownRefusal(error.code, error.message.replace(`${error.code}: `, ''), error.retryable).detail;
+}

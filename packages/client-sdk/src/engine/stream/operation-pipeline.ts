@@ -1,0 +1,550 @@
+// Calls must take effect in order and exactly once, although connections break and leaders change.
+// This directory achieves that by numbering each write, pipelining all operations on one session
+// stream, and resending the unanswered ones on the next stream.
+//
+// This file is over 400 lines because it follows an operation from its call to its result. The
+// parts that can stand alone are in their own files.
+import type { AttachWelcome, ErrorDetail, WatchBatch } from '@zkl/protocol/lean';
+import type { ErrorResult, RefusedReply, Reply, StreamOperation } from '@zkl/wire';
+import {
+  garbledError,
+  isOfAnyServer,
+  isToldAtOnce,
+  refusalError,
+  replacedError,
+  type Problem,
+} from '../../transport/errors/call-failure.js';
+import type { Garbled, Refusal } from '../../transport/channel/channel.js';
+import type { CallOptions } from '../../base/api/call-options.js';
+import { requireTimeout } from '../shared/resolve-options.js';
+import type { HistoryChange } from '../cluster/histories.js';
+import { PendingCalls } from './pending-calls.js';
+import { StreamConnection } from './stream-connection.js';
+import {
+  abortedError,
+  closedError,
+  deadlineOf,
+  forgottenError,
+  historyOf,
+  isOfSession,
+  overloaded,
+  toRefusal,
+  UNSUPPORTED,
+} from './operation-errors.js';
+import { toZxid } from '../../base/zxid.js';
+import { SeenZxid } from './seen-zxid.js';
+import { helloOf } from './make-hello.js';
+import type { StreamConnectionEvents, PipelineDependencies } from './pipeline-dependencies.js';
+import { WriteIdentity } from './write-identity.js';
+import { StreamWatches } from './stream-watches.js';
+import { ExchangeStream } from './exchange-stream.js';
+import { controlOperation, noOperation, Operation, type OperationBody, type ToResult } from '../shared/operation.js';
+import { OperationQueue } from './operation-queue.js';
+import { OperationWriter } from './operation-writer.js';
+import { preferLeaderForWatch } from './placement.js';
+import { WatchRequests } from './watch-requests.js';
+import type { StreamWatch } from './wire-watch.js';
+import { sizesOf, valueError } from './write-sizes.js';
+
+/**
+ * After a long outage, reconnection attempts can be a second apart. A new call waits at most this
+ * fraction of its timeout for the next attempt, so that a short call still gets a few attempts.
+ */
+const PAUSE_SHARE_MAX = 1 / 4;
+
+/**
+ * Sends the operations of one client or session on one session stream, pipelined and in order. If
+ * the stream is lost, the unanswered operations are resent on a new stream, in order and with their
+ * original write numbers.
+ *
+ * All calls of one event loop iteration are sent as one message. To keep calls cheap, an operation
+ * has no timer, abort controller or closure of its own, and its promise is the one that the caller
+ * gets.
+ */
+export class OperationPipeline implements StreamConnectionEvents {
+  readonly #options: PipelineDependencies;
+  readonly #connection: StreamConnection;
+  readonly #identity = new WriteIdentity();
+  readonly #seenHere = new SeenZxid();
+  readonly #queue: OperationQueue;
+  readonly #writer: OperationWriter;
+  readonly #callers: PendingCalls;
+  readonly #watches = new StreamWatches({
+    send: (operation, onReply) => {
+      if (!this.isOpen) return;
+      // The request that carries the events has already been sent and cannot be changed. A new
+      // request replaces it, and resumes each watch from its current position.
+      if (this.#watchRequests === undefined || !this.#full) this.#control(operation, onReply);
+      else if (operation.kind === 'watch') this.#watchRequests.onAdded();
+      else this.#watchRequests.onRemoved();
+    },
+    want: () => {
+      if (!this.isOpen) this.want();
+    },
+  });
+  /** Set only for a pipeline that carries nothing but watches. */
+  readonly #watchRequests: WatchRequests | undefined;
+  #flushing = false;
+  #full = false;
+  #moving = false;
+  /**
+   * A gap in the write numbers: `number` was refused without reaching the log. The cluster cannot
+   * apply the writes behind it, so nothing more is sent until their replies have been read. `held`
+   * is the last operation that must be resent.
+   */
+  #gap: { readonly number: number; held?: Operation } | undefined;
+  /** Once the pipeline has ended: creates the error with which every operation rejects. */
+  #final: ((operation: Operation) => unknown) | undefined;
+
+  constructor(options: PipelineDependencies) {
+    this.#options = options;
+    const { seen, session } = options;
+    this.#connection = new StreamConnection(options, this);
+    const { isForWatches } = options;
+    // All watches must fit into one request, so the limit on reads in flight does not apply.
+    this.#queue = new OperationQueue({ ...options.options, ...(isForWatches && { readsInFlightMax: Infinity }) });
+    this.#watchRequests = isForWatches ? new WatchRequests(() => this.#renewWatches()) : undefined;
+    this.#writer = new OperationWriter({
+      identity: this.#identity,
+      session: session?.id,
+      seen: options.options.monotonicReads ? seen : undefined,
+    });
+    this.#callers = new PendingCalls({
+      onDue: (operation) => this.afterInput(() => this.#onDue(operation)),
+      onAborted: (operation, signal) => this.#leaveOne(operation, () => abortedError(operation, signal)),
+      onNeed: () => this.#keepAlive(),
+    });
+  }
+
+  /** Whether a stream is currently open. */
+  get isOpen(): boolean {
+    return this.#connection.open !== undefined;
+  }
+
+  /** The most recent failure that prevented a working stream. */
+  get problem(): Problem | undefined {
+    return this.#connection.problem;
+  }
+
+  /** Sends an operation, and resolves with the reply as converted by `toResult`. */
+  call<T>(
+    body: OperationBody,
+    path: string | undefined,
+    bytes: number,
+    toResult: ToResult,
+    options: CallOptions,
+  ): Promise<T> {
+    const timeoutMs = requireTimeout('timeoutMs', options.timeoutMs, this.#options.options.timeoutMs);
+    return new Promise<T>((resolve, reject) => {
+      const operation = new Operation(body, path, bytes, toResult, resolve, reject);
+      operation.timeoutMs = timeoutMs;
+      operation.observed = this.#options.options.observer?.onOperation(operation);
+      this.#admit(operation, options.signal);
+    });
+  }
+
+  /** Registers a watch on the current stream and on every later one, until it is removed. */
+  addWatch(watch: StreamWatch): void {
+    if (this.#final !== undefined) {
+      const error = this.#final(noOperation());
+      queueMicrotask(() => watch.onEnd(error));
+      return;
+    }
+    preferLeaderForWatch(this.#options, () => this.reroute());
+    this.#watches.add(watch);
+    this.#keepAlive();
+  }
+
+  /** Unregisters a watch. */
+  removeWatch(watch: StreamWatch): void {
+    this.#watches.remove(watch);
+    this.#keepAlive();
+  }
+
+  /** Sends a session heartbeat. Returns false if no stream is open. */
+  ping(number: number): boolean {
+    const stream = this.#connection.open;
+    stream?.ping(number);
+    if (stream !== undefined) this.#connection.armSilence();
+    return stream !== undefined;
+  }
+
+  /**
+   * Runs the callback after pending input is processed, which matters if the process was paused.
+   */
+  afterInput(callback: () => void): void {
+    const stream = this.#connection.open;
+    if (stream === undefined) callback();
+    else stream.afterInput(callback);
+  }
+
+  /** Starts opening a stream, unless one is open or opening. */
+  want(): void {
+    if (this.#final === undefined) this.#connection.want();
+  }
+
+  /** Reconnects if the stream is not on the server that the client should now use. */
+  reroute(): void {
+    if (this.isOpen && !this.#connection.isWellPlaced) this.#connection.move();
+  }
+
+  /**
+   * Handles a switch to a new cluster UUID. Watches are registered again, and start with a reset.
+   */
+  onHistory(kind: HistoryChange['kind']): void {
+    if (this.isOpen) this.#connection.move();
+    for (const operation of kind === 'replaced' ? this.#queue.takeBuilding() : []) {
+      if (!operation.settled) this.#callers.reject(operation, replacedError(historyOf(operation)));
+    }
+    // After a restore, writes that were already sent are resent with their original numbers, so
+    // they need the old client id.
+    if (!this.#queue.hasNumbers) this.#identity.renew();
+  }
+
+  /** Ends the pipeline, and rejects all pending and later operations. Idempotent. */
+  end(error: (operation: Operation) => unknown = closedError): void {
+    if (this.#final !== undefined) return;
+    this.#final = error;
+    this.#connection.close();
+    for (const operation of this.#queue.takeAll()) {
+      if (!operation.settled) this.#callers.reject(operation, error(operation));
+    }
+    this.#watchRequests?.close();
+    this.#watches.end(error(noOperation()));
+    this.#callers.close();
+  }
+
+  // From call to stream.
+
+  #admit(operation: Operation, signal: AbortSignal | undefined): void {
+    if (this.#final !== undefined) return this.#callers.refuse(operation, this.#final(operation));
+    if (signal?.aborted === true) return this.#callers.refuse(operation, abortedError(operation, signal));
+    if (!this.#queue.mayAdd(operation)) return this.#callers.refuse(operation, overloaded(operation));
+    this.#queue.add(operation);
+    this.#callers.add(operation, signal);
+    if (this.#connection.open === undefined) this.#connection.want(operation.timeoutMs * PAUSE_SHARE_MAX);
+    else this.#flushLater();
+  }
+
+  #flushLater(): void {
+    if (this.#flushing) return;
+    this.#flushing = true;
+    this.#connection.open?.defer(this.#flush);
+  }
+
+  /** Sends the queued operations, in one message unless they exceed the message size. */
+  readonly #flush = (): void => {
+    this.#flushing = false;
+    let stream = this.#connection.open;
+    while (stream !== undefined && !this.#full && !this.#moving && this.#gap === undefined) {
+      const message = this.#writer.next(this.#queue, (operation, error) => this.#callers.reject(operation, error));
+      if (message.byteLength === 0) break;
+      this.#full = !stream.sendOperations(message);
+      this.#connection.armSilence();
+      stream = this.#connection.open;
+    }
+  };
+
+  /** Queues a control operation. It is sent in order, but does not count as a pending call. */
+  #control(operation: StreamOperation, onReply?: (reply: Reply) => void): void {
+    this.#queue.add(controlOperation(operation, onReply));
+    this.#flushLater();
+  }
+
+  /**
+   * Replaces the request that carries the watches with a new one, which resumes each watch from its
+   * current position.
+   */
+  #renewWatches(): void {
+    const { open } = this.#connection;
+    if (!(open instanceof ExchangeStream)) return;
+    // A pending move waits for the replies in flight, which a cancelled request never delivers.
+    if (this.#moving) return this.#connection.move();
+    open.breakOff();
+    this.#queue.onDown();
+    this.#full = false;
+    this.#putWatches();
+  }
+
+  #putWatches(): void {
+    // Register watches before the queued calls, so that no reply on this stream shows a change
+    // before its event.
+    this.#queue.addFirst(() => this.#watches.putAll());
+    this.#watchRequests?.cancel();
+    // The reply to `sync` follows all pending events, and completes the request.
+    if (this.#watchRequests?.stay === false && this.#watches.size > 0) this.#control({ kind: 'sync' });
+    this.#flushLater();
+  }
+
+  // From the stream to the callers.
+
+  hello(attachment?: bigint) {
+    return helloOf(this.#options, this.#seenHere.zxid, attachment);
+  }
+
+  isAnswered(): boolean {
+    return this.#queue.inFlight.first === undefined;
+  }
+
+  stays(): boolean {
+    return this.#watchRequests?.stay === true;
+  }
+
+  onOpen(welcome: AttachWelcome): void {
+    const sizes = sizesOf(welcome);
+    this.#writer.sizes = this.#watchRequests === undefined ? sizes : { ...sizes, message: Infinity };
+    this.#full = this.#moving = this.#flushing = false;
+    for (const operation of this.#queue.tooLate(performance.now())) this.#onDue(operation);
+    this.#keepAlive();
+    this.#options.session?.onAttached(welcome.endsWithConnectionMs);
+    this.#putWatches();
+  }
+
+  onEvents(batches: readonly WatchBatch[]): void {
+    for (const { zxid } of this.#options.session ? batches : []) this.#seenHere.note(toZxid(zxid));
+    this.#watches.tell(batches);
+  }
+
+  onReplies(replies: readonly Reply[]): void {
+    const { open, origin } = this.#connection;
+    const { seen } = this.#options;
+    for (const reply of replies) {
+      const held = this.#gap?.held;
+      const operation = held === undefined ? this.#queue.inFlight.first : held.next;
+      if (operation === undefined) return this.#connection.garbled('There are more replies than operations');
+      seen.note(reply.zxid);
+      this.#seenHere.note(reply.zxid);
+      operation.observed?.onReply(reply, origin);
+      if (this.#holdsBack(operation, reply)) continue;
+      if (reply.kind === 'refused' || reply.kind === 'error') {
+        if (!this.#onFailure(operation, reply)) return;
+      } else {
+        this.#answered(operation);
+        this.#callers.deliver(operation, reply, origin);
+      }
+      // A callback may have ended the pipeline, or an error reply may have closed the stream.
+      if (this.#connection.open !== open) return;
+    }
+    this.#connection.served();
+    if (this.#gap !== undefined && this.#gap.held === this.#queue.inFlight.last) {
+      if (this.#gap.held !== undefined) return this.#connection.reopen();
+      this.#closeGap();
+    }
+    if (origin.serverId !== 0) this.#learnEpoch();
+    if (this.#moving && this.#queue.inFlight.first === undefined) this.#connection.move();
+    else if (this.#queue.waiting.first !== undefined) this.#flushLater();
+  }
+
+  onPong(number: number): void {
+    this.#connection.served();
+    this.#options.session?.onPong(number);
+  }
+
+  onDrain(): void {
+    this.#full = false;
+    if (this.#watches.size > 0) this.#watchRequests?.onAnswered();
+    this.#flush();
+  }
+
+  onNothingApplied(): void {
+    this.#queue.onNothingApplied();
+  }
+
+  onLost(): void {
+    this.#options.session?.onLost();
+  }
+
+  onDown(isServed: boolean): void {
+    this.#queue.onDown();
+    this.#closeGap();
+    this.#forgetGivenUp();
+    this.#options.session?.onDetached(isServed);
+  }
+
+  onRefused(detail: ErrorDetail, address: string): boolean {
+    if (this.#options.session?.onRefused(detail.code) === true) return true;
+    // Credentials that were never accepted are a configuration error. Make it non-retryable, or
+    // recipes would keep retrying silently.
+    const isMistake = detail.code === 'CREDENTIALS_REFUSED' && this.#options.router.epoch === 0;
+    const told = isMistake ? { ...detail, retryable: false } : detail;
+    const failure = { kind: 'refused', code: '', message: '', detail: told } as const;
+    const errorOf = (operation: Operation): unknown => this.#refusalError(operation, failure, address);
+    if (detail.code === 'NO_AUTH' || detail.code === 'CREDENTIALS_REFUSED') {
+      // A session keeps retrying until it expires, in case the policy gets fixed.
+      if (this.#options.session !== undefined) return false;
+      this.#watches.end(errorOf(noOperation()));
+    }
+    this.#giveUpWaiting(errorOf);
+    return false;
+  }
+
+  onUnsupported(): void {
+    this.#options.onUnsupported();
+    this.end(() => UNSUPPORTED);
+    this.#options.session?.onUnsupported();
+  }
+
+  onGarbled(failure: Garbled, address: string): void {
+    this.#giveUpWaiting((operation) => garbledError(historyOf(operation), failure, address));
+  }
+
+  isWaiting(): boolean {
+    return this.#queue.inFlight.first !== undefined || this.#options.session?.isWaiting() === true;
+  }
+
+  isWanted(): boolean {
+    return this.#final === undefined && this.#isNeeded();
+  }
+
+  silenceMs(): number {
+    const { attemptTimeoutMs } = this.#options.options;
+    return Math.min(attemptTimeoutMs, this.#options.session?.silenceMs() ?? attemptTimeoutMs);
+  }
+
+  /** Records that an operation in flight has received its reply. */
+  #answered(operation: Operation): void {
+    this.#queue.onAnswered(operation);
+    this.#options.router.preference.countCall();
+    if (operation.isWrite) this.#identity.answered(operation.requestId);
+  }
+
+  /** Handles an error reply. Returns false if the stream was closed to resend the operation. */
+  #onFailure(operation: Operation, reply: ErrorResult | RefusedReply): boolean {
+    const { body } = operation;
+    const refusal = toRefusal(reply);
+    if (body.kind === 'control') {
+      this.#answered(operation);
+      this.#onControlRefused(body.operation, operation, refusal.failure);
+      return true;
+    }
+    if (refusal.outcome === 'rejected') operation.unsettled = operation.unsettledBefore;
+    if (refusal.retryable && !isToldAtOnce(refusal.failure) && !(operation.settled && body.kind === 'read')) {
+      // The writes behind this one will be refused as out of order, so resend them all, starting
+      // with this one.
+      if (isOfAnyServer(reply.code)) this.#connection.pause(refusal.failure);
+      else this.#connection.leave(refusal.failure);
+      return false;
+    }
+    if (operation.isWrite && reply.code === 'CLIENT_FORGOTTEN') {
+      // The cluster would refuse every other write with this client id too.
+      this.#renumber();
+      return false;
+    }
+    this.#answered(operation);
+    if (!operation.settled) this.#callers.reject(operation, this.#refusalError(operation, refusal.failure));
+    if (isOfSession(reply.code) && this.#options.session?.onRefused(reply.code) === true) return false;
+    // If an earlier attempt may have been applied, so may the writes behind it. They must keep
+    // their numbers then, because with new numbers they could be applied twice.
+    if (operation.isWrite && reply.kind === 'refused' && !operation.unsettled) {
+      this.#gap ??= { number: operation.requestId };
+    }
+    return true;
+  }
+
+  /**
+   * Whether an operation behind a gap must be resent. Writes are, unless they failed with NO_AUTH,
+   * and so are the reads that follow a resent write.
+   */
+  #holdsBack(operation: Operation, reply: Reply): boolean {
+    const gap = this.#gap;
+    if (gap === undefined || operation.body.kind === 'control') return false;
+    if (!operation.isWrite && gap.held === undefined) return false;
+    operation.unsettled = operation.unsettledBefore = false;
+    if (reply.kind === 'refused' && reply.code === 'NO_AUTH') return false;
+    gap.held = operation;
+    return true;
+  }
+
+  /**
+   * Skips the gap's numbers. Keeping the client id saves an entry in the cluster's client table.
+   */
+  #closeGap(): void {
+    if (this.#gap === undefined) return;
+    this.#identity.skipFrom(this.#gap.number);
+    this.#queue.forgetNumbers();
+    this.#gap = undefined;
+  }
+
+  #onControlRefused(control: StreamOperation, at: Operation, refusal: Refusal): void {
+    if (control.kind !== 'watch') return;
+    if (this.#watches.onRefused(control.watch.id, this.#refusalError(at, refusal))) this.#connection.leave(refusal);
+  }
+
+  /**
+   * Switches to a new client id after the cluster has forgotten the old one. Writes that were sent
+   * only on this stream were not applied and never will be, so they are resent. The outcome of
+   * writes that were sent on an earlier stream can no longer be determined, so they are rejected.
+   */
+  #renumber(): void {
+    for (const operation of this.#queue.takeDoubtful()) {
+      if (!operation.settled) this.#callers.reject(operation, forgottenError(operation));
+    }
+    this.#connection.move(true);
+    this.#identity.renew();
+    this.#queue.forgetNumbers();
+    this.#connection.want();
+  }
+
+  #forgetGivenUp(): void {
+    if (this.#queue.removeGivenUp()) this.#identity.renew();
+  }
+
+  /** Rejects all operations that are waiting to be sent. */
+  #giveUpWaiting(errorOf: (operation: Operation) => unknown): void {
+    for (const operation of this.#queue.waiting) if (!operation.settled) this.#giveUp(operation, errorOf(operation));
+  }
+
+  /** Rejects an operation that has no reply yet. */
+  #giveUp(operation: Operation, error: unknown): void {
+    if (operation.settled) return;
+    this.#callers.reject(operation, error);
+    // An operation in flight stays until its reply arrives. A numbered write stays queued, because
+    // the writes behind it depend on its number.
+    if (operation.inFlight) {
+      // The server may be a follower that has stopped applying writes.
+      this.#options.router.preference.preferInThisEpoch();
+      // Replace the stream if this operation could block it: a read that waits for a zxid that may
+      // never come, or abandoned writes while there is no quorum.
+      const isStuck = operation.body.kind === 'read' && operation.body.atLeast !== undefined;
+      if (this.#callers.count === 0 || (isStuck && this.#queue.inFlight.first === operation)) this.#connection.move();
+      return;
+    }
+    if (operation.requestId === 0) this.#queue.remove(operation);
+    else this.#forgetGivenUp();
+  }
+
+  /**
+   * Abandons one operation while others are still pending. A write that has only been refused so
+   * far may still be applied, because it is resent ahead of the numbered writes behind it. Its
+   * outcome must therefore be `unknown` (found by the world simulation, seed 310007).
+   */
+  #leaveOne(operation: Operation, errorOf: () => unknown): void {
+    if (operation.settled) return;
+    const isNumbered = operation.isWrite && !operation.inFlight && operation.requestId !== 0;
+    if (isNumbered && this.#queue.goesAgain(operation)) operation.unsettled = true;
+    this.#giveUp(operation, errorOf());
+  }
+
+  #onDue(operation: Operation): void {
+    this.#leaveOne(operation, () => deadlineOf(operation, this.#connection.problem, this.#connection.pinned));
+  }
+
+  #refusalError(operation: Operation, failure: Refusal, address = `server ${this.#connection.origin.serverId}`) {
+    const known = valueError(operation, failure.detail?.code, this.#writer.sizes);
+    return known ?? refusalError({ ...historyOf(operation), root: this.#options.options.chroot }, failure, address);
+  }
+
+  #learnEpoch(): void {
+    const { router, seen } = this.#options;
+    if (seen.zxid.epoch > router.epoch) this.#connection.learnEpoch(seen.zxid.epoch);
+    if (!this.#moving && !this.#connection.isWellPlaced) this.#moving = true;
+  }
+
+  #keepAlive(): void {
+    this.#connection.open?.keepAlive(this.#isNeeded());
+  }
+
+  #isNeeded(): boolean {
+    return this.#callers.count > 0 || this.#watches.size > 0 || this.#options.session !== undefined;
+  }
+}

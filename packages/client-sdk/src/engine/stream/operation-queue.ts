@@ -1,0 +1,232 @@
+import type { ResolvedOptions } from '../shared/resolve-options.js';
+import { isTooLate } from '../cluster/too-late.js';
+import { OperationList, type Operation } from '../shared/operation.js';
+
+/** The maximum total size of the writes queued in the client, in bytes. */
+const WRITE_BYTES_QUEUED_MAX = 268_435_456;
+
+/** The limits on queued operations and on operations in flight. */
+export type QueueLimits = Pick<
+  ResolvedOptions,
+  'writesInFlightMax' | 'writesQueuedMax' | 'readsInFlightMax' | 'readsQueuedMax' | 'bounds'
+>;
+
+/**
+ * The operations of a pipeline in call order: first those in flight on the current stream, then
+ * those waiting to be sent. Enforces the limits on both.
+ */
+export class OperationQueue {
+  /**
+   * Not yet sent on the current stream. Operations that were sent on an earlier stream come first,
+   * in the order of their numbers.
+   */
+  readonly waiting = new OperationList();
+  /** Sent on the current stream. Replies arrive in this order. */
+  readonly inFlight = new OperationList();
+  readonly #limits: QueueLimits;
+  #writesInFlight = 0;
+  #readsInFlight = 0;
+  #bytesInFlight = 0;
+  #writesWaiting = 0;
+  #readsWaiting = 0;
+  #bytesWaiting = 0;
+
+  constructor(limits: QueueLimits) {
+    this.#limits = limits;
+  }
+
+  /** Whether the queue has space for this operation. */
+  mayAdd(operation: Operation): boolean {
+    const { writesInFlightMax, writesQueuedMax, readsInFlightMax, readsQueuedMax } = this.#limits;
+    if (!operation.isWrite) return this.#readsWaiting + 1 - (readsInFlightMax - this.#readsInFlight) <= readsQueuedMax;
+    const waiting = this.#writesWaiting + 1 - (writesInFlightMax - this.#writesInFlight);
+    return waiting <= writesQueuedMax && this.#bytesWaiting + operation.bytes <= WRITE_BYTES_QUEUED_MAX;
+  }
+
+  add(operation: Operation): void {
+    this.waiting.append(operation);
+    this.#countWaiting(operation, 1);
+  }
+
+  /** Removes a waiting operation. */
+  remove(operation: Operation): void {
+    this.waiting.remove(operation);
+    this.#countWaiting(operation, -1);
+  }
+
+  /** Removes and returns all operations, in order. */
+  takeAll(): Operation[] {
+    const all = [...this.inFlight, ...this.waiting];
+    for (const list of [this.inFlight, this.waiting]) for (const operation of list) list.remove(operation);
+    return all;
+  }
+
+  /** Runs `addAll`, and puts the operations that it adds ahead of those already waiting. */
+  addFirst(addAll: () => void): void {
+    const { waiting } = this;
+    const later = new OperationList();
+    later.prependAll(waiting);
+    addAll();
+    later.prependAll(waiting);
+    waiting.prependAll(later);
+  }
+
+  /** The next operation to send, unless the limit on operations in flight is reached. */
+  nextToSend(): Operation | undefined {
+    const { first } = this.waiting;
+    return first !== undefined && this.#hasRoomFor(first) ? first : undefined;
+  }
+
+  /** Moves the first waiting operation to the in-flight list. */
+  onSent(operation: Operation): void {
+    this.remove(operation);
+    this.inFlight.append(operation);
+    operation.inFlight = true;
+    if (operation.isWrite) {
+      this.#writesInFlight += 1;
+      this.#bytesInFlight += operation.bytes;
+    } else this.#readsInFlight += 1;
+  }
+
+  /** Removes an operation in flight that has received its reply. */
+  onAnswered(operation: Operation): void {
+    this.inFlight.remove(operation);
+    operation.inFlight = false;
+    if (operation.isWrite) {
+      this.#writesInFlight -= 1;
+      this.#bytesInFlight -= operation.bytes;
+    } else this.#readsInFlight -= 1;
+  }
+
+  /** After the stream is lost: moves the operations in flight back to the front of the queue. */
+  onDown(): void {
+    for (const operation of this.inFlight) {
+      // Drop control operations, and reads whose caller has given up.
+      operation.inFlight = false;
+      const isOver = operation.body.kind === 'control' || (operation.settled && !operation.isWrite);
+      if (isOver) this.inFlight.remove(operation);
+      else this.#countWaiting(operation, 1);
+    }
+    for (const operation of this.waiting) if (operation.body.kind === 'control') this.remove(operation);
+    this.waiting.prependAll(this.inFlight);
+    this.#writesInFlight = 0;
+    this.#readsInFlight = 0;
+    this.#bytesInFlight = 0;
+  }
+
+  /** The server has guaranteed that no attempt on the current stream was or will be applied. */
+  onNothingApplied(): void {
+    for (const operation of this.inFlight) operation.unsettled = operation.unsettledBefore;
+  }
+
+  /** The writes whose every attempt was refused, and that have no time left for another. */
+  tooLate(nowMs: number): Operation[] {
+    const late: Operation[] = [];
+    for (const operation of this.waiting) {
+      if (!operation.isWrite) continue;
+      // Writes that were already sent come first.
+      if (operation.requestId === 0) break;
+      const { unsettled, settled, deadlineAtMs, timeoutMs } = operation;
+      if (!unsettled && !settled && isTooLate(deadlineAtMs - nowMs, timeoutMs)) late.push(operation);
+    }
+    return late;
+  }
+
+  /** Removes and returns the writes that may have reached the cluster on an earlier stream. */
+  takeDoubtful(): Operation[] {
+    const doubtful: Operation[] = [];
+    for (const list of [this.inFlight, this.waiting]) {
+      for (const operation of list) {
+        const isSettled = operation.inFlight ? !operation.unsettledBefore : !operation.unsettled;
+        if (!operation.isWrite || isSettled) continue;
+        if (operation.inFlight) this.onAnswered(operation);
+        else this.remove(operation);
+        doubtful.push(operation);
+      }
+    }
+    return doubtful;
+  }
+
+  /**
+   * Clears the write numbers so that new ones are assigned. Call it only if none of the numbered
+   * writes was or will be applied.
+   */
+  forgetNumbers(): void {
+    for (const operation of this.waiting) {
+      operation.requestId = 0;
+      operation.unsettled = operation.unsettledBefore = false;
+      if (operation.settled) this.remove(operation);
+    }
+  }
+
+  /**
+   * Drops abandoned writes if no other numbered write is pending, because only those would need
+   * them to be resent. Returns true if it dropped any, in which case the pipeline may restart its
+   * numbering. It does nothing while a write is in flight: that write's reply would be credited to
+   * the new numbering, and a retry would apply it twice (found by the world simulation, seed 3024).
+   */
+  removeGivenUp(): boolean {
+    if (this.#writesInFlight > 0) return false;
+    let given = 0;
+    for (const operation of this.waiting) {
+      // Reads are mixed in with the writes, and have no numbers.
+      if (!operation.isWrite) continue;
+      if (operation.requestId === 0) break;
+      if (!operation.settled) return false;
+      given += 1;
+    }
+    if (given === 0) return false;
+    for (const operation of this.waiting) if (operation.requestId !== 0) this.remove(operation);
+    return true;
+  }
+
+  /** Whether any waiting write has a number, that is, was sent before and is unanswered. */
+  get hasNumbers(): boolean {
+    for (const { requestId } of this.waiting) if (requestId !== 0) return true;
+    return false;
+  }
+
+  /**
+   * Removes and returns the waiting operations that depend on data the caller has seen: writes, and
+   * reads with `atLeast`.
+   */
+  takeBuilding(): Operation[] {
+    const building: Operation[] = [];
+    for (const operation of this.waiting) {
+      const { body } = operation;
+      if (body.kind === 'control' || (body.kind === 'read' && body.atLeast === undefined)) continue;
+      this.remove(operation);
+      building.push(operation);
+    }
+    return building;
+  }
+
+  /**
+   * Whether a numbered write will be resent even if its caller gives up. It will if another write
+   * is in flight, or if another numbered write still has a waiting caller.
+   */
+  goesAgain(operation: Operation): boolean {
+    if (this.#writesInFlight > 0) return true;
+    for (const other of this.waiting) {
+      if (!other.isWrite) continue;
+      if (other.requestId === 0) return false;
+      if (other !== operation && !other.settled) return true;
+    }
+    return false;
+  }
+
+  #countWaiting(operation: Operation, by: 1 | -1): void {
+    if (operation.isWrite) this.#writesWaiting += by;
+    else this.#readsWaiting += by;
+    this.#bytesWaiting += by * operation.bytes;
+  }
+
+  #hasRoomFor(operation: Operation): boolean {
+    const { writesInFlightMax, readsInFlightMax, bounds } = this.#limits;
+    if (!operation.isWrite) return this.#readsInFlight < readsInFlightMax;
+    if (this.#writesInFlight === 0) return true;
+    return (
+      this.#writesInFlight < writesInFlightMax && this.#bytesInFlight + operation.bytes <= bounds.streamBytesInFlightMax
+    );
+  }
+}

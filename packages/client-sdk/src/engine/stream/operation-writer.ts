@@ -1,0 +1,101 @@
+import { appendClientWrite, appendOperation, ByteWriter, compareZxids, type SessionId } from '@zkl/wire';
+import type { ZklError } from '../../base/api/zkl-error.js';
+import type { WriteIdentity } from './write-identity.js';
+import type { Operation } from '../shared/operation.js';
+import type { OperationQueue } from './operation-queue.js';
+import type { SeenZxid } from './seen-zxid.js';
+import { ANY_SIZE, sizeError } from './write-sizes.js';
+
+/** A buffer that has grown beyond this many bytes is released before a much smaller write. */
+const KEPT_BYTES_MAX = 1_048_576;
+
+/** The values that are encoded along with each operation. */
+export interface OperationWriterOptions {
+  readonly identity: WriteIdentity;
+  readonly session: SessionId | undefined;
+  /** The minimum zxid for local reads; undefined if reads need not be monotonic. */
+  readonly seen: SeenZxid | undefined;
+}
+
+/** Encodes operations into messages, in the compact layout of the session stream. */
+export class OperationWriter {
+  readonly #options: OperationWriterOptions;
+  #writer = new ByteWriter(16_384);
+  /** The size limits of the current stream's server. */
+  sizes = ANY_SIZE;
+
+  constructor(options: OperationWriterOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Encodes the next message from the queued operations, up to the batch size. The returned bytes
+   * are valid only until the next call.
+   */
+  next(queue: OperationQueue, refuse: (operation: Operation, error: ZklError) => void): Uint8Array {
+    const kept = this.#writer.bytes.length;
+    // Keep a large buffer while the next write is large too.
+    if (kept > KEPT_BYTES_MAX && (queue.waiting.first?.bytes ?? 0) < kept / 4) this.#writer = new ByteWriter(16_384);
+    const writer = this.#writer;
+    const { sizes } = this;
+    writer.reset();
+    const nowMs = performance.now();
+    for (let next = queue.nextToSend(); next !== undefined; next = queue.nextToSend()) {
+      const start = writer.length;
+      // A large operation is sent in a message of its own.
+      if (start > 0 && next.bytes > sizes.message) break;
+      const isNew = next.requestId === 0;
+      this.#append(next, nowMs);
+      const bytes = writer.length - start;
+      if (bytes > sizes.message && next.isWrite) {
+        // Do not reject a resent write: a server with a higher limit may already have applied it.
+        const error = isNew ? sizeError(next, bytes, sizes) : undefined;
+        if (error !== undefined || start > 0) this.#takeBack(next, start, isNew);
+        if (error !== undefined) {
+          queue.remove(next);
+          refuse(next, error);
+          continue;
+        }
+        if (start > 0) break;
+      }
+      queue.onSent(next);
+      if (writer.length >= sizes.message) break;
+    }
+    return writer.bytes.subarray(0, writer.length);
+  }
+
+  /**
+   * Encodes an operation. A write gets its number at its first send, and from then on may be
+   * applied.
+   */
+  #append(operation: Operation, nowMs: number): void {
+    const { body } = operation;
+    const { identity, session, seen } = this.#options;
+    operation.attempts += 1;
+    if (body.kind === 'write') {
+      operation.unsettledBefore = operation.unsettled;
+      operation.unsettled = true;
+      if (operation.requestId === 0) operation.requestId = identity.take(nowMs);
+      const writeId = identity.writeId(operation.requestId);
+      appendClientWrite(body.command, { writeId, session, ordered: true }, this.#writer);
+      return;
+    }
+    if (body.kind === 'control') return appendOperation(body.operation, this.#writer);
+    const { query, linearizable } = body;
+    let { atLeast } = body;
+    if (!linearizable && seen !== undefined && (atLeast === undefined || compareZxids(seen.zxid, atLeast) > 0)) {
+      atLeast = seen.zxid;
+    }
+    appendOperation({ kind: 'read', query, linearizable, atLeast }, this.#writer);
+  }
+
+  /** Undoes `#append`. */
+  #takeBack(operation: Operation, start: number, isNew: boolean): void {
+    this.#writer.length = start;
+    operation.attempts -= 1;
+    operation.unsettled = operation.unsettledBefore;
+    if (!isNew) return;
+    operation.requestId = 0;
+    this.#options.identity.giveBack();
+  }
+}

@@ -1,0 +1,97 @@
+import type { Reply } from '@zkl/wire';
+import { GarbledReply } from '../cluster/question.js';
+import { onAbort } from '../../base/signals/on-abort.js';
+import { Deadlines } from './deadlines.js';
+import { historyOf } from './operation-errors.js';
+import type { Operation, Origin } from '../shared/operation.js';
+import { garbledError } from '../../transport/errors/call-failure.js';
+
+/** The events that {@link PendingCalls} reports to its pipeline. */
+export interface PendingCallsEvents {
+  /** The operation's deadline has passed. */
+  onDue(operation: Operation): void;
+  /** The operation's signal was aborted. */
+  onAborted(operation: Operation, signal: AbortSignal): void;
+  /** The number of pending calls has changed from or to zero. */
+  onNeed(): void;
+}
+
+/**
+ * The calls that await an operation of a pipeline. Each waits until the reply, its deadline or its
+ * abort signal, whichever comes first. The operation is then `settled`.
+ */
+export class PendingCalls {
+  readonly #events: PendingCallsEvents;
+  readonly #deadlines: Deadlines;
+  /** For each operation with a signal, the function that unsubscribes from it. */
+  readonly #leaveSignal = new Map<Operation, () => void>();
+  /** The number of pending calls. */
+  count = 0;
+
+  constructor(events: PendingCallsEvents) {
+    this.#events = events;
+    this.#deadlines = new Deadlines((operation) => events.onDue(operation));
+  }
+
+  add(operation: Operation, signal: AbortSignal | undefined): void {
+    if (signal !== undefined) {
+      operation.signal = signal;
+      this.#leaveSignal.set(
+        operation,
+        onAbort(signal, () => this.#events.onAborted(operation, signal)),
+      );
+    }
+    this.#deadlines.add(operation, performance.now());
+    this.count += 1;
+    if (this.count === 1) this.#events.onNeed();
+  }
+
+  /** Rejects an operation that was never added. */
+  refuse(operation: Operation, error: unknown): void {
+    operation.settled = true;
+    operation.observed?.onEnd(operation.attempts, error);
+    operation.reject(error);
+  }
+
+  /** Resolves an operation with its reply, unless it has already settled. */
+  deliver(operation: Operation, reply: Reply, origin: Origin): void {
+    if (operation.settled) return;
+    if (operation.body.kind === 'control') {
+      operation.toResult(reply, origin);
+      return;
+    }
+    let result: unknown;
+    try {
+      result = operation.toResult(reply, origin);
+    } catch (error) {
+      if (!(error instanceof GarbledReply)) return this.reject(operation, error);
+      const failure = { kind: 'garbled', reason: error.message, cause: undefined } as const;
+      return this.reject(operation, garbledError(historyOf(operation), failure, String(origin.serverId)));
+    }
+    this.#settle(operation);
+    operation.resolve(result as never);
+  }
+
+  /** Rejects a pending operation. */
+  reject(operation: Operation, error: unknown): void {
+    this.#settle(operation, error);
+    operation.reject(error);
+  }
+
+  close(): void {
+    this.#deadlines.close();
+  }
+
+  #settle(operation: Operation, error?: unknown): void {
+    operation.settled = true;
+    operation.observed?.onEnd(operation.attempts, error);
+    this.#deadlines.remove(operation);
+    if (operation.signal !== undefined) {
+      this.#leaveSignal.get(operation)?.();
+      this.#leaveSignal.delete(operation);
+    }
+    if (operation.body.kind === 'control') return;
+    this.count -= 1;
+    if (this.count === 0) this.#events.onNeed();
+  }
+}

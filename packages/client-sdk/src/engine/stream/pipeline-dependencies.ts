@@ -1,0 +1,82 @@
+import type { AttachWelcome, ErrorDetail, WatchBatch } from '@zkl/protocol/lean';
+import type { Reply } from '@zkl/wire';
+import type { Failure } from '../../transport/errors/call-failure.js';
+import type { ResolvedOptions } from '../shared/resolve-options.js';
+import type { Endpoint } from '../cluster/endpoint.js';
+import type { Histories } from '../cluster/histories.js';
+import type { ClusterView, Route, Router } from '../cluster/router.js';
+import type { ExchangeDependencies } from './exchange-stream.js';
+import type { PipelineSession } from './pipeline-session.js';
+import type { SeenZxid } from './seen-zxid.js';
+
+/** The client state that a stream connection needs. */
+export interface StreamConnectionDependencies {
+  readonly options: ResolvedOptions;
+  readonly router: Router;
+  readonly histories: Histories;
+  /** Whether to send individual requests, because streams are disabled or unsupported. */
+  readonly byRequests: boolean;
+  /** The destination: the pinned server, or else the leader or any server. */
+  readonly route: () => Route;
+  /** Records what a server reported about the cluster. */
+  readonly onView: (endpoint: Endpoint, view: ClusterView) => void;
+  /** Fetches the members' addresses. Rejects if no server responds. */
+  readonly learnMembers: () => Promise<void>;
+  /**
+   * Asks another server who the leader is. `onTold` is called once the router has the response, and
+   * not at all if the request fails.
+   */
+  readonly askAnother: (silent: Endpoint, onTold: () => void) => void;
+}
+
+/** The client state that a pipeline needs in addition. */
+export interface PipelineDependencies extends StreamConnectionDependencies {
+  readonly seen: SeenZxid;
+  readonly session: PipelineSession | undefined;
+  /** With individual requests: whether this is the separate pipeline that carries only watches. */
+  readonly isForWatches: boolean;
+  /** Switches the client to individual requests, because streams do not reach the servers. */
+  readonly onUnsupported: () => void;
+}
+
+/** The events that a stream connection reports to its pipeline, and the state that it queries. */
+export interface StreamConnectionEvents extends ExchangeDependencies {
+  /** The stream is open. */
+  onOpen(welcome: AttachWelcome): void;
+  /** The connection was lost, or the server stopped responding. */
+  onLost(): void;
+  onEvents(batches: readonly WatchBatch[]): void;
+  onReplies(replies: readonly Reply[]): void;
+  onPong(number: number): void;
+  onDrain(): void;
+  /**
+   * The stream is gone, or failed to open. A new one is opened if `isWanted`.
+   *
+   * @param isServed - The server is healthy, and the stream was closed only because it refused one
+   *   call.
+   */
+  onDown(isServed: boolean): void;
+  /**
+   * The server guarantees that no unanswered operation on this stream was or will be applied.
+   * Called before `onDown`.
+   */
+  onNothingApplied(): void;
+  /**
+   * A server refused the stream with a non-retryable error. Returns true if the pipeline has
+   * handled it; otherwise another server is tried.
+   */
+  onRefused(detail: ErrorDetail, address: string): boolean;
+  /**
+   * Bidirectional streams do not reach the servers. Called at most once, and only if no stream has
+   * ever been open.
+   */
+  onUnsupported(): void;
+  /** Too many responses were invalid. */
+  onGarbled(failure: Failure & { kind: 'garbled' }, address: string): void;
+  /** Whether a response is currently awaited. */
+  isWaiting(): boolean;
+  /** Whether a stream is needed. */
+  isWanted(): boolean;
+  /** How long a server may be silent while a response is awaited, in milliseconds. */
+  silenceMs(): number;
+}

@@ -1,0 +1,395 @@
+import { Outcome, type AttachWelcome, type ResponseHeader } from '@zkl/protocol/lean';
+import {
+  isTlsFailure,
+  isToldAtOnce,
+  otherHistoryRefusal,
+  tooOldRefusal,
+  type Failure,
+  type Problem,
+} from '../../transport/errors/call-failure.js';
+import { Liveness } from '../cluster/liveness.js';
+import { canStream, type Refusal } from '../../transport/channel/channel.js';
+import { Rounds } from '../cluster/rounds.js';
+import { Pause } from '../cluster/pause.js';
+import type { Endpoint } from '../cluster/endpoint.js';
+import type { TokenAnswer } from '../../transport/credentials/token-source.js';
+import { AttachStream } from './attach-stream.js';
+import { ExchangeStream } from './exchange-stream.js';
+import { IdleStream } from './idle-stream.js';
+import { whyNotLetIn } from './operation-errors.js';
+import type { StreamConnectionEvents, StreamConnectionDependencies } from './pipeline-dependencies.js';
+import { shouldMoveToLeader } from './placement.js';
+import type { Origin } from '../shared/operation.js';
+import type { SessionStream, SessionStreamEnd, SessionStreamListener } from './session-stream.js';
+import { explained } from '../../transport/channel/call-results.js';
+
+/** The minimum time between moves to a leader, in milliseconds: servers may name different ones. */
+const MOVE_PAUSE_MS = 1_000;
+
+/**
+ * Keeps one session stream open while it is needed. It chooses the server, fails over if that
+ * server is lost, silent or refusing, and backs off while no server is available.
+ */
+export class StreamConnection {
+  readonly #dependencies: StreamConnectionDependencies;
+  readonly #events: StreamConnectionEvents;
+  #rounds: Rounds;
+  #state: 'idle' | 'finding' | 'opening' | 'open' | 'pausing' | 'closed' = 'idle';
+  #stream: SessionStream | undefined;
+  #endpoint: Endpoint | undefined;
+  #everOpen = false;
+  /** The value of `Histories.changes` when the stream was opened. */
+  #changes = 0;
+  #movedAtMs = Number.NEGATIVE_INFINITY;
+  readonly #pausing = new Pause(() => {
+    this.#state = 'idle';
+    this.#connectIfWanted();
+  });
+  #silenceTimer: ReturnType<typeof setTimeout> | undefined;
+  /** What the stream was opened with. */
+  #token: TokenAnswer | undefined;
+  #stopRenewal: (() => void) | undefined;
+  #idle: IdleStream | undefined;
+  /** The stream's server and the current leader, which can change while the stream is open. */
+  origin: Origin = { serverId: 0, leaderId: 0 };
+
+  constructor(dependencies: StreamConnectionDependencies, events: StreamConnectionEvents) {
+    this.#dependencies = dependencies;
+    this.#events = events;
+    this.#rounds = new Rounds(dependencies.router);
+  }
+
+  /** The stream, once it is open. */
+  get open(): SessionStream | undefined {
+    return this.#state === 'open' ? this.#stream : undefined;
+  }
+
+  /** The last failure; or, if there was none, that the current server has not responded yet. */
+  get problem(): Problem | undefined {
+    if (this.#rounds.problem !== undefined || this.#endpoint === undefined) return this.#rounds.problem;
+    return { failure: { kind: 'slow' }, address: this.#endpoint.address };
+  }
+
+  /** Whether the stream is on the leader (or pinned server), or no better server is known. */
+  get isWellPlaced(): boolean {
+    if (this.#dependencies.route().kind === 'server') return this.#endpoint?.serverId === this.pinned;
+    return performance.now() - this.#movedAtMs < MOVE_PAUSE_MS || !shouldMoveToLeader(this.#dependencies, this.origin);
+  }
+
+  /** Records a newer epoch seen in a reply, which means that there was an election. */
+  learnEpoch(epoch: number): void {
+    if (this.#endpoint !== undefined)
+      this.#dependencies.onView(this.#endpoint, { serverId: this.origin.serverId, leaderId: 0, epoch });
+  }
+
+  /** Opens a stream unless one is open or opening. Shortens a backoff to `withinMs`. */
+  want(withinMs = Number.POSITIVE_INFINITY): void {
+    if (this.#state === 'idle') this.#connect();
+    else if (this.#state === 'pausing') this.#pausing.endWithin(withinMs);
+    this.armSilence();
+  }
+
+  /** Resets the backoff after a successful reply. */
+  served(): void {
+    if (this.#rounds.pauses === 0 && this.#rounds.problem === undefined) return;
+    this.#rounds = new Rounds(this.#dependencies.router);
+    this.#endpoint?.succeeded();
+  }
+
+  /** Reconnects to the leader or the pinned server. `isServed` is passed on to `onDown`. */
+  move(isServed = false): void {
+    if (this.#state !== 'open' && this.#state !== 'opening') return;
+    this.#movedAtMs = performance.now();
+    this.#drop(isServed);
+    this.#connectIfWanted();
+  }
+
+  /** Replaces a working stream on the same server, since others might be unreachable. */
+  reopen(): void {
+    const endpoint = this.#endpoint;
+    if (endpoint === undefined || !this.isWellPlaced) return this.move(true);
+    this.#drop(true);
+    if (this.#state === 'idle' && this.#events.isWanted()) this.#openAt(endpoint);
+  }
+
+  /** Fails over from a server that cannot serve now. Its refusal may name the leader. */
+  leave(refusal: Refusal): void {
+    const endpoint = this.#endpoint;
+    if (endpoint === undefined) return;
+    this.#drop();
+    this.#onServerRefused(endpoint, refusal);
+  }
+
+  /** Backs off after a temporary refusal that any server would give, then retries. */
+  pause(refusal: Refusal): void {
+    const address = this.#endpoint?.address ?? '';
+    this.#drop(true);
+    this.#rounds.note(address, refusal);
+    this.#pause();
+  }
+
+  /** Closes the stream because the server violated the protocol. */
+  garbled(reason: string): void {
+    this.#onEnd(this.#endpoint, { kind: 'garbled', reason, cause: undefined });
+  }
+
+  /** Starts checking whether the server is alive, for as long as a response is awaited. */
+  armSilence(): void {
+    const endpoint = this.#endpoint;
+    if (this.#silenceTimer !== undefined || endpoint === undefined || !this.#isWaiting()) return;
+    const liveness = new Liveness(endpoint, this.#events.silenceMs());
+    const look = (): void => {
+      this.#silenceTimer = undefined;
+      if (this.#endpoint !== endpoint || !this.#isWaiting()) return;
+      const health = liveness.look();
+      if (health === 'dead') return this.#onSilent(endpoint);
+      arm();
+      if (health === 'suspect') this.#onSuspect(endpoint);
+    };
+    const arm = (): void => {
+      this.#silenceTimer = setTimeout(look, liveness.lookEveryMs);
+      // The stream keeps the process alive while it is needed.
+      (this.#silenceTimer as { unref?: () => void }).unref?.();
+    };
+    arm();
+  }
+
+  close(): void {
+    this.#drop();
+    this.#pausing.stop();
+    this.#state = 'closed';
+  }
+
+  #isWaiting(): boolean {
+    return this.#state === 'opening' || (this.#state === 'open' && this.#events.isWaiting());
+  }
+
+  /** The id of the server that the client is pinned to, if any. */
+  get pinned(): number | undefined {
+    const route = this.#dependencies.route();
+    return route.kind === 'server' ? route.serverId : undefined;
+  }
+
+  /** Whether no server has accepted this client yet, on this stream or any other. */
+  get #isNewClient(): boolean {
+    return !this.#everOpen && this.#dependencies.router.epoch === 0;
+  }
+
+  #connectIfWanted(): void {
+    if (this.#state === 'idle' && this.#events.isWanted()) this.#connect();
+  }
+
+  #connect(): void {
+    const { router } = this.#dependencies;
+    const pinned = this.pinned;
+    if (pinned !== undefined && router.byServerId(pinned) === undefined) return this.#find();
+    const endpoint = router.pick(this.#dependencies.route(), this.#rounds.tried);
+    if (endpoint === undefined) {
+      this.#rounds.tried.clear();
+      const { failure, address = '' } = this.#rounds.problem ?? {};
+      // A client that was accepted before keeps retrying for a while: it may have a lock to
+      // release.
+      const isShutOut = this.#rounds.isShutOutFor(this.#isNewClient ? 0 : this.#dependencies.options.timeoutMs);
+      const isTold = isToldAtOnce(failure, isShutOut) || (!this.#everOpen && this.#rounds.isAllTls(failure));
+      if (isTold && failure.detail !== undefined) this.#events.onRefused(failure.detail, address);
+      this.#pause();
+    } else this.#openAt(endpoint);
+  }
+
+  #find(): void {
+    this.#state = 'finding';
+    const goOn = (): void => {
+      if (this.#state !== 'finding') return;
+      this.#state = 'idle';
+      const pinned = this.pinned;
+      if (pinned === undefined || this.#dependencies.router.byServerId(pinned) !== undefined) this.#connectIfWanted();
+      else this.#pause();
+    };
+    this.#dependencies.learnMembers().then(goOn, (error: unknown) => {
+      // Report the auth error, or a refused client would only see "server not found".
+      const detail = this.#isNewClient && whyNotLetIn(error);
+      if (detail) this.#events.onRefused(detail, 'the cluster');
+      goOn();
+    });
+  }
+
+  #openAt(endpoint: Endpoint): void {
+    const { channel } = endpoint;
+    const { byRequests } = this.#dependencies;
+    if (!byRequests && !canStream(channel)) return this.#events.onUnsupported();
+    this.#state = 'opening';
+    this.#changes = this.#dependencies.histories.changes;
+    this.#endpoint = endpoint;
+    this.#token = this.#dependencies.options.tokens?.tokenFor(endpoint.url);
+    const listener = this.#listenTo(endpoint);
+    this.#stream =
+      byRequests || !canStream(channel)
+        ? new ExchangeStream(channel, this.#events, listener)
+        : new AttachStream(channel, this.#events.hello(), listener);
+    this.armSilence();
+  }
+
+  #listenTo(endpoint: Endpoint): SessionStreamListener {
+    return {
+      onWelcome: (welcome) => {
+        endpoint.answered();
+        this.#onWelcome(endpoint, welcome);
+      },
+      onMet: (header) => {
+        endpoint.answered();
+        if (!this.#dependencies.histories.admits(endpoint, header)) return this.#onOtherHistory(endpoint);
+        const { serverId, leaderId } = header;
+        this.origin = { serverId, leaderId };
+        this.#dependencies.onView(endpoint, header);
+      },
+      onLeader: ({ leaderId, epoch, history, membersZxid }) => {
+        const { serverId } = this.origin;
+        if (!this.#dependencies.histories.admits(endpoint, { history })) return this.#onOtherHistory(endpoint);
+        this.origin = { serverId, leaderId };
+        this.#dependencies.onView(endpoint, { serverId, leaderId, epoch, membersZxid });
+      },
+      onEvents: (batches) => {
+        endpoint.answered();
+        this.#events.onEvents(batches);
+      },
+      onReplies: (replies) => {
+        endpoint.answered();
+        this.#events.onReplies(replies);
+      },
+      onPong: (number) => {
+        endpoint.answered();
+        this.#events.onPong(number);
+      },
+      onDrain: () => this.#events.onDrain(),
+      onEnd: (end) => this.#onEnd(endpoint, end),
+    };
+  }
+
+  #onWelcome(endpoint: Endpoint, welcome: AttachWelcome): void {
+    const { header } = welcome;
+    const { histories } = this.#dependencies;
+    if (header === undefined) return this.garbled('The handshake has no header');
+    if (!histories.admits(endpoint, header)) return this.#onOtherHistory(endpoint);
+    if (endpoint.isProven) return this.#begin(endpoint, welcome, header);
+    const stream = this.#stream;
+    void histories.prove(endpoint).then((failure) => {
+      if (this.#stream !== stream) return;
+      if (failure === undefined) this.#begin(endpoint, welcome, header);
+      else if (failure.kind === 'other') this.#onOtherHistory(endpoint);
+      else this.#onSilent(endpoint);
+    });
+    return undefined;
+  }
+
+  /** Starts using the stream, once the server is known to have the client's cluster UUID. */
+  #begin(endpoint: Endpoint, welcome: AttachWelcome, header: ResponseHeader): void {
+    const { serverId, leaderId } = header;
+    this.origin = { serverId, leaderId };
+    this.#state = 'open';
+    this.#everOpen = true;
+    if (this.#token !== undefined && welcome.tokenHoldsMs > 0) {
+      // After a renewal, a new stream presents the new token. A session stays `connected`.
+      const { tokens } = this.#dependencies.options;
+      this.#stopRenewal = tokens?.renew(this.#token, welcome.tokenHoldsMs, () => this.reopen());
+    }
+    this.#idle = new IdleStream(endpoint, () => this.#events.isWanted());
+    this.#dependencies.onView(endpoint, header);
+    if (this.#dependencies.route().kind === 'leader' && !this.isWellPlaced) return this.move();
+    this.#events.onOpen(welcome);
+  }
+
+  /**
+   * Handles a silent server, which may be paused or just slow. Its peers find out first, so fail
+   * over as soon as they report a new leader, and keep waiting while they do not.
+   */
+  #onSuspect(endpoint: Endpoint): void {
+    const { kind } = this.#dependencies.route();
+    // Handshakes queue up after a failover, and asking another server would add one more.
+    if (kind === 'server' || (kind === 'any' && this.#state === 'opening' && this.#everOpen)) return;
+    const askedAtMs = performance.now();
+    this.#dependencies.askAnother(endpoint, () => {
+      if (this.#endpoint !== endpoint || !this.#isWaiting() || endpoint.answeredSince(askedAtMs)) return;
+      if (this.#dependencies.router.isLedByOtherThan(endpoint)) this.#onSilent(endpoint);
+    });
+  }
+
+  #onSilent(endpoint: Endpoint): void {
+    this.#drop();
+    this.#events.onLost();
+    this.#elsewhere(endpoint, { kind: 'slow' });
+  }
+
+  #onEnd(endpoint: Endpoint | undefined, end: SessionStreamEnd): void {
+    if (endpoint === undefined || this.#endpoint !== endpoint) return;
+    if (end.kind === 'goodbye' && end.detail.outcome === Outcome.REJECTED) this.#events.onNothingApplied();
+    this.#drop();
+    if (end.kind === 'lost' && end.sent) this.#events.onLost();
+    if (end.kind === 'goodbye') {
+      const { detail } = end;
+      return this.#onServerRefused(endpoint, { kind: 'refused', code: '', message: '', detail });
+    }
+    if (end.kind === 'unimplemented' && end.status === undefined && this.#dependencies.byRequests) {
+      // Another server may run a newer release. If none does, this error is reported.
+      return this.#elsewhere(endpoint, tooOldRefusal());
+    }
+    if (end.kind === 'unimplemented' && !this.#dependencies.byRequests && !this.#everOpen)
+      return this.#events.onUnsupported();
+    const failure = explained(end);
+    if (failure.kind === 'refused' && !isTlsFailure(failure)) this.#onServerRefused(endpoint, failure);
+    else this.#elsewhere(endpoint, failure);
+  }
+
+  #onServerRefused(endpoint: Endpoint, refusal: Refusal): void {
+    const { detail } = refusal;
+    this.#dependencies.options.tokens?.onRefused(detail?.code);
+    if (detail?.rolledBack === true) this.#dependencies.histories.onRollback(this.#changes);
+    if (detail?.code === 'OTHER_HISTORY') return this.#onOtherHistory(endpoint, refusal);
+    if (detail !== undefined && !detail.retryable && this.#events.onRefused(detail, endpoint.address)) return;
+    this.#rounds.note(endpoint.address, refusal);
+    this.#dependencies.router.refused(endpoint, detail?.leaderId ?? 0);
+    this.#rounds.tried.add(endpoint);
+    this.#connectIfWanted();
+  }
+
+  /** Handles a different cluster UUID: reconnects once the client has decided which to use. */
+  #onOtherHistory(endpoint: Endpoint, refusal = otherHistoryRefusal()): void {
+    const { histories } = this.#dependencies;
+    const { changes } = histories;
+    this.#drop();
+    this.#rounds.note(endpoint.address, refusal);
+    this.#rounds.tried.add(endpoint);
+    if (this.#state !== 'idle') return;
+    this.#state = 'finding';
+    void histories.settle(endpoint).then(() => {
+      if (this.#state !== 'finding') return;
+      if (histories.changes !== changes) this.#rounds.tried.clear();
+      this.#state = 'idle';
+      this.#connectIfWanted();
+    });
+  }
+
+  /** Tries the next server: immediately, or after a backoff if all have been tried. */
+  #elsewhere(endpoint: Endpoint, failure: Failure): void {
+    const isTooOften = this.#rounds.failed(endpoint, failure);
+    if (isTooOften && failure.kind === 'garbled') this.#events.onGarbled(failure, endpoint.address);
+    this.#connectIfWanted();
+  }
+
+  #pause(): void {
+    this.#state = 'pausing';
+    this.#pausing.begin(this.#rounds.pauseMs());
+  }
+
+  #drop(isServed = false): void {
+    if (this.#state !== 'open' && this.#state !== 'opening') return;
+    this.#stream?.close();
+    this.#stream = undefined;
+    this.#endpoint = undefined;
+    this.#state = 'idle';
+    clearTimeout(this.#silenceTimer);
+    this.#silenceTimer = undefined;
+    this.#idle?.stop();
+    this.#stopRenewal?.();
+    this.#events.onDown(isServed);
+  }
+}

@@ -1,0 +1,112 @@
+import type { WatchOptions } from '@zkl/wire';
+import { ListenerGroup } from './listener-group.js';
+import type { SharedBatch } from './shared-batch.js';
+
+/** A watch as its pipeline sees it. It is registered on each new stream from its last position. */
+export interface StreamWatch {
+  /** Watches with the same key receive the same events. */
+  readonly sameKey: string;
+  /** The registration that serves this watch, which also sets this field. */
+  wire: WireWatch | undefined;
+  /** The options for registering the watch from its current position. */
+  request(): Omit<WatchOptions, 'id'> | undefined;
+  /** The server has registered the watch, and reports every change after this zxid. */
+  onStanding(zxid: bigint): void;
+  onBatch(batch: SharedBatch): void;
+  /**
+   * Joins a group of listeners at the same position. Returns false if the watch has no idle
+   * listener, or is at a different position.
+   */
+  joinRun(run: ListenerGroup): boolean;
+  /** Leaves its listener group, if it is in one. */
+  leaveRun(): void;
+  /** The watch is about to be registered again from its last position. */
+  onCut(): void;
+  /** The server refused the watch, or the pipeline has ended with this error. */
+  onEnd(error: unknown): void;
+}
+
+/**
+ * One watch registration on the server. It serves one or more identical watches at the same
+ * position.
+ */
+export class WireWatch {
+  readonly id: number;
+  readonly key: string;
+  /** The watches that are notified individually. All others are in the listener group `#run`. */
+  readonly singly: Set<StreamWatch>;
+  readonly #watches: Set<StreamWatch>;
+  readonly #run = new ListenerGroup();
+  /** The server has confirmed the registration on the current stream. */
+  stands = false;
+
+  constructor(id: number, watch: StreamWatch) {
+    this.id = id;
+    this.key = watch.sameKey;
+    this.#watches = new Set([watch]);
+    this.singly = new Set([watch]);
+    watch.wire = this;
+  }
+
+  get size(): number {
+    return this.#watches.size;
+  }
+
+  /** Returns the options for registering from the watches' common position. */
+  begin(): Omit<WatchOptions, 'id'> | undefined {
+    this.#run.dissolve();
+    for (const watch of this.#watches) watch.onCut();
+    const [any] = this.#watches;
+    return any?.request();
+  }
+
+  onStanding(at: bigint): void {
+    this.stands = true;
+    for (const watch of this.#watches) watch.onStanding(at);
+  }
+
+  tell(batch: SharedBatch): void {
+    if (this.#run.size > 0) this.#tellRun(batch);
+    if (this.singly.size === 0) return;
+    for (const watch of this.singly) {
+      watch.onBatch(batch);
+      if (watch.joinRun(this.#run)) this.singly.delete(watch);
+    }
+  }
+
+  /** Takes over the watches of another registration that is at the same position. */
+  takeOver(other: WireWatch): void {
+    other.#run.dissolve();
+    for (const watch of other.#watches) {
+      watch.wire = this;
+      this.#watches.add(watch);
+      this.singly.add(watch);
+    }
+  }
+
+  remove(watch: StreamWatch): void {
+    watch.wire = undefined;
+    watch.leaveRun();
+    this.#watches.delete(watch);
+    this.singly.delete(watch);
+  }
+
+  end(error: unknown): void {
+    for (const watch of [...this.#watches]) {
+      this.remove(watch);
+      watch.onEnd(error);
+    }
+  }
+
+  #tellRun(shared: SharedBatch): void {
+    const { batch } = shared;
+    // Dissolve the group for a snapshot, which each watch assembles itself, and for a batch of
+    // several events, because a listener may return a promise between them.
+    if (batch.snapshot !== undefined || batch.events.length > 1) return this.#run.dissolve();
+    const step = this.#run.any?.stepOf(shared, this.#run.told);
+    if (step === undefined) return;
+    const [event] = step.kind === 'events' ? step.events : [];
+    if (event === undefined) this.#run.pass(step.zxid);
+    else this.#run.tell(event, step.zxid);
+  }
+}

@@ -1,0 +1,248 @@
+import { isZklError, makeError } from '../../base/api/zkl-error.js';
+import type { Session } from '../../client/api/session.js';
+import { SessionHolding, type AcquireOptions, type Holding } from './holding.js';
+import { observedHolding, observedWait } from './observed-locks.js';
+import { giveBack, PATIENTLY, Removal, type OnLoss, type OwnZnode } from './own-znode.js';
+import { PlacesAhead, type Ahead } from './places.js';
+import { takePlace, type OwnPlace, type PlaceTerms } from './take-place.js';
+import { limitIfAny, untilAborted, closedError } from './until-aborted.js';
+
+/** The queue to join, and the entries to wait for. */
+export interface QueueTerms extends PlaceTerms {
+  /**
+   * Whether earlier entries with this name prefix block this contender. Default: all earlier
+   * entries do.
+   */
+  readonly waitsFor?: ((prefix: string) => boolean) | undefined;
+}
+
+/** The result of waiting for the blocking entry. */
+type End =
+  /** It was deleted, with the mark which says that no entry was ahead of it. */
+  | 'wasFirst'
+  | 'isGone'
+  /** No deletion event was received, so it may still exist. */
+  | 'isUnknown';
+
+/**
+ * One entry in a queue of ephemeral sequential znodes, as in ZooKeeper's lock recipe. Entries are
+ * served in order, and each waiter watches only the entry that blocks it, so a release does not
+ * wake the whole queue.
+ *
+ * Stale reads are safe: entries are only added at the end of the queue, and never come back once
+ * deleted. Any state that contains our entry therefore contains every entry that can ever block it,
+ * and once no entry blocks ours, none ever will.
+ *
+ * Cost: one write to join, which also creates the parent znode if needed and reports whether the
+ * queue was empty, and one write to leave. A waiter is usually blocked by the entry with the
+ * preceding sequence number. It watches that entry right away, and lists the queue only if the
+ * entry does not exist.
+ *
+ * A handover needs no read. A contender that had to wait and then reached the front sets its entry
+ * in the same transaction that deletes it, so the deletion event has `mzxid` equal to its own zxid.
+ * This mark tells the successor that no entry was ahead of the deleted one. After an unmarked
+ * deletion, such as by a client that does not use the mark, the successor lists the queue.
+ *
+ * While waiting, a contender also watches its own entry: if another client deletes it, the
+ * contender must not conclude that it has reached the front.
+ */
+export class Contender implements OwnZnode {
+  readonly #session: Session;
+  readonly #terms: QueueTerms;
+  readonly #ahead: PlacesAhead;
+  readonly path: string;
+  /** The zxid that created the entry. It increases from holder to holder: the fencing token. */
+  readonly czxid: bigint;
+  /** The length of the queue before this entry was added. */
+  readonly #countBefore: number;
+  /** The zxid of a state in which this entry existed. */
+  #seenAt: bigint;
+  /** No entry is ahead of this one. Once true, it stays true. */
+  #isFirst: boolean;
+  /** This entry has waited, so the entries behind it may have seen others ahead of it. */
+  #hasWaited = false;
+  /** The watch on this contender's own entry, started when it first has to wait. */
+  #removal: Removal | undefined;
+
+  private constructor(session: Session, terms: QueueTerms, own: OwnPlace) {
+    this.#session = session;
+    this.#terms = terms;
+    this.path = own.path;
+    this.czxid = own.czxid;
+    this.#seenAt = own.czxid;
+    this.#countBefore = own.countBefore;
+    this.#isFirst = own.countBefore === 0;
+    this.#ahead = new PlacesAhead(session, terms.folder, own, terms.waitsFor);
+  }
+
+  /**
+   * Adds an entry to the queue. If the signal is aborted first, the entry is deleted as soon as its
+   * name is known, so that it does not block other contenders.
+   */
+  static async join(session: Session, terms: QueueTerms, signal: AbortSignal | undefined): Promise<Contender> {
+    signal?.throwIfAborted();
+    const joining = takePlace(session, terms).then((own) => new Contender(session, terms, own));
+    try {
+      return await untilAborted(joining, signal);
+    } catch (error) {
+      joining.then((late) => late.leave()).catch(() => undefined);
+      throw error;
+    }
+  }
+
+  /** Whether no entry blocks this one. Undefined if another client has deleted this entry. */
+  async isFree(): Promise<boolean | undefined> {
+    if (this.#isFirst) return true;
+    const ahead = await this.#look();
+    return ahead === undefined ? undefined : ahead.inTheWay === undefined;
+  }
+
+  /** Waits until no entry blocks this one. False if another client deleted this entry meanwhile. */
+  async untilFree(signal: AbortSignal | undefined): Promise<boolean> {
+    while (!this.#isFirst) {
+      const guess = this.#hasWaited ? undefined : this.#ahead.guess(this.#countBefore);
+      this.#hasWaited = true;
+      const ahead = guess ?? (await untilAborted(this.#look(), signal));
+      if (ahead === undefined) return false;
+      const { inTheWay, isNext, isSecond } = ahead;
+      if (inTheWay === undefined) return true;
+      // Watch our own entry first, so that if both entries are deleted, its event arrives first.
+      this.#removal ??= new Removal(this.#session, this, this.#seenAt);
+      const end = await this.#untilGone(`${this.#terms.folder}/${inTheWay.name}`, ahead.zxid, ahead === guess, signal);
+      this.#session.signal.throwIfAborted();
+      if (this.#removal.failure !== undefined) throw this.#removal.failure;
+      if (this.#removal.isKnown) return false;
+      if (end === 'isUnknown' || (end === 'isGone' && !isSecond)) continue;
+      this.#isFirst = isNext;
+      return true;
+    }
+    return true;
+  }
+
+  /** Returns the {@link Holding} of an entry that nothing blocks. */
+  hold(): Holding {
+    const follow = (callback: OnLoss): (() => void) => {
+      this.#removal ??= new Removal(this.#session, this, this.#seenAt);
+      return this.#removal.tell(callback);
+    };
+    const holding = new SessionHolding(this.#session, this.czxid, () => this.leave(), follow);
+    return observedHolding(this.#session, this.#terms.folder, holding);
+  }
+
+  /** Deletes the entry. Does nothing if it is already gone. */
+  async leave(): Promise<void> {
+    this.#removal?.ignore();
+    if (this.#isFirst && this.#hasWaited && (await this.#leaveMarked())) return;
+    await giveBack(this.#session, this);
+  }
+
+  /**
+   * Deletes the entry with the mark that it was first. Returns false on failure: the mark needs a
+   * `set`, which can be refused where a plain `delete` is not.
+   */
+  async #leaveMarked(): Promise<boolean> {
+    const { path, czxid } = this;
+    const leaving = this.#session.transaction().when(path, { czxid });
+    try {
+      const { committed } = await leaving
+        .set(path, this.#terms.data ?? null)
+        .delete(path)
+        .run(PATIENTLY);
+      return committed;
+    } catch (error) {
+      if (isZklError(error)) return false;
+      throw error;
+    }
+  }
+
+  async #look(): Promise<Ahead | undefined> {
+    const ahead = await this.#ahead.look();
+    this.#session.signal.throwIfAborted();
+    if (ahead === undefined) return undefined;
+    this.#seenAt = ahead.zxid;
+    this.#isFirst = ahead.inTheWay === undefined && ahead.isNext;
+    return ahead;
+  }
+
+  /**
+   * Waits for the deletion of an entry. The watch starts at the zxid `from`, at which the entry was
+   * seen, so the deletion cannot be missed.
+   */
+  async #untilGone(path: string, from: bigint, isGuess: boolean, signal: AbortSignal | undefined): Promise<End> {
+    const events = this.#session.watch(path, { types: ['deleted'], from, stat: true })[Symbol.asyncIterator]();
+    try {
+      if (isGuess && !(await untilAborted(this.#ahead.isThere(path), signal))) return 'isUnknown';
+      const next = await untilAborted(untilAborted(events.next(), endOf(this.#session)), signal);
+      if (next.done === true) throw closedError();
+      const event = next.value;
+      if (event.type === 'reset') return 'isUnknown';
+      return event.stat?.mzxid === event.zxid ? 'wasFirst' : 'isGone';
+    } catch (error) {
+      signal?.throwIfAborted();
+      this.#session.signal.throwIfAborted();
+      throw error;
+    } finally {
+      void events.return?.();
+    }
+  }
+}
+
+const ends = new WeakMap<Session, AbortSignal>();
+
+/** Returns the session's signal from a cache, because reading `session.signal` reads the clock. */
+function endOf(session: Session): AbortSignal {
+  const end = ends.get(session) ?? session.signal;
+  ends.set(session, end);
+  return end;
+}
+
+/**
+ * Joins a queue and waits until no entry blocks ours. On abort or timeout it rejects immediately,
+ * and deletes the entry in the background. If another client deletes the entry during the wait, it
+ * joins again at the end of the queue.
+ */
+export function untilFirst(session: Session, terms: QueueTerms, options: AcquireOptions): Promise<Contender> {
+  return observedWait(session, terms.folder, queue(session, terms, options));
+}
+
+async function queue(session: Session, terms: QueueTerms, options: AcquireOptions): Promise<Contender> {
+  using limit = limitIfAny('acquire', terms.folder, options);
+  const signal = limit?.signal;
+  for (;;) {
+    const contender = await Contender.join(session, terms, signal);
+    try {
+      if (await contender.untilFree(signal)) return contender;
+    } catch (error) {
+      contender.leave().catch(() => undefined);
+      throw error;
+    }
+  }
+}
+
+/** Joins a queue, and leaves it again unless no entry blocks ours. */
+export async function holdIfFree(
+  session: Session,
+  terms: QueueTerms,
+  signal?: AbortSignal,
+): Promise<Holding | undefined> {
+  const contender = await Contender.join(session, terms, signal);
+  let holding: Holding | undefined;
+  try {
+    if (await untilAborted(contender.isFree(), signal)) holding = contender.hold();
+  } finally {
+    if (holding === undefined) await untilAborted(contender.leave(), signal);
+  }
+  return holding;
+}
+
+/** The error for a holder whose lock was lost before its work was done. */
+export function lostError(path: string, cause?: unknown) {
+  return makeError({
+    code: 'LOCK_LOST',
+    message: `The lock ${path} was lost before the work was done`,
+    outcome: 'rejected',
+    path,
+    hint: 'Another client may hold it: check how much of the work was done, then retry',
+    cause,
+  });
+}

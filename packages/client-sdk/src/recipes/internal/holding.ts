@@ -1,0 +1,136 @@
+import type { Session } from '../../client/api/session.js';
+import { onAbort } from '../../base/signals/on-abort.js';
+import type { OnLoss } from './own-znode.js';
+
+/** Options that limit the wait for a lock, a permit or a leadership. */
+export interface AcquireOptions {
+  /**
+   * Aborts the wait, which then rejects with the signal's reason. Anything that was acquired in the
+   * meantime is released.
+   */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * Aborts the wait after this many milliseconds, with a `DOMException` named `TimeoutError`.
+   * The time includes the requests to the cluster, so a very short timeout also fails for a free
+   * lock: use `tryAcquire` to avoid waiting. Default: no timeout.
+   */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** Ownership of a lock, a semaphore permit or a leadership. */
+export interface Holding extends AsyncDisposable {
+  /**
+   * The fencing token, which always increases from one holder to the next. The protected resource
+   * must reject a token that is lower than the highest one it has seen (see the recipe `fencing`).
+   */
+  readonly token: bigint;
+  /**
+   * Aborted when ownership is lost or may be lost: it was released, the session expired on the
+   * client, or another client deleted the znode. In the first two cases the signal is aborted
+   * before another client can become the holder, unless the session has `endsWithConnection` and
+   * its connection was cut. Read this property again after every `await` or long computation:
+   * reading it checks the session's expiry against the clock.
+   */
+  readonly signal: AbortSignal;
+  /**
+   * Releases ownership, and resolves when other clients can acquire it. Further calls have no
+   * effect. If the cluster refuses the release, the promise rejects, and the client keeps retrying
+   * in the background for as long as the session lasts.
+   */
+  release(): Promise<void>;
+}
+
+/**
+ * How long after acquisition the holder starts watching its znode for deletion, in milliseconds.
+ * Most locks are released sooner, and so never pay for the watch.
+ */
+const FOLLOW_AFTER_MS = 25;
+
+/** A {@link Holding} tied to a session. Its signal is created lazily, on first use. */
+export class SessionHolding implements Holding {
+  readonly token: bigint;
+  readonly #session: Session;
+  readonly #giveBack: () => Promise<void>;
+  #controller: AbortController | undefined;
+  #leaveSession: (() => void) | undefined;
+  #stopFollowing: (() => void) | undefined;
+  /** Why ownership ended, once it has. */
+  #ended: { readonly reason: unknown } | undefined;
+  #released: Promise<void> | undefined;
+
+  /**
+   * @param giveBack - Deletes the znode. Does nothing if the session is over, because the cluster
+   *   then deletes the znode.
+   * @param follow - Registers a callback for when another client deletes the znode, or already has.
+   *   Returns a function that unsubscribes.
+   */
+  constructor(
+    session: Session,
+    token: bigint,
+    giveBack: () => Promise<void>,
+    follow?: (callback: OnLoss) => () => void,
+  ) {
+    this.token = token;
+    this.#session = session;
+    this.#giveBack = giveBack;
+    if (follow !== undefined) this.#followLater(follow);
+  }
+
+  get signal(): AbortSignal {
+    const { signal } = this.#session;
+    if (this.#controller === undefined) {
+      this.#controller = new AbortController();
+      if (this.#ended !== undefined) this.#controller.abort(this.#ended.reason);
+      else this.#leaveSession = onAbort(signal, () => this.#onSessionEnd());
+    }
+    // Reading `session.signal` above checked the clock, so this detects an expiry even if the
+    // expiry timer is late.
+    if (signal.aborted) this.#onSessionEnd();
+    return this.#controller.signal;
+  }
+
+  release(): Promise<void> {
+    this.#released ??= this.#release();
+    return this.#released;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.release();
+  }
+
+  #followLater(follow: (callback: OnLoss) => () => void): void {
+    const timer = setTimeout(() => {
+      const stop = follow((failure) => this.#onTakenAway(failure));
+      if (this.#ended === undefined) this.#stopFollowing = stop;
+      else stop();
+    }, FOLLOW_AFTER_MS);
+    this.#stopFollowing = () => clearTimeout(timer);
+  }
+
+  /** Handles the loss of the znode. If the session has ended, that is reported as the reason. */
+  #onTakenAway(failure: Error | undefined): void {
+    if (this.#session.signal.aborted) this.#onSessionEnd();
+    else this.#end(failure ?? new Error("Ownership was lost: the holder's znode was deleted"));
+  }
+
+  #onSessionEnd(): void {
+    this.#end(this.#session.signal.reason);
+  }
+
+  async #release(): Promise<void> {
+    // Abort the local signal first, so that it fires before another client can acquire.
+    this.#end(RELEASED);
+    await this.#giveBack();
+  }
+
+  #end(reason: unknown): void {
+    if (this.#ended !== undefined) return;
+    this.#ended = { reason };
+    this.#leaveSession?.();
+    this.#stopFollowing?.();
+    this.#controller?.abort(reason);
+  }
+}
+
+/** The abort reason of a holding's signal after `release`. */
+export const RELEASED = new Error('Ownership was released by the holder');

@@ -1,0 +1,25 @@
+import type { Session } from '../../client/api/session.js';
+import { onAbort } from '../../base/signals/on-abort.js';
+import type { ClientObserver } from '../../engine/shared/client-observer.js';
+import { RELEASED, type Holding } from './holding.js';
+
+function observerOf(session: Session): ClientObserver | undefined {
+  return (session as { readonly observer?: ClientObserver }).observer;
+}
+
+/** Reports the wait for a lock to the client's telemetry, if it has any. */
+export function observedWait<T>(session: Session, path: string, acquired: Promise<T>): Promise<T> {
+  return observerOf(session)?.onLockWait(path, acquired) ?? acquired;
+}
+
+/**
+ * Reports how long a lock is held, and whether it was lost. Closing the session counts as a
+ * release.
+ */
+export function observedHolding(session: Session, path: string, holding: Holding): Holding {
+  const onEnd = observerOf(session)?.onLockHeld(path);
+  if (onEnd === undefined) return holding;
+  const { signal } = holding;
+  onAbort(signal, () => onEnd(signal.reason !== RELEASED && session.state !== 'closed'));
+  return holding;
+}

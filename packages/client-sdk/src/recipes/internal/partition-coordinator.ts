@@ -1,0 +1,62 @@
+import type { Mirror } from '../../base/api/mirror.js';
+import type { Session } from '../../client/api/session.js';
+import { isZklError } from '../../base/api/zkl-error.js';
+import { withResolvers } from '../../base/signals/with-resolvers.js';
+import { pause } from './lasting.js';
+import { PATIENTLY } from './own-znode.js';
+import { assignPartitions, type Assignment } from './partition-assignor.js';
+import { formatAssignment, parseAssignment, parseWorker, WORKER_PREFIX } from './partition-records.js';
+import { untilAborted } from './until-aborted.js';
+
+/**
+ * Keeps the assignment in the znode `path` up to date with the workers, which are its children.
+ * Only the oldest worker runs this, so a join or a leave causes one write of the assignment.
+ *
+ * @param delayMs - How long to collect further changes before each write.
+ * @throws when the signal is aborted, or a call fails. It never resolves.
+ */
+export async function coordinate(session: Session, path: string, delayMs: number, signal: AbortSignal): Promise<never> {
+  await using mirror = await session.mirror(path, { signal });
+  let changed = withResolvers<void>();
+  // Workers ignore data that is not an assignment, so the last valid one stays in effect.
+  const read = (): Assignment | undefined => parseAssignment(mirror.get(mirror.path)?.text() ?? '');
+  let current: Assignment = read() ?? new Map();
+  mirror.onChange(({ paths }) => {
+    if (paths.includes(mirror.path)) current = read() ?? current;
+    changed.resolve();
+  });
+  for (;;) {
+    await pause(mirror.signal, delayMs);
+    mirror.signal.throwIfAborted();
+    changed = withResolvers<void>();
+    await untilAborted(rebalance(session, mirror, current), signal);
+    await untilAborted(changed.promise, mirror.signal);
+  }
+}
+
+async function rebalance(session: Session, mirror: Mirror, current: Assignment): Promise<void> {
+  const stored = mirror.get(mirror.path);
+  if (stored === undefined) return;
+  const next = formatAssignment(assignPartitions(workersIn(mirror), current));
+  if (next === stored.text()) return;
+  try {
+    await session.set(mirror.path, next, { ...PATIENTLY, version: stored.stat.version });
+  } catch (error) {
+    // The mirror is behind, and its next change causes another attempt.
+    if (!isZklError(error, 'BAD_VERSION') && !isZklError(error, 'NO_NODE')) throw error;
+  }
+}
+
+/** The workers, oldest first. Those with equal data share one set, which is parsed once. */
+function workersIn(mirror: Mirror): Map<string, ReadonlySet<string>> {
+  const parsed = new Map<string, ReadonlySet<string> | undefined>();
+  const workers = new Map<string, ReadonlySet<string>>();
+  for (const name of mirror.children(mirror.path)) {
+    if (!name.startsWith(WORKER_PREFIX)) continue;
+    const text = mirror.get(`${mirror.path}/${name}`)!.text();
+    const accepts = parsed.get(text) ?? parseWorker(text);
+    parsed.set(text, accepts);
+    if (accepts !== undefined) workers.set(name, accepts);
+  }
+  return workers;
+}

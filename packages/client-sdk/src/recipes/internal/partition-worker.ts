@@ -1,0 +1,260 @@
+import type { Session } from '../../client/api/session.js';
+import { isZklError } from '../../base/api/zkl-error.js';
+import { decodeText } from '../../engine/codec/data.js';
+import { joinSignals } from '../../base/signals/join-signals.js';
+import { onAbort } from '../../base/signals/on-abort.js';
+import { Contender } from './contender.js';
+import type { Holding } from './holding.js';
+import { isPassing, pause } from './lasting.js';
+import { Removal } from './own-znode.js';
+import { coordinate } from './partition-coordinator.js';
+import { formatWorker, parseAssignment, WORKER_PREFIX } from './partition-records.js';
+
+/**
+ * How many locks a worker requests at a time. The watches on a lock start at the zxid of its
+ * request, and servers before 0.3 replay all later changes for each of them. Requesting thousands
+ * of locks at once would take quadratic time there.
+ */
+const REQUESTS_MAX = 32;
+
+/** The validated arguments of `withPartitions`. */
+export interface WorkerSettings<P> {
+  readonly path: string;
+  /** The partitions by their znode names. */
+  readonly partitions: ReadonlyMap<string, P>;
+  readonly handler: (owned: { readonly partition: P; readonly token: bigint; readonly signal: AbortSignal }) => unknown;
+  readonly onError: ((error: unknown, partition: P) => unknown) | undefined;
+  readonly data: string | undefined;
+  readonly rebalanceDelayMs: number;
+  readonly retryDelayMs: number;
+}
+
+/**
+ * A worker's membership during one session. It follows the assignment, and runs the handler under
+ * the lock of each assigned partition. Only the locks provide mutual exclusion: a stale or wrong
+ * assignment can delay a partition, but cannot give it two owners.
+ */
+export class PartitionWorker<P> {
+  readonly #session: Session;
+  readonly #settings: WorkerSettings<P>;
+  readonly #ended = new AbortController();
+  /** Aborting a partition's controller revokes it. */
+  readonly #assigned = new Map<string, AbortController>();
+  /** The latest task of each partition, which may outlast the partition's assignment. */
+  readonly #tasks = new Map<string, Promise<void>>();
+  /** The latest lock requests, oldest first. They never reject. */
+  readonly #requests: Promise<unknown>[] = [];
+  /** The calls of `onError` that have not finished. They never reject. */
+  readonly #reports = new Set<Promise<void>>();
+  #failure: { readonly error: unknown } | undefined;
+
+  constructor(session: Session, settings: WorkerSettings<P>) {
+    this.#session = session;
+    this.#settings = settings;
+  }
+
+  /**
+   * Joins the group, and works until `stop` is aborted, the session ends, or the worker's znode is
+   * deleted or overwritten. Settles when all handlers and calls of `onError` have finished. The
+   * caller must then close the session.
+   *
+   * @throws the first error that is not transient.
+   */
+  async run(stop: AbortSignal | undefined): Promise<void> {
+    using either = joinSignals([stop, this.#session.signal]);
+    onAbort(either.signal, () => this.#end(either.signal.reason));
+    await this.#retry(this.#ended.signal, () => this.#participate());
+    await Promise.all(this.#tasks.values());
+    await Promise.all(this.#reports);
+    if (this.#failure !== undefined) throw this.#failure.error;
+  }
+
+  async #participate(): Promise<void> {
+    const [session, { signal }] = [this.#session, this.#ended];
+    const { path, partitions, rebalanceDelayMs } = this.#settings;
+    const folder = `${path}/workers`;
+    const waitsFor = (prefix: string): boolean => prefix === WORKER_PREFIX;
+    const terms = { folder, prefix: WORKER_PREFIX, data: formatWorker(partitions.keys()), waitsFor };
+    const entry = await Contender.join(session, terms, signal);
+    const onRemoved = (failure?: Error): void => {
+      if (failure !== undefined && !this.#isTransient(failure)) this.#fail(failure);
+      else this.#end(failure ?? new Error(`The worker's znode ${entry.path} was deleted`));
+    };
+    const stopWatching = new Removal(session, entry, entry.czxid).tell(onRemoved);
+    await Promise.all([
+      this.#retry(signal, () => this.#follow(folder, entry.path.slice(folder.length + 1))),
+      this.#retry(signal, () => this.#endIfOverwritten(entry)),
+      this.#retry(signal, async () => {
+        if (await entry.untilFree(signal)) await coordinate(session, folder, rebalanceDelayMs, signal);
+        else onRemoved();
+      }),
+    ]);
+    stopWatching();
+    // Leave before the handlers have finished, so that a slow one delays only its own partition.
+    entry.leave().catch(() => undefined);
+  }
+
+  /** With other data in its znode, the worker would never receive the partitions that it lists. */
+  #endIfOverwritten({ path, czxid }: Contender): Promise<void> {
+    return this.#session.watch(path, { types: ['set'], from: czxid, signal: this.#ended.signal }).forEach((event) => {
+      if (event.type !== 'reset' || event.nodes.some(({ stat }) => stat.version > 0))
+        this.#end(new Error(`The worker's znode ${path} was overwritten`));
+    });
+  }
+
+  #follow(path: string, worker: string): Promise<void> {
+    const { signal } = this.#ended;
+    return this.#session.watch(path, { snapshot: true, data: true, signal }).forEach((event) => {
+      const data = event.type === 'reset' ? event.nodes[0]?.data : event.data;
+      const assignment = parseAssignment(decodeText(data ?? null));
+      if (assignment !== undefined && !signal.aborted) this.#apply(new Set(assignment.get(worker)));
+    });
+  }
+
+  #apply(names: ReadonlySet<string>): void {
+    for (const [name, controller] of this.#assigned) {
+      if (names.has(name)) continue;
+      this.#assigned.delete(name);
+      controller.abort(new DOMException(`The partition ${name} was assigned to another worker`, 'AbortError'));
+    }
+    for (const name of names) {
+      const partition = this.#settings.partitions.get(name);
+      // An abort listener of a revoked partition may have stopped the worker.
+      if (partition === undefined || this.#assigned.has(name) || this.#ended.signal.aborted) continue;
+      const controller = new AbortController();
+      const { signal } = controller;
+      const own = (): Promise<void> => this.#retry(signal, () => this.#own(name, partition, signal));
+      this.#assigned.set(name, controller);
+      this.#tasks.set(name, this.#tasks.get(name)?.then(own) ?? own());
+    }
+  }
+
+  /** Holds a partition's lock until it is revoked or lost, or the handler fails. */
+  async #own(name: string, partition: P, revoked: AbortSignal): Promise<void> {
+    const holding = await this.#acquire(name, revoked);
+    if (holding === undefined) return;
+    try {
+      await this.#handle(partition, holding, revoked);
+    } catch (error) {
+      this.#fail(error);
+    }
+    // The lock is also lost if it cannot be watched, which would happen again on every retry.
+    const lost: unknown = holding.signal.reason;
+    if (isZklError(lost) && !this.#isTransient(lost)) this.#fail(lost);
+    // A refused release is retried in the background.
+    holding.release().catch(() => undefined);
+    await pause(revoked, this.#settings.retryDelayMs);
+  }
+
+  /** Resolves with undefined if another client deletes the queue entry during the wait. */
+  async #acquire(name: string, revoked: AbortSignal): Promise<Holding | undefined> {
+    const { path, data } = this.#settings;
+    const terms = { folder: `${path}/partitions/${name}`, prefix: 'lock-', data };
+    const turn = this.#requests.length < REQUESTS_MAX ? undefined : this.#requests.shift();
+    const request = Promise.resolve(turn).then(() => Contender.join(this.#session, terms, revoked));
+    this.#requests.push(request.catch(() => undefined));
+    const contender = await request;
+    try {
+      return (await contender.untilFree(revoked)) ? contender.hold() : undefined;
+    } catch (error) {
+      contender.leave().catch(() => undefined);
+      throw error;
+    }
+  }
+
+  /** @throws the error that must stop the worker. */
+  async #handle(partition: P, holding: Holding, revoked: AbortSignal): Promise<void> {
+    const { handler, onError } = this.#settings;
+    // The release aborts the holding's signal, which detaches this one.
+    const { signal } = joinSignals([revoked, holding.signal]);
+    const checked = (): AbortSignal => {
+      // Reading the holding's signal checks the session's expiry against the clock.
+      void holding.signal;
+      return signal;
+    };
+    if (checked().aborted) return;
+    const stopReporting = this.#reportIfStuck(partition, signal);
+    try {
+      await handler({
+        partition,
+        token: holding.token,
+        get signal() {
+          return checked();
+        },
+      });
+      await new Promise<void>((resolve) => void onAbort(signal, resolve));
+    } catch (error) {
+      if (!checked().aborted && onError === undefined) throw error;
+      if (!isAbortOf(signal, error)) this.#report(error, partition);
+    } finally {
+      stopReporting();
+    }
+  }
+
+  /** Calls `onError` without waiting for it, so that a slow one does not delay a handover. */
+  #report(error: unknown, partition: P): void {
+    const { onError } = this.#settings;
+    const call = async (): Promise<void> => {
+      try {
+        await onError?.(error, partition);
+      } catch (failure) {
+        this.#fail(failure);
+      }
+    };
+    const report: Promise<void> = call().finally(() => this.#reports.delete(report));
+    this.#reports.add(report);
+  }
+
+  /** Reports a handler that ignores its signal. Returns a function that cancels the report. */
+  #reportIfStuck(partition: P, signal: AbortSignal): () => void {
+    const { timeoutMs } = this.#session;
+    const { path } = this.#settings;
+    const report = (): void => {
+      const message =
+        `The handler of partition ${String(partition)} of ${path} is still running ${timeoutMs} ms ` +
+        'after its signal was aborted. Make it return when the signal is aborted';
+      this.#report(new DOMException(message, 'TimeoutError'), partition);
+    };
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    const unsubscribe = onAbort(signal, () => (timer = setTimeout(report, timeoutMs)));
+    return () => {
+      unsubscribe();
+      clearTimeout(timer);
+    };
+  }
+
+  /** Repeats `work` until the signal is aborted. An error that is not transient ends the worker. */
+  async #retry(signal: AbortSignal, work: () => Promise<void>): Promise<void> {
+    while (!signal.aborted) {
+      try {
+        await work();
+      } catch (error) {
+        if (!signal.aborted && !this.#isTransient(error)) this.#fail(error);
+        await pause(signal);
+      }
+    }
+  }
+
+  #isTransient(error: unknown): boolean {
+    // A closed client fails its calls just before it closes its sessions.
+    if (isZklError(error, 'CLIENT_CLOSED') || this.#session.signal.aborted) return true;
+    // Retrying would silently keep partitions assigned to a worker that cannot run them.
+    return isPassing(error) && !isZklError(error, 'TOO_MANY_WATCHES');
+  }
+
+  #fail(error: unknown): void {
+    this.#failure ??= { error };
+    this.#end(new DOMException('The worker is stopping after an error', 'AbortError'));
+  }
+
+  #end(reason: unknown): void {
+    this.#ended.abort(reason);
+    for (const controller of this.#assigned.values()) controller.abort(reason);
+  }
+}
+
+/** Whether an error only says that the signal was aborted, as `fetch` and Node.js report that. */
+function isAbortOf(signal: AbortSignal, error: unknown): boolean {
+  if (!signal.aborted) return false;
+  return error === signal.reason || isZklError(error, 'ABORTED') || (error as Error | undefined)?.name === 'AbortError';
+}

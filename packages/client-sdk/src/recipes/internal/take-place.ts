@@ -1,0 +1,111 @@
+import type { Session } from '../../client/api/session.js';
+import type { Transaction, TransactionResult } from '../../base/api/transaction.js';
+import { isZklError } from '../../base/api/zkl-error.js';
+import { explainMissing, foldersAbove, PATIENTLY, type OwnZnode } from './own-znode.js';
+import { placeOf, type Place } from './places.js';
+
+/** Describes the queue entry to create. */
+export interface PlaceTerms {
+  /** The parent znode of the queue, which is created on demand. */
+  readonly folder: string;
+  /** The part of the entry's name before the sequence number. */
+  readonly prefix: string;
+  /** The data of the entry. Default: none. */
+  readonly data?: Uint8Array | string | undefined;
+}
+
+/** A queue entry that this client created. */
+export interface OwnPlace extends Place, OwnZnode {
+  /** The length of the queue before this entry was added. */
+  readonly countBefore: number;
+}
+
+/** A per-session cache of znodes that were seen to exist. They may have been deleted since. */
+interface Known {
+  /** The znodes one level above the queues' parent znodes. */
+  readonly parents: Set<string>;
+  /** The queues' parent znodes, each with the time at which a join last found it. */
+  readonly folders: Map<string, number>;
+}
+
+const knownBy = new WeakMap<Session, Known>();
+const KNOWN_MAX = 256;
+/**
+ * A parent znode that was in use this recently almost certainly still exists, because an empty
+ * container is kept for ten seconds.
+ */
+const RECENT_MS = 1_000;
+const SEQUENTIAL = { mode: 'ephemeralSequential' } as const;
+
+/**
+ * Appends an entry to a queue with one transaction, which also creates missing ancestors. Existing
+ * ancestors are left out of the transaction, because the caller needs write permission on every
+ * path in it.
+ */
+export async function takePlace(session: Session, terms: PlaceTerms): Promise<OwnPlace> {
+  const { folder } = terms;
+  const parent = folder.slice(0, folder.lastIndexOf('/'));
+  const known: Known = knownBy.get(session) ?? { parents: new Set(), folders: new Map() };
+  knownBy.set(session, known);
+  const { parents, folders } = known;
+  let missing = parents.has(parent) ? [] : await missingAbove(session, folder);
+  for (let isRecent = performance.now() < (folders.get(folder) ?? -Infinity) + RECENT_MS; ; isRecent = false) {
+    try {
+      const result = await joining(session, terms, isRecent ? undefined : missing).commit(PATIENTLY);
+      for (const each of [parents, folders]) if (each.size === KNOWN_MAX) each.clear();
+      parents.add(parent);
+      if (result.results[0]?.kind === 'existed') folders.set(folder, performance.now());
+      return placeIn(result, terms);
+    } catch (error) {
+      folders.delete(folder);
+      if (isRecent && isZklError(error, 'NO_NODE')) continue;
+      // The entry may exist although we never learned its name. Only closing the session can delete
+      // it.
+      if (isZklError(error) && error.outcome === 'unknown') await session.close();
+      // If the transaction already created every ancestor, the missing znode is the client's
+      // chroot.
+      if (!isZklError(error, 'NO_NODE') || missing.length === foldersAbove(folder).length)
+        throw explainMissing(error, missing);
+      missing = await missingAbove(session, folder);
+    }
+  }
+}
+
+/**
+ * Returns the missing ancestors. A local read is enough to find that an ancestor exists: if the
+ * read was stale, the transaction just fails. Absence is confirmed by a linearizable read, because
+ * the caller may lack the permission to create the ancestor.
+ */
+async function missingAbove(session: Session, folder: string): Promise<string[]> {
+  let missing = foldersAbove(folder);
+  for (const consistency of ['local', 'linearizable'] as const) {
+    const stats = await Promise.all(missing.map((path) => session.exists(path, { ...PATIENTLY, consistency })));
+    missing = missing.filter((_, at) => stats[at] === undefined);
+  }
+  return missing;
+}
+
+/**
+ * @param missing - The ancestors to create. Undefined if the parent znode is expected to exist,
+ *   which halves the size of the transaction.
+ */
+function joining(session: Session, terms: PlaceTerms, missing: readonly string[] | undefined): Transaction {
+  const { folder, prefix, data = null } = terms;
+  const path = `${folder}/${prefix}`;
+  const steps = session.transaction();
+  if (missing !== undefined) {
+    steps.when(folder, { exists: false });
+    for (const above of missing) steps.create(above, null, { mode: 'container', ifAbsent: true });
+    steps.create(folder, null, { mode: 'container' }).create(path, data, SEQUENTIAL).otherwise();
+  }
+  return steps.exists(folder).create(path, data, SEQUENTIAL);
+}
+
+function placeIn({ results, zxid }: TransactionResult, { folder, prefix }: PlaceTerms): OwnPlace {
+  const [found, created] = [results[0], results.at(-1)];
+  const place = created?.kind === 'created' ? placeOf(created.path.slice(folder.length + 1)) : undefined;
+  if (created?.kind !== 'created' || place === undefined)
+    throw new Error(`The server did not return the new queue entry under ${folder}`);
+  const countBefore = found?.kind === 'existed' ? (found.stat?.numChildren ?? Infinity) : 0;
+  return { name: place.name, prefix, number: place.number, path: created.path, czxid: zxid, countBefore };
+}

@@ -1,0 +1,82 @@
+import { checkCallOptions } from '../../base/options/call-arguments.js';
+import { isZklError, makeError, type ZklError } from '../../base/api/zkl-error.js';
+import { badArguments, show } from '../../base/options/validate.js';
+import { JoinedSignal } from '../../base/signals/join-signals.js';
+import { onAbort } from '../../base/signals/on-abort.js';
+import type { Watch, WatchEvent } from '../../base/api/watch.js';
+
+/**
+ * Settles like `promise`, or rejects with the signal's reason if the signal is aborted first. The
+ * underlying operation is not cancelled.
+ */
+export function untilAborted<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  if (signal === undefined) return promise;
+  return new Promise((resolve, reject) => {
+    const leave = onAbort(signal, () => reject(signal.reason as Error));
+    promise.then(resolve, reject).finally(leave);
+  });
+}
+
+/**
+ * Waits for a matching watch event. A loop over a watch finishes normally when the application
+ * stops the watch; this function throws in that case, so that the caller cannot mistake it for the
+ * event.
+ *
+ * @param signals - The signals that can stop the watch.
+ * @throws the reason of the first aborted signal; {@link ZklError} `CLIENT_CLOSED`, and any error
+ *   that stops a watch.
+ */
+export async function untilEvent(
+  watch: Watch,
+  isAwaited: (event: WatchEvent) => boolean | Promise<boolean>,
+  ...signals: readonly (AbortSignal | undefined)[]
+): Promise<void> {
+  for await (const event of watch) if (await isAwaited(event)) return;
+  for (const signal of signals) signal?.throwIfAborted();
+  throw closedError();
+}
+
+/** The error for a watch that finished although none of its signals was aborted. */
+export function closedError(): ZklError {
+  return makeError({ code: 'CLIENT_CLOSED', message: 'The client was closed', outcome: 'rejected' });
+}
+
+/**
+ * Combines the caller's signal and timeout into one signal. Dispose of it after the wait.
+ *
+ * @param call - The name of the calling method, for error messages.
+ * @param path - The path that the caller waits for, which the `TimeoutError` names.
+ * @throws {@link BadArgumentsError} if an option is invalid or unknown.
+ */
+export function limitOf(
+  call: string,
+  path: string,
+  options: { readonly signal?: AbortSignal | undefined; readonly timeoutMs?: number | undefined },
+): JoinedSignal {
+  checkCallOptions(call, options, []);
+  const { signal, timeoutMs } = options;
+  if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs >= 0))
+    throw badArguments(`Invalid timeoutMs: ${show(timeoutMs)}`, 'Pass 0 or more milliseconds');
+  return new JoinedSignal([signal], timeoutMs, `Timed out after ${timeoutMs} ms while waiting for ${path}`);
+}
+
+/** Like `limitOf`, but allocates no signal in the common case that neither option is set. */
+export function limitIfAny(
+  call: string,
+  path: string,
+  options: { readonly signal?: AbortSignal | undefined; readonly timeoutMs?: number | undefined },
+): JoinedSignal | undefined {
+  if (options.signal !== undefined || options.timeoutMs !== undefined) return limitOf(call, path, options);
+  checkCallOptions(call, options, []);
+  return undefined;
+}
+
+/**
+ * Replaces an `ABORTED` error with the reason of the signal that caused it. Other errors are
+ * returned unchanged.
+ */
+export function reasonOf(error: unknown, ...signals: readonly (AbortSignal | undefined)[]): unknown {
+  if (!isZklError(error, 'ABORTED')) return error;
+  const ended = signals.find((signal) => signal?.aborted === true);
+  return ended === undefined ? error : ended.reason;
+}

@@ -1,0 +1,40 @@
+import { readFileSync, statSync } from 'node:fs';
+import { takeFromQuery } from '../../base/options/connection-string.js';
+import { badArguments, onlyKnown } from '../../base/options/validate.js';
+import { requireToken } from './token-source.js';
+
+/** Extracts `tokenFile` and `clearText` from a connection string, which never contains a token. */
+export function splitCredentials(text: string): { readonly rest: string; readonly credentials: unknown } {
+  const { rest, taken } = takeFromQuery(text, ['tokenFile', 'clearText']);
+  const word = taken?.['clearText'];
+  const clearText = word === 'true' || word === 'false' ? word === 'true' : word;
+  return { rest, credentials: taken && withTokenOfFile({ ...taken, clearText }) };
+}
+
+/** Replaces `tokenFile` with a `token` that reads the file. @throws {@link BadArgumentsError} */
+export function withTokenOfFile(credentials: unknown): unknown {
+  if (typeof credentials !== 'object' || credentials === null) return credentials;
+  onlyKnown('credentials', credentials, ['token', 'tokenFile', 'clearText']);
+  const { tokenFile, ...rest } = credentials as { tokenFile?: unknown; token?: unknown };
+  if (tokenFile === undefined) return rest;
+  if (rest.token !== undefined) throw badArguments('credentials has both token and tokenFile', 'Pass only one of them');
+  if (typeof tokenFile !== 'string')
+    throw badArguments('credentials.tokenFile is not a string', 'Pass the path of a file');
+  const first = readToken(tokenFile);
+  // A pipe can be read only once.
+  return { ...rest, token: statSync(tokenFile).isFile() ? () => readToken(tokenFile) : first };
+}
+
+function readToken(file: string): string {
+  let text: string;
+  try {
+    text = readFileSync(file, 'latin1');
+  } catch (error) {
+    throw badArguments(`The token file cannot be read: ${(error as Error).message}`, 'Pass the path of a file');
+  }
+  // A token is ASCII, so dropping the byte order mark and zero bytes also handles UTF-16 files.
+  return requireToken(
+    text.replace(/^(?:\xef\xbb\xbf|\xff\xfe|\xfe\xff)/, '').replaceAll('\0', ''),
+    `The content of ${file}`,
+  );
+}

@@ -1,0 +1,259 @@
+/**
+ * Turns failed attempts into the errors that applications see. The hard part is the outcome: a
+ * write is `rejected` only if none of its attempts can have been applied, and `unknown` otherwise.
+ * The message names the last failure and what to do about it.
+ */
+
+import type { Failed, Garbled, Refusal } from '../channel/channel.js';
+import { refusalText } from './refusal-text.js';
+import { makeError, type ZklError } from '../../base/api/zkl-error.js';
+import type { ErrorOutcome } from '../../base/api/error-code.js';
+import { create } from '@bufbuild/protobuf';
+import { ErrorDetailSchema, Outcome } from '@zkl/protocol/lean';
+import { ERROR_CODES } from '@zkl/wire';
+import type { CallContext } from './call-context.js';
+
+/** A failed attempt: the failure that the channel reported, or a timeout. */
+export type Failure = Failed | { readonly kind: 'slow' };
+
+/** A failure, and the address of the server on which it occurred. */
+export interface Problem {
+  readonly failure: Failure;
+  readonly address: string;
+}
+
+/** A call and its attempts so far. */
+export interface CallHistory {
+  readonly kind: 'read' | 'write';
+  readonly path: string | undefined;
+  /** The kind of the command, if the call is a write on a stream. */
+  readonly command?: string | undefined;
+  /** The server that the call is pinned to. */
+  readonly server?: number | undefined;
+  /** The chroot, which is removed from paths that the server reports. Default: none. */
+  readonly root?: string;
+  attempts: number;
+  /** Some attempt may have been applied, or may still be. */
+  unsettled: boolean;
+}
+
+/** The initial state of a read that has not been sent yet. */
+export function historyOfRead(path: string | undefined): CallHistory {
+  return { kind: 'read', path, attempts: 0, unsettled: false };
+}
+
+/**
+ * Errors that are reported immediately although a later call may succeed. The application first has
+ * to close something or upgrade, which it cannot do while the client retries silently.
+ * TOO_MANY_SESSIONS is also decided in the log, so a retry of the same write gets the same result.
+ */
+const TOLD_AT_ONCE: ReadonlySet<string> = new Set(['TOO_MANY_CONNECTIONS', 'TOO_MANY_SESSIONS', 'UNIMPLEMENTED']);
+
+/**
+ * Whether to report a failure as soon as all servers were tried, without waiting for the deadline.
+ *
+ * @param credentialsToo - Include refused credentials, because a new token has been tried too.
+ */
+export function isToldAtOnce(failure: Failure | undefined, credentialsToo = false): failure is Refusal {
+  const code = failure?.kind === 'refused' ? failure.detail?.code : undefined;
+  return TOLD_AT_ONCE.has(code ?? '') || (credentialsToo && code === 'CREDENTIALS_REFUSED');
+}
+
+/** A TLS failure has the form of a refusal, but is retried like an unreachable server. */
+export function isTlsFailure(failure: Failure | undefined): boolean {
+  return failure?.kind === 'refused' && failure.detail?.code === 'TLS_FAILED';
+}
+
+/** Temporary refusals by a working server, which any other server would give too. */
+const WAIT_CODES: ReadonlySet<string> = new Set(['THROTTLED', 'DISK_FULL', 'TOO_MANY_CLIENTS', 'TOO_MANY_REQUESTS']);
+
+/** Whether failing over would not help, so that the request should be retried after a backoff. */
+export function isOfAnyServer(code: string): boolean {
+  return WAIT_CODES.has(code) || code === 'OUT_OF_ORDER';
+}
+
+function outcomeOf(history: CallHistory): ErrorOutcome {
+  return history.kind === 'write' && history.unsettled ? 'unknown' : 'rejected';
+}
+
+/** The error for a server's refusal that is not retried. */
+export function refusalError(history: CallHistory, refusal: Refusal, address: string): ZklError {
+  const { detail } = refusal;
+  const code = detail === undefined || detail.code === '' ? 'PROTOCOL' : detail.code;
+  // A rejection that was ordered in the log under the write's number is the write's final result.
+  // Any other refusal says nothing about an earlier attempt whose response was lost.
+  const ordered = detail !== undefined && detail.zxid !== 0n && detail.outcome === Outcome.REJECTED;
+  const unknown = !ordered && (history.unsettled || detail?.outcome !== Outcome.REJECTED);
+  const path = detail !== undefined && detail.path !== '' ? withoutRoot(detail.path, history.root) : history.path;
+  const { message, hint } = refusalText(code, path, {
+    told: refusal.message,
+    hint: detail?.hint,
+    command: path === history.path ? history.command : undefined,
+    address,
+    root: history.root,
+  });
+  return makeError({
+    code,
+    message,
+    outcome: history.kind === 'write' && unknown ? 'unknown' : 'rejected',
+    retryable: detail?.retryable,
+    path,
+    zxid: detail !== undefined && detail.zxid !== 0n ? detail.zxid : undefined,
+    hint,
+    attempts: history.attempts,
+  });
+}
+
+function withoutRoot(path: string, root = ''): string {
+  return path.startsWith(root) ? path.slice(root.length) || '/' : path;
+}
+
+/** The error for a call that was meant for a cluster UUID which has been replaced. */
+export function replacedError(history: CallHistory): ZklError {
+  return makeError({
+    code: 'OTHER_HISTORY',
+    message: "The cluster's data were replaced during the call",
+    outcome: outcomeOf(history),
+    retryable: true,
+    path: history.path,
+    hint: 'Read the data again before you retry',
+    attempts: history.attempts,
+  });
+}
+
+/** The refusal for a server that has a different cluster UUID than the client. */
+export function otherHistoryRefusal(): Refusal {
+  return ownRefusal('OTHER_HISTORY', ERROR_CODES.OTHER_HISTORY.hint);
+}
+
+/** The refusal for a server that does not support this client's requests. */
+export function tooOldRefusal(): Refusal {
+  return ownRefusal('UNIMPLEMENTED', 'The servers are too old: upgrade servers before clients and web pages', false);
+}
+
+/** Builds a refusal that the client detected itself, in the format of a server's refusal. */
+export function ownRefusal(code: string, hint: string, retryable = true): Refusal {
+  const detail = create(ErrorDetailSchema, { code, outcome: Outcome.REJECTED, retryable, hint });
+  return { kind: 'refused', code: '', message: '', detail };
+}
+
+/** The error after too many invalid responses. */
+export function garbledError(history: CallHistory, failure: Garbled, address: string): ZklError {
+  return makeError({
+    code: 'PROTOCOL',
+    message: `${address} sent invalid responses: ${lowerFirst(failure.reason)}`,
+    outcome: outcomeOf(history),
+    path: history.path,
+    hint: 'Check that the endpoint is a zkl server, and check any proxy',
+    attempts: history.attempts,
+    cause: failure.cause,
+  });
+}
+
+/** The error for a call whose last attempt has failed. */
+export function failureError(history: CallHistory, failure: Failure, address: string): ZklError {
+  switch (failure.kind) {
+    case 'refused':
+      return refusalError(history, failure, address);
+    case 'garbled':
+      return garbledError(history, failure, address);
+    case 'lost':
+      return connectionLossError(history, failure, `${address} could not be reached`);
+    case 'slow':
+      return makeError({
+        code: 'TIMEOUT',
+        message: `${address} did not respond`,
+        outcome: outcomeOf(history),
+        retryable: true,
+        path: history.path,
+        attempts: history.attempts,
+      });
+  }
+}
+
+function connectionLossError(history: CallHistory, failure: Failure & { kind: 'lost' }, what: string): ZklError {
+  const { cause } = failure;
+  const why = cause instanceof Error && cause.message !== '' ? ` (${cause.message})` : '';
+  return makeError({
+    code: 'CONNECTION_LOSS',
+    message: `${what}: ${lowerFirst(failure.reason)}${why}`,
+    outcome: outcomeOf(history),
+    retryable: true,
+    path: history.path,
+    hint: 'Check the endpoints, and that the servers are running',
+    attempts: history.attempts,
+    cause,
+  });
+}
+
+/** The error for a call that was aborted, or whose client was closed. */
+export function interruptedError(
+  history: CallHistory,
+  context: Pick<CallContext, 'abortReason'>,
+  by: 'aborted' | 'closed',
+): ZklError {
+  return makeError({
+    code: by === 'aborted' ? 'ABORTED' : 'CLIENT_CLOSED',
+    message: by === 'aborted' ? 'The call was aborted' : 'The client was closed',
+    outcome: outcomeOf(history),
+    path: history.path,
+    attempts: history.attempts,
+    cause: by === 'aborted' ? context.abortReason : undefined,
+  });
+}
+
+/** The error for a call that does not fit into the client's queue. */
+export function overloadedError(history: CallHistory): ZklError {
+  return makeError({
+    code: 'CLIENT_OVERLOADED',
+    message: `Too many ${history.kind}s are queued in this client`,
+    outcome: 'rejected',
+    retryable: true,
+    path: history.path,
+    hint: 'Await earlier calls first',
+  });
+}
+
+/**
+ * The error for a call whose deadline has passed. It reports the last failure.
+ *
+ * @param last - The last failure of this call, or of the client's other calls if this one was never
+ *   sent.
+ */
+export function deadlineError(
+  history: CallHistory,
+  context: Pick<CallContext, 'timeoutMs'>,
+  last: Problem | undefined,
+): ZklError {
+  const within = `within ${context.timeoutMs} ms`;
+  const base = { outcome: outcomeOf(history), retryable: true, path: history.path, attempts: history.attempts };
+  if (last === undefined) {
+    const message =
+      history.server === undefined
+        ? `The call is still queued and was not sent ${within}`
+        : `The pinned server ${history.server} was not found ${within}`;
+    return makeError({ ...base, code: 'TIMEOUT', message });
+  }
+  const { failure, address } = last;
+  if (failure.kind === 'refused' && failure.detail !== undefined && failure.detail.code !== '') {
+    const { code, hint } = failure.detail;
+    const said = failure.message === '' ? code : failure.message;
+    // A server's own message includes advice, which the code's generic hint could contradict.
+    const advice = failure.message === '' ? hint : undefined;
+    return makeError({
+      ...base,
+      code,
+      message: `Not served ${within}; last error from ${address}: ${said}`,
+      hint: advice,
+    });
+  }
+  if (failure.kind === 'lost') {
+    return connectionLossError(history, failure, `No server responded ${within}; last tried ${address}`);
+  }
+  const cause = failure.kind === 'garbled' ? failure.cause : undefined;
+  return makeError({ ...base, code: 'TIMEOUT', message: `No response ${within}; last tried ${address}`, cause });
+}
+
+function lowerFirst(text: string): string {
+  return text.charAt(0).toLowerCase() + text.slice(1);
+}

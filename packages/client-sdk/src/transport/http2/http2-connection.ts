@@ -1,0 +1,72 @@
+import { connect, type ClientHttp2Session } from 'node:http2';
+import type { Duplex } from 'node:stream';
+import type { ChannelTarget } from '../channel/channel.js';
+import type { Call } from '../connection/call.js';
+import type { Connection, ConnectionEvents } from '../connection/connection.js';
+import { ResetPacer } from '../connection/reset-pacer.js';
+import { Http2Call } from './http2-call.js';
+
+/**
+ * The flow control windows of a stream and of the connection, in bytes. The default of 64 KiB would
+ * cost a round trip per 64 KiB.
+ */
+const STREAM_WINDOW_BYTES = 1_048_576;
+const SESSION_WINDOW_BYTES = 16_777_216;
+
+/** Sends a client's calls as HTTP/2 streams. It is ready once the server's settings arrive. */
+export class Http2Connection implements Connection {
+  readonly #session: ClientHttp2Session;
+  readonly #messageBytesMax: number;
+  readonly #events: ConnectionEvents;
+  readonly #pacer = new ResetPacer();
+
+  /** @param socket - May still be connecting. */
+  constructor(socket: Duplex, target: ChannelTarget, events: ConnectionEvents) {
+    const session = connect(target.url, {
+      settings: { enablePush: false, initialWindowSize: STREAM_WINDOW_BYTES },
+      createConnection: () => socket,
+    });
+    this.#session = session;
+    this.#messageBytesMax = target.messageBytesMax;
+    this.#events = events;
+    let cause: unknown;
+    session.once('remoteSettings', () => {
+      if (session.destroyed) return;
+      session.setLocalWindowSize(SESSION_WINDOW_BYTES);
+      events.onReady();
+    });
+    session.once('goaway', () => events.onGoing());
+    session.on('error', (error) => {
+      cause = error;
+    });
+    session.once('close', () => {
+      this.#pacer.close();
+      events.onClosed(false, cause);
+    });
+  }
+
+  start(call: Call): void {
+    try {
+      call.begin(new Http2Call(this.#session, call, this.#messageBytesMax, this.#pacer));
+    } catch (error) {
+      // The session was destroyed in this event loop iteration, and has not emitted 'close' yet.
+      queueMicrotask(() => call.fail('The connection was lost', error));
+    }
+  }
+
+  ping(): void {
+    if (this.#session.destroyed) return;
+    this.#session.ping((error) => {
+      if (error === null) this.#events.onAlive();
+    });
+  }
+
+  keepAlive(on: boolean): void {
+    if (on) this.#session.ref();
+    else this.#session.unref();
+  }
+
+  destroy(cause?: Error): void {
+    this.#session.destroy(cause);
+  }
+}

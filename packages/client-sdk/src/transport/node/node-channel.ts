@@ -1,0 +1,228 @@
+import { toBinary, type DescMessage, type DescMethodBiDiStreaming, type MessageShape } from '@bufbuild/protobuf';
+import { Socket } from 'node:net';
+import { ownRefusal } from '../errors/call-failure.js';
+import { decodeAnswer, ENDED, explained, garbled } from '../channel/call-results.js';
+import type {
+  CancelCall,
+  Channel,
+  ChannelStream,
+  ChannelTarget,
+  OpenChannel,
+  StreamEnd,
+  StreamListener,
+  UnaryMethod,
+  UnaryResult,
+} from '../channel/channel.js';
+import { DirectConnection } from '../direct/direct-connection.js';
+import { Http2Connection } from '../http2/http2-connection.js';
+import { Call } from '../connection/call.js';
+import { ClientTls } from './client-tls.js';
+import { closeAtEnd } from './close-at-end.js';
+import type { Connection, ConnectionEvents } from '../connection/connection.js';
+import { dialTo, hostOf, makeSocket, type Dial } from './dial.js';
+import { dialByName } from './dial-by-name.js';
+import { Probe } from './probe.js';
+import { TlsConnection } from './tls-connection.js';
+import { TlsMistake } from './tls-mistake.js';
+
+/** The timeouts for connecting, and then for the server's greeting, in milliseconds. */
+const CONNECT_TIMEOUT_MS = 5_000;
+const GREETING_TIMEOUT_MS = 1_500;
+/** How long to use HTTP/2 before retrying a direct connection, in milliseconds. */
+const FOREIGN_FOR_MS = 10_000;
+
+/**
+ * A {@link Channel} that uses one connection at a time, and opens it on demand.
+ *
+ * No request is sent before the server's greeting has arrived. A failure before then (connection
+ * refused, wrong protocol, a hanging server) is therefore known to have had no effect. An idle
+ * connection does not keep the process alive.
+ */
+class NodeChannel implements Channel {
+  readonly #token: ChannelTarget['token'];
+  readonly #makeConnection: (events: ConnectionEvents) => Connection;
+  readonly #fallback: NodeChannel | undefined;
+  /** All unfinished calls: those that wait for a connection, and those on any connection. */
+  readonly #calls = new Set<Call>();
+  /** The unfinished calls that keep the process alive. */
+  readonly #needed = new Set<Call>();
+  readonly #probe = new Probe();
+  /** The connection for new calls, once it is ready. */
+  #connection: Connection | undefined;
+  #isReady = false;
+  #isClosed = false;
+  #foreignUntilMs = 0;
+  #foreignInARow = 0;
+
+  /** @param fallback - Takes over the calls if the peer does not speak this channel's protocol. */
+  constructor(target: ChannelTarget, makeConnection: (events: ConnectionEvents) => Connection, fallback?: NodeChannel) {
+    this.#token = target.token;
+    this.#makeConnection = makeConnection;
+    this.#fallback = fallback;
+  }
+
+  unary<I extends DescMessage, O extends DescMessage>(
+    method: UnaryMethod<I, O>,
+    request: MessageShape<I>,
+    timeoutMs: number | undefined,
+    onResult: (result: UnaryResult<MessageShape<O>>) => void,
+  ): CancelCall {
+    let reply: Uint8Array | undefined;
+    const onEnd = (end: StreamEnd): void => {
+      if (end !== ENDED) onResult(end.kind === 'unimplemented' ? explained(end) : end);
+      else onResult(reply === undefined ? garbled('The reply has no message') : decodeAnswer(method.output, reply));
+    };
+    const call = new Call(
+      method,
+      { onMessage: (bytes) => (reply = bytes), onDrain: () => undefined, onEnd },
+      timeoutMs,
+    );
+    call.send(toBinary(method.input, request));
+    call.end();
+    this.#startWithToken(call);
+    return () => call.close();
+  }
+
+  openStream(method: DescMethodBiDiStreaming, listener: StreamListener): ChannelStream {
+    const call = new Call(method, listener);
+    this.#startWithToken(call);
+    return call;
+  }
+
+  get aliveAtMs(): number {
+    return Math.max(this.#probe.aliveAtMs, this.#fallback?.aliveAtMs ?? 0);
+  }
+
+  probe(timeoutMs: number): void {
+    this.#fallback?.probe(timeoutMs);
+    const connection = this.#connection;
+    if (connection === undefined || !this.#isReady || this.#probe.isUnderWay) return;
+    this.#probe.begin(timeoutMs, () => connection.destroy(new Error('The server does not respond to pings')));
+    connection.ping();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#fallback?.close();
+    this.#connection?.destroy();
+    this.#abandon();
+    for (const call of [...this.#calls]) call.fail('The client was closed');
+  }
+
+  #startWithToken(call: Call): void {
+    if (this.#token === undefined) return this.#start(call);
+    void this.#token().then((token) => {
+      if (typeof token !== 'string') return call.onEnd(token);
+      call.token = token;
+      if (!call.isOver) this.#start(call);
+    });
+  }
+
+  #start(call: Call): void {
+    if (this.#isClosed) return queueMicrotask(() => call.fail('The client was closed'));
+    if (this.#fallback !== undefined && performance.now() < this.#foreignUntilMs) return this.#fallback.#start(call);
+    this.#calls.add(call);
+    call.onChange = () => this.#onChange(call);
+    this.#onChange(call);
+    if (this.#connection === undefined) this.#connect();
+    else if (this.#isReady) this.#connection.start(call);
+  }
+
+  #onChange(call: Call): void {
+    const wasNeeded = this.#needed.size > 0;
+    if (call.isOver) this.#calls.delete(call);
+    if (call.isNeeded) this.#needed.add(call);
+    else this.#needed.delete(call);
+    if (wasNeeded !== this.#needed.size > 0) this.#connection?.keepAlive(!wasNeeded);
+  }
+
+  #connect(): void {
+    const within = (timeoutMs: number, what: string): NodeJS.Timeout =>
+      setTimeout(() => connection.destroy(new Error(`No ${what} within ${timeoutMs} ms`)), timeoutMs).unref();
+    let timer = within(CONNECT_TIMEOUT_MS, 'connection');
+    const connection: Connection = this.#makeConnection({
+      onConnected: (timeoutMs = GREETING_TIMEOUT_MS) => {
+        clearTimeout(timer);
+        timer = within(timeoutMs, 'greeting');
+      },
+      onReady: () => {
+        clearTimeout(timer);
+        if (this.#connection === connection) this.#onReady(connection);
+      },
+      onGoing: () => {
+        if (this.#connection === connection && this.#isReady) this.#abandon();
+      },
+      onAlive: () => this.#probe.alive(),
+      onClosed: (isForeign, cause) => {
+        clearTimeout(timer);
+        if (this.#connection === connection) this.#onClosed(isForeign, cause);
+      },
+    });
+    this.#connection = connection;
+    connection.open?.();
+  }
+
+  #onReady(connection: Connection): void {
+    this.#isReady = true;
+    this.#foreignInARow = 0;
+    connection.keepAlive(this.#needed.size > 0);
+    for (const call of this.#waiting()) connection.start(call);
+  }
+
+  /** Fails the calls that were waiting for the connection. It fails its started calls itself. */
+  #onClosed(isForeign: boolean, cause: unknown): void {
+    this.#abandon();
+    if (cause instanceof TlsMistake) {
+      for (const call of this.#waiting()) call.onEnd(ownRefusal('TLS_FAILED', cause.message));
+      return;
+    }
+    if (!isForeign || this.#fallback === undefined) {
+      for (const call of this.#waiting()) call.fail('No connection could be made', cause);
+      return;
+    }
+    this.#foreignInARow += 1;
+    // A single occurrence may just be a server that was shutting down.
+    if (this.#foreignInARow > 1) this.#foreignUntilMs = performance.now() + FOREIGN_FOR_MS;
+    for (const call of this.#waiting()) {
+      this.#calls.delete(call);
+      this.#needed.delete(call);
+      this.#fallback.#start(call);
+    }
+  }
+
+  /** Stops using the connection for new calls. Calls in flight may still finish. */
+  #abandon(): void {
+    this.#probe.end();
+    this.#connection = undefined;
+    this.#isReady = false;
+  }
+
+  #waiting(): Call[] {
+    return [...this.#calls].filter((call) => !call.hasBegun);
+  }
+}
+
+/**
+ * Creates channels for Node.js. They use direct connections, which cost half as much as HTTP/2, and
+ * fall back to HTTP/2 if the peer does not support them, as with an HTTP proxy.
+ *
+ * @param dial - Opens the connection to a server. Default: TCP.
+ * @param tls - The TLS configuration. Default: the defaults of Node.js.
+ */
+export function nodeChannels(dial?: Dial, tls = new ClientTls({})): OpenChannel {
+  const dialDirect = dial ?? dialByName(makeSocket);
+  const dialPlain = dial ?? dialByName(() => new Socket());
+  return (target) => {
+    const url = new URL(target.url);
+    const plain = () => closeAtEnd(dialTo(dialPlain, url));
+    if (url.protocol === 'https:')
+      return new NodeChannel(target, (events) => new TlsConnection(plain(), () => tls.to(hostOf(url)), target, events));
+    const http2 = new NodeChannel(target, (events) => new Http2Connection(plain(), target, events));
+    const { messageBytesMax } = target;
+    return new NodeChannel(
+      target,
+      (events) => new DirectConnection(dialTo(dialDirect, url), messageBytesMax, events),
+      http2,
+    );
+  };
+}
