@@ -2,8 +2,8 @@ import { PassThrough } from 'node:stream';
 import { startTestCluster } from '@zkl/testing';
 import { expect, it } from 'vitest';
 import { Output } from '../../packages/cli/src/output/output.js';
-import type { Context } from '../../packages/cli/src/commands/context.js';
-import { sessionCommands } from '../../packages/cli/src/commands/session-commands.js';
+import type { Context } from '../../packages/cli/src/framework/context.js';
+import { sessionCommands } from '../../packages/cli/src/commands/cluster/session-commands.js';
 
 it('shows the status of all servers if only one can be reached', async () => {
   await using cluster = await startTestCluster({ timeoutMs: 60_000 });

@@ -6,11 +6,11 @@
 
 import { statSync } from 'node:fs';
 import manifest from '../package.json' with { type: 'json' };
-import { ACCESS_FILES, accessOf } from './commands/access.js';
+import { ACCESS_FILES, accessOf } from './framework/access.js';
 import { commandTable } from './commands/table.js';
-import { Connection, type Settings } from './commands/context.js';
-import { Interruptions } from './commands/interruptions.js';
-import { type GlobalOptions, parseInvocation } from './commands/program.js';
+import { Connection, type Settings } from './framework/context.js';
+import { Interruptions } from './framework/interruptions.js';
+import { type GlobalOptions, parseInvocation } from './framework/program.js';
 import { answerRequest } from './completion/answer-request.js';
 import { COMPLETE_COMMAND } from './completion/scripts.js';
 import { checkArguments } from './input/check-arguments.js';
@@ -19,7 +19,7 @@ import { Output } from './output/output.js';
 import { wantsColors } from './output/style.js';
 import { historyPath } from './shell/history-file.js';
 import { runCommand } from './shell/run-invocation.js';
-import { showError } from './shell/show-error.js';
+import { showError } from './output/show-error.js';
 import { runShell } from './shell/shell.js';
 
 /** The parts of `process` that the command line uses. */

@@ -9,16 +9,16 @@ import { CLUSTER_FILE, readClusterFile } from '../../../packages/cli/src/cluster
 import { ClusterError } from '../../../packages/cli/src/cluster/errors.js';
 import { parseLinuxStat } from '../../../packages/cli/src/cluster/process-identity.js';
 import { parseLogLine } from '../../../packages/cli/src/cluster/server-log.js';
-import * as parsers from '../../../packages/cli/src/commands/option-parsers.js';
-import { parseInvocation } from '../../../packages/cli/src/commands/program.js';
+import * as parsers from '../../../packages/cli/src/framework/option-parsers.js';
+import { parseInvocation } from '../../../packages/cli/src/framework/program.js';
 import { commandTable } from '../../../packages/cli/src/commands/table.js';
-import { readArguments, readLines } from '../../../packages/cli/src/commands/transaction/transaction-text.js';
+import { readArguments, readLines } from '../../../packages/cli/src/framework/transaction-text.js';
 import { roleOf } from '../../../packages/cli/src/completion/word-role.js';
 import { UsageError } from '../../../packages/cli/src/output/explain-error.js';
 import { loadHistory } from '../../../packages/cli/src/shell/history-file.js';
-import { continueWord, splitWords } from '../../../packages/cli/src/shell/split-words.js';
+import { continueWord, splitWords } from '../../../packages/cli/src/input/split-words.js';
 import { requirePath } from '../../../packages/client-sdk/src/base/options/path.js';
-import { decodeText } from '../../../packages/cli/src/input/decode-text.js';
+import { decodeText } from '../../../packages/cli/src/base/decode-text.js';
 import { textLines } from '../../../packages/cli/src/input/text-lines.js';
 import { resolveOptions } from '../../../packages/client-sdk/src/engine/shared/resolve-options.js';
 import { parseEndpoint } from '../../../packages/client-sdk/src/base/options/endpoint-address.js';
@@ -244,7 +244,7 @@ const VALUES: readonly ((text: string) => unknown)[] = [
 
 const values: FuzzTarget = {
   name: 'cli-values',
-  covers: ['packages/cli/src/commands/option-parsers.ts'],
+  covers: ['packages/cli/src/framework/option-parsers.ts'],
   valid: fc
     .tuple(
       fc.nat(VALUES.length - 1),

@@ -3,7 +3,7 @@ import { newestList, voterIdsOf } from './member-list.js';
 import { type LogLine, readLogTail } from './server-log.js';
 import type { ProcessCluster } from './process-cluster.js';
 import { nextLogStart } from './server-process.js';
-import { epochOf, formatZxid } from '../output/zxid.js';
+import { epochOf, formatZxid } from '../base/zxid.js';
 import { waitUntil, type WaitingOptions } from './wait-until.js';
 
 /** How long a restarted server that completes a majority may take to serve, in milliseconds. */

@@ -1,7 +1,7 @@
 import { open, readFile, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { z } from 'zod';
-import { decodeText } from '../input/decode-text.js';
+import { decodeText } from '../base/decode-text.js';
 import { ClusterError } from './errors.js';
 import { folderIdentitySchema } from './folder-identity.js';
 

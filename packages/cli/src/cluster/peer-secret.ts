@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { decodeText } from '../input/decode-text.js';
+import { decodeText } from '../base/decode-text.js';
 import type { ClusterFile } from './cluster-file.js';
 
 /** Relative to the cluster directory: for a cluster without TLS, and for one with it. */

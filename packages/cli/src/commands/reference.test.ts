@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { FENCING_TOKEN_VARIABLE } from './held-command.js';
+import { FENCING_TOKEN_VARIABLE } from './locks/held-command.js';
 import { COMPLETION_TIMEOUT_MS, NAMES_MAX } from '../completion/candidate.js';
 import { wrap } from '../output/wrap.js';
-import { ACCESS_FILES } from './access.js';
-import { usageOf } from './help-command.js';
-import type { CommandSpec } from './command.js';
+import { ACCESS_FILES } from '../framework/access.js';
+import { usageOf } from '../framework/help-command.js';
+import type { CommandSpec } from '../framework/command.js';
 import { commandTable } from './table.js';
 
 /** Text of pages wraps there. */

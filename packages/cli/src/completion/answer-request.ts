@@ -1,7 +1,7 @@
 import { homedir } from 'node:os';
 import type { Client } from '@zkl/client-sdk';
-import type { CommandSpec } from '../commands/command.js';
-import { continueWord, type Escapes, splitAtCursor, splitWords, type Word } from '../shell/split-words.js';
+import type { CommandSpec } from '../framework/command.js';
+import { continueWord, type Escapes, splitAtCursor, splitWords, type Word } from '../input/split-words.js';
 import type { Candidate } from './candidate.js';
 import { findCandidates, localType } from './find-candidates.js';
 import { roleOf, scanWords, type WordRole } from './word-role.js';

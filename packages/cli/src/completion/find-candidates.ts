@@ -1,6 +1,6 @@
 import type { Client } from '@zkl/client-sdk';
 import { joinSignals, onAbort } from '@zkl/client-sdk/signals';
-import type { ValueType } from '../commands/command.js';
+import type { ValueType } from '../framework/command.js';
 import { showName } from '../output/bytes.js';
 import { type Candidate, COMPLETION_TIMEOUT_MS } from './candidate.js';
 import { filesWith } from './local-files.js';

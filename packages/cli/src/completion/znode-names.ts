@@ -1,5 +1,5 @@
 import type { Child, Client } from '@zkl/client-sdk';
-import { joinPath } from '../commands/znode-paths.js';
+import { joinPath } from '../framework/znode-paths.js';
 import { type Candidate, commonPrefix, NAMES_MAX } from './candidate.js';
 
 /** The highest character that a name may contain. */

@@ -4,11 +4,11 @@ import { killLeader } from '../cluster/failover.js';
 import { compareDigests } from '@zkl/client-sdk/inspect';
 import type { ProcessCluster } from '../cluster/process-cluster.js';
 import { waitUntil } from '../cluster/wait-until.js';
-import { describeEvent } from '../commands/cluster-fault-commands.js';
-import { rowOf } from '../commands/cluster-commands.js';
+import { describeEvent } from '../commands/cluster/cluster-fault-commands.js';
+import { rowOf } from '../commands/cluster/cluster-commands.js';
 import { formatCluster } from '../output/cluster-table.js';
 import type { Style } from '../output/style.js';
-import { epochOf, formatZxid } from '../output/zxid.js';
+import { epochOf, formatZxid } from '../base/zxid.js';
 import type { Narrator } from './narrator.js';
 import { audit, WriteLoad } from './write-load.js';
 

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { UsageError } from '../output/explain-error.js';
-import { decoderOf } from './decode-text.js';
+import { decoderOf } from '../base/decode-text.js';
 
 /** On Linux, this file has the raw bytes of the process's arguments. */
 const OWN_COMMAND_LINE = '/proc/self/cmdline';

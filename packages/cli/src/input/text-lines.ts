@@ -1,6 +1,6 @@
 import { TextDecoder } from 'node:util';
 import { UsageError } from '../output/explain-error.js';
-import { BEGINNING_BYTES, beginningOf, decoderOf, type Encoding } from './decode-text.js';
+import { BEGINNING_BYTES, beginningOf, decoderOf, type Encoding } from '../base/decode-text.js';
 
 /** One line of text, without its line terminator. */
 export interface TextLine {

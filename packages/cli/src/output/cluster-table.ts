@@ -8,7 +8,7 @@ import type { JsonObject } from './output.js';
 import type { Style } from './style.js';
 import { formatTable } from './table.js';
 import { wrap } from './wrap.js';
-import { counterOf, epochOf, formatZxid, hexZxid } from './zxid.js';
+import { counterOf, epochOf, formatZxid, hexZxid } from '../base/zxid.js';
 
 const head = ['id', 'address', 'pid', 'role', 'member', 'epoch', 'logged', 'committed', 'applied', 'digest', 'lag'];
 

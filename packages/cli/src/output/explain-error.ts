@@ -3,7 +3,7 @@ import { ClusterError } from '../cluster/errors.js';
 import { showLines } from './bytes.js';
 import type { JsonObject } from './output.js';
 import type { Style } from './style.js';
-import { formatZxid, hexZxid } from './zxid.js';
+import { formatZxid, hexZxid } from '../base/zxid.js';
 
 /**
  * Exit codes. An unknown outcome has its own code, 3, because a script must not blindly retry a

@@ -4,7 +4,7 @@ import type { JsonObject } from './output.js';
 import type { Style } from './style.js';
 import { formatTable } from './table.js';
 import { wrap } from './wrap.js';
-import { hexZxid } from './zxid.js';
+import { hexZxid } from '../base/zxid.js';
 
 const head = ['id', 'address', 'role', 'counts', 'lag'];
 const NO_LEADER_ADVICE = 'start a majority of the voters, or restore the cluster if they are lost';

@@ -5,7 +5,7 @@ import { formatFacts, jsonFacts } from './facts.js';
 import { Output } from './output.js';
 import { createStyle, wantsColors } from './style.js';
 import { formatTable } from './table.js';
-import { formatZxid } from './zxid.js';
+import { formatZxid } from '../base/zxid.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const plain = createStyle(false);

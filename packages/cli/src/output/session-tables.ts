@@ -3,7 +3,7 @@ import { jsonValue, showName, showValue } from './bytes.js';
 import type { JsonObject } from './output.js';
 import type { Style } from './style.js';
 import { formatTable } from './table.js';
-import { hexZxid } from './zxid.js';
+import { hexZxid } from '../base/zxid.js';
 
 /** The table shows only the length of longer data. */
 const DATA_BYTES_SHOWN = 40;

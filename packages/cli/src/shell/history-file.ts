@@ -2,7 +2,7 @@ import { chmod, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { TextDecoder } from 'node:util';
-import { decodeText } from '../input/decode-text.js';
+import { decodeText } from '../base/decode-text.js';
 
 /** The number of lines that the history file keeps, and the maximum length of a line. */
 export const HISTORY_LINES_MAX = 1_000;

@@ -1,8 +1,8 @@
-import type { CommandSpec } from '../commands/command.js';
-import type { Context } from '../commands/context.js';
-import { resolvePaths } from '../commands/znode-paths.js';
+import type { CommandSpec } from '../framework/command.js';
+import type { Context } from '../framework/context.js';
+import { resolvePaths } from '../framework/znode-paths.js';
 import { EXIT_OK } from '../output/explain-error.js';
-import { showError } from './show-error.js';
+import { showError } from '../output/show-error.js';
 
 /** Runs a command and shows its error if it fails. Never throws. @returns The exit code. */
 export async function runCommand(

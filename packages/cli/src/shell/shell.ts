@@ -1,6 +1,6 @@
-import type { CommandSpec } from '../commands/command.js';
-import type { Connection, Context, ShellControl, WorkingDirectory } from '../commands/context.js';
-import { type Invocation, parseInvocation } from '../commands/program.js';
+import type { CommandSpec } from '../framework/command.js';
+import type { Connection, Context, ShellControl, WorkingDirectory } from '../framework/context.js';
+import { type Invocation, parseInvocation } from '../framework/program.js';
 import { requireText } from '../input/text-lines.js';
 import { showName } from '../output/bytes.js';
 import { EXIT_FAILED, EXIT_INTERRUPTED, EXIT_OK, EXIT_UNKNOWN, UsageError } from '../output/explain-error.js';
@@ -9,12 +9,12 @@ import { showNotes } from '../transfer/report.js';
 import { AbovePrompt } from './above-prompt.js';
 import { complete } from './complete.js';
 import { appendHistory, HISTORY_LINES_MAX, loadHistory } from './history-file.js';
-import { Jobs } from './jobs.js';
+import { Jobs } from '../framework/jobs.js';
 import { PipedLines } from './piped-lines.js';
 import { isUp } from './pinned-server.js';
 import { runCommand } from './run-invocation.js';
-import { showError } from './show-error.js';
-import { quotingNotes, splitWords } from './split-words.js';
+import { showError } from '../output/show-error.js';
+import { quotingNotes, splitWords } from '../input/split-words.js';
 import { TypedLines } from './typed-lines.js';
 
 /** Options of {@link runShell}. */

@@ -1,6 +1,6 @@
 import type { TextDecoder } from 'node:util';
 import type { Token } from 'stream-json/core/parser.js';
-import { BEGINNING_BYTES, beginningOf, decoderOf } from '../input/decode-text.js';
+import { BEGINNING_BYTES, beginningOf, decoderOf } from '../base/decode-text.js';
 
 export type { Token };
 

@@ -1,7 +1,7 @@
 import { existsSync, opendirSync, readFileSync, realpathSync, type Stats, statSync } from 'node:fs';
 import { isAbsolute, join, relative, sep } from 'node:path';
 import { findPathProblem } from '@zkl/client-sdk/inspect';
-import { decodeIfText, invisibleBytesOf } from '../input/decode-text.js';
+import { decodeIfText, invisibleBytesOf } from '../base/decode-text.js';
 import { type Entry, forEachItem, toAbsolute, type Tree } from './entry.js';
 import { invalidInput } from './errors.js';
 import { spooled } from './spool.js';

@@ -1,8 +1,8 @@
 import { findPathProblem } from '@zkl/client-sdk/inspect';
-import { callOptions, type Context } from '../commands/context.js';
+import { callOptions, type Context } from '../framework/context.js';
 import { showName } from '../output/bytes.js';
 import { CommandError, missingZnodeHint, UsageError } from '../output/explain-error.js';
-import { hexZxid } from '../output/zxid.js';
+import { hexZxid } from '../base/zxid.js';
 import { type Entry, toAbsolute } from './entry.js';
 import { Examples, progress } from './report.js';
 import { readSnapshot, type Snapshot, type SnapshotOptions } from './snapshot.js';

@@ -1,5 +1,5 @@
 import { type Client, isZklError } from '@zkl/client-sdk';
-import { answer, callOptions, type Context } from '../commands/context.js';
+import { answer, callOptions, type Context } from '../framework/context.js';
 import { CommandError, EXIT_OK, EXIT_UNKNOWN, explainError, NO_EFFECT } from '../output/explain-error.js';
 import type { JsonObject } from '../output/output.js';
 import { countOf } from '../output/stat.js';

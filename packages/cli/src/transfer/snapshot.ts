@@ -10,7 +10,7 @@ import { type CallOptions, type ChangeEvent, type Client, isZklError, type Stat,
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { CommandError, UsageError } from '../output/explain-error.js';
 import { countOf } from '../output/stat.js';
-import { hexZxid } from '../output/zxid.js';
+import { hexZxid } from '../base/zxid.js';
 import { type Entry, parentOf, toAbsolute, toRelative, type Tree } from './entry.js';
 import { type Spool, spooled } from './spool.js';
 import { walk } from './walk.js';

@@ -1,6 +1,6 @@
 import { type CallOptions, type Client, isZklError, type Transaction } from '@zkl/client-sdk';
 import { CommandError } from '../output/explain-error.js';
-import { hexZxid } from '../output/zxid.js';
+import { hexZxid } from '../base/zxid.js';
 import type { Step } from './plan.js';
 
 /** The limits on one transaction, with room for its header. Comparisons count as operations. */

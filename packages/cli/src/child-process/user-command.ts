@@ -1,0 +1,110 @@
+import { once } from 'node:events';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Output } from '../output/output.js';
+import { CommandError, EXIT_FAILED } from '../output/explain-error.js';
+import type { Interruptions } from '../framework/interruptions.js';
+import { type CommandEnd, GuardedCommand } from './guarded-command.js';
+
+/** A terminal sends these signals to its whole foreground process group. */
+const BY_TERMINAL: ReadonlySet<string> = new Set(['SIGINT', 'SIGQUIT']);
+
+/** How long the shell waits for a command's remaining output after it exits, in milliseconds. */
+const LAST_OUTPUT_MS = 200;
+
+/** Options of {@link runUserCommand}. */
+export interface UserCommandOptions {
+  readonly output: Output;
+  /** Sends SIGINT to the command when aborted. Used if `interruptions` is not given. */
+  readonly signal: AbortSignal;
+  /** The termination signals to forward to the command. */
+  readonly interruptions?: Interruptions | undefined;
+  readonly isInShell: boolean;
+  /** Added to this process's environment. A variable set to undefined is removed. */
+  readonly variables: Readonly<Record<string, string | undefined>>;
+  /** The command's standard input. Default: inherited, or empty in the shell. */
+  readonly input?: Uint8Array | string | undefined;
+  /** Called once the command has been spawned. */
+  readonly onStart?: (command: GuardedCommand) => void;
+}
+
+/**
+ * Runs a user's command until it and all processes that it started have exited. The arguments are
+ * passed directly, without a shell. Termination signals (Ctrl-C, `kill`, a closed terminal) are
+ * forwarded to all these processes, which decide when to exit. They never outlive this process.
+ *
+ * @throws CommandError `COMMAND_NOT_STARTED`
+ */
+export async function runUserCommand(words: readonly string[], options: UserCommandOptions): Promise<CommandEnd> {
+  const { output, interruptions, signal, isInShell } = options;
+  // A separate process session identifies the command's descendants most reliably. But it has no
+  // controlling terminal, so a command that inherits the terminal stays in our session and group.
+  const hasGroup = isInShell || !process.stdin.isTTY;
+  // A closed standard output makes `zkl` exit early with this code, which cuts the job short. The
+  // result of `main` replaces it.
+  process.exitCode = EXIT_FAILED;
+  const command = start(words, options, hasGroup);
+  const relay = (name: NodeJS.Signals): void => command.kill(name, !hasGroup && BY_TERMINAL.has(name));
+  const onInterrupt = (): void => command.kill('SIGINT');
+  const stopRelaying = interruptions?.relayTo(relay);
+  if (interruptions === undefined) signal.addEventListener('abort', onInterrupt, { once: true });
+  try {
+    const ended = command.wait((pids) =>
+      output.note(
+        output.style.quiet(`the command has exited; waiting for the processes that it started: ${pids.join(', ')}`),
+      ),
+    );
+    const closed = once(command.child, 'close');
+    closed.catch(() => undefined);
+    options.onStart?.(command);
+    if (signal.aborted) onInterrupt();
+    const end = await ended;
+    // A daemon may keep the output pipe open, so limit the wait for `close`.
+    if (command.child.stdout) await Promise.race([closed, delay(LAST_OUTPUT_MS)]);
+    return end;
+  } catch (error) {
+    throw notStarted(words, error);
+  } finally {
+    stopRelaying?.();
+    signal.removeEventListener('abort', onInterrupt);
+  }
+}
+
+function start(
+  words: readonly string[],
+  { output, isInShell, variables, input }: UserCommandOptions,
+  hasGroup: boolean,
+): GuardedCommand {
+  const [name = '', ...args] = words;
+  // The zkl shell needs stdin for its own commands. With --json, stdout is reserved for JSON, so
+  // the command's output goes to stderr.
+  const own = isInShell ? 'ignore' : 'inherit';
+  const isAside = isInShell && input !== undefined && !output.json;
+  try {
+    const command = new GuardedCommand(name, args, {
+      stdio: [
+        input === undefined ? own : 'pipe',
+        isAside ? 'pipe' : output.json ? 2 : 'inherit',
+        isAside ? 'pipe' : 'inherit',
+      ],
+      env: { ...process.env, ...variables },
+      detached: hasGroup,
+    });
+    const { stdin, stdout, stderr } = command.child;
+    // Ignore EPIPE: the command does not have to read its input.
+    stdin?.on('error', () => undefined);
+    stdin?.end(input);
+    for (const stream of [stdout, stderr]) stream?.on('data', (chunk: Uint8Array) => output.raw(chunk));
+    return command;
+  } catch (error) {
+    throw notStarted(words, error);
+  }
+}
+
+function notStarted(words: readonly string[], error: unknown): CommandError {
+  const reason = error instanceof Error ? error.message : String(error);
+  return new CommandError(
+    'COMMAND_NOT_STARTED',
+    `${words.join(' ')}: ${reason}`,
+    'Check that the command is spelled correctly and is installed.',
+  );
+}

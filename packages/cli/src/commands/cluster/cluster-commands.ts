@@ -1,0 +1,186 @@
+import { CLUSTER_SIZE_MAX } from '../../cluster/cluster-file.js';
+import type { MemberStatus } from '../../cluster/member-status.js';
+import type { ProcessCluster } from '../../cluster/process-cluster.js';
+import { sizeOf } from '../../cluster/exit-meaning.js';
+import { followLog, readLogTail } from '../../cluster/server-log.js';
+import { startProcessCluster } from '../../cluster/start-process-cluster.js';
+import type { ServerRow } from '../../output/server-row.js';
+import type { CommandSpec } from '../../framework/command.js';
+import { consoleHint } from './console-command.js';
+import type { Context } from '../../framework/context.js';
+import { showMembers, unpinFrom } from './member-commands.js';
+import { integerIn, serverId } from '../../framework/option-parsers.js';
+import { showRows } from './session-commands.js';
+
+/** A row of the table for one member. */
+export function rowOf({ id, address, pid, status, memberList, process, error }: MemberStatus): ServerRow {
+  const absence = process === 'running' ? error : process;
+  return { id, address, pid: status ? pid : undefined, status, memberList, absence: status ? undefined : absence };
+}
+
+/** The commands that run a cluster's processes on this machine. */
+export const clusterCommands: readonly CommandSpec[] = [
+  {
+    name: 'cluster start',
+    summary: 'start a local cluster, with one process per server',
+    teaches:
+      'Each server has its own data directory and listens on one port. The command waits until ' +
+      'the servers have elected a leader and are serving. They keep running after you close the ' +
+      'terminal. A stopped cluster restarts with its existing data. The cluster directory gets a ' +
+      '.gitignore, unless it is one that you also use for other files.',
+    examples: ['cluster start --size 5', 'cluster start --size 3 --port-base 7001', 'cluster start --tls'],
+    options: [
+      {
+        flags: '--size <n>',
+        summary: `number of servers: 1 to ${CLUSTER_SIZE_MAX} (default: 3)`,
+        parse: integerIn('--size', 1, CLUSTER_SIZE_MAX),
+      },
+      {
+        flags: '--port-base <port>',
+        summary: 'port of server 1; the others use the next ports (default: any free ports)',
+        parse: integerIn('--port-base', 1, 65_535),
+      },
+      { flags: '--config <file>', type: 'file', summary: 'zkl-server configuration file for all servers' },
+      { flags: '--tls', summary: 'require TLS: creates certificates and a policy; later commands authenticate as ops' },
+      { flags: '--zookeeper', summary: 'also serve ZooKeeper clients, on the same ports' },
+    ],
+    run: start,
+  },
+  {
+    name: 'cluster status',
+    summary: 'show every server and its process, including servers that are down',
+    examples: ['cluster status'],
+    run: async (context) => {
+      await using cluster = await context.connection.cluster();
+      showRows(context.output, 'cluster status', (await cluster.status()).map(rowOf));
+      noteOrigin(context, cluster);
+    },
+  },
+  {
+    name: 'cluster resize',
+    args: '<size>',
+    summary: 'add or remove servers while the cluster serves',
+    teaches:
+      'A new server joins as an observer, receives the data from the leader, and is promoted ' +
+      'when that makes the number of voters odd. Shrinking removes the servers with the highest ' +
+      'ids, stops them and deletes their data. Sessions, locks and watches continue. Servers ' +
+      'that are down are started. If the command is interrupted, run it again, with any size.',
+    examples: ['cluster resize 5', 'cluster resize 3'],
+    isWrite: true,
+    unknownHint: 'Run `cluster resize` again, with any size.',
+    run: resize,
+  },
+  {
+    name: 'cluster stop',
+    summary: 'stop all servers gracefully, and keep their data',
+    examples: ['cluster stop', 'cluster stop --force'],
+    options: [{ flags: '--force', summary: 'kill them immediately (kill -9)' }],
+    run: async (context, _, options) => {
+      await using cluster = await context.connection.cluster();
+      const stopped = await cluster.stop({ force: options.force === true });
+      context.output.answer({ command: 'cluster stop', stopped, folder: cluster.folder }, () =>
+        stopped.length === 0
+          ? 'no server was running'
+          : `stopped server ${stopped.join(', ')}; the data is kept in ${cluster.folder}`,
+      );
+      noteOrigin(context, cluster);
+    },
+  },
+  {
+    name: 'cluster destroy',
+    summary: 'stop all servers and remove their data',
+    examples: ['cluster destroy'],
+    run: async (context) => {
+      await using cluster = await context.connection.cluster();
+      await cluster.destroy();
+      await context.connection.reset();
+      context.output.answer(
+        { command: 'cluster destroy', folder: cluster.folder },
+        () => `removed the cluster in ${cluster.folder}`,
+      );
+    },
+  },
+  {
+    name: 'cluster logs',
+    args: '<server>',
+    summary: "show a server's log",
+    examples: ['cluster logs 2', 'cluster logs 2 --lines 200', 'cluster logs 2 --follow'],
+    argTypes: ['server'],
+    options: [
+      { flags: '--lines <n>', summary: 'number of lines (default: 40)', parse: integerIn('--lines', 1, 100_000) },
+      { flags: '--follow', summary: 'keep printing new lines until Ctrl-C' },
+    ],
+    run: logs,
+  },
+];
+
+/** If the directory is a copy, tells the user which cluster owns the running servers. */
+function noteOrigin({ output }: Context, { origin }: ProcessCluster): void {
+  if (!origin) return;
+  const servers =
+    origin.pids.length === 0 ? '' : `; the servers with pids ${origin.pids.join(', ')} belong to the original`;
+  output.note(`this directory is a copy of the cluster in ${origin.path}${servers}`);
+}
+
+async function start(
+  context: Context,
+  _: readonly string[],
+  options: Readonly<Record<string, unknown>>,
+): Promise<void> {
+  const { connection, output, signal } = context;
+  output.note(output.style.quiet('starting the servers and waiting until all of them are serving ...'));
+  const began = performance.now();
+  const cluster = await startProcessCluster({
+    folder: connection.settings.folder ?? (await connection.folder()),
+    size: options.size as number | undefined,
+    portBase: options.portBase as number | undefined,
+    configFile: options.config as string | undefined,
+    tls: options.tls === true,
+    policy: options.tls === true,
+    zookeeper: options.zookeeper === true,
+    signal,
+  });
+  // The servers must outlive this command, so use close(). Disposing would stop them.
+  try {
+    await connection.reset();
+    await showStarted(context, cluster, performance.now() - began);
+  } finally {
+    await cluster.close();
+  }
+}
+
+async function showStarted({ output }: Context, cluster: ProcessCluster, elapsedMs: number): Promise<void> {
+  showRows(output, 'cluster start', (await cluster.status()).map(rowOf));
+  output.note(`up in ${(elapsedMs / 1000).toFixed(1)} s · data and logs in ${cluster.folder}`);
+  if (cluster.tls) output.note(`applications connect to ${cluster.connectionString}`);
+  output.note(consoleHint(cluster));
+  const { zookeeperConnectString: servers, tls } = cluster;
+  if (servers !== undefined) {
+    output.note(`ZooKeeper clients connect to ${servers}${tls ? `, with TLS and the CA in ${tls.caFile}` : ''}`);
+  }
+}
+
+async function resize(context: Context, [wanted = '']: readonly string[]): Promise<void> {
+  const { connection, output, signal } = context;
+  const size = integerIn('the size', 1, CLUSTER_SIZE_MAX)(wanted);
+  await using cluster = await connection.cluster();
+  const onStep = (text: string): void => output.note(output.style.quiet(`${text} ...`));
+  const { added, removed, memberList } = await cluster.resize(size, { signal, onStep });
+  await unpinFrom(context, removed);
+  await showMembers(context, 'cluster resize', memberList, { added, removed });
+}
+
+async function logs(
+  context: Context,
+  [wanted = '']: readonly string[],
+  options: Readonly<Record<string, unknown>>,
+): Promise<void> {
+  const { connection, output, signal } = context;
+  await using cluster = await connection.cluster();
+  const { logFile } = cluster.member(serverId(wanted));
+  const end = await sizeOf(logFile);
+  // Log lines are already JSON, so they are printed unchanged, with or without --json.
+  for (const { text } of await readLogTail(logFile, (options.lines as number | undefined) ?? 40))
+    output.raw(`${text}\n`);
+  if (options.follow === true) for await (const bytes of followLog(logFile, end, signal)) output.raw(bytes);
+}

@@ -1,0 +1,157 @@
+import { type CatchUp, describeCatchUp, restartAndCatchUp } from '../../cluster/catch-up.js';
+import { type FailoverEvent, killLeader } from '../../cluster/failover.js';
+import type { ProcessCluster } from '../../cluster/process-cluster.js';
+import { CommandError } from '../../output/explain-error.js';
+import type { JsonObject } from '../../output/output.js';
+import type { Style } from '../../output/style.js';
+import { counterOf, epochOf, formatZxid, hexZxid } from '../../base/zxid.js';
+import type { CommandSpec } from '../../framework/command.js';
+import type { Context } from '../../framework/context.js';
+import { serverId } from '../../framework/option-parsers.js';
+
+/** The commands that kill and restart servers of a local cluster. */
+export const clusterFaultCommands: readonly CommandSpec[] = [
+  {
+    name: 'cluster kill-leader',
+    summary: 'kill -9 the leader, and watch the others elect a new one',
+    teaches:
+      'The process dies without warning, as in a power failure. Its connections break and the ' +
+      'followers start an election. The server with the most up-to-date log wins, so the new ' +
+      'leader has every write that a majority acknowledged. It starts a new epoch, synchronizes ' +
+      'its followers, and resumes serving. A client with a write in flight only sees a short ' +
+      'delay.',
+    examples: ['cluster kill-leader'],
+    run: async (context) => {
+      await using cluster = await context.connection.cluster();
+      const onEvent = (event: FailoverEvent): void => showEvent(context, event);
+      const { killed, elected, epoch } = await killLeader(cluster, { onEvent, signal: context.signal });
+      context.output.note(
+        context.output.style.quiet(
+          `server ${elected} is the leader of epoch ${epoch}; restart the old leader with: cluster restart ${killed}`,
+        ),
+      );
+    },
+  },
+  {
+    name: 'cluster kill',
+    args: '<server>',
+    summary: 'kill -9 one server, given as an id, `leader` or `follower`',
+    teaches:
+      'The cluster keeps working while a minority of its servers is down. If you kill one more, ' +
+      'writes wait until a majority is running again.',
+    examples: ['cluster kill 3', 'cluster kill follower'],
+    argTypes: ['server'],
+    run: async (context, [wanted = '']) => {
+      await using cluster = await context.connection.cluster();
+      const id = await findServer(cluster, wanted);
+      const { pid } = cluster.member(id);
+      await cluster.kill(id, 'SIGKILL');
+      context.output.answer(
+        { command: 'cluster kill', server: id, pid: pid ?? null },
+        () => `killed server ${id} (pid ${pid})`,
+      );
+    },
+  },
+  {
+    name: 'cluster restart',
+    args: '[server]',
+    summary: 'restart a server and watch it catch up; without an id, restart all that are down',
+    teaches:
+      'The server loads its own snapshot and log, and joins the current leader without an ' +
+      'election. The leader sends it the writes that it missed, or a full snapshot if those ' +
+      'writes have been purged from the log. Log entries that never reached a majority are ' +
+      'truncated.',
+    examples: ['cluster restart 3', 'cluster restart'],
+    argTypes: ['server'],
+    run: async (context, [wanted]) => {
+      await using cluster = await context.connection.cluster();
+      if (wanted === undefined) return await restartAll(context, cluster);
+      showCatchUp(context, await restartAndCatchUp(cluster, serverId(wanted), { signal: context.signal }));
+    },
+  },
+];
+
+/** Resolves a server id, `leader` or `follower` to an id. */
+async function findServer(cluster: ProcessCluster, wanted: string): Promise<number> {
+  if (wanted === 'leader') return (await cluster.leader({ timeoutMs: 5_000 })).id;
+  if (wanted !== 'follower') return serverId(wanted);
+  const follower = (await cluster.status()).find(({ status }) => status?.serving && status.role === 'following');
+  if (follower) return follower.id;
+  throw new CommandError('NO_FOLLOWER', 'no server is currently a follower', 'See `cluster status`.');
+}
+
+/** Restarts the servers one at a time, to show each catch-up. Resolves when all are serving. */
+async function restartAll(context: Context, cluster: ProcessCluster): Promise<void> {
+  const { output, signal } = context;
+  const down = (await cluster.status()).filter(({ process }) => process !== 'running').map(({ id }) => id);
+  if (down.length === 0)
+    output.answer({ command: 'cluster restart', restarted: [] }, () => 'all servers are already running');
+  for (const id of down) showCatchUp(context, await restartAndCatchUp(cluster, id, { signal }));
+  await cluster.serving(down, { signal });
+}
+
+function showEvent({ output }: Context, event: FailoverEvent): void {
+  const { kind, atMs } = event;
+  const details =
+    event.kind === 'firstWrite'
+      ? jsonZxid(event.zxid)
+      : 'server' in event
+        ? { server: event.server, epoch: event.epoch }
+        : {};
+  const object = { command: 'cluster kill-leader', event: kind, atMs: Math.round(atMs * 10) / 10, ...details };
+  output.answer(
+    object,
+    () => `${output.style.quiet(`${event.atMs.toFixed(0).padStart(6)} ms`)}  ${describeEvent(event, output.style)}`,
+  );
+}
+
+function jsonZxid(zxid: bigint): JsonObject {
+  return { zxid: hexZxid(zxid), epoch: epochOf(zxid), counter: counterOf(zxid) };
+}
+
+/** Describes one failover event for the timeline. */
+export function describeEvent(event: FailoverEvent, style: Style): string {
+  switch (event.kind) {
+    case 'killed':
+      return `${style.bad('killed')} server ${event.server}, the leader of epoch ${event.epoch} (kill -9, pid ${event.pid})`;
+    case 'connectionLost':
+      return 'its connections closed: followers and clients have noticed the failure';
+    case 'elected':
+      return `${style.good('elected')} server ${event.server}: a majority follows it in epoch ${event.epoch}`;
+    case 'firstWrite':
+      return `${style.good('first write acknowledged')} since the kill: zxid ${formatZxid(event.zxid)}`;
+  }
+}
+
+function showCatchUp({ output }: Context, caughtUp: CatchUp): void {
+  const { id, pid, ownLogEnd, target, hasMajority, answeredMs, caughtUpMs, status, bySnapshot } = caughtUp;
+  const object = {
+    ...{ command: 'cluster restart', server: id, pid, role: status.role, serving: status.serving, epoch: status.epoch },
+    ...{
+      ownLogEnd: ownLogEnd === undefined ? null : hexZxid(ownLogEnd),
+      target: target === undefined ? null : hexZxid(target),
+    },
+    ...{
+      applied: hexZxid(status.appliedZxid),
+      answeredMs: Math.round(answeredMs),
+      caughtUpMs: Math.round(caughtUpMs),
+      bySnapshot,
+    },
+  };
+  output.answer(object, () => {
+    const { style } = output;
+    const at = (ms: number): string => style.quiet(`${ms.toFixed(0).padStart(6)} ms`);
+    const lines = [`${at(answeredMs)}  server ${id} is up again (pid ${pid})`];
+    const missed = describeCatchUp(caughtUp);
+    if (missed !== undefined) lines.push(`${' '.repeat(9)}  ${missed}`);
+    const why = hasMajority
+      ? `it is not serving: ${status.notServing}`
+      : 'too few servers are up: it waits for a majority';
+    if (!status.serving) lines.push(`${' '.repeat(9)}  ${why}`);
+    else
+      lines.push(
+        `${at(caughtUpMs)}  ${style.good('caught up')}: it has applied ${formatZxid(status.appliedZxid)}, and is ${status.role} in epoch ${status.epoch}`,
+      );
+    return lines.join('\n');
+  });
+}

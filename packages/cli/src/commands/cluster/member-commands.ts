@@ -1,0 +1,142 @@
+import { isZklError, type ClusterMembers, type Member } from '@zkl/client-sdk';
+import { Inspector } from '@zkl/client-sdk/inspect';
+import { formatMembers, jsonMembers, policyWarnings, removalWarnings } from '../../output/members-table.js';
+import type { CommandSpec } from '../../framework/command.js';
+import { callOptions, timed, type Context } from '../../framework/context.js';
+import { serverId } from '../../framework/option-parsers.js';
+
+/** How long to wait for the leader's view before another server's is shown, in milliseconds. */
+const LEADER_TIMEOUT_MS = 2_000;
+
+/** The commands that show and change the members of a cluster. */
+export const memberCommands: readonly CommandSpec[] = [
+  {
+    name: 'members',
+    summary: 'show the voters and observers, and how many failures the cluster tolerates',
+    teaches:
+      'A write needs a majority of the voters. An observer has the data and serves clients, but ' +
+      'has no vote. A member counts once it is synchronized with the leader. To add a server, ' +
+      'start it with --join: it starts as an observer, and is promoted when that makes the ' +
+      'number of voters odd. Without a leader, this command shows only the member list.',
+    examples: ['members'],
+    run: listMembers,
+  },
+  {
+    name: 'members remove',
+    args: '<servers...>',
+    summary: 'remove servers from the cluster, in one change',
+    teaches:
+      'The change needs a majority of the old voters and of the remaining ones. Clients move to ' +
+      'other servers and keep their sessions. Stop the removed servers afterwards: one that is ' +
+      'started again with its data rejoins. An id that is not a member is reported, and the exit ' +
+      'code is still 0, so that the command can be repeated safely. For a local cluster, use ' +
+      '`cluster resize`, which also stops the servers.',
+    examples: ['members remove 3', 'members remove 4 5'],
+    argTypes: ['server'],
+    isWrite: true,
+    unknownHint: 'Check with `members`, and do not stop the servers yet. The command can be repeated safely.',
+    run: remove,
+  },
+  {
+    name: 'lead',
+    args: '[server]',
+    summary: 'transfer leadership to a voter; without an id, to the most up-to-date one',
+    teaches:
+      'The leader holds back new writes until its successor has the whole log. The successor ' +
+      'then starts a new epoch without an election. Clients only see a short delay.',
+    examples: ['lead 2', 'lead'],
+    argTypes: ['server'],
+    isWrite: true,
+    unknownHint: 'Check with `members` which server is the leader.',
+    run: lead,
+  },
+];
+
+async function listMembers(context: Context): Promise<void> {
+  const list = await readMembers(context);
+  await showMembers(context, 'members', list);
+  if (list.leaderId === 0 || list.members.length === 1) return;
+  // Unlike the member list, the overview needs the right `observe` and release 0.3.
+  const overview = await new Inspector(await context.connection.client())
+    .overview({ signal: context.signal, timeoutMs: LEADER_TIMEOUT_MS })
+    .catch(() => undefined);
+  const statuses = overview?.members.flatMap(({ status }) => status ?? []) ?? [];
+  for (const warning of policyWarnings(statuses)) context.output.note(`warning: ${warning}`);
+}
+
+/** Prints the member list, with these fields added to its JSON form. */
+export async function showMembers(
+  { connection, output }: Context,
+  command: string,
+  list: ClusterMembers,
+  fields: Readonly<Record<string, readonly number[]>> = {},
+): Promise<void> {
+  const shown = { ...list, members: await asNextStarted(connection, list.members) };
+  output.answer({ command, ...fields, ...jsonMembers(shown) }, () =>
+    formatMembers(shown, output.style, output.columns),
+  );
+}
+
+/** A resized local cluster gives each server `initialClusterState: existing` at its next start. */
+async function asNextStarted(connection: Context['connection'], members: readonly Member[]): Promise<Member[]> {
+  await using local = connection.settings.endpoints === undefined ? await connection.cluster() : undefined;
+  return members.map((member) => ({ ...member, mayBootstrap: member.mayBootstrap && local?.isResized !== true }));
+}
+
+/** The leader's view of the members if it responds, because only the leader knows their health. */
+async function readMembers(context: Context, timeoutMs?: number): Promise<ClusterMembers> {
+  const { cluster } = await context.connection.client();
+  const list = await cluster.members({ ...callOptions(context), ...(timeoutMs !== undefined && { timeoutMs }) });
+  if (list.leaderId === 0 || list.leaderId === list.serverId) return list;
+  try {
+    return await cluster.members({ serverId: list.leaderId, signal: context.signal, timeoutMs: LEADER_TIMEOUT_MS });
+  } catch (error) {
+    if (!isZklError(error) || error.code === 'ABORTED') throw error;
+    return list;
+  }
+}
+
+async function remove(context: Context, words: readonly string[]): Promise<void> {
+  const ids = [...new Set(words.map(serverId))];
+  const { cluster } = await context.connection.client();
+  const members = await asNextStarted(context.connection, (await readMembers(context)).members);
+  const before = members.map((member) => member.serverId);
+  // Also for ids that are not listed: an earlier removal of them may not be committed yet.
+  await cluster.removeMembers(ids, callOptions(context));
+  await unpinFrom(context, ids);
+  const removed = ids.filter((id) => before.includes(id));
+  const notMembers = ids.filter((id) => !before.includes(id));
+  context.output.answer({ command: 'members remove', removed, notMembers }, () =>
+    [
+      ...(removed.length === 0 ? [] : [`removed server ${removed.join(', ')}, which can now be stopped`]),
+      ...notMembers.map((id) => `server ${id} is not a member`),
+    ].join('\n'),
+  );
+  if (removed.length === 0) return;
+  // The removal has succeeded, so a failure to read the new list must not fail the command.
+  const after = await readMembers(context, LEADER_TIMEOUT_MS).catch(() => undefined);
+  const gone = members.filter((member) => removed.includes(member.serverId));
+  for (const warning of removalWarnings(gone, after)) context.output.note(`warning: ${warning}`);
+}
+
+/** Frees a shell that `connect` has pinned to one of these removed servers. */
+export async function unpinFrom(context: Context, removed: readonly number[]): Promise<void> {
+  const { connection, output, shell } = context;
+  if (shell?.pinned === undefined || !removed.includes(shell.pinned)) return;
+  await (await connection.client()).connect({ serverId: null, ...callOptions(context) });
+  output.note(`server ${shell.pinned} was removed, so this shell uses the other servers`);
+  shell.pinned = undefined;
+}
+
+async function lead(context: Context, [wanted]: readonly string[]): Promise<void> {
+  const id = wanted === undefined ? undefined : serverId(wanted);
+  const { cluster } = await context.connection.client();
+  const { leaderId: before } = await cluster.members(callOptions(context));
+  const { result: leader, elapsedMs } = await timed(() => cluster.transferLeadership(id, callOptions(context)));
+  const object = { command: 'lead', leader, previousLeader: before || null, elapsedMs: Math.round(elapsedMs) };
+  context.output.answer(object, () =>
+    leader === before
+      ? `server ${leader} is already the leader`
+      : `server ${leader} is the leader, after ${elapsedMs.toFixed(0)} ms`,
+  );
+}

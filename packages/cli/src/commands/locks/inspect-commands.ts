@@ -1,0 +1,198 @@
+import { findDeadlocks, Inspector, type LockInfo, type SessionInfo } from '@zkl/client-sdk/inspect';
+import { showName } from '../../output/bytes.js';
+import { CommandError, UsageError } from '../../output/explain-error.js';
+import { formatLocks, formatSessions, formatSpan, jsonLock, jsonSession } from '../../output/session-tables.js';
+import { countOf } from '../../output/stat.js';
+import { hexZxid } from '../../base/zxid.js';
+import type { CommandSpec, OptionSpec } from '../../framework/command.js';
+import { callOptions, timed, type Context } from '../../framework/context.js';
+import { integerIn, zxid } from '../../framework/option-parsers.js';
+
+type Options = Readonly<Record<string, unknown>>;
+
+const FREE_LOCK_HINT =
+  "to free a lock, run `zkl sessions end ID` with its holder's session; that does not stop the process";
+
+const LIMIT_DEFAULT = 1_000;
+const limitOption = (what: string): OptionSpec => ({
+  flags: '--limit <n>',
+  summary: `list at most this many ${what} (default ${LIMIT_DEFAULT})`,
+  parse: integerIn('--limit', 1, 1_000_000),
+});
+
+/** The commands that show the sessions and locks of all clients. */
+export const inspectCommands: readonly CommandSpec[] = [
+  {
+    name: 'locks',
+    args: '[path]',
+    summary: 'show the holders and waiters of the locks at or below a path',
+    teaches:
+      'Lists the locks, read-write locks, semaphores and leader elections of the SDK, Curator and ' +
+      'kazoo, which it recognizes by the names of their ephemeral znodes. A holder is silent if it ' +
+      'has missed a heartbeat. Client names and addresses need the right observe. To free a lock, ' +
+      "end its holder's session with `zkl sessions end ID`: deleting the holder's znode lets the next " +
+      'waiter start while the holder may still be running. This command needs no quorum.',
+    examples: ['locks', 'locks /locks --contended'],
+    options: [
+      { flags: '--contended', summary: 'only locks that have waiters' },
+      {
+        flags: '--entries <n>',
+        summary: 'list this many holders and waiters of each lock (default 10)',
+        parse: integerIn('--entries', 1, 250),
+      },
+      limitOption('locks'),
+    ],
+    argTypes: ['znode'],
+    run: locks,
+  },
+  {
+    name: 'sessions',
+    args: '[id]',
+    summary: 'show the sessions of all clients, or one with its ephemeral znodes',
+    teaches:
+      'client is the name that the client gave itself, by default host#pid; it is not ' +
+      'authenticated. caller is its name in the access policy. A session expires unless the leader ' +
+      'receives another heartbeat in time. This command needs no quorum.',
+    examples: ['sessions'],
+    options: [limitOption('sessions')],
+    run: (context, [id], options) =>
+      id === undefined ? sessions(context, options) : oneSession(context, sessionId(id)),
+  },
+  {
+    name: 'sessions end',
+    args: '<id>',
+    summary: "end another client's session, which releases its locks",
+    teaches:
+      "The leader rejects the session's heartbeats, and the session expires when its timeout has " +
+      'passed. The command waits for that. The session does not end at once, because a client that ' +
+      "is cut off relies on its locks until then: this way, a client of zkl's SDK has aborted a " +
+      "lock's signal before the next waiter gets the lock. Ending a session does not stop the " +
+      'process: a holder that ignores its signal keeps working. Stop the process, or check fencing ' +
+      'tokens wherever it writes. A running client can open a new session and queue again.',
+    isWrite: true,
+    unknownHint: 'The session may live on. Run the command again, and let it finish.',
+    run: endSession,
+  },
+];
+
+async function locks(context: Context, [path = '/']: readonly string[], options: Options): Promise<void> {
+  const { output } = context;
+  const inspector = await inspectorOf(context);
+  const filter = { contended: options['contended'] === true, entriesMax: options['entries'] as number | undefined };
+  const { items, more } = await collect<LockInfo>(options, 200, async (page) => {
+    const { locks: found, next } = await inspector.listLocks(path, { ...callOptions(context), ...filter, ...page });
+    return [found, next];
+  });
+  const deadlocks = findDeadlocks(items).map((group) => group.map((lock) => lock.path));
+  if (output.json) for (const lock of items) output.answer({ command: 'locks', ...jsonLock(lock) }, () => '');
+  output.answer({ command: 'locks', locks: items.length, more, deadlocks }, () => {
+    if (items.length === 0) return `no ${filter.contended ? 'contended ' : ''}locks at or below ${showName(path)}`;
+    return [
+      formatLocks(items, output.style, output.columns),
+      `${countOf(items.length, 'lock', 'locks')}${more ? '; there may be more: see --limit' : ''}`,
+      ...deadlocks.map((paths) =>
+        output.style.bad(
+          `possible deadlock: a holder of each of these locks waits for another: ${paths.map(showName).join(', ')}`,
+        ),
+      ),
+      ...(items.some(({ waiterCount }) => waiterCount > 0) ? [output.style.quiet(FREE_LOCK_HINT)] : []),
+    ].join('\n');
+  });
+}
+
+async function sessions(context: Context, options: Options): Promise<void> {
+  const { output } = context;
+  const inspector = await inspectorOf(context);
+  let total = 0;
+  const { items, more } = await collect<SessionInfo>(options, 300, async (page) => {
+    const found = await inspector.listSessions({ ...callOptions(context), ...page });
+    total = found.total;
+    return [found.sessions, found.next];
+  });
+  items.sort((a, b) => (a.sessionId < b.sessionId ? -1 : 1));
+  if (output.json)
+    for (const session of items) output.answer({ command: 'sessions', ...jsonSession(session) }, () => '');
+  output.answer({ command: 'sessions', sessions: items.length, total, more }, () => {
+    if (items.length === 0) return 'no sessions';
+    const count =
+      items.length < total && more
+        ? `${items.length} of ${total} sessions: see --limit`
+        : countOf(items.length, 'session', 'sessions');
+    return `${formatSessions(items, output.style, output.columns)}\n${count}`;
+  });
+}
+
+async function oneSession(context: Context, id: bigint): Promise<void> {
+  const { output } = context;
+  const inspector = await inspectorOf(context);
+  const [session] = (await inspector.listSessions({ ...callOptions(context), sessionIds: [id], ephemeralsMax: 1_000 }))
+    .sessions;
+  if (session === undefined) throw noSuchSession(id);
+  output.answer({ command: 'sessions', ...jsonSession(session) }, () => {
+    const hidden = session.ephemeralCount - session.ephemerals.length;
+    return [
+      formatSessions([session], output.style, output.columns),
+      ...session.ephemerals.toSorted().map(showName),
+      ...(hidden > 0 ? [`${countOf(hidden, 'ephemeral znode is', 'ephemeral znodes are')} not shown`] : []),
+    ].join('\n');
+  });
+}
+
+async function endSession(context: Context, [text = '']: readonly string[]): Promise<void> {
+  const { output } = context;
+  const id = sessionId(text);
+  const inspector = await inspectorOf(context);
+  let isAnnounced = false;
+  const onProgress = (expiresInMs: number): void => {
+    if (!isAnnounced) output.note(`waiting about ${formatSpan(expiresInMs)} for session ${hexZxid(id)} to expire`);
+    isAnnounced = true;
+  };
+  const { result: existed, elapsedMs } = await timed(() =>
+    inspector.endSession(id, { ...callOptions(context), onProgress }),
+  );
+  if (!existed) throw noSuchSession(id);
+  output.answer(
+    { command: 'sessions end', session: hexZxid(id), elapsedMs: Math.round(elapsedMs) },
+    () => `session ${hexZxid(id)} has ended: its ephemeral znodes and locks are removed`,
+  );
+}
+
+/** Fetches pages until there are no more, or `--limit` is reached. */
+async function collect<T>(
+  options: Options,
+  pageSizeMax: number,
+  fetch: (page: { cursor: string | undefined; pageSize: number }) => Promise<[readonly T[], string | undefined]>,
+): Promise<{ items: T[]; more: boolean }> {
+  const limit = (options['limit'] as number | undefined) ?? LIMIT_DEFAULT;
+  const items: T[] = [];
+  let cursor: string | undefined;
+  do {
+    const [found, next] = await fetch({ cursor, pageSize: Math.min(pageSizeMax, limit - items.length) });
+    items.push(...found);
+    cursor = next;
+  } while (cursor !== undefined && items.length < limit);
+  return { items, more: cursor !== undefined };
+}
+
+async function inspectorOf({ connection }: Context): Promise<Inspector> {
+  return new Inspector(await connection.client());
+}
+
+function sessionId(text: string): bigint {
+  try {
+    return zxid(text);
+  } catch {
+    throw new UsageError(
+      `"${text}" is not a session id`,
+      'Use an id that `sessions` or `locks` prints, such as 0x100000002.',
+    );
+  }
+}
+
+function noSuchSession(id: bigint): CommandError {
+  return new CommandError(
+    'NO_SESSION',
+    `there is no session ${hexZxid(id)}`,
+    'It may have ended already. Check the id with `sessions`.',
+  );
+}

@@ -1,0 +1,160 @@
+import { isZklError } from '@zkl/client-sdk';
+import type { Holding } from '@zkl/client-sdk/recipes/lock';
+import { ReadWriteLock } from '@zkl/client-sdk/recipes/read-write-lock';
+import { joinSignals } from '@zkl/client-sdk/signals';
+import { showName } from '../../output/bytes.js';
+import { CommandError, EXIT_OK, UsageError } from '../../output/explain-error.js';
+import type { Output } from '../../output/output.js';
+import { JOBS_MAX } from '../../framework/jobs.js';
+import { showError } from '../../output/show-error.js';
+import type { CommandSpec } from '../../framework/command.js';
+import { type Context, timed } from '../../framework/context.js';
+import { applyQuiet, FENCING_TOKEN_VARIABLE, quietOption, runHeld, withCause } from './held-command.js';
+import { duration, integerIn } from '../../framework/option-parsers.js';
+import { aborted, acrossSessions, sessionTimeoutOption, useSession } from '../../framework/own-session.js';
+
+type Options = Readonly<Record<string, unknown>>;
+
+/** `lock`: holds a lock while a command runs, or until the user releases it. */
+export const lockCommand: CommandSpec = {
+  name: 'lock',
+  args: '<path> [command...]',
+  summary: 'hold a lock while a command runs, or until stopped if no command is given',
+  teaches:
+    'Each contender creates an ephemeral sequential znode under the path. The lowest number ' +
+    'holds the lock. Every waiter watches only its predecessor, so a release wakes one waiter ' +
+    'instead of all. A holder that crashes loses the lock when its session expires. A paused ' +
+    'holder may not know that it has lost the lock, so the command receives a fencing token ' +
+    `in ${FENCING_TOKEN_VARIABLE}. The token increases with every holder, and the protected ` +
+    'resource should reject a token lower than the highest it has seen. If the lock is lost, ' +
+    "the command is killed. Applications can take the same lock with the client's `lock` and " +
+    '`read-write-lock` recipes.',
+  examples: [
+    'lock /locks/report -- ./make-report.sh',
+    'lock /locks/report --wait 0 -E 0 --quiet -- ./make-report.sh',
+    'lock /locks/report --shared -- cat report',
+    'lock /locks/report',
+  ],
+  argTypes: ['znode', 'program'],
+  options: [
+    { flags: '--shared', summary: 'take a shared (read) lock, which excludes only exclusive holders' },
+    {
+      flags: '--wait <duration>',
+      summary: 'give up if the lock is still taken after this time; 0: do not wait (default: wait forever)',
+      parse: duration('--wait', 2 ** 31 - 1, 0),
+    },
+    {
+      flags: '-E, --conflict-exit-code <code>',
+      summary: 'exit with this code if --wait gives up because the lock is taken (default: 1)',
+      parse: integerIn('--conflict-exit-code', 0, 255),
+    },
+    quietOption,
+    sessionTimeoutOption,
+  ],
+  run: async (given, [path = '', ...command], options) => {
+    const context = applyQuiet(given, options);
+    if (options.conflictExitCode !== undefined && options.wait === undefined)
+      throw new UsageError(
+        '--conflict-exit-code has no effect without --wait',
+        'Add --wait 0 to skip a lock that is taken.',
+      );
+    if (context.shell?.jobs.isFull) throw new CommandError('TOO_MANY_JOBS', `${JOBS_MAX} jobs are already running`);
+    const { result: holding, elapsedMs } = await timed(() => acquire(context, path, options));
+    if (holding === undefined) return reportTaken(context.output, path, options);
+    showHolding(context.output, 'lock', path, holding, elapsedMs, command.length > 0);
+    return command.length > 0 ? runHeld(context, command, holding) : hold(context, path, holding);
+  },
+};
+
+/** Resolves with undefined if the lock is still taken after `--wait`. */
+async function acquire(context: Context, path: string, options: Options): Promise<Holding | undefined> {
+  const { output } = context;
+  const isShared = options.shared === true;
+  // A cluster that is unreachable from the start is an error, as for every other command.
+  await useSession(context, options);
+  using limit = joinSignals([context.signal], options.wait as number | undefined);
+  const { signal } = limit;
+  let isTaken = false;
+  try {
+    return await acrossSessions(
+      { ...context, signal },
+      options,
+      async (session) => {
+        // The write lock and a plain `Lock` on the same path also exclude each other.
+        const lock = new ReadWriteLock(session, path);
+        if (options.wait !== undefined) {
+          // --wait does not limit this attempt, because even a free lock takes a round trip.
+          const once = { signal: context.signal };
+          const holding = await (isShared ? lock.tryAcquireRead(once) : lock.tryAcquireWrite(once));
+          if (holding !== undefined) return holding;
+          isTaken = true;
+        }
+        return isShared ? lock.acquireRead({ signal }) : lock.acquireWrite({ signal });
+      },
+      (reason) => {
+        isTaken = false;
+        output.note(output.style.warn(`still waiting for the lock: ${reason}`));
+      },
+    );
+  } catch (error) {
+    if (!signal.aborted || context.signal.aborted || isZklError(error)) throw error;
+    if (isTaken) return undefined;
+    const what = `timed out waiting for the lock ${path}: the cluster is unavailable`;
+    throw new CommandError('TIMEOUT', what, 'Check the servers with `status`.');
+  }
+}
+
+/** Reports that the lock is taken, and returns the exit code. */
+function reportTaken(output: Output, path: string, options: Options): number {
+  const error = new CommandError(
+    'LOCK_TAKEN',
+    options.wait === 0 ? `the lock ${path} is taken` : `timed out waiting for the lock ${path}`,
+    `List the holder and the waiters: ls -R ${path} --stat`,
+  );
+  const code = options.conflictExitCode as number | undefined;
+  if (code === undefined) throw error;
+  // A caller that has chosen an exit code expects this outcome, so the message is informational.
+  if (options.quiet !== true || output.json) showError(output, error, { command: 'lock', isWrite: false });
+  return code;
+}
+
+/** Holds the lock as a background job in the shell, and until Ctrl-C otherwise. */
+async function hold(context: Context, path: string, holding: Holding): Promise<number> {
+  const { output, shell, signal } = context;
+  if (shell) {
+    const job = shell.jobs.start(`lock ${path}`, output, (_, stopped) => untilLost(path, holding, stopped));
+    output.note(output.style.quiet(`job ${job.id} holds the lock; \`stop ${job.id}\` releases it`));
+    return EXIT_OK;
+  }
+  output.note(output.style.quiet('held until Ctrl-C'));
+  await untilLost(path, holding, signal);
+  return EXIT_OK;
+}
+
+async function untilLost(path: string, holding: Holding, stopped: AbortSignal): Promise<void> {
+  using either = joinSignals([stopped, holding.signal]);
+  await aborted(either.signal);
+  const isLost = holding.signal.aborted;
+  await holding.release().catch((error: unknown) => {
+    if (!isLost) throw error;
+  });
+  if (isLost && !stopped.aborted)
+    throw new CommandError('HOLD_LOST', withCause(`the lock ${path} was lost`, holding), 'Acquire it again.');
+}
+
+/** Reports that the lock or leadership was acquired, with its fencing token. */
+export function showHolding(
+  output: Output,
+  command: 'lock' | 'elect',
+  path: string,
+  { token }: Holding,
+  waitedMs: number,
+  hasCommand: boolean,
+): void {
+  const { style } = output;
+  const object = { command, event: command === 'lock' ? 'acquired' : 'elected', path, fencingToken: String(token) };
+  output[hasCommand ? 'event' : 'answer']({ ...object, waitedMs: Math.round(waitedMs) }, () => {
+    const what = command === 'lock' ? style.good('holding') : `${style.good('elected')}: leading`;
+    return `${what} ${showName(path)} · ${style.quiet('fencing token')} ${token} · ${style.quiet(`waited ${waitedMs.toFixed(0)} ms`)}`;
+  });
+}

@@ -1,0 +1,91 @@
+import { randomUUID } from 'node:crypto';
+import { open, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
+import type { CommandSpec } from '../../framework/command.js';
+import { answer, type Context } from '../../framework/context.js';
+import { zxid } from '../../framework/option-parsers.js';
+import { showName } from '../../output/bytes.js';
+import { CommandError } from '../../output/explain-error.js';
+import type { JsonObject } from '../../output/output.js';
+import { countOf } from '../../output/stat.js';
+import { formatZxid, hexZxid } from '../../base/zxid.js';
+import { Source } from '../../transfer/read-source.js';
+import { inChunks, printAll, showNotes } from '../../transfer/report.js';
+import { exportText } from '../../transfer/write-export.js';
+
+/** `export`: a subtree as JSON. */
+export const exportCommand: CommandSpec = {
+  name: 'export',
+  args: '<path>',
+  argTypes: ['znode'],
+  summary: 'write a subtree as JSON, as it was at one zxid',
+  teaches:
+    'The export is consistent even while other clients write. It has one line per znode, sorted by ' +
+    'path, so that it can be kept in git. Binary values are stored as base64. Containers and TTLs ' +
+    'are included. Ephemeral znodes, quotas and ZooKeeper ACLs are left out, with a note.',
+  examples: ['export /app', 'export /app --at 1:42 --to-file app.json'],
+  options: [
+    { flags: '--at <zxid>', summary: 'export the state at this zxid, from the change history', parse: zxid },
+    {
+      flags: '--to-file <file>',
+      type: 'file',
+      summary: 'write to this file, which is replaced only if the export succeeds; default: standard output',
+    },
+  ],
+  run: (context, [path = ''], { at, toFile }) =>
+    exportSubtree(context, path, at as bigint | undefined, toFile === '-' ? undefined : (toFile as string | undefined)),
+};
+
+async function exportSubtree(context: Context, path: string, at?: bigint, file?: string): Promise<void> {
+  const { output, signal } = context;
+  const beganMs = performance.now();
+  using source = await Source.read(context, path, at);
+  const { zxid: exportedAt } = source.snapshot;
+  const notes = (): string[] => {
+    const acls = `Left out the ZooKeeper ACL of ${source.acls.describe('znode')}. \`import\` will require --drop-acls.`;
+    return source.acls.count > 0 ? [...source.notes, acls] : source.notes;
+  };
+  const result = (): JsonObject => {
+    const { count, ephemerals } = source;
+    return {
+      command: 'export',
+      path,
+      file,
+      count,
+      ephemerals: ephemerals.count,
+      zxid: hexZxid(exportedAt),
+      notes: notes(),
+    };
+  };
+  if (file === undefined) await printAll(output, exportText(source, output.json ? result : undefined), signal);
+  else await replaceFile(file, inChunks(exportText(source)), signal);
+  showNotes(output, notes());
+  const what = `exported ${countOf(source.count, 'znode', 'znodes')} of ${showName(path)}`;
+  if (file === undefined) return output.note(output.style.quiet(`${what} at zxid ${formatZxid(exportedAt)}`));
+  const facts = { zxid: exportedAt, elapsedMs: performance.now() - beganMs };
+  await answer(context, facts, result(), () => [`${what} to ${showName(file)}`]);
+}
+
+/** Replaces a file atomically. An existing file keeps its permissions, and a link its target. */
+async function replaceFile(file: string, chunks: Iterable<string>, signal: AbortSignal): Promise<void> {
+  const existing = await stat(file).catch(() => undefined);
+  const target = existing?.isFile() ? await realpath(file) : file;
+  const temporary = `${target}.${randomUUID().slice(0, 8)}.tmp`;
+  try {
+    // A pipe or a device must be written to, not replaced.
+    if (existing && !existing.isFile()) return await writeFile(file, chunks, { signal });
+    const handle = await open(temporary, 'wx', existing?.mode);
+    try {
+      if (existing) await handle.chmod(existing.mode);
+      await writeFile(handle, chunks, { signal });
+      await handle.sync();
+    } finally {
+      await handle.close();
+    }
+    await rename(temporary, target);
+  } catch (error) {
+    await rm(temporary, { force: true }).catch(() => undefined);
+    if (signal.aborted) throw error;
+    const what = `cannot write ${file}: ${(error as Error).message.replaceAll(temporary, file)}`;
+    throw new CommandError('FILE_NOT_WRITTEN', what, 'Check the directory, its permissions and the free space.');
+  }
+}

@@ -1,0 +1,84 @@
+import type { ZnodeVersion } from '@zkl/client-sdk';
+import { jsonValue, showName, showValue } from '../../output/bytes.js';
+import { UsageError } from '../../output/explain-error.js';
+import { jsonStat } from '../../output/stat.js';
+import { formatZxid, hexZxid } from '../../base/zxid.js';
+import { historyPath, loadHistory } from '../../shell/history-file.js';
+import type { CommandSpec } from '../../framework/command.js';
+import { callOptions, type Context } from '../../framework/context.js';
+import { integerIn } from '../../framework/option-parsers.js';
+import { readOptions, toReadOptions } from './register-commands.js';
+import { resolvePath } from '../../framework/znode-paths.js';
+
+type Options = Readonly<Record<string, unknown>>;
+
+/** `history`: earlier values of a znode, or recent shell commands. */
+export const historyCommand: CommandSpec = {
+  name: 'history',
+  args: '[path]',
+  summary: 'show earlier values of a znode; with a number instead of a path, show recent shell commands',
+  teaches:
+    'Versions are listed newest first, each with the zxid of the write that produced it. They ' +
+    'come from the change history that servers keep for resuming watches: by default the last ' +
+    '100,000 changes of the whole tree (limits.historyChangesMax), in memory only. The last ' +
+    'line shows how far back it reaches. A restarted server has a shorter change history, in ' +
+    'which case the other servers are queried. `get --at` reads one version in full, and `set ' +
+    '--from-zxid` restores it with an ordinary write. Outside the shell you can also use a ' +
+    'pipe, which works for a deleted znode too: `zkl get /app --at 1:5 --raw | zkl create ' +
+    '/app --from-file -`.',
+  examples: ['history /app/config', 'history /app/config --limit 3', 'history 10'],
+  argTypes: ['unresolvedZnode'],
+  options: [
+    {
+      flags: '--limit <n>',
+      summary: 'maximum number of versions (default: 100)',
+      parse: integerIn('--limit', 1, 10_000),
+    },
+    ...readOptions,
+  ],
+  run: async (context, [what = '20'], options) =>
+    what.startsWith('/') || (context.shell && !/^-?\d+$/.test(what))
+      ? showVersions(context, resolvePath(context, what), options)
+      : showLines(context, what),
+};
+
+async function showVersions(context: Context, path: string, options: Options): Promise<void> {
+  const { connection, output } = context;
+  const client = await connection.client();
+  const limit = options.limit as number | undefined;
+  const found = await client.history(path, { ...toReadOptions(options), limit, ...callOptions(context) });
+  const { versions, more, rememberedAfter } = found;
+  for (const version of versions)
+    output.answer({ command: 'history', path, ...jsonVersion(version) }, () => formatVersion(version, context));
+  const end = { versions: versions.length, more, rememberedAfter: hexZxid(rememberedAfter), zxid: hexZxid(found.zxid) };
+  output.answer({ command: 'history', path, ...end }, () => {
+    const none = versions.length === 0 ? `no versions found for ${showName(path)}; ` : '';
+    const older = more ? 'older versions exist: see --limit; ' : '';
+    const since = rememberedAfter === 0n ? 'every change' : `every change after zxid ${formatZxid(rememberedAfter)}`;
+    return output.style.quiet(`${none}${older}the change history has ${since}`);
+  });
+}
+
+function formatVersion({ zxid, stat, data }: ZnodeVersion, { output: { style } }: Context): string {
+  const when = zxid === undefined ? 'earlier' : formatZxid(zxid);
+  if (stat === undefined) return `${style.quiet(when)}  ${style.bad('deleted')}`;
+  const time = stat.mtime === 0 ? '' : `${new Date(stat.mtime).toISOString()}  `;
+  return `${style.quiet(`${when}  ${time}version ${stat.version}`)}  ${style.value(showValue(data))}`;
+}
+
+function jsonVersion({ zxid, stat, data }: ZnodeVersion) {
+  const at = { at: zxid === undefined ? null : hexZxid(zxid) };
+  return stat === undefined ? { ...at, deleted: true } : { ...at, ...jsonValue(data), stat: jsonStat(stat) };
+}
+
+async function showLines({ output, shell }: Context, count: string): Promise<void> {
+  const wanted = Number(count);
+  if (!Number.isInteger(wanted) || wanted < 1)
+    throw new UsageError(`"${count}" is neither a path nor a number of lines`, 'For example: history /app, history 10');
+  const lines = shell?.lines ?? (await loadHistory(historyPath(process.env)));
+  const first = Math.max(0, lines.length - wanted);
+  for (const [index, line] of lines.slice(first).entries()) {
+    const number = first + index + 1;
+    output.answer({ command: 'history', number, line }, () => `${String(number).padStart(5)}  ${showName(line)}`);
+  }
+}

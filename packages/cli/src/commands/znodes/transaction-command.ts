@@ -1,0 +1,178 @@
+import type { CallOptions, Calls, StepResult, TransactionResult } from '@zkl/client-sdk';
+import { requireText, textLines } from '../../input/text-lines.js';
+import { showName, showValue, jsonValue } from '../../output/bytes.js';
+import { EXIT_FAILED, UsageError } from '../../output/explain-error.js';
+import { jsonFacts } from '../../output/facts.js';
+import type { JsonObject } from '../../output/output.js';
+import { briefStat, countOf, jsonStat } from '../../output/stat.js';
+import type { Style } from '../../output/style.js';
+import { formatZxid } from '../../base/zxid.js';
+import { quotingNotes } from '../../input/split-words.js';
+import { showNotes } from '../../transfer/report.js';
+import type { CommandSpec } from '../../framework/command.js';
+import { answer, callOptions, type Context, timed } from '../../framework/context.js';
+import { keepUntilInterrupted, sessionTimeoutOption, useSession } from '../../framework/own-session.js';
+import { attribution } from './register-commands.js';
+import { resolvePath } from '../../framework/znode-paths.js';
+import {
+  areStatements,
+  readArguments,
+  readLines,
+  type TransactionLine,
+  transactionUsage,
+} from '../../framework/transaction-text.js';
+
+/** Maximum number of lines read from standard input. No valid transaction is this long. */
+const LINES_MAX = 10_000;
+
+/** `txn`: applies several writes atomically. */
+export const transactionCommand: CommandSpec = {
+  name: 'txn',
+  args: '[statement...]',
+  summary: 'apply several writes atomically, at one zxid',
+  teaches:
+    'A transaction starts with optional comparisons. If all of them are true, the steps that ' +
+    'follow run; otherwise the steps after `else` run. If a step fails (for example a check, or ' +
+    'creating a znode that exists), no step takes effect. So `compare` selects a branch, while ' +
+    '`check` can fail the transaction. Separate statements with `;`, or quote each statement, or ' +
+    '(outside the shell) pass them on standard input, one per line. The statements are: ' +
+    `${transactionUsage.join(' | ')}.`,
+  examples: [
+    'txn create /a x ; create /a/b y',
+    'txn compare version /a = 0 ; set /a z ; else ; get /a',
+    'txn "check /a 1" "delete /a/b" "delete /a"',
+  ],
+  argTypes: ['statement'],
+  isWrite: true,
+  takesAnyWord: true,
+  options: [sessionTimeoutOption],
+  run: async (context, args, options) => {
+    const lines =
+      args.length > 0 ? readArguments(args, (path, use) => resolvePath(context, path, use)) : await readInput(context);
+    if (areStatements(args)) showNotes(context.output, args.flatMap(quotingNotes));
+    const ephemeral = lines.some(({ isEphemeral }) => isEphemeral);
+    const session = ephemeral ? await useSession(context, options) : undefined;
+    const { result, elapsedMs } = await timed(() => send(session ?? context.connection, lines, callOptions(context)));
+    const code = await show(context, stepsOf(lines, result.branch), result, elapsedMs);
+    if (code === undefined && session) await keepUntilInterrupted(context, session, 'keeping its ephemeral znodes');
+    return code;
+  },
+};
+
+async function send(
+  where: Calls | Context['connection'],
+  lines: readonly TransactionLine[],
+  options: CallOptions,
+): Promise<TransactionResult> {
+  const transaction = ('client' in where ? await where.client() : where).transaction();
+  for (const { tell } of lines) tell(transaction);
+  return transaction.run(options);
+}
+
+async function readInput({ output, shell, signal }: Context): Promise<TransactionLine[]> {
+  if (shell) throw new UsageError('the transaction has no statements', 'For example: txn create /a x ; set /b y');
+  const { stdin } = process;
+  if (stdin.isTTY)
+    output.note(output.style.quiet('enter one statement per line, then press Ctrl-D to send the transaction'));
+  const onAbort = (): void => void stdin.destroy(signal.reason as Error);
+  signal.addEventListener('abort', onAbort, { once: true });
+  const lines: string[] = [];
+  try {
+    for await (const line of textLines(stdin)) {
+      lines.push(requireText(line));
+      if (lines.length > LINES_MAX)
+        throw new UsageError(`the transaction has more than ${LINES_MAX} lines`, 'Split it into smaller transactions.');
+    }
+  } finally {
+    signal.removeEventListener('abort', onAbort);
+  }
+  showNotes(output, lines.flatMap(quotingNotes));
+  return readLines(lines);
+}
+
+function stepsOf(lines: readonly TransactionLine[], branch: TransactionResult['branch']): TransactionLine[] {
+  const middle = lines.findIndex(({ kind }) => kind === 'else');
+  const end = middle < 0 ? lines.length : middle;
+  return (branch === 'then' ? lines.slice(0, end) : lines.slice(end + 1)).filter(({ kind }) => kind === 'step');
+}
+
+/** @returns The exit code when a step failed. */
+async function show(
+  context: Context,
+  steps: readonly TransactionLine[],
+  result: TransactionResult,
+  elapsedMs: number,
+): Promise<number | undefined> {
+  const { output } = context;
+  const { branch, committed, results } = result;
+  const facts = { ...attribution(result), elapsedMs };
+  const object = { command: 'txn', branch, committed, results: results.map(jsonStep) };
+  const lines = (style: Style): string[] =>
+    results.map((step, index) => `  ${showStep(step, style)}  ${style.quiet(showName(steps[index]?.text ?? ''))}`);
+  if (committed) {
+    const headline = `${output.style.good('done')}: ${countOf(results.length, 'step', 'steps')} of the branch \`${branch}\``;
+    await answer(context, facts, object, () => [headline, ...lines(output.style)]);
+    return undefined;
+  }
+  const failed = results.find((step) => step.kind === 'failed');
+  const code = failed?.kind === 'failed' ? failed.code : 'RUNTIME_INCONSISTENCY';
+  const effect = `none: it was ordered at zxid ${formatZxid(result.zxid)}, and no step of it took effect`;
+  const error = {
+    code,
+    message: 'a step of the transaction failed',
+    outcome: 'rejected',
+    path: failed && pathOf(failed),
+  };
+  output.error({ ...object, error, ...jsonFacts(facts) }, () => {
+    const { style } = output;
+    return [
+      `${style.bad(code)}  a step of the branch \`${branch}\` failed`,
+      ...lines(style),
+      `  ${style.quiet('effect')}  ${effect}`,
+    ].join('\n');
+  });
+  return EXIT_FAILED;
+}
+
+function pathOf(step: StepResult): string | undefined {
+  return step.kind === 'failed' ? step.path : undefined;
+}
+
+function showStep(step: StepResult, style: Style): string {
+  switch (step.kind) {
+    case 'created':
+      return `${style.good(step.created ? 'created' : 'already exists')} ${showName(step.path)}`;
+    case 'set':
+      return `${style.good('set')} to version ${step.stat.version}`;
+    case 'deleted':
+      return `${style.good('deleted')} ${countOf(step.deleted, 'znode', 'znodes')}`;
+    case 'got':
+      return `${style.value(showValue(step.data))} ${briefStat(step.stat)}`;
+    case 'existed':
+      return step.stat ? `exists, version ${step.stat.version}` : 'does not exist';
+    case 'ok':
+      return 'ok';
+    case 'failed':
+      return step.code === 'RUNTIME_INCONSISTENCY' ? style.quiet('not applied') : style.bad(step.code);
+  }
+}
+
+function jsonStep(step: StepResult): JsonObject {
+  const { kind } = step;
+  switch (kind) {
+    case 'created':
+      return { kind, path: step.path, created: step.created, stat: jsonStat(step.stat) };
+    case 'set':
+      return { kind, stat: jsonStat(step.stat) };
+    case 'deleted':
+      return { kind, deleted: step.deleted };
+    case 'got':
+      return { kind, ...jsonValue(step.data), stat: jsonStat(step.stat) };
+    case 'existed':
+      return { kind, stat: step.stat ? jsonStat(step.stat) : null };
+    case 'ok':
+      return { kind };
+    case 'failed':
+      return { kind, code: step.code, path: step.path };
+  }
+}

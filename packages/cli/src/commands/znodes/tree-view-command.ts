@@ -1,0 +1,118 @@
+import { type Child, type ChildrenOptions, type Client, isZklError } from '@zkl/client-sdk';
+import { showName } from '../../output/bytes.js';
+import type { Output } from '../../output/output.js';
+import { countOf, jsonStat } from '../../output/stat.js';
+import type { CommandSpec } from '../../framework/command.js';
+import { answer, callOptions, timed } from '../../framework/context.js';
+import { integerIn } from '../../framework/option-parsers.js';
+import { attribution, readOptions, toReadOptions } from './register-commands.js';
+
+const LIMIT_DEFAULT = 1_000;
+const PAGE_SIZE_MAX = 1_000;
+
+/** `tree`: draws a subtree. */
+export const treeViewCommand: CommandSpec = {
+  name: 'tree',
+  args: '[path]',
+  summary: 'draw a znode and its descendants as a tree',
+  teaches:
+    'The default path is the working directory, or the root outside the shell. Where --depth or ' +
+    '--limit leaves znodes out, the tree says so. Each znode is listed separately, so the result ' +
+    'is not an atomic snapshot. For a complete list that a script can read, use `ls -R`.',
+  examples: ['tree', 'tree /app -L 2'],
+  argTypes: ['znode'],
+  options: [
+    {
+      flags: '-L, --depth <n>',
+      summary: 'show at most this many levels (default: all)',
+      parse: integerIn('--depth', 1, 10_000),
+    },
+    {
+      flags: '--limit <n>',
+      summary: `show at most this many znodes (default: ${LIMIT_DEFAULT})`,
+      parse: integerIn('--limit', 1, Number.MAX_SAFE_INTEGER),
+    },
+    ...readOptions,
+  ],
+  run: async (context, [path = '/'], options) => {
+    const { output } = context;
+    const read = toReadOptions(options);
+    const walk: Walk = {
+      client: await context.connection.client(),
+      output,
+      call: { ...read, ...callOptions(context), withStat: true },
+      depthMax: (options.depth as number | undefined) ?? Infinity,
+      limit: (options.limit as number | undefined) ?? LIMIT_DEFAULT,
+      shown: 0,
+      isTruncated: false,
+    };
+    const { result, elapsedMs } = await timed(() => drawChildren(walk, path, '', 1));
+    const { shown, isTruncated } = walk;
+    const facts = { ...attribution(result), consistency: read.consistency, elapsedMs };
+    const count = `${countOf(shown, 'znode', 'znodes')}${isTruncated ? '; there are more: see --limit and --depth' : ''}`;
+    await answer(context, facts, { command: 'tree', path, descendants: shown, more: isTruncated }, () => [
+      output.style.quiet(count),
+    ]);
+  },
+};
+
+interface Walk {
+  readonly client: Client;
+  readonly output: Output;
+  readonly call: ChildrenOptions;
+  readonly depthMax: number;
+  readonly limit: number;
+  shown: number;
+  /** Whether `limit` has left a znode out. */
+  isTruncated: boolean;
+}
+
+/** Holds one page per ancestor, and fetches no more names than the limit still allows. */
+async function drawChildren(walk: Walk, path: string, indent: string, depth: number): Promise<{ zxid: bigint }> {
+  const { client, output } = walk;
+  let [startAfter, atLeast] = [undefined as string | undefined, walk.call.atLeast];
+  let drawn = 0;
+  for (;;) {
+    const pageSize = Math.max(1, Math.min(PAGE_SIZE_MAX, walk.limit - walk.shown));
+    const page = await client.listChildren(path, { ...walk.call, pageSize, startAfter, atLeast });
+    if (depth === 1 && startAfter === undefined) drawLine(output, output.style.value(showName(path)));
+    for (const child of page.children) {
+      if (walk.shown === walk.limit) {
+        walk.isTruncated = true;
+        drawLine(output, `${indent}└── ${output.style.quiet(`… ${Math.max(1, page.stat.numChildren - drawn)} more`)}`);
+        return page;
+      }
+      drawn += 1;
+      await drawChild(walk, child, indent, depth, !page.more && child === page.children.at(-1));
+    }
+    if (!page.more) return page;
+    [startAfter, atLeast] = [page.children.at(-1)?.name, page.zxid];
+  }
+}
+
+async function drawChild(walk: Walk, child: Child, indent: string, depth: number, isLast: boolean): Promise<void> {
+  const { output } = walk;
+  const { name, path, stat } = child;
+  const children = stat?.numChildren ?? 0;
+  const isFolded = children > 0 && depth === walk.depthMax;
+  walk.shown += 1;
+  output.verbatim({ name, path, depth, stat: stat && jsonStat(stat) }, () => {
+    const remark = isFolded ? countOf(children, 'child', 'children') : stat?.ephemeralOwner ? 'ephemeral' : '';
+    const label = output.style.value(showName(name)) + (remark && output.style.quiet(`  (${remark})`));
+    return `${indent}${isLast ? '└── ' : '├── '}${label}`;
+  });
+  if (children === 0 || isFolded) return;
+  const below = indent + (isLast ? '    ' : '│   ');
+  try {
+    await drawChildren(walk, path, below, depth + 1);
+  } catch (error) {
+    if (isZklError(error, 'NO_AUTH')) drawLine(output, `${below}└── ${output.style.warn('… no permission to read')}`);
+    // NO_NODE means that the child was deleted after its parent was listed.
+    else if (!isZklError(error, 'NO_NODE')) throw error;
+  }
+}
+
+/** Prints a line that has no counterpart in JSON. */
+function drawLine(output: Output, line: string): void {
+  if (!output.json) output.verbatim({}, () => line);
+}

@@ -1,0 +1,158 @@
+import type { Client, SnapshotNode, WatchEvent } from '@zkl/client-sdk';
+import { jsonValue, showName, showValue } from '../../output/bytes.js';
+import { UsageError } from '../../output/explain-error.js';
+import type { JsonObject, Output } from '../../output/output.js';
+import { countOf } from '../../output/stat.js';
+import type { Style } from '../../output/style.js';
+import { counterOf, epochOf, formatZxid, hexZxid } from '../../base/zxid.js';
+import type { CommandSpec } from '../../framework/command.js';
+import type { Context } from '../../framework/context.js';
+import { integerIn, zxid } from '../../framework/option-parsers.js';
+import { untilStanding, type WatchRequest, workWithWatch } from './standing-watch.js';
+import { runOnChanges } from './watch-runs.js';
+
+/** `watch`: the changes of a part of the tree. */
+export const watchCommand: CommandSpec = {
+  name: 'watch',
+  args: '<path> [command...]',
+  summary: 'print changes to a znode, its children or its subtree, or run a command on each change',
+  teaches:
+    'Unlike in ZooKeeper, a watch is not one-shot. It is a stream that delivers each change ' +
+    'exactly once, in order, with its zxid, and it resumes after lost connections and ' +
+    'elections. With --from it starts after an earlier zxid. If the change history does not ' +
+    'reach back that far, the first event is a reset with the current state. In the shell a ' +
+    'watch runs in the background: see `jobs`. A command after the path runs once at the ' +
+    'start and again after changes. Runs never overlap: all changes during a run or an outage ' +
+    "lead to one further run. With --from the first run waits for a change. The command's " +
+    "standard input is the znode's complete data, byte for byte. For a wider scope it is a " +
+    'list of paths, one per line: all paths on the first run, then those that changed. Its ' +
+    'environment has ZKL_PATH, ZKL_EVENT (start, created, set, deleted, reset) and ZKL_ZXID, ' +
+    'and for a single znode also ZKL_VERSION and ZKL_VALUE (if the data is text of at most ' +
+    '100,000 bytes). The command also runs if the znode is missing or was deleted. Its input is ' +
+    'then empty and ZKL_VERSION is not set, so test that variable before overwriting a file. The ' +
+    "command's exit code is reported, and the watch continues.",
+  examples: [
+    'watch /app',
+    'watch /app --scope subtree --data',
+    'watch / --scope subtree --from 0x100000002',
+    'watch /app/config -- ./reload.sh',
+    `watch /app/config -- sh -c 'test "$ZKL_VERSION" && cat > app.conf && nginx -s reload'`,
+    'watch /app/config --restart -- node server.js',
+  ],
+  argTypes: ['znode', 'program'],
+  options: [
+    {
+      flags: '--scope <scope>',
+      type: { oneOf: ['node', 'children', 'subtree'] },
+      summary: 'node (default), children, or subtree',
+      parse: scope,
+    },
+    { flags: '--from <zxid>', summary: 'start after this zxid (default: from now on)', parse: zxid },
+    { flags: '--data', summary: 'also print the new data' },
+    {
+      flags: '--count <n>',
+      summary: 'exit after this many changes',
+      parse: integerIn('--count', 1, Number.MAX_SAFE_INTEGER),
+    },
+    { flags: '--restart', summary: 'on a change, stop the command if it is still running (SIGTERM), and run it again' },
+  ],
+  run: async (context, [path = '', ...words], options) => {
+    const request: WatchRequest = {
+      path,
+      scope: (options.scope as WatchRequest['scope'] | undefined) ?? 'node',
+      from: options.from as bigint | undefined,
+      data: options.data === true,
+      count: options.count as number | undefined,
+    };
+    const restart = options.restart === true;
+    if (words.length === 0 && !restart) return showChanges(context, `watch ${path}`, request);
+    if (words.length === 0)
+      throw new UsageError('--restart requires a command', 'Put the command after the path: watch /app -- ./run.sh');
+    if (request.data)
+      throw new UsageError(
+        '--data cannot be combined with a command',
+        'The command receives the data without it: see `help watch`.',
+      );
+    return workWithWatch(context, `watch ${path} -- ${words.join(' ')}`, (...watching) =>
+      runOnChanges(context, { ...request, words, restart }, ...watching),
+    );
+  },
+};
+
+/**
+ * Prints changes until `count` is reached or the watch is stopped, by `stop` in the shell or by
+ * Ctrl-C otherwise.
+ */
+export async function showChanges(context: Context, title: string, request: WatchRequest): Promise<void> {
+  await workWithWatch(context, title, (client, output, signal, onReady) =>
+    follow(client, request, output, signal, (wasAnnounced) => {
+      if (!context.shell && !wasAnnounced)
+        output.noteOnTerminal(output.style.quiet(`watching ${showName(request.path)}; Ctrl-C stops it`));
+      onReady();
+    }),
+  );
+}
+
+async function follow(
+  client: Client,
+  { path, scope: wanted, from, data, count }: WatchRequest,
+  output: Output,
+  signal: AbortSignal,
+  onReady: (wasAnnounced: boolean) => void,
+): Promise<void> {
+  const watch = client.watch(path, { scope: wanted, from, data, signal });
+  try {
+    // Create the iterator first: a watch that has a consumer keeps retrying while no server is up.
+    const events = watch[Symbol.asyncIterator]();
+    onReady(await untilStanding(watch, path, output));
+    let seen = 0;
+    for await (const event of { [Symbol.asyncIterator]: () => events }) {
+      showEvent(output, event, data);
+      if ((seen += 1) === count) return;
+    }
+  } catch (error) {
+    // Being stopped is the normal way for a watch to finish.
+    if (!signal.aborted) throw error;
+  }
+}
+
+function showEvent(output: Output, event: WatchEvent, withData: boolean): void {
+  output.answer(jsonEvent(event, withData), () => formatEvent(event, withData, output.style));
+}
+
+/** Formats a change as one line, and a reset as a heading plus one line per znode. */
+function formatEvent(event: WatchEvent, withData: boolean, style: Style): string {
+  const value = (data: Uint8Array | null | undefined): string => (withData ? `  ${style.value(showValue(data))}` : '');
+  if (event.type === 'reset') {
+    const { reason, zxid: at, nodes } = event;
+    const head = `${style.quiet(formatZxid(at))}  ${style.warn('reset')}  ${reasons[reason]}: ${countOf(nodes.length, 'znode', 'znodes')} now`;
+    return [head, ...nodes.map(({ path, data }) => `  ${showName(path)}${value(data)}`)].join('\n');
+  }
+  const { type, path, zxid: at, data } = event;
+  const color = type === 'deleted' ? style.bad : style.good;
+  return `${style.quiet(formatZxid(at))}  ${color(type.padEnd(7))}  ${showName(path)}${type === 'deleted' ? '' : value(data)}`;
+}
+
+function jsonEvent(event: WatchEvent, withData: boolean): JsonObject {
+  const at = { zxid: hexZxid(event.zxid), epoch: epochOf(event.zxid), counter: counterOf(event.zxid) };
+  const value = (data: Uint8Array | null | undefined): JsonObject => (withData ? jsonValue(data) : {});
+  if (event.type === 'reset') {
+    const node = ({ path, stat, data }: SnapshotNode): JsonObject => ({ path, version: stat.version, ...value(data) });
+    return { command: 'watch', event: 'reset', reason: event.reason, ...at, nodes: event.nodes.map(node) };
+  }
+  const { type, path, data } = event;
+  return { command: 'watch', event: type, path, ...at, ...(type === 'deleted' ? {} : value(data)) };
+}
+
+const reasons = {
+  requested: 'initial state, as requested',
+  historyGone: 'the change history does not reach back that far',
+  tooSlow: 'changes arrived faster than they were read',
+  otherHistory: "the cluster's data was replaced or restored",
+} as const;
+
+/** @throws UsageError */
+function scope(text: string): WatchRequest['scope'] {
+  if (text === 'node' || text === 'children' || text === 'subtree') return text;
+  throw new UsageError(`"${text}" is not a scope`, 'Use node (the znode itself), children, or subtree.');
+}

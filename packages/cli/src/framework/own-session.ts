@@ -1,0 +1,94 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { isZklError, type Session } from '@zkl/client-sdk';
+import { joinSignals, onAbort } from '@zkl/client-sdk/signals';
+import { hexZxid } from '../base/zxid.js';
+import type { OptionSpec } from './command.js';
+import { type Context, isOver } from './context.js';
+import { sessionTimeout } from './option-parsers.js';
+
+/** The `--session-timeout` option of commands that may open a session. */
+export const sessionTimeoutOption: OptionSpec = {
+  flags: '--session-timeout <duration>',
+  summary: 'session timeout, if a new session is opened (default: 10s)',
+  parse: sessionTimeout,
+};
+
+/**
+ * Returns the process's session, opening one if necessary. An interactive shell reports a new one.
+ */
+export async function useSession(context: Context, options: Readonly<Record<string, unknown>>): Promise<Session> {
+  const { connection, output, shell, signal } = context;
+  const before = connection.lastSession;
+  const opening = connection.session(options.sessionTimeout as number | undefined);
+  // Without a quorum, opening blocks until the timeout, so let Ctrl-C interrupt the wait. If the
+  // session opens later anyway, it is closed with the connection.
+  const settled = new AbortController();
+  const session = await Promise.race([opening, rejected(signal, settled.signal)]).finally(() => settled.abort());
+  if (shell?.isInteractive && session !== before) {
+    const over = before && isOver(before) ? `session ${hexZxid(before.id)} is no longer valid; ` : '';
+    const what = `${over}opened session ${hexZxid(session.id)}: its ephemeral znodes and locks are removed when this shell exits`;
+    output.note(output.style.quiet(what));
+  }
+  return session;
+}
+
+/** The pause before another attempt, in milliseconds. Some errors are returned immediately. */
+const RETRY_MS = 250;
+
+/**
+ * Waits for a lock or leadership, through outages of any length. If the session expires, it opens a
+ * new one and calls `wait` again, which joins the end of the queue.
+ *
+ * @param onRetry - Called with the reason before each further attempt.
+ */
+export async function acrossSessions<T>(
+  context: Context,
+  options: Readonly<Record<string, unknown>>,
+  wait: (session: Session) => Promise<T>,
+  onRetry: (reason: string) => void,
+): Promise<T> {
+  const { signal } = context;
+  for (;;) {
+    try {
+      return await wait(await useSession(context, options));
+    } catch (error) {
+      if (signal.aborted || !isZklError(error) || !(error.retryable || error.code === 'SESSION_EXPIRED')) throw error;
+      onRetry(error.message);
+      await delay(RETRY_MS, undefined, { signal });
+    }
+  }
+}
+
+/**
+ * Outside the shell, waits until Ctrl-C, because exiting would close the session and remove its
+ * ephemeral znodes. In the shell it returns immediately, since the session stays open.
+ *
+ * @throws ZklError if the session expires first.
+ */
+export async function keepUntilInterrupted(context: Context, session: Session, what: string): Promise<void> {
+  const { output, shell, signal } = context;
+  if (shell) return;
+  output.note(output.style.quiet(`${what} until Ctrl-C`));
+  using either = joinSignals([signal, session.signal]);
+  await aborted(either.signal);
+  if (!signal.aborted) session.signal.throwIfAborted();
+}
+
+/** Rejects with the reason of `signal` when it is aborted. Aborting `done` removes the listener. */
+function rejected(signal: AbortSignal, done: AbortSignal): Promise<never> {
+  return new Promise((_, reject) => {
+    if (signal.aborted) reject(signal.reason as Error);
+    signal.addEventListener('abort', () => reject(signal.reason as Error), { once: true, signal: done });
+  });
+}
+
+/** Resolves when a signal is aborted, and keeps the program alive until then. */
+export function aborted(signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const keepAlive = setInterval(() => undefined, 60_000);
+    onAbort(signal, () => {
+      clearInterval(keepAlive);
+      resolve();
+    });
+  });
+}
