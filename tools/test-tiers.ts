@@ -75,7 +75,7 @@ export function tierOf(path: string): Tier {
   // Chromium is expensive, so only one short file of the console's tests runs for every change.
   if (/^tests\/console\/(?!smoke\.)/.test(path)) return 'nightly';
   if (/^packages\/simulator\/.*\/planted-bugs\.test\.ts$/.test(path)) return 'ci';
-  return /^tests\/(?!(?:edge|sdk|support)\/)/.test(path) ? 'ci' : 'quick';
+  return /^tests\/(?!(?:server|sdk|support)\/)/.test(path) ? 'ci' : 'quick';
 }
 
 /** These replace the global timers or measure the heap, so other files' leftovers disturb them. */

@@ -2,7 +2,7 @@
 import { createClient } from '@connectrpc/connect';
 import { BackupService, SessionService } from '@zkl/protocol';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { openSession, StreamClient } from '../edge/stream-client.js';
+import { openSession, StreamClient } from '../server/stream-client.js';
 import { Cleanup } from '../support/cleanup.js';
 import { startCluster } from '../support/cluster.js';
 import { ServerLog } from '../support/server-log.js';

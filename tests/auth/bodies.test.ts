@@ -13,8 +13,8 @@ import {
 } from '@zkl/protocol';
 import { CLASS_SYNC, encodeCallStart, FRAME_MESSAGE } from '@zkl/wire';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { pathOf } from '../edge/raw-client.js';
-import { StreamClient } from '../edge/stream-client.js';
+import { pathOf } from '../server/raw-client.js';
+import { StreamClient } from '../server/stream-client.js';
 import { Cleanup } from '../support/cleanup.js';
 import { until } from '../support/until.js';
 import { frameTransport } from './frame-transport.js';

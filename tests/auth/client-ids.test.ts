@@ -5,7 +5,7 @@ import { createClient as createSdk } from '@zkl/client-sdk';
 import { ClusterService, HistoryService, ZnodeService } from '@zkl/protocol';
 import { appendEncodedWrite, asCaller, ByteWriter, encodeCommand } from '@zkl/wire';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { StreamClient } from '../edge/stream-client.js';
+import { StreamClient } from '../server/stream-client.js';
 import { Cleanup } from '../support/cleanup.js';
 import { type Cluster, startCluster } from '../support/cluster.js';
 import { until } from '../support/until.js';

@@ -4,7 +4,7 @@ import { createClient } from '@connectrpc/connect';
 import { createClient as createSdkClient } from '@zkl/client-sdk';
 import { SessionService, type SessionRef } from '@zkl/protocol';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { openSession, StreamClient } from '../edge/stream-client.js';
+import { openSession, StreamClient } from '../server/stream-client.js';
 import { Cleanup } from '../support/cleanup.js';
 import { startCluster } from '../support/cluster.js';
 import { until } from '../support/until.js';

@@ -5,9 +5,9 @@ import { createClient, type Transport } from '@connectrpc/connect';
 import * as protocol from '@zkl/protocol';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { METHOD_NEEDS } from '../../packages/server/src/security/auth/needs.js';
-import { detailOf } from '../edge/clients.js';
-import { pathOf } from '../edge/raw-client.js';
-import { openSession } from '../edge/stream-client.js';
+import { detailOf } from '../server/clients.js';
+import { pathOf } from '../server/raw-client.js';
+import { openSession } from '../server/stream-client.js';
 import { Cleanup } from '../support/cleanup.js';
 import { codeOf, startGuarded, STREAM_WAYS, tokenOf, WAYS, type Guarded, type Way } from './support.js';
 

@@ -3,7 +3,7 @@ import { createClient } from '@connectrpc/connect';
 import { Relation, ZnodeService } from '@zkl/protocol';
 import type { Command, Compare, Query, Reply, TransactionCommand, TransactionOperation } from '@zkl/wire';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { StreamClient } from '../edge/stream-client.js';
+import { StreamClient } from '../server/stream-client.js';
 import { Cleanup } from '../support/cleanup.js';
 import { codeOf, exchange, startGuarded, STREAM_WAYS, WAYS, type Guarded, type Operation } from './support.js';
 

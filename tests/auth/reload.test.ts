@@ -2,7 +2,7 @@
 import { createClient } from '@connectrpc/connect';
 import { AuthService, ClusterService, Consistency, SessionService, ZnodeService } from '@zkl/protocol';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { openSession, StreamClient } from '../edge/stream-client.js';
+import { openSession, StreamClient } from '../server/stream-client.js';
 import { Cleanup } from '../support/cleanup.js';
 import { until } from '../support/until.js';
 import { frameTransport } from './frame-transport.js';

@@ -2,7 +2,7 @@
 import { createClient } from '@connectrpc/connect';
 import { Consistency, SessionService, ZnodeService } from '@zkl/protocol';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
-import { StreamClient } from '../edge/stream-client.js';
+import { StreamClient } from '../server/stream-client.js';
 import { Cleanup } from '../support/cleanup.js';
 import { until } from '../support/until.js';
 import { codeOf, startGuarded, type Guarded } from './support.js';

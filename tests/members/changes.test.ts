@@ -1,7 +1,7 @@
 // Servers join, leave and replace each other, with real sockets and data directories.
 import { describe, expect, it } from 'vitest';
-import { connectTo, detailOf } from '../edge/clients.js';
-import { StreamClient } from '../edge/stream-client.js';
+import { connectTo, detailOf } from '../server/clients.js';
+import { StreamClient } from '../server/stream-client.js';
 import { Cleanup } from '../support/cleanup.js';
 import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';

@@ -2,7 +2,7 @@
 import { createClient } from '@connectrpc/connect';
 import { ClusterService, MemberRole } from '@zkl/protocol';
 import type { ZklServer } from '@zkl/server';
-import { connectTo } from '../edge/clients.js';
+import { connectTo } from '../server/clients.js';
 import type { Cleanup } from '../support/cleanup.js';
 import { planCluster, type Cluster, type TestServerOptions } from '../support/cluster.js';
 import { freePort } from '../support/ports.js';

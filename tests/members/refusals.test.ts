@@ -1,7 +1,7 @@
 // Membership changes that the cluster must refuse, and what it says then.
 import { LevelPlan } from '@zkl/protocol';
 import { expect, it } from 'vitest';
-import { detailOf, serverDeadline } from '../edge/clients.js';
+import { detailOf, serverDeadline } from '../server/clients.js';
 import { Cleanup } from '../support/cleanup.js';
 import { startServer } from '../support/cluster.js';
 import { freePort } from '../support/ports.js';

@@ -5,7 +5,7 @@ import { createClient } from '@zkl/client-sdk';
 import { createClient as createWebClient } from '@zkl/client-sdk/web';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startGuarded, STREAM_WAYS, transportOf } from '../auth/support.js';
-import { StreamClient } from '../edge/stream-client.js';
+import { StreamClient } from '../server/stream-client.js';
 import { Cleanup } from '../support/cleanup.js';
 import { type Cluster, startCluster } from '../support/cluster.js';
 import { until } from '../support/until.js';

@@ -8,7 +8,7 @@ import { ZnodeService } from '@zkl/protocol';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { startGuarded, WAYS } from '../auth/support.js';
 import { run } from '../cli/run-zkl.js';
-import { connectTo } from '../edge/clients.js';
+import { connectTo } from '../server/clients.js';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { startServer } from '../support/cluster.js';
 import { endOf, NODE_ARGS, zklServer } from '../support/server-process.js';

@@ -5,8 +5,8 @@ import { createClient, type Client, type Session, type WatchStep } from '@zkl/cl
 import { fencedSet, TokenGuard } from '@zkl/client-sdk/recipes/fencing';
 import { Lock, type Holding } from '@zkl/client-sdk/recipes/lock';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { connectTo } from '../edge/clients.js';
-import { openSession } from '../edge/stream-client.js';
+import { connectTo } from '../server/clients.js';
+import { openSession } from '../server/stream-client.js';
 import { Cleanup } from '../support/cleanup.js';
 import { Cluster } from '../support/cluster.js';
 import { eventually, NEVER_MS, PATIENCE_MS, until } from '../support/until.js';

@@ -12,7 +12,7 @@ import { createClient as createWebClient } from '@zkl/client-sdk/web';
 import { CreateMode, Outcome, ZnodeService } from '@zkl/protocol';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { fileWith, hashOf, tokenOf, transportOf, type Way } from '../auth/support.js';
-import { connectTo, detailOf, WAIT_FOR_LEADER } from '../edge/clients.js';
+import { connectTo, detailOf, WAIT_FOR_LEADER } from '../server/clients.js';
 import { Cleanup } from '../support/cleanup.js';
 import { planCluster, type Cluster } from '../support/cluster.js';
 import { PATIENCE_MS, until } from '../support/until.js';

@@ -2,7 +2,7 @@ import { createClient as createRpcClient } from '@connectrpc/connect';
 import { createClient } from '@zkl/client-sdk';
 import { ZnodeService } from '@zkl/protocol';
 import { expect, it } from 'vitest';
-import { connectTo, detailOf } from '../edge/clients.js';
+import { connectTo, detailOf } from '../server/clients.js';
 import { Cleanup } from '../support/cleanup.js';
 import { PATIENCE_MS, until } from '../support/until.js';
 import { MixedCluster } from './mixed-cluster.js';

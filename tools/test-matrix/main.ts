@@ -4,7 +4,7 @@
  *
  *     npm run test:matrix                       all versions
  *     npm run test:matrix -- 22 24              these
- *     npm run test:matrix -- 24 tests/edge      these tests alone
+ *     npm run test:matrix -- 24 tests/server      these tests alone
  */
 import { spawnSync } from 'node:child_process';
 import { delimiter, dirname } from 'node:path';
