@@ -15,7 +15,7 @@ const EXEMPT: Readonly<Record<string, string>> = {
   'packages/server/src/bin/inspect-command.ts': 'reads what it has made itself, to print it',
   'packages/server/src/bin/config-command.ts': 'reads what it has made itself, to print it',
   'packages/server/src/base/pretty-stream.ts': "reads the lines of the process's own logger",
-  'packages/server/src/api/http/framework-errors.ts':
+  'packages/server/src/api/rpc/framework-errors.ts':
     "reads the body of an error that Connect has made; the endpoints' target goes through it",
   'packages/cli/src/cluster/server-program.ts': 'reads the manifest of an installed package',
   'packages/cli/src/kubernetes/kubernetes-api.ts':

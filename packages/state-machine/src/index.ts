@@ -36,7 +36,7 @@ export type {
   SessionAnswer,
   SoftQuotaExcess,
   TtlClock,
-} from './reads/reads.js';
+} from './reads.js';
 export type { ClusterRules, RecalledRules } from './rules/rules.js';
 export { OtherLimitsError, SnapshotDamagedError } from './snapshot/snapshot-format.js';
 export {

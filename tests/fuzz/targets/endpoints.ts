@@ -166,7 +166,7 @@ function checkError(text: string): string {
 function connectEndpoint(name: string, contentType: string, valid: fc.Arbitrary<Uint8Array>): FuzzTarget {
   return {
     name,
-    covers: ['packages/server/src/api/http/framework-errors.ts'],
+    covers: ['packages/server/src/api/rpc/framework-errors.ts'],
     valid,
     ...{ inputBytesMax: 16_384, runs: 50, timeMsMax: ANSWER_MS, sharesProcess: true, close: closeEndpoint },
     run: async (input) => {
@@ -194,7 +194,7 @@ const framed = binary.map((input) => new Uint8Array([input[0] ?? 0, ...envelope(
 
 const grpcWeb: FuzzTarget = {
   name: 'endpoint-grpc-web',
-  covers: ['packages/server/src/api/http/framework-errors.ts'],
+  covers: ['packages/server/src/api/rpc/framework-errors.ts'],
   valid: framed,
   ...{ inputBytesMax: 16_384, runs: 50, timeMsMax: ANSWER_MS, sharesProcess: true, close: closeEndpoint },
   run: async (input) => {
@@ -358,13 +358,13 @@ export const endpointTargets: readonly FuzzTarget[] = [
   grpc,
   streamEndpoint(
     'endpoint-attach',
-    ['packages/server/src/api/rpc/attach-rpc.ts', 'packages/server/src/api/grpc/grpc-stream.ts'],
+    ['packages/server/src/api/grpc/attach-rpc.ts', 'packages/server/src/api/grpc/grpc-stream.ts'],
     SessionService.method.attach,
     attachMessages,
   ),
   streamEndpoint(
     'endpoint-watch',
-    ['packages/server/src/api/rpc/watch-rpc.ts', 'packages/server/src/api/grpc/grpc-stream.ts'],
+    ['packages/server/src/api/grpc/watch-rpc.ts', 'packages/server/src/api/grpc/grpc-stream.ts'],
     WatchService.method.watch,
     fc.constant(new Uint8Array(envelope(watchRequest))),
   ),

@@ -8,7 +8,7 @@ import {
   sampleMessages,
 } from '../../../packages/consensus/src/testing/sample-messages.js';
 import { limitedBody } from '../../../packages/server/src/api/http/limited-body.js';
-import { PartialRequests } from '../../../packages/server/src/api/http/partial-requests.js';
+import { PartialRequests } from '../../../packages/server/src/api/rpc/partial-requests.js';
 import {
   decodeForwardReplies,
   decodeForwards,

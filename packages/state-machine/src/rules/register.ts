@@ -1,6 +1,6 @@
 import { type ErrorCode, type Name, nameHash, utf8Length, writeUtf8, type Zxid } from '@zkl/wire';
 import { REGISTER_PARENT_PATH, REGISTER_PATH } from '../limits.js';
-import type { RegisterAnswer } from '../reads/reads.js';
+import type { RegisterAnswer } from '../reads.js';
 import { NO_SLOT } from '../store/slot-index.js';
 import type { Moment } from '../store/znode-store.js';
 import type { ColumnStore } from '../store/column-store.js';

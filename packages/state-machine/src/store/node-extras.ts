@@ -7,7 +7,7 @@ import * as f from './node-fields.js';
 import type { NodeTable } from './node-table.js';
 import { SessionTable } from './session-table.js';
 import { NO_SLOT } from './slot-index.js';
-import type { TtlClock } from '../reads/reads.js';
+import type { TtlClock } from '../reads.js';
 import { TtlHeap } from './ttl-heap.js';
 
 /** A node that waits with children above it is looked at again after this long. */

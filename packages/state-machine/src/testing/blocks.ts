@@ -11,7 +11,7 @@ import {
   type WriteId,
 } from '@zkl/wire';
 import type { CommittedBlock } from '../committed-block.js';
-import type { TtlClock } from '../reads/reads.js';
+import type { TtlClock } from '../reads.js';
 import { ZnodeStateMachine, type ZnodeStateMachineOptions } from '../znode-state-machine.js';
 
 /** A write as tests say it. */

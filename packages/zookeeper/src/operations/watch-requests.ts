@@ -5,7 +5,7 @@ import { JuteError, type JuteReader } from '../jute.js';
 import { ERROR, EVENT, OP } from '../protocol.js';
 import { WATCH } from '../watches/watch-table.js';
 import { EMPTY, type ClientContext, type Read, type Response } from './client-context.js';
-import { isSystemPath, systemZnode } from './system-znodes.js';
+import { isSystemPath, systemZnode } from '../system-znodes.js';
 
 /** The kinds of watches by the mode of `addWatch`, and by the type of the other two requests. */
 const MODES = [WATCH.persistent, WATCH.recursive];

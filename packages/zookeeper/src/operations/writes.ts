@@ -21,7 +21,7 @@ import { ERROR, OP } from '../protocol.js';
 import type { ClientContext, Response } from './client-context.js';
 import { errorNumber } from './error-numbers.js';
 import { readMultiHeader, writeMultiEnd, writeMultiError, writeMultiHeader } from './multi-frames.js';
-import { isSystemPath, systemZnode, visibleStat } from './system-znodes.js';
+import { isSystemPath, systemZnode, visibleStat } from '../system-znodes.js';
 
 type Step = CreateCommand | SetCommand | DeleteCommand | CheckOperation;
 

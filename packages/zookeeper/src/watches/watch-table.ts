@@ -3,7 +3,7 @@ import { PATH_BYTES_MAX, type Acl } from '@zkl/wire';
 import type { Host } from '../host.js';
 import { JuteWriter } from '../jute.js';
 import type { FrontEndLimits } from '../limits.js';
-import { isSystemPath } from '../operations/system-znodes.js';
+import { isSystemPath } from '../system-znodes.js';
 import { ERROR, EVENT, STATE_CONNECTED, XID } from '../protocol.js';
 
 /** The kinds of watches, one bit each. Child and data watches fire once. */

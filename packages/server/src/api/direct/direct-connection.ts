@@ -26,7 +26,7 @@ import type { AccessControl } from '../../security/auth/access-control.js';
 import { NEEDS } from '../../security/auth/needs.js';
 import type { Permit } from '../../security/auth/permit.js';
 import { toConnectError } from '../rpc/connect-error.js';
-import type { PartialRequest, PartialRequests } from '../http/partial-requests.js';
+import type { PartialRequest, PartialRequests } from '../rpc/partial-requests.js';
 import { STRANGER_BYTES_MAX, tooLarge } from '../rpc/request-limits.js';
 import { refusalOf, type CallAnswer, type RpcCalls } from '../rpc/rpc-calls.js';
 import { frameOf } from '../grpc/grpc-body.js';

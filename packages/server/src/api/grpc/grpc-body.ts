@@ -3,7 +3,7 @@ import { Code, ConnectError } from '@connectrpc/connect';
 import { ByteWriter } from '@zkl/wire';
 import { toConnectError } from '../rpc/connect-error.js';
 import { tooLarge } from '../rpc/request-limits.js';
-import type { PartialRequests } from '../http/partial-requests.js';
+import type { PartialRequests } from '../rpc/partial-requests.js';
 import { rejected } from '../../base/failure.js';
 
 /** A gRPC message's prefix: 1 byte of flags, and its length as a big-endian uint32. */

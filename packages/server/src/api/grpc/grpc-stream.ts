@@ -2,7 +2,7 @@ import type { OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import { Code, ConnectError } from '@connectrpc/connect';
 import { FrameCutter } from '@zkl/wire';
 import { toConnectError } from '../rpc/connect-error.js';
-import type { PartialRequest, PartialRequests } from '../http/partial-requests.js';
+import type { PartialRequest, PartialRequests } from '../rpc/partial-requests.js';
 import { rejected } from '../../base/failure.js';
 import { tooLarge } from '../rpc/request-limits.js';
 import type { RpcStream, RpcStreamEvents } from '../rpc/rpc-stream.js';

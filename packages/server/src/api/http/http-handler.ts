@@ -8,7 +8,7 @@ import type { HttpRequest, HttpResponse } from './http-types.js';
 import { discardRest, endWithAnswer } from './request-body.js';
 import { targetOf } from './request-target.js';
 import { createRpcHandler, type RpcHandlerOptions } from './rpc-handler.js';
-import type { StrangerCalls } from './stranger-calls.js';
+import type { StrangerCalls } from '../rpc/stranger-calls.js';
 
 /** A plain HTTP endpoint on the client port, such as `/metrics`. */
 export interface HttpRoute {

@@ -1,6 +1,6 @@
 import { toConnectError } from '../rpc/connect-error.js';
 import { rejected } from '../../base/failure.js';
-import type { PartialRequest, PartialRequestRefusal, PartialRequests } from './partial-requests.js';
+import type { PartialRequest, PartialRequestRefusal, PartialRequests } from '../rpc/partial-requests.js';
 
 /**
  * Size of the prefix of each message in a stream: 1 byte of flags, and the length as a big-endian

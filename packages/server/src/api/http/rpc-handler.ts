@@ -16,12 +16,12 @@ import { BINARY_OPTIONS, requestBytesMax } from '../rpc/request-limits.js';
 import type { Logger } from '../../base/logger.js';
 import { checkBody, moveQueryToBody, type BodyRules } from './checked-body.js';
 import { COMPRESSIONS, Decompressor } from './decompress.js';
-import { withTypedError } from './framework-errors.js';
+import { withTypedError } from '../rpc/framework-errors.js';
 import { fromGrpcWebText } from './grpc-web-text.js';
 import type { HttpRequest, HttpResponse } from './http-types.js';
 import { limitedBody } from './limited-body.js';
 import { dropOversizedTimeout } from './oversized-timeout.js';
-import type { PartialRequests } from './partial-requests.js';
+import type { PartialRequests } from '../rpc/partial-requests.js';
 import { bodyOf } from './request-body.js';
 
 /** Options of `createRpcHandler`. */

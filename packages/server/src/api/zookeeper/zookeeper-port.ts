@@ -15,7 +15,7 @@ import type { Replica } from '../../replica/replica.js';
 import type { AccessControl } from '../../security/auth/access-control.js';
 import { aclBypass } from '../../security/auth/policy-status.js';
 import { securityOf } from '../../security/tls/socket-security.js';
-import type { PartialRequests } from '../http/partial-requests.js';
+import type { PartialRequests } from '../rpc/partial-requests.js';
 import type { ServerStatus } from '../services/cluster-service.js';
 import { ZooKeeperLink, type LinkDependencies } from './zookeeper-link.js';
 

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
-import { PAGE_CHILDREN_MAX } from '../limits.js';
-import { Rows } from '../store/rows.js';
-import { Feeder } from '../testing/blocks.js';
-import { namesOf } from '../testing/dump.js';
+import { PAGE_CHILDREN_MAX } from './limits.js';
+import { Rows } from './store/rows.js';
+import { Feeder } from './testing/blocks.js';
+import { namesOf } from './testing/dump.js';
 
 function family(count: number, data = ''): Feeder {
   const feeder = new Feeder();

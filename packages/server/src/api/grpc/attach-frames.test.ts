@@ -2,7 +2,7 @@ import { create, toBinary, type MessageInitShape } from '@bufbuild/protobuf';
 import { AttachRequestSchema, AttachResponseSchema } from '@zkl/protocol';
 import { describe, expect, it } from 'vitest';
 import { operationsOf, repliesFrame } from './attach-frames.js';
-import { frameOf } from '../grpc/grpc-body.js';
+import { frameOf } from './grpc-body.js';
 
 const LENGTHS = [1, 2, 127, 128, 129, 16_383, 16_384, 16_385, 2_097_151, 2_097_152];
 

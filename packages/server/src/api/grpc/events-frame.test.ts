@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import type { EventBatch } from '../../coordination/watch/shared-events.js';
 import { eventsToProto } from '../../coordination/watch/watch-messages.js';
 import { eventsFrame } from './events-frame.js';
-import { frameOf } from '../grpc/grpc-body.js';
+import { frameOf } from './grpc-body.js';
 
 const id = fc.oneof(fc.integer({ min: 1, max: 300 }), fc.integer({ min: 1, max: 0xffff_ffff }));
 const batch: fc.Arbitrary<EventBatch> = fc.record({

@@ -5,7 +5,7 @@ import type { UniversalServerResponse } from '@connectrpc/connect/protocol';
 import { findTrailerError } from '@connectrpc/connect/protocol-grpc';
 import { ErrorDetailSchema, type ErrorDetail } from '@zkl/protocol';
 import type { ErrorCode } from '@zkl/state-machine';
-import { errorDetail } from '../rpc/connect-error.js';
+import { errorDetail } from './connect-error.js';
 import { rejected } from '../../base/failure.js';
 
 /**

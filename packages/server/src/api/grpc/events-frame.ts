@@ -2,7 +2,7 @@ import { toBinary } from '@bufbuild/protobuf';
 import { WatchBatchSchema } from '@zkl/protocol';
 import type { EventBatch } from '../../coordination/watch/shared-events.js';
 import { eventsToProto } from '../../coordination/watch/watch-messages.js';
-import { PREFIX_BYTES } from '../grpc/grpc-body.js';
+import { PREFIX_BYTES } from './grpc-body.js';
 
 /**
  * Protobuf tags (field number and wire type 2, length-delimited) of `AttachResponse.events` and

@@ -3,7 +3,7 @@ import type { Zxid } from '@zkl/consensus';
 import { WatchRequestSchema, WatchResponseSchema, type WatchBatch, type WatchRequest } from '@zkl/protocol';
 import type { ErrorCode } from '@zkl/wire';
 import type { Permit } from '../../security/auth/permit.js';
-import { toConnectError } from './connect-error.js';
+import { toConnectError } from '../rpc/connect-error.js';
 import { rejected, type Failure } from '../../base/failure.js';
 import type { UnaryRequests } from '../services/unary-requests.js';
 import { watchStartOf } from '../services/watch-service.js';
@@ -12,9 +12,9 @@ import type { EventBatch } from '../../coordination/watch/shared-events.js';
 import { eventsToProto, progressToProto, snapshotToProto } from '../../coordination/watch/watch-messages.js';
 import type { WatchHub } from '../../coordination/watch/watch-hub.js';
 import type { SnapshotPiece, Watcher, WatchSink } from '../../coordination/watch/watcher.js';
-import { frameOf } from '../grpc/grpc-body.js';
-import { decodeRequest } from './request-limits.js';
-import type { RpcStream } from './rpc-stream.js';
+import { frameOf } from './grpc-body.js';
+import { decodeRequest } from '../rpc/request-limits.js';
+import type { RpcStream } from '../rpc/rpc-stream.js';
 
 /**
  * Cache of encoded event batches, so that a batch for many watches is encoded once. An entry lives

@@ -10,14 +10,14 @@ import {
 import type { Permit } from '../../security/auth/permit.js';
 import { rejected, type Failure } from '../../base/failure.js';
 import { feedExchange, feedRequest } from '../services/attach-service.js';
-import { goodbyeMessage, stepMessage, welcomeMessage, type OutboxContext } from './attach-messages.js';
+import { goodbyeMessage, stepMessage, welcomeMessage, type OutboxContext } from '../rpc/attach-messages.js';
 import { SessionStream, type SessionStreamDependencies } from '../../coordination/stream/session-stream.js';
 import type { StreamPort, StreamStep, WelcomeTimes } from '../../coordination/stream/stream-output.js';
 import { operationsOf, repliesFrame } from './attach-frames.js';
 import { eventsFrame } from './events-frame.js';
-import { frameOf } from '../grpc/grpc-body.js';
-import { decodeRequest } from './request-limits.js';
-import type { RpcStream } from './rpc-stream.js';
+import { frameOf } from './grpc-body.js';
+import { decodeRequest } from '../rpc/request-limits.js';
+import type { RpcStream } from '../rpc/rpc-stream.js';
 
 /**
  * Serves `SessionService.Attach` on the gRPC fast path or a direct connection. It drives the same
