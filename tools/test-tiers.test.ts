@@ -4,10 +4,10 @@ import { findTestFiles, NIGHTLY_FILES, projectOf, tierOf } from './test-tiers.js
 it.each([
   ['packages/new/src/new.test.ts', 'quick'],
   ['packages/simulator/src/core/simulation.test.ts', 'quick'],
-  ['tests/edge/new.test.ts', 'quick'],
+  ['tests/server/new.test.ts', 'quick'],
   ['packages/simulator/src/core/planted-bugs.test.ts', 'ci'],
   ['tests/new/new.test.ts', 'ci'],
-  ['tests/edge-cases/new.test.ts', 'ci'],
+  ['tests/server-cases/new.test.ts', 'ci'],
   ['tests/upgrade/upgrade.test.ts', 'ci'],
   ['tests/cli/examples.test.ts', 'nightly'],
 ])('%s runs in the tier %s', (path, tier) => {

@@ -1,3 +1,4 @@
+import { isThenable } from '../../base/is-thenable.js';
 import { withResolvers, type Resolvers } from '../../base/signals/with-resolvers.js';
 import type { WatchIteratorEvents } from './watch-iterator.js';
 import type { StepBuffer, StepConsumer } from './step-buffer.js';
@@ -145,10 +146,4 @@ export class ListenerDelivery<T> implements StepConsumer {
     if (isWanted) this.#over.promise.catch(() => undefined);
     this.#over.reject(error);
   }
-}
-
-/** Whether a listener's result must be awaited. */
-export function isThenable(value: unknown): boolean {
-  if (value === null || (typeof value !== 'object' && typeof value !== 'function')) return false;
-  return typeof (value as { then?: unknown }).then === 'function';
 }

@@ -1,4 +1,4 @@
-import { isThenable } from '../../client/watch/listener-delivery.js';
+import { isThenable } from '../../base/is-thenable.js';
 import type { SharedBatch } from './shared-batch.js';
 import type { ChangeEvent, WatchStep } from '../../base/api/watch.js';
 
