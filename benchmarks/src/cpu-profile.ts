@@ -60,7 +60,7 @@ export async function toSources(profile: CpuProfile, program: string): Promise<C
  * The time that each node was on top of the stack, in microseconds; without idle time, and without
  * the profiler's own (`dispatch`, where it begins and ends).
  */
-export function selfTimes(profile: CpuProfile): Map<number, number> {
+function selfTimes(profile: CpuProfile): Map<number, number> {
   const idle = new Set(
     profile.nodes
       .filter(({ callFrame: { functionName, url } }) => url === '' && ['(idle)', 'dispatch'].includes(functionName))
