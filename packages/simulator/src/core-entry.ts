@@ -8,7 +8,7 @@ export type { CoreServer } from './core/server.js';
 export { drawSettings, NO_FAULTS, serverCount, type Settings } from './core/settings.js';
 export { isServingLeader } from './core/workload.js';
 export { UNITS_PER_MS } from './shared/event-queue.js';
-export type { Way } from './shared/faults.js';
+export type { Link } from './shared/faults.js';
 export { LAB_URL, stormFragment } from './shared/lab-link.js';
 export { switchPlantedBugs } from './shared/planted-switches.js';
 export { runEventsAtOnce, type Events } from './shared/run-events.js';

@@ -3,7 +3,7 @@ export { checkHistory, type CheckOptions, type HistoryReport } from './history/c
 export { describeRecord } from './history/describe.js';
 export { parseHistory } from './history/json-lines.js';
 export {
-  formatPlace,
+  formatZxidNumber,
   isCall,
   isWrite,
   type Call,

@@ -21,7 +21,7 @@ export { describeRecord } from './history/describe.js';
 export type { HistoryFault, HistoryProperty } from './history/fault.js';
 export { formatHistory, parseHistory, parseRecord } from './history/json-lines.js';
 export {
-  formatPlace,
+  formatZxidNumber,
   isAnswered,
   isCall,
   isLinearizable,

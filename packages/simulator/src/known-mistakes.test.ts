@@ -22,10 +22,10 @@ describe('every mistake that was made before', () => {
 
   it.each(KNOWN_MISTAKES)(
     '$knownAs: has a story or a switch that show it, or a reason',
-    ({ knownAs, stories: told, switches, noSwitch }) => {
-      expect(told.length + switches.length > 0 || noSwitch !== undefined).toBe(true);
+    ({ knownAs, stories: names, switches, noSwitch }) => {
+      expect(names.length + switches.length > 0 || noSwitch !== undefined).toBe(true);
       expect(switches.length > 0 || noSwitch !== undefined).toBe(true);
-      for (const story of told) expect(existsSync(new URL(`${story}.txt`, stories)), story).toBe(true);
+      for (const story of names) expect(existsSync(new URL(`${story}.txt`, stories)), story).toBe(true);
       for (const name of switches) expect(planted, name).toContain(name);
       for (const name of switches) expect(bugTables, name).toContain(`\`${name}\``);
       const number = /\d+$/.exec(knownAs[0]!)?.[0] ?? knownAs[0]!;

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { compareDigests, type MemberStatus, type ProcessCluster } from '@zkl/cli/cluster';
-import { formatPlace } from '@zkl/simulator/history';
+import { formatZxidNumber } from '@zkl/simulator/history';
 import { buildFile, buildProgram } from '../../build/build-program.js';
 import { startLocalCluster } from '../../support/local-cluster.js';
 import { Network } from '../network/network.js';
@@ -84,7 +84,7 @@ export async function equalDigests(
   timeoutMs = PATIENCE_MS,
 ): Promise<{ readonly zxid: number; readonly digests: ReadonlyMap<number, string> }> {
   const comparison = await until(
-    `equal digests at or behind ${formatPlace(atLeast)}`,
+    `equal digests at or behind ${formatZxidNumber(atLeast)}`,
     async () => {
       const statuses = (await cluster.status()).flatMap(({ status }) => (status?.serving === true ? [status] : []));
       if (statuses.length < cluster.members.length) return undefined;
@@ -96,7 +96,7 @@ export async function equalDigests(
   const zxid = Number(comparison.zxid);
   if (!comparison.equal) {
     const digests = [...comparison.digests].map(([id, digest]) => `server ${id} ${digest}`).join(', ');
-    throw new Error(`the servers differ at ${formatPlace(zxid)}: ${digests}`);
+    throw new Error(`the servers differ at ${formatZxidNumber(zxid)}: ${digests}`);
   }
   return { zxid, digests: comparison.digests };
 }

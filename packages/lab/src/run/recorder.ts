@@ -1,5 +1,5 @@
 import { endOf, type Block, type CommittedLost, type Message, type ServerId } from '@zkl/consensus';
-import { isServingLeader, type Checker, type CoreServer, type NetworkObserver, type Way } from '@zkl/simulator/core';
+import { isServingLeader, type Checker, type CoreServer, type NetworkObserver, type Link } from '@zkl/simulator/core';
 import { tellChanges, type TaleLine } from '../words/tale.js';
 import { CLIENTS, countUntil, EMPTY_FRAME, leadersOf, wayOf, type Flight, type Frame } from './frame.js';
 import { Promises } from './promises.js';
@@ -72,17 +72,17 @@ export class Recorder implements Checker, NetworkObserver {
     this.#fly([CLIENTS, to], { shape: 'write', label, epoch: 0 }, CLIENT_UNITS);
   }
 
-  onSent(way: Way, message: Message, arrivesAt: number | undefined): void {
+  onSent(link: Link, message: Message, arrivesAt: number | undefined): void {
     const look = this.#lookOf(message);
-    if (look.shape === 'vote') this.#votes.set(way[0], Number(look.label));
-    if (arrivesAt === undefined) this.#fly(way, look, BLOCKED_UNITS, true);
-    else this.#fly(way, look, arrivesAt - this.#now());
+    if (look.shape === 'vote') this.#votes.set(link[0], Number(look.label));
+    if (arrivesAt === undefined) this.#fly(link, look, BLOCKED_UNITS, true);
+    else this.#fly(link, look, arrivesAt - this.#now());
   }
 
-  onWayChanged(way: Way, isBlocked: boolean): void {
+  onLinkChanged(link: Link, isBlocked: boolean): void {
     const cuts = new Set(this.#cuts);
-    if (isBlocked) cuts.add(wayOf(...way));
-    else cuts.delete(wayOf(...way));
+    if (isBlocked) cuts.add(wayOf(...link));
+    else cuts.delete(wayOf(...link));
     this.#cuts = cuts;
   }
 
@@ -119,7 +119,7 @@ export class Recorder implements Checker, NetworkObserver {
     return view;
   }
 
-  #fly([from, to]: Way, { shape, label, epoch }: Look, units: number, isBlocked = false): void {
+  #fly([from, to]: Link, { shape, label, epoch }: Look, units: number, isBlocked = false): void {
     const at = this.#now();
     this.#longestFlightUnits = Math.max(this.#longestFlightUnits, units);
     this.#flights.push({ at, endsAt: at + units, from, to, isBlocked, shape, label, epoch });

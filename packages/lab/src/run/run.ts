@@ -6,7 +6,7 @@ import {
   switchPlantedBugs,
   Violation,
   type Events,
-  type Way,
+  type Link,
 } from '@zkl/simulator/core';
 import { startClients } from './clients.js';
 import { BadLink, serversOf, TIME_MAX, type Action, type Deed, type ServerVerb, type Setup } from './moment.js';
@@ -132,7 +132,7 @@ export class Run {
     const [id, peer] = serversOf(deed) as [number, number?];
     const server = servers[id - 1]!;
     const peers = peer === undefined ? servers.filter((other) => other !== server).map((other) => other.id) : [peer];
-    const ways = [...peers.map((to): Way => [id, to]), ...peers.map((from): Way => [from, id])];
+    const links = [...peers.map((to): Link => [id, to]), ...peers.map((from): Link => [from, id])];
     switch (verb) {
       case 'kill':
         return server.crash();
@@ -144,10 +144,10 @@ export class Run {
         return server.resume();
       case 'part':
       case 'cut':
-        return network.cut(ways, false);
+        return network.cut(links, false);
       case 'join':
       case 'mend':
-        return network.mend(ways);
+        return network.heal(links);
     }
   }
 

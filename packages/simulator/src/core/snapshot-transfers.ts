@@ -8,7 +8,7 @@ import type { MachineState } from './disk.js';
 import type { VirtualNetwork } from '../shared/virtual-network.js';
 import type { CoreServer } from './server.js';
 
-export interface TransferSurroundings {
+export interface TransferContext {
   readonly queue: EventQueue;
   readonly random: Random;
   readonly network: VirtualNetwork;
@@ -30,14 +30,14 @@ interface Transfer {
 
 /** Streams snapshots from leaders to learners, beside the messages, step by step: each step tells both sides that the other lives, and can fail. */
 export class SnapshotTransfers {
-  readonly #around: TransferSurroundings;
+  readonly #context: TransferContext;
 
-  constructor(around: TransferSurroundings) {
-    this.#around = around;
+  constructor(context: TransferContext) {
+    this.#context = context;
   }
 
   begin(from: CoreServer, to: ServerId, attempt: number): void {
-    const { queue, random, settings, server } = this.#around;
+    const { queue, random, settings, server } = this.#context;
     from.takeSnapshot();
     const state = from.disk.snapshot;
     const { snapshotSteps, snapshotSlowness, ticks } = settings;
@@ -51,7 +51,7 @@ export class SnapshotTransfers {
 
   #step(transfer: Transfer): void {
     const { from, to, attempt } = transfer;
-    const { network, queue } = this.#around;
+    const { network, queue } = this.#context;
     if (from.run !== transfer.fromRun) return this.#end(transfer, false);
     const isWanted =
       to.run === transfer.toRun && !to.isInstalling && to.core?.awaitsSnapshot(from.id, attempt) === true;
@@ -67,12 +67,12 @@ export class SnapshotTransfers {
     if (transfer.steps > 0 || to.disk.busy || to.paused)
       return queue.after(this.#stepTime(), () => this.#step(transfer));
     to.install(attempt, transfer.state);
-    this.#around.count('snapshotInstalled');
+    this.#context.count('snapshotInstalled');
     this.#end(transfer, true);
   }
 
   #end({ from, fromRun, to, toRun, attempt, state }: Transfer, done: boolean): void {
-    const { queue, network, trace } = this.#around;
+    const { queue, network, trace } = this.#context;
     trace.add(4, to.id, done ? 1 : 0);
     if (!done && to.run === toRun && !to.isInstalling) to.holdWrites(false);
     queue.after(UNITS_PER_TICK + network.latency(), () => {
@@ -83,6 +83,6 @@ export class SnapshotTransfers {
 
   /** One to three ticks. */
   #stepTime(): number {
-    return UNITS_PER_TICK + this.#around.random.below(2 * UNITS_PER_TICK);
+    return UNITS_PER_TICK + this.#context.random.below(2 * UNITS_PER_TICK);
   }
 }

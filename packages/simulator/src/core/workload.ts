@@ -5,7 +5,7 @@ import type { Random } from '../shared/random.js';
 import type { Settings } from './settings.js';
 import type { CoreServer } from './server.js';
 
-export interface WorkloadSurroundings {
+export interface WorkloadContext {
   readonly queue: EventQueue;
   readonly random: Random;
   readonly settings: Settings;
@@ -18,7 +18,7 @@ const WAITING_MAX = 150;
 
 /** Virtual clients: they write to whoever says that it leads, also if it does no longer, and read anywhere. */
 export class Workload {
-  readonly #around: WorkloadSurroundings;
+  readonly #context: WorkloadContext;
   readonly #reads = new Map<number, PendingRead>();
   #floor: Zxid = ZXID_ZERO;
   #ticket = 0;
@@ -27,12 +27,12 @@ export class Workload {
   refused = 0;
   readsServed = 0;
 
-  constructor(around: WorkloadSurroundings) {
-    this.#around = around;
+  constructor(context: WorkloadContext) {
+    this.#context = context;
   }
 
   start(): void {
-    const { proposeEvery, readEvery } = this.#around.settings;
+    const { proposeEvery, readEvery } = this.#context.settings;
     this.#every(proposeEvery, () => this.#propose());
     this.#every(readEvery, () => this.#read());
   }
@@ -61,14 +61,14 @@ export class Workload {
   }
 
   proposeAt(server: CoreServer): void {
-    const { random, queue } = this.#around;
+    const { random, queue } = this.#context;
     const count = random.between(1, 4);
     const payload = random.pick(PAYLOADS);
     server.input({ kind: 'propose', ticket: ++this.#ticket, count, payload, timeMs: queue.now });
   }
 
   #every(mean: number, action: () => void): void {
-    const { queue, random } = this.#around;
+    const { queue, random } = this.#context;
     queue.after(1 + random.below(2 * mean), () => {
       if (this.#over) return;
       action();
@@ -77,7 +77,7 @@ export class Workload {
   }
 
   #propose(): void {
-    const { random, servers } = this.#around;
+    const { random, servers } = this.#context;
     const leaders = servers.filter((server) => server.core !== undefined && isServingLeader(server.core.status));
     const server = leaders.length > 0 && !random.chance(0.05) ? random.pick(leaders) : random.pick(servers);
     if (!isOverloaded(server)) this.proposeAt(server);
@@ -85,7 +85,7 @@ export class Workload {
 
   /** Half of them at one that leads, or believes so. */
   #read(): void {
-    const { random, servers } = this.#around;
+    const { random, servers } = this.#context;
     const leading = servers.filter((each) => each.core?.status.role === 'leading');
     const server = random.pick(leading.length > 0 && random.chance(0.5) ? leading : servers);
     if (!server.isRunning) return;

@@ -17,7 +17,7 @@ import { byBytes, childPath, REGISTER, type ModelNode, type TreeModel } from './
 /** What is expected of an answer beyond values and versions. */
 export interface AnswerOptions {
   /** Places are the cluster's word: a search without trust in them leaves them out. */
-  readonly withPlaces: boolean;
+  readonly withZxids: boolean;
 }
 
 /**
@@ -26,7 +26,7 @@ export interface AnswerOptions {
  */
 export function performAndCompare(model: TreeModel, call: Call, options: AnswerOptions): string | undefined {
   if (!isWrite(call)) return compareRead(model, call, options);
-  const outcome = perform(model, call, options.withPlaces ? call.zxid : undefined);
+  const outcome = perform(model, call, options.withZxids ? call.zxid : undefined);
   return call.end === undefined ? undefined : compareWrite(call, outcome);
 }
 
@@ -41,7 +41,7 @@ export function performSeen(model: TreeModel, call: WriteCall): string | undefin
 /** Holds what a stat shows of a znode, or of the register, against the model. */
 export function compareShown(model: TreeModel, path: string, seen: Seen): string | undefined {
   const node = model.get(path);
-  return node === undefined ? 'no node' : compareNode(seen, undefined, node, { withPlaces: true });
+  return node === undefined ? 'no node' : compareNode(seen, undefined, node, { withZxids: true });
 }
 
 /** Holds the state of a scope, at one zxid, against the model, as far as these keys go. */
@@ -51,14 +51,14 @@ export function compareSnapshot(
   isInScope: (path: string) => boolean,
   nodes: readonly SnapshotNode[],
 ): string | undefined {
-  const told = new Map(nodes.filter(({ path }) => keys.has(path)).map((node) => [node.path, node]));
+  const reported = new Map(nodes.filter(({ path }) => keys.has(path)).map((node) => [node.path, node]));
   for (const key of keys) {
     if (!key.startsWith('/') || !isInScope(key)) continue;
-    const [own, seen] = [model.get(key), told.get(key)];
+    const [own, seen] = [model.get(key), reported.get(key)];
     // What no call creates was there before.
     if (own === undefined && seen !== undefined && !model.isParent(key)) return `no node ${key}`;
     if (own !== undefined && seen === undefined) return `${key}: ${shown(own)}`;
-    const problem = seen === undefined ? undefined : compareNode(seen, seen.value, own, { withPlaces: true });
+    const problem = seen === undefined ? undefined : compareNode(seen, seen.value, own, { withZxids: true });
     if (problem !== undefined) return `${key}: ${problem}`;
   }
   return undefined;
@@ -104,46 +104,46 @@ function compareTransaction(
   const { results } = call;
   if (results === undefined) return undefined;
   if (results.length !== outcome.results.length) return `${outcome.results.length} results`;
-  for (const [index, told] of results.entries()) {
-    const problem = compareStep(told, outcome.results[index]!);
+  for (const [index, reported] of results.entries()) {
+    const problem = compareStep(reported, outcome.results[index]!);
     if (problem !== undefined) return `at step ${index + 1}: ${problem}`;
   }
   return undefined;
 }
 
-function compareStep(told: StepResult, own: StepResult): string | undefined {
-  if (told.kind !== own.kind) return own.kind === 'failed' ? `failed: ${own.code}` : own.kind;
+function compareStep(reported: StepResult, own: StepResult): string | undefined {
+  if (reported.kind !== own.kind) return own.kind === 'failed' ? `failed: ${own.code}` : own.kind;
   switch (own.kind) {
     case 'created':
-      return compareCreated(told as typeof own, own);
+      return compareCreated(reported as typeof own, own);
     case 'set':
-      return differ((told as typeof own).version, own.version, 'version');
+      return differ((reported as typeof own).version, own.version, 'version');
     case 'deleted':
-      return differ((told as typeof own).deleted, own.deleted, 'count of deleted nodes');
+      return differ((reported as typeof own).deleted, own.deleted, 'count of deleted nodes');
     case 'got':
       return (
-        differ((told as typeof own).value, own.value, 'value') ??
-        differ((told as typeof own).version, own.version, 'version')
+        differ((reported as typeof own).value, own.value, 'value') ??
+        differ((reported as typeof own).version, own.version, 'version')
       );
     case 'existed':
-      return (told as typeof own).version === own.version ? undefined : `version ${own.version}`;
+      return (reported as typeof own).version === own.version ? undefined : `version ${own.version}`;
     case 'failed':
-      return differ((told as typeof own).code, own.code, 'code');
+      return differ((reported as typeof own).code, own.code, 'code');
     case 'ok':
       return undefined;
   }
 }
 
 function compareCreated(
-  told: { readonly name?: string | undefined; readonly existed?: boolean | undefined },
+  reported: { readonly name?: string | undefined; readonly existed?: boolean | undefined },
   own: StepResult & { kind: 'created' },
 ): string | undefined {
-  return differ(told.name, own.name, 'name') ?? differ(told.existed ?? false, own.existed, 'having existed');
+  return differ(reported.name, own.name, 'name') ?? differ(reported.existed ?? false, own.existed, 'having existed');
 }
 
 /** What was not told is not compared; what the model does not know neither. */
-function differ<T>(told: T | undefined, own: T | undefined, what: string): string | undefined {
-  if (told === undefined || own === undefined || told === own) return undefined;
+function differ<T>(reported: T | undefined, own: T | undefined, what: string): string | undefined {
+  if (reported === undefined || own === undefined || reported === own) return undefined;
   return `${what} ${JSON.stringify(own)}`;
 }
 
@@ -191,13 +191,13 @@ function compareNode(
   seen: Seen,
   value: Value | undefined,
   node: ModelNode | undefined,
-  { withPlaces }: AnswerOptions,
+  { withZxids }: AnswerOptions,
 ): string | undefined {
   if (node === undefined) return undefined;
   const isOther =
     differ(value, node.value, 'value') ??
     differ(seen.version, node.version, 'version') ??
-    (withPlaces && (isElsewhere(seen.czxid, node.czxid) || isElsewhere(seen.mzxid, node.mzxid)) ? 'place' : undefined);
+    (withZxids && (isElsewhere(seen.czxid, node.czxid) || isElsewhere(seen.mzxid, node.mzxid)) ? 'place' : undefined);
   return isOther === undefined ? undefined : shown(node);
 }
 
@@ -213,8 +213,8 @@ function compareChildren(model: TreeModel, item: ChildrenItem, options: AnswerOp
   const names = model.childNames(path).filter((name) => startAfter === '' || byBytes(name, startAfter) > 0);
   const own = more ? names.slice(0, entries.length) : names;
   if (own.length !== entries.length) return `${own.length} children`;
-  for (const [index, told] of entries.entries()) {
-    const entry: ChildEntry = typeof told === 'string' ? { name: told } : told;
+  for (const [index, reported] of entries.entries()) {
+    const entry: ChildEntry = typeof reported === 'string' ? { name: reported } : reported;
     if (entry.name !== own[index]) return `child ${own[index]} in place of ${entry.name}`;
     const problem = compareNode(entry, entry.value, model.get(childPath(path, entry.name)), options);
     if (problem !== undefined) return `${entry.name}: ${problem}`;

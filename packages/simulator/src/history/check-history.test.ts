@@ -183,7 +183,7 @@ describe('checkHistory', () => {
       { ...write, start: 0, end: 3, zxid: 5 },
       { ...write, path: '/other', start: 0, end: 3, zxid: 5 },
     ]);
-    expect(faults.map(({ property }) => property)).toEqual(['one-place']);
+    expect(faults.map(({ property }) => property)).toEqual(['unique-zxid']);
   });
 
   it('reads back what it wrote as JSON lines, and names the line that is none', () => {
@@ -307,7 +307,7 @@ function isLinearizableByTrial(history: readonly Call[]): boolean {
     return left.some((candidate) => {
       if (left.some(({ end }) => end !== undefined && end < candidate.start)) return false;
       const mark = model.mark();
-      const isPossible = performAndCompare(model, candidate, { withPlaces: false }) === undefined;
+      const isPossible = performAndCompare(model, candidate, { withZxids: false }) === undefined;
       const goes = isPossible && goesOn(left.filter((other) => other !== candidate));
       model.undo(mark);
       return goes;

@@ -1,19 +1,19 @@
 import { checkDigests } from './checkers/digests.js';
 import { checkFifo } from './checkers/fifo.js';
 import { checkHolders, checkTokens } from './checkers/holders.js';
-import { checkPlaces } from './checkers/one-place.js';
+import { checkUniqueZxids } from './checkers/unique-zxids.js';
 import { checkRealTime } from './checkers/real-time.js';
 import { checkSessions, type SeenEnd } from './checkers/sessions.js';
 import { checkWatches, type KnownChanges } from './checkers/watch-slices.js';
 import { divide, type Component } from './components.js';
 import { describeRecord } from './describe.js';
 import type { HistoryFault } from './fault.js';
-import { KnownPlaces } from './known-places.js';
+import { KnownZxids } from './known-zxids.js';
 import { Placement } from './placement.js';
 import { isCall, isUnknown, isWrite, type Call, type HistoryRecord, type WatchRecord } from './record.js';
 import { replayComponent, type ReplayVerdict } from './replay.js';
 import type { ScopeSnapshot } from './scope-snapshot.js';
-import { takenPlaces } from './shown-writes.js';
+import { takenZxids } from './shown-writes.js';
 import { searchOrder } from './search.js';
 import { ancestorsOf, touchedBy } from './touched-keys.js';
 
@@ -41,12 +41,16 @@ export interface HistoryReport {
 export function checkHistory(history: readonly HistoryRecord[], options: CheckOptions = {}): HistoryReport {
   const calls = history.filter(isCall);
   const placement = new Placement(history);
-  const known = new KnownPlaces(history);
+  const known = new KnownZxids(history);
   const components = divide(history, calls);
-  const faults: HistoryFault[] = [...checkPlaces(history), ...checkRealTime(history, known), ...checkFifo(history)];
+  const faults: HistoryFault[] = [
+    ...checkUniqueZxids(history),
+    ...checkRealTime(history, known),
+    ...checkFifo(history),
+  ];
   faults.push(...placement.faults, ...checkHolders(history), ...checkTokens(history), ...checkDigests(history));
   const searchUndecided = search(components, options, faults);
-  const context = { placement, known, snapshots: snapshotsIn(history), taken: takenPlaces(history, placement) };
+  const context = { placement, known, snapshots: snapshotsIn(history), taken: takenZxids(history, placement) };
   const verdicts = components.map((component) => replayComponent(component, context));
   for (const verdict of verdicts)
     if (verdict.kind === 'fault') faults.push({ property: 'zxid-order', message: verdict.message });
@@ -103,7 +107,7 @@ function knownChanges(
     }
     return verdict.changes;
   });
-  return { changes, isWhollyKnown: (path) => known.has(path) };
+  return { changes, isFullyKnown: (path) => known.has(path) };
 }
 
 function openKeys(calls: readonly Call[], placement: Placement): Set<string> {

@@ -1,13 +1,13 @@
-import { formatPlace, type HistoryRecord } from './record.js';
+import { formatZxidNumber, type HistoryRecord } from './record.js';
 
-const PLACES: ReadonlySet<string> = new Set(['zxid', 'czxid', 'mzxid', 'session', 'token', 'since', 'atLeast']);
+const ZXID_FIELDS: ReadonlySet<string> = new Set(['zxid', 'czxid', 'mzxid', 'session', 'token', 'since', 'atLeast']);
 
 const CHARS_MAX = 2_000;
 
 /** A record on one line, for people: its fields, with places as epoch:counter. */
 export function describeRecord(record: HistoryRecord): string {
   const text = JSON.stringify(record, (key, value: unknown) =>
-    typeof value === 'number' && PLACES.has(key) ? formatPlace(value) : value,
+    typeof value === 'number' && ZXID_FIELDS.has(key) ? formatZxidNumber(value) : value,
   );
   return text.length > CHARS_MAX ? `${text.slice(0, CHARS_MAX)}...` : text;
 }

@@ -18,7 +18,7 @@ export type HistoryProperty =
   | 'linearizable'
   | 'zxid-order'
   | 'real-time'
-  | 'one-place'
+  | 'unique-zxid'
   | 'exactly-once'
   | 'phantom'
   | 'fifo'

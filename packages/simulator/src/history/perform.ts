@@ -123,11 +123,12 @@ function transact(model: TreeModel, call: WriteCall & { kind: 'transaction' }): 
   const mark = model.mark();
   const results: StepResult[] = [];
   for (const [index, step] of steps.entries()) {
-    const told = call.results?.[index];
+    const reported = call.results?.[index];
     // What depends on limits is taken at its word.
-    const isForeign = told?.kind === 'failed' && !MODELLED.has(told.code) && told.code !== 'RUNTIME_INCONSISTENCY';
-    const name = told?.kind === 'created' ? told.name : undefined;
-    results.push(isForeign ? told : performStep(model, step, call.session ?? 0, name));
+    const isForeign =
+      reported?.kind === 'failed' && !MODELLED.has(reported.code) && reported.code !== 'RUNTIME_INCONSISTENCY';
+    const name = reported?.kind === 'created' ? reported.name : undefined;
+    results.push(isForeign ? reported : performStep(model, step, call.session ?? 0, name));
     if (results.at(-1)!.kind === 'failed') break;
   }
   const committed = results.at(-1)?.kind !== 'failed';

@@ -66,11 +66,11 @@ export class Placement {
   }
 
   #lookAtItem(item: ReadItem, seenBy: HistoryRecord): void {
-    if (item.kind === 'get') this.#see(item.path, item.value, placeIn(item), seenBy);
+    if (item.kind === 'get') this.#see(item.path, item.value, zxidIn(item), seenBy);
     if (item.kind !== 'children') return;
     for (const entry of item.entries ?? []) {
       if (typeof entry === 'string') continue;
-      this.#see(childPath(item.path, entry.name), entry.value, placeIn(entry), seenBy);
+      this.#see(childPath(item.path, entry.name), entry.value, zxidIn(entry), seenBy);
     }
   }
 
@@ -100,6 +100,6 @@ export class Placement {
 }
 
 /** The place of the write that is shown. */
-function placeIn({ mzxid, czxid, version }: Seen): number | undefined {
+function zxidIn({ mzxid, czxid, version }: Seen): number | undefined {
   return mzxid ?? (version === undefined || version === 0 ? czxid : undefined);
 }

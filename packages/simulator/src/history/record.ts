@@ -309,6 +309,6 @@ export function isUnknown(call: Call): boolean {
 }
 
 /** `epoch:counter`, as people read it. */
-export function formatPlace(zxid: number): string {
+export function formatZxidNumber(zxid: number): string {
   return `${Math.floor(zxid / 2 ** 32)}:${zxid % 2 ** 32}`;
 }

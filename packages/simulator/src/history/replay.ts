@@ -2,10 +2,10 @@ import { compareShown, compareSnapshot, performAndCompare, performSeen } from '.
 import type { Component } from './components.js';
 import { isInScope } from './scope.js';
 import { describeRecord } from './describe.js';
-import type { KnownPlaces } from './known-places.js';
+import type { KnownZxids } from './known-zxids.js';
 import type { Placement } from './placement.js';
 import {
-  formatPlace,
+  formatZxidNumber,
   isAnswered,
   isUnknown,
   isWrite,
@@ -48,7 +48,7 @@ export type Item =
 /** What is known of a history as a whole. */
 export interface ReplayContext {
   readonly placement: Placement;
-  readonly known: KnownPlaces;
+  readonly known: KnownZxids;
   readonly snapshots: readonly ScopeSnapshot[];
   /** The places of all writes whose places are known. */
   readonly taken: ReadonlySet<number>;
@@ -57,7 +57,7 @@ export interface ReplayContext {
 interface Choice {
   readonly at: number;
   readonly mark: number;
-  readonly ways: Iterator<readonly WriteCall[]>;
+  readonly insertions: Iterator<readonly WriteCall[]>;
   inserted: readonly WriteCall[];
 }
 
@@ -83,12 +83,12 @@ function itemsOf(component: Component, { placement, snapshots, taken }: ReplayCo
   const items: Item[] = [];
   const shown = shownWrites(component, snapshots);
   for (const call of calls) {
-    const place = placeOf(call, placement);
-    if (place === undefined && isWrite(call) && isAnswered(call)) return undefined;
-    if (place?.zxid === undefined) continue;
-    const { zxid } = place;
+    const placed = withZxid(call, placement);
+    if (placed === undefined && isWrite(call) && isAnswered(call)) return undefined;
+    if (placed?.zxid === undefined) continue;
+    const { zxid } = placed;
     const isSeenOnly = !isAnswered(call);
-    items.push({ kind: 'call', call: place, zxid, isSeenOnly, shown: isWrite(call) ? shown.get(zxid) : undefined });
+    items.push({ kind: 'call', call: placed, zxid, isSeenOnly, shown: isWrite(call) ? shown.get(zxid) : undefined });
   }
   for (const { reset, opened } of snapshots) {
     if ([...keys].some((key) => isInScope(opened, key)))
@@ -103,7 +103,7 @@ function itemsOf(component: Component, { placement, snapshots, taken }: ReplayCo
 }
 
 /** A call with its place, where it has one; a write of unknown outcome: as it was seen, or as whoever recorded it knows. */
-function placeOf<C extends Call>(call: C, placement: Placement): C | undefined {
+function withZxid<C extends Call>(call: C, placement: Placement): C | undefined {
   if (call.zxid !== undefined) return isAnswered(call) || isWrite(call) ? call : undefined;
   const seen = isWrite(call) && isUnknown(call) ? placement.sightingOf(call) : undefined;
   if (seen === undefined) return undefined;
@@ -115,7 +115,7 @@ function placeOf<C extends Call>(call: C, placement: Placement): C | undefined {
 class Replay {
   readonly #component: Component;
   readonly #items: readonly Item[];
-  readonly #known: KnownPlaces;
+  readonly #known: KnownZxids;
   readonly #model: TreeModel;
   /** Writes of unknown outcome that nobody saw directly: real calls first, the cluster's own doings last. */
   readonly #open: readonly WriteCall[];
@@ -130,7 +130,7 @@ class Replay {
     this.#known = known;
     this.#model = new TreeModel(component.creatable);
     const open = component.calls.filter(
-      (call): call is WriteCall => isWrite(call) && isUnknown(call) && placeOf(call, placement) === undefined,
+      (call): call is WriteCall => isWrite(call) && isUnknown(call) && withZxid(call, placement) === undefined,
     );
     this.#open = open.sort((a, b) => Number(a.client === 'cluster') - Number(b.client === 'cluster'));
   }
@@ -146,8 +146,8 @@ class Replay {
         continue;
       }
       this.#model.undo(mark);
-      if (fault === undefined || at > fault.at) fault = { at, message: this.#tell(this.#items[at]!, problem) };
-      this.#choices.push({ at, mark, ways: this.#waysBefore(this.#items[at]!), inserted: [] });
+      if (fault === undefined || at > fault.at) fault = { at, message: this.#describeFault(this.#items[at]!, problem) };
+      this.#choices.push({ at, mark, insertions: this.#insertionsBefore(this.#items[at]!), inserted: [] });
       const resumed = this.#chooseAgain();
       if (resumed === undefined) {
         return this.#isCut || this.#isAmbiguous(this.#items[fault.at]!)
@@ -164,17 +164,17 @@ class Replay {
     if (item.kind === 'call') {
       const problem = item.isSeenOnly
         ? performSeen(this.#model, item.call as WriteCall)
-        : performAndCompare(this.#model, item.call, { withPlaces: true });
+        : performAndCompare(this.#model, item.call, { withZxids: true });
       return problem ?? this.#misses(item.shown);
     }
     const { keys } = this.#component;
     return compareSnapshot(this.#model, keys, (path) => isInScope(item.opened, path), item.reset.nodes);
   }
 
-  #tell(item: Item, problem: string): string {
+  #describeFault(item: Item, problem: string): string {
     const by = `\n    ${describeRecord(witnessOf(item).record)}`;
     if (item.kind !== 'revealed') return `the order of the zxids has ${problem}${by}`;
-    return `no write can have ${item.what} ${item.path} at ${formatPlace(item.zxid)}, where this shows one${by}`;
+    return `no write can have ${item.what} ${item.path} at ${formatZxidNumber(item.zxid)}, where this shows one${by}`;
   }
 
   /** What stats show of a write, and is not so after it. */
@@ -193,14 +193,14 @@ class Replay {
       this.#model.undo(choice.mark);
       for (const call of choice.inserted) this.#used.delete(call);
       choice.inserted = [];
-      for (let way = choice.ways.next(); way.done !== true; way = choice.ways.next()) {
+      for (let insertion = choice.insertions.next(); insertion.done !== true; insertion = choice.insertions.next()) {
         if (this.#tries-- <= 0) {
           this.#isCut = true;
           return undefined;
         }
-        if (!this.#insert(way.value, this.#items[choice.at]!, choice.mark)) continue;
-        choice.inserted = way.value;
-        for (const call of way.value) this.#used.add(call);
+        if (!this.#insert(insertion.value, this.#items[choice.at]!, choice.mark)) continue;
+        choice.inserted = insertion.value;
+        for (const call of insertion.value) this.#used.add(call);
         return choice.at + 1;
       }
       this.#choices.pop();
@@ -234,16 +234,19 @@ class Replay {
   }
 
   /** The shortest first; where there are more writes than are tried in every order, all of them as they began, and what does not fit then is undecided. */
-  *#waysBefore(item: Item): Generator<readonly WriteCall[], undefined> {
+  *#insertionsBefore(item: Item): Generator<readonly WriteCall[], undefined> {
     const candidates = this.#candidatesFor(item);
-    const isWay = (way: readonly WriteCall[]): boolean =>
-      item.kind !== 'revealed' || mayWrite(way.at(-1)!, item.path, item.what);
-    const extend = function* (way: readonly WriteCall[], left: number): Generator<readonly WriteCall[], undefined> {
+    const fits = (insertion: readonly WriteCall[]): boolean =>
+      item.kind !== 'revealed' || mayWrite(insertion.at(-1)!, item.path, item.what);
+    const extend = function* (
+      insertion: readonly WriteCall[],
+      left: number,
+    ): Generator<readonly WriteCall[], undefined> {
       if (left === 0) {
-        if (isWay(way)) yield way;
+        if (fits(insertion)) yield insertion;
         return;
       }
-      for (const call of candidates) if (!way.includes(call)) yield* extend([...way, call], left - 1);
+      for (const call of candidates) if (!insertion.includes(call)) yield* extend([...insertion, call], left - 1);
     };
     for (let length = 1; length <= Math.min(INSERTED_MAX, candidates.length); length++) yield* extend([], length);
     if (candidates.length <= INSERTED_MAX) return;
@@ -271,7 +274,7 @@ class Replay {
   #isAmbiguous(item: Item): boolean {
     const keys = keysOf(item);
     return this.#open.some(
-      (call) => isRelated(call, keys) && (isSequential(call) || hasSeveralSteps(call) || createsWhatGoes(call)),
+      (call) => isRelated(call, keys) && (isSequential(call) || hasSeveralSteps(call) || createsExpiringZnode(call)),
     );
   }
 
@@ -295,7 +298,7 @@ function isSequential(call: WriteCall): boolean {
   return modesOf(call).some((mode) => mode.endsWith('Sequential'));
 }
 
-function createsWhatGoes(call: WriteCall): boolean {
+function createsExpiringZnode(call: WriteCall): boolean {
   return modesOf(call).some((mode) => !mode.startsWith('persistent'));
 }
 

@@ -13,7 +13,7 @@ export function isInScope({ path, scope }: Pick<Opened, 'path' | 'scope'>, other
 }
 
 /** Whether a watch tells of a change of this type: one of children tells of the parent itself that it comes and goes, and not that it is set. */
-export function isTold(opened: Pick<Opened, 'path' | 'scope'>, path: string, type: ChangeType): boolean {
+export function isDelivered(opened: Pick<Opened, 'path' | 'scope'>, path: string, type: ChangeType): boolean {
   const isOwnSet = opened.scope === 'children' && path === opened.path && type === 'set';
   return !isOwnSet && isInScope(opened, path);
 }

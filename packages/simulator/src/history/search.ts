@@ -83,7 +83,7 @@ class Search {
   #place(entry: Entry): boolean {
     const { call, index } = entry;
     const mark = this.#model.mark();
-    const problem = performAndCompare(this.#model, call, { withPlaces: false });
+    const problem = performAndCompare(this.#model, call, { withZxids: false });
     // One without an answer and without an effect explains nothing.
     const isIdle = !isAnswered(call) && this.#model.mark() === mark;
     if (problem !== undefined || isIdle) {

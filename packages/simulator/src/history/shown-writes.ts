@@ -19,7 +19,7 @@ export interface ShownWrite {
 }
 
 /** The places of all writes of a history whose places are known: each place has one write. */
-export function takenPlaces(history: readonly HistoryRecord[], placement: Placement): ReadonlySet<number> {
+export function takenZxids(history: readonly HistoryRecord[], placement: Placement): ReadonlySet<number> {
   const taken = new Set<number>();
   for (const record of history) {
     if (record.kind === 'session' && record.event === 'ended') taken.add(record.zxid);
@@ -48,13 +48,13 @@ export function shownWrites(
       if (write.at < (found.get(key)?.at ?? Infinity)) found.set(key, write);
     }
   }
-  const byPlace = new Map<number, ShownWrite[]>();
+  const byZxid = new Map<number, ShownWrite[]>();
   for (const write of found.values()) {
-    const known = byPlace.get(write.zxid);
-    if (known === undefined) byPlace.set(write.zxid, [write]);
+    const known = byZxid.get(write.zxid);
+    if (known === undefined) byZxid.set(write.zxid, [write]);
     else known.push(write);
   }
-  return byPlace;
+  return byZxid;
 }
 
 /** Whether a write, if it took effect, can have done this to the znode. */

@@ -5,13 +5,13 @@ import { UNITS_PER_TICK, type EventQueue } from '../shared/event-queue.js';
 import type { Call } from '../history/record.js';
 import { keyOf } from '../shared/zxid-key.js';
 import type { Random } from '../shared/random.js';
-import { submitRead, submitWrite, type ReadAnswer, type WriteAnswer } from './edge.js';
+import { submitRead, submitWrite, type ReadAnswer, type WriteAnswer } from './request-handling.js';
 import type { NodeSettings } from './settings.js';
 import { drawOperation, answeredRead, answeredWrite, type Plan } from './operation-plan.js';
 import type { ServerRun } from './server-run.js';
 import type { NodeServer } from './server.js';
 
-export interface ClientSurroundings {
+export interface ClientContext {
   readonly settings: NodeSettings;
   readonly queue: EventQueue;
   readonly random: Random;
@@ -33,7 +33,7 @@ const LATENCY_MAX = 40;
  */
 export class NodeClient {
   readonly id: string;
-  readonly #around: ClientSurroundings;
+  readonly #context: ClientContext;
   readonly #versions = new Map<string, number>();
   /** Who it is for the exactly-once table: another, once the cluster has forgotten it. */
   #name: string;
@@ -49,10 +49,10 @@ export class NodeClient {
   #mayBeApplied = false;
   isIdle = true;
 
-  constructor(id: string, around: ClientSurroundings) {
+  constructor(id: string, context: ClientContext) {
     this.id = id;
     this.#name = id;
-    this.#around = around;
+    this.#context = context;
   }
 
   start(): void {
@@ -71,7 +71,7 @@ export class NodeClient {
   }
 
   #think(): void {
-    const { queue, random, settings } = this.#around;
+    const { queue, random, settings } = this.#context;
     this.isIdle = true;
     queue.after(1 + random.below(2 * settings.thinkTime), () => {
       if (this.#isStopped || !this.isIdle) return;
@@ -80,7 +80,7 @@ export class NodeClient {
   }
 
   #value(): string {
-    return `${this.id}.${++this.#values}`.padEnd(this.#around.settings.valueBytes, '.');
+    return `${this.id}.${++this.#values}`.padEnd(this.#context.settings.valueBytes, '.');
   }
 
   #begin(plan: Plan): void {
@@ -88,13 +88,13 @@ export class NodeClient {
     this.#call++;
     this.#attempt = 0;
     this.#mayBeApplied = false;
-    const start = this.#around.queue.now;
+    const start = this.#context.queue.now;
     if (plan.command !== undefined) this.#requestId++;
     this.#try(plan, start);
   }
 
   #try(plan: Plan, start: number): void {
-    const { queue, settings } = this.#around;
+    const { queue, settings } = this.#context;
     const [call, attempt] = [this.#call, ++this.#attempt];
     if (attempt > ATTEMPTS_MAX) return this.#giveUp(plan, start);
     const isCurrent = (): boolean => call === this.#call && attempt === this.#attempt && !this.isIdle;
@@ -110,7 +110,7 @@ export class NodeClient {
   }
 
   #choose(): NodeServer {
-    const { servers, random } = this.#around;
+    const { servers, random } = this.#context;
     const known = this.#leader;
     this.#leader = undefined;
     return (
@@ -126,7 +126,7 @@ export class NodeClient {
     onAnswer: (answer: A) => void,
     onRefused: () => void,
   ): void {
-    const { queue, random } = this.#around;
+    const { queue, random } = this.#context;
     const latency = (): number => 1 + random.below(LATENCY_MAX);
     queue.after(latency(), () => {
       const { run } = server;
@@ -149,21 +149,21 @@ export class NodeClient {
   }
 
   #sendWrite(server: NodeServer, plan: Plan, command: Command, start: number, isCurrent: () => boolean): void {
-    const { settings } = this.#around;
+    const { settings } = this.#context;
     if (this.#mayBeApplied && settings.plantedBugs.has('client-retries-under-another-name')) this.#requestId++;
     const requestId = this.#requestId;
     const clientId = this.#name;
     const operation = encodeCommand(command, { writeId: { clientId, requestId, answeredThrough: requestId - 1 } });
     const ask = (run: ServerRun, done: (answer: WriteAnswer) => void): void =>
       submitWrite(run, operation, (answer) => {
-        if (answer.kind === 'done' && run.isAlive) this.#around.onReply(server, clientId, requestId, answer.result);
+        if (answer.kind === 'done' && run.isAlive) this.#context.onReply(server, clientId, requestId, answer.result);
         done(answer);
       });
     const again = (): void => this.#tryLater(plan, start);
     const onAnswer = (answer: WriteAnswer): void => {
       if (answer.kind === 'done') {
         this.#leader = server.id;
-        if (isForgotten(answer.result)) return this.#beginAnew(plan, start);
+        if (isForgotten(answer.result)) return this.#retryWithNewId(plan, start);
         return this.#finish(plan.key, answeredWrite(this.#operationOf(plan, start), answer.result), answer.result.zxid);
       }
       if (answer.kind === 'unknown') {
@@ -181,7 +181,7 @@ export class NodeClient {
    * The cluster does not know this client, which says that it had answers before: its first writes were all refused before they got there. What may have been applied
    * under the old name is not sent under another.
    */
-  #beginAnew(plan: Plan, start: number): void {
+  #retryWithNewId(plan: Plan, start: number): void {
     this.#name = `${this.id}-${++this.#names}`;
     this.#requestId = 1;
     if (this.#mayBeApplied) this.#giveUp(plan, start);
@@ -189,28 +189,28 @@ export class NodeClient {
   }
 
   #sendRead(server: NodeServer, plan: Plan, start: number, isCurrent: () => boolean): void {
-    const { settings, queue } = this.#around;
-    const question = { key: plan.key, consistency: plan.consistency!, atLeast: this.#seen };
+    const { settings, queue } = this.#context;
+    const request = { key: plan.key, consistency: plan.consistency!, atLeast: this.#seen };
     const ask = (run: ServerRun, done: (answer: ReadAnswer) => void): void =>
-      submitRead(run, question, settings.plantedBugs, done);
+      submitRead(run, request, settings.plantedBugs, done);
     const again = (): void => this.#tryLater(plan, start);
     const onAnswer = (answer: ReadAnswer): void => {
       if (answer.kind === 'refused') return again();
       const operation = answeredRead({ client: this.id, start, end: queue.now }, plan, answer);
-      this.#around.onRead(server, operation, answer.zxid);
-      if (plan.consistency === 'atLeast' && keyOf(answer.zxid) < keyOf(question.atLeast))
-        this.#around.violate('reads-at-least', `${JSON.stringify(operation)} is older than ${keyOf(question.atLeast)}`);
+      this.#context.onRead(server, operation, answer.zxid);
+      if (plan.consistency === 'atLeast' && keyOf(answer.zxid) < keyOf(request.atLeast))
+        this.#context.violate('reads-at-least', `${JSON.stringify(operation)} is older than ${keyOf(request.atLeast)}`);
       this.#finish(plan.key, operation, plan.consistency === 'local' ? ZXID_ZERO : answer.zxid);
     };
     this.#exchange(server, isCurrent, ask, onAnswer, again);
   }
 
   #operationOf(plan: Plan, start: number): Call {
-    return plan.operation({ client: this.id, start }, this.#around.queue.now);
+    return plan.operation({ client: this.id, start }, this.#context.queue.now);
   }
 
   #tryLater(plan: Plan, start: number): void {
-    const { queue, random } = this.#around;
+    const { queue, random } = this.#context;
     const [call, attempt] = [this.#call, this.#attempt];
     queue.after(1 + random.below(4 * UNITS_PER_TICK), () => {
       if (call === this.#call && attempt === this.#attempt && !this.isIdle) this.#try(plan, start);
@@ -219,19 +219,19 @@ export class NodeClient {
 
   #finish(key: string, operation: Call | string, zxid: Zxid): void {
     if (typeof operation === 'string')
-      return this.#around.violate('exactly-once', `${this.#name}/${this.#requestId}: ${operation}`);
+      return this.#context.violate('exactly-once', `${this.#name}/${this.#requestId}: ${operation}`);
     this.#seen = maxZxid(this.#seen, zxid);
     if ('version' in operation && operation.version !== undefined) this.#versions.set(key, operation.version);
     if (operation.kind === 'create' && operation.refused === undefined) this.#versions.set(key, 0);
-    this.#around.history.push(operation);
-    this.#around.count(`client ${operation.kind}`);
+    this.#context.history.push(operation);
+    this.#context.count(`client ${operation.kind}`);
     this.#done();
   }
 
   /** What was refused each time did not happen, and is no part of the history. */
   #giveUp(plan: Plan, start: number): void {
-    const { history } = this.#around;
-    this.#around.count(this.#mayBeApplied ? 'client unknown' : 'client refused');
+    const { history } = this.#context;
+    this.#context.count(this.#mayBeApplied ? 'client unknown' : 'client refused');
     if (this.#mayBeApplied && plan.command !== undefined)
       history.push(plan.operation({ client: this.id, start }, undefined));
     this.#done();
@@ -239,7 +239,7 @@ export class NodeClient {
 
   #done(): void {
     this.isIdle = true;
-    this.#around.onDone(this.id);
+    this.#context.onDone(this.id);
     if (!this.#isStopped) this.#think();
   }
 }

@@ -15,7 +15,7 @@ import type { NodeSettings } from './settings.js';
 import { createPlan, readPlan, registerWritePlan, type Plan } from './operation-plan.js';
 import { NodeClient } from './client.js';
 import { Operator } from './operator.js';
-import { describeVoters, NodeServer, type ServerSurroundings } from './server.js';
+import { describeVoters, NodeServer, type ServerContext } from './server.js';
 import { SnapshotStream } from './snapshot-stream.js';
 
 const LAST_CALLS_MAX = 5;
@@ -39,18 +39,18 @@ export class NodeCluster extends SimulatedCluster<NodeSettings, NodeChecker> imp
     const ids = Array.from({ length: size }, (_, index) => index + 1);
     this.initialVoters = ids.slice(0, settings.servers);
     this.network = this.#makeNetwork(ids, random);
-    const around = { queue, random, settings, trace: this.trace };
+    const context = { queue, random, settings, trace: this.trace };
     const count = (what: string): void => this.count(what);
-    const surroundings = this.#serverSurroundings({ ...around, count });
-    this.servers = ids.map((id) => new NodeServer(id, this.initialVoters, surroundings));
+    const serverContext = this.#serverContext({ ...context, count });
+    this.servers = ids.map((id) => new NodeServer(id, this.initialVoters, serverContext));
     const { servers, history, network } = this;
     const violate = (property: string, message: string): void => this.violate(property, message);
     this.checkers = checkers.map((create) => create(this));
     const operator = new Operator({ queue, settings, servers, count, violate, forget: (id) => network.forget(id) });
     this.#operator = operator;
-    this.faults = new NodeFaults({ ...around, network, operator, servers, count, after: queue.after.bind(queue) });
-    const clientSurroundings = {
-      ...around,
+    this.faults = new NodeFaults({ ...context, network, operator, servers, count, after: queue.after.bind(queue) });
+    const clientContext = {
+      ...context,
       servers,
       history,
       count,
@@ -61,7 +61,7 @@ export class NodeCluster extends SimulatedCluster<NodeSettings, NodeChecker> imp
       onDone: (client: string): void => this.trace.add(7, 0, client.length + history.length),
       violate,
     };
-    this.clients = Array.from({ length: settings.clients }, (_, n) => new NodeClient(`c${n + 1}`, clientSurroundings));
+    this.clients = Array.from({ length: settings.clients }, (_, n) => new NodeClient(`c${n + 1}`, clientContext));
   }
 
   *events(): Events {
@@ -121,11 +121,11 @@ export class NodeCluster extends SimulatedCluster<NodeSettings, NodeChecker> imp
     if (quorums.isJoint || !quorums.isVoter(leader.leader!)) return false;
     return (
       this.clients.every(({ isIdle }) => isIdle) &&
-      this.servers.every(({ id, isAbsent, run, durable, harmedInRun }) => {
+      this.servers.every(({ id, isAbsent, run, durable, damagedInRun }) => {
         if (isAbsent && !quorums.isMember(id)) return true;
         const status = run?.node.status;
         if (status?.serving !== true || status.leader !== leader.leader || status.epoch !== leader.epoch) return false;
-        if (status.standing !== 'voter' || (harmedInRun !== undefined && run!.number > harmedInRun)) return false;
+        if (status.standing !== 'voter' || (damagedInRun !== undefined && run!.number > damagedInRun)) return false;
         const ends = [status.lastLogged, status.durable, status.applied, durable.last];
         return (
           ends.every((end) => sameZxid(end, leader.lastLogged)) && sameZxid(this.committed.lastZxid, leader.lastLogged)
@@ -135,12 +135,12 @@ export class NodeCluster extends SimulatedCluster<NodeSettings, NodeChecker> imp
   }
 
   protected describe(): string {
-    const each = this.servers.map(({ id, run, harmedInRun }) => {
+    const each = this.servers.map(({ id, run, damagedInRun }) => {
       if (run === undefined) return `${id} is down`;
       const { role, serving, epoch, standing, lastLogged, applied, lookingBecause } = run.node.status;
       const at = `${formatZxid(lastLogged)}, applied ${formatZxid(applied)}`;
-      const harm = harmedInRun === undefined ? '' : ', harmed';
-      return `${id} ${role}${serving ? ' serving' : ''} ${standing}${harm} epoch ${epoch} at ${at}${describeVoters(run.node.status)} (${lookingBecause})`;
+      const damage = damagedInRun === undefined ? '' : ', harmed';
+      return `${id} ${role}${serving ? ' serving' : ''} ${standing}${damage} epoch ${epoch} at ${at}${describeVoters(run.node.status)} (${lookingBecause})`;
     });
     const busy = this.clients.filter(({ isIdle }) => !isIdle).map(({ id }) => `${id} waits`);
     return [...each, ...busy].join('; ');
@@ -167,12 +167,10 @@ export class NodeCluster extends SimulatedCluster<NodeSettings, NodeChecker> imp
     });
   }
 
-  #serverSurroundings(
-    around: Pick<ServerSurroundings, 'queue' | 'random' | 'settings' | 'trace' | 'count'>,
-  ): ServerSurroundings {
+  #serverContext(context: Pick<ServerContext, 'queue' | 'random' | 'settings' | 'trace' | 'count'>): ServerContext {
     const network = this.network;
     return {
-      ...around,
+      ...context,
       attach: (id) => network.attach(id),
       detach: (id) => network.detach(id),
       send: (from, to, message) => network.sendOne(from, to, message),
@@ -181,7 +179,7 @@ export class NodeCluster extends SimulatedCluster<NodeSettings, NodeChecker> imp
         if (receiver === undefined || !network.isOpen(from, to)) throw new Error(`server ${to} cannot be reached`);
         const isOpen = (): boolean => network.isOpen(from, to) && network.isOpen(to, from);
         const latency = (): number => network.latency();
-        const { queue } = around;
+        const { queue } = context;
         await new SnapshotStream({ queue, from, attempt, snapshot, signal, sender, receiver, isOpen, latency }).send();
       },
       onOpened: (server, recovered) => this.#onOpened(server, recovered),

@@ -6,9 +6,9 @@ const SLOT_BYTES = 64;
 const SECOND_SLOT_AT = 4_096;
 
 /** Flips bits somewhere in a file of the log, a snapshot or the hard state; where something was written rather than in the zeros after it. */
-export function spoilSomeFile(server: NodeServer, random: Random): void {
+export function corruptSomeFile(server: NodeServer, random: Random): void {
   const { disk } = server;
-  if (server.around.settings.plantedBugs.has('store-skips-checksums')) return spoilBeneathChecksum(server, random);
+  if (server.context.settings.plantedBugs.has('store-skips-checksums')) return corruptWithValidChecksum(server, random);
   const kinds = random.shuffled(['log', 'log', 'snapshot', 'hard-state'] as const);
   for (const kind of kinds) {
     const files = disk.files(kind);
@@ -18,22 +18,22 @@ export function spoilSomeFile(server: NodeServer, random: Random): void {
     if (used === 0) continue;
     const count = random.pick([1, 1, 8, 64]);
     const start = random.below(used);
-    server.tell(`${count} bytes of ${path} rot, from ${start} on`);
+    server.log(`${count} bytes of ${path} rot, from ${start} on`);
     for (let i = 0; i < count; i++) disk.device.flipBit(path, start + i, random.below(8));
     return;
   }
 }
 
 /** Both slots of the hard state become unreadable, or the file is gone: the promises are lost. */
-export function spoilHardState(server: NodeServer, random: Random): void {
+export function corruptHardState(server: NodeServer, random: Random): void {
   const { disk } = server;
   const [path] = disk.files('hard-state');
   if (path === undefined) return;
   if (random.chance(0.3)) {
-    server.tell('its hard state is gone');
+    server.log('its hard state is gone');
     return disk.device.plant(path, undefined);
   }
-  server.tell('both slots of its hard state rot');
+  server.log('both slots of its hard state rot');
   for (const at of [0, SECOND_SLOT_AT]) disk.device.flipBit(path, at + random.below(SLOT_BYTES), random.below(8));
 }
 
@@ -42,7 +42,7 @@ function usedBytes(contents: Uint8Array): number {
 }
 
 /** What a store that does not check would make of rot: another payload, in a record whose checksum is right. */
-function spoilBeneathChecksum({ disk }: NodeServer, random: Random): void {
+function corruptWithValidChecksum({ disk }: NodeServer, random: Random): void {
   for (const path of random.shuffled(disk.files('log'))) {
     const bytes = disk.device.contents(path);
     const found: number[] = [];

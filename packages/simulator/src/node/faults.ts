@@ -1,32 +1,32 @@
 import { UNITS_PER_TICK } from '../shared/event-queue.js';
-import { spoilHardState, spoilSomeFile } from './disk-faults.js';
+import { corruptHardState, corruptSomeFile } from './disk-faults.js';
 import type { Operator } from './operator.js';
 import type { NodeFaultWeights, NodeSettings } from './settings.js';
 import type { NodeServer } from './server.js';
-import type { Way } from '../shared/faults.js';
-import { ProcessFaults, type ProcessFaultSurroundings } from '../shared/process-faults.js';
+import type { Link } from '../shared/faults.js';
+import { ProcessFaults, type ProcessFaultContext } from '../shared/process-faults.js';
 import { MILD_NETWORK, type VirtualNetwork } from '../shared/virtual-network.js';
 
 type FaultKind = keyof NodeFaultWeights;
 
-interface NodeFaultSurroundings extends ProcessFaultSurroundings<FaultKind, NodeServer> {
+interface NodeFaultContext extends ProcessFaultContext<FaultKind, NodeServer> {
   readonly settings: NodeSettings;
   readonly network: VirtualNetwork;
   readonly operator: Operator;
 }
 
 /** What goes wrong at the level of nodes. */
-export class NodeFaults extends ProcessFaults<FaultKind, NodeServer, NodeFaultSurroundings> {
+export class NodeFaults extends ProcessFaults<FaultKind, NodeServer, NodeFaultContext> {
   protected readonly slowDisk = { readUnits: 20, writeUnits: 150, spreadUnits: 300, stallRate: 0.05 };
   protected readonly mildDisk = { readUnits: 1, writeUnits: 1, spreadUnits: 10, stallRate: 0 };
 
   override start(): void {
-    const { servers, settings, random } = this.around;
+    const { servers, settings, random } = this.context;
     const late = settings.lateServers === 0 ? [] : random.shuffled(servers).slice(0, settings.lateServers);
     for (const server of servers) {
       if (!late.includes(server)) server.start();
       else
-        this.around.after(random.below(settings.safetyTicks * UNITS_PER_TICK), () => {
+        this.context.after(random.below(settings.safetyTicks * UNITS_PER_TICK), () => {
           if (!this.isOver) server.start();
         });
     }
@@ -35,7 +35,7 @@ export class NodeFaults extends ProcessFaults<FaultKind, NodeServer, NodeFaultSu
 
   override healAll(): void {
     super.healAll();
-    const { network, servers } = this.around;
+    const { network, servers } = this.context;
     for (const server of servers) server.turnDelayMax = Math.min(server.turnDelayMax, 8);
     network.healAll(MILD_NETWORK);
     for (const server of servers) server.start();
@@ -49,17 +49,17 @@ export class NodeFaults extends ProcessFaults<FaultKind, NodeServer, NodeFaultSu
   }
 
   protected override canLose(victim: NodeServer): boolean {
-    return this.around.operator.canLose(victim);
+    return this.context.operator.canLose(victim);
   }
 
-  protected strike(kind: FaultKind, index: number): void {
-    this.around.trace.add(5, 0, index);
-    if (this.#strike(kind, this.victim())) this.around.count(kind);
+  protected inject(kind: FaultKind, index: number): void {
+    this.context.trace.add(5, 0, index);
+    if (this.#inject(kind, this.victim())) this.context.count(kind);
   }
 
   /** False when it cannot strike there and now. */
-  #strike(kind: FaultKind, victim: NodeServer): boolean {
-    const { random } = this.around;
+  #inject(kind: FaultKind, victim: NodeServer): boolean {
+    const { random } = this.context;
     const { disk } = victim;
     switch (kind) {
       case 'breakLink':
@@ -70,23 +70,23 @@ export class NodeFaults extends ProcessFaults<FaultKind, NodeServer, NodeFaultSu
         return this.#restartAll();
       case 'readError':
         disk.readErrors = random.between(1, 2);
-        victim.tell('its disk refuses to read');
+        victim.log('its disk refuses to read');
         return true;
       case 'wipe':
-        return this.#harm(victim, () => disk.wipe(), 'its disk is lost');
+        return this.#damage(victim, () => disk.wipe(), 'its disk is lost');
       case 'rot':
-        return this.#rot(victim, (server) => spoilSomeFile(server, random));
+        return this.#rot(victim, (server) => corruptSomeFile(server, random));
       case 'rotHardState':
-        return this.#rot(victim, (server) => spoilHardState(server, random));
+        return this.#rot(victim, (server) => corruptHardState(server, random));
       case 'misread':
         if (!this.canLose(victim) || !this.end(victim, () => victim.kill())) return false;
-        victim.harmedInRun = victim.runNumber;
+        victim.damagedInRun = victim.runNumber;
         disk.misreads = random.between(1, 2);
         this.later(() => (disk.misreads = 0), 4);
         return true;
       case 'misdirect':
         if (!this.canLose(victim) || !victim.isRunning) return false;
-        victim.harmedInRun = victim.runNumber;
+        victim.damagedInRun = victim.runNumber;
         disk.misdirects = 1;
         this.later(() => {
           disk.misdirects = 0;
@@ -94,66 +94,66 @@ export class NodeFaults extends ProcessFaults<FaultKind, NodeServer, NodeFaultSu
         });
         return true;
       default:
-        return this.strikeProcess(kind, victim);
+        return this.injectProcessFault(kind, victim);
     }
   }
 
   /** What it destroys is gone while the process is down. */
-  #harm(victim: NodeServer, destroy: () => void, what: string): boolean {
+  #damage(victim: NodeServer, destroy: () => void, what: string): boolean {
     if (!this.canLose(victim)) return false;
-    if (this.around.random.chance(0.5)) victim.kill();
+    if (this.context.random.chance(0.5)) victim.kill();
     else victim.losePower();
-    victim.harm(destroy, what);
-    this.around.network.forget(victim.id);
+    victim.damage(destroy, what);
+    this.context.network.forget(victim.id);
     this.later(() => victim.start());
     return true;
   }
 
   /** Rot comes while the process is down, or beneath it while it runs: then the process is ended later, so that it looks at its disk again. */
-  #rot(victim: NodeServer, spoil: (server: NodeServer) => void): boolean {
-    if (!victim.isRunning || this.around.random.chance(0.6)) {
-      return this.#harm(victim, () => spoil(victim), 'its disk rots');
+  #rot(victim: NodeServer, corrupt: (server: NodeServer) => void): boolean {
+    if (!victim.isRunning || this.context.random.chance(0.6)) {
+      return this.#damage(victim, () => corrupt(victim), 'its disk rots');
     }
     if (!this.canLose(victim)) return false;
-    victim.harm(() => spoil(victim), 'its disk rots beneath it');
+    victim.damage(() => corrupt(victim), 'its disk rots beneath it');
     this.later(() => this.end(victim, () => victim.kill()));
     return true;
   }
 
   #breakLink(victim: NodeServer): boolean {
-    const others = this.around.servers.filter((server) => server !== victim);
+    const others = this.context.servers.filter((server) => server !== victim);
     if (others.length === 0) return false;
-    this.around.network.breakLink(victim.id, this.around.random.pick(others).id);
+    this.context.network.breakLink(victim.id, this.context.random.pick(others).id);
     return true;
   }
 
-  protected cutIfAny(ways: readonly Way[], what: string): boolean {
-    const isNoticed = this.around.random.chance(0.5);
-    if (ways.length > 0) this.cut(ways, what, isNoticed);
-    return ways.length > 0;
+  protected cutIfAny(links: readonly Link[], what: string): boolean {
+    const isNoticed = this.context.random.chance(0.5);
+    if (links.length > 0) this.cut(links, what, isNoticed);
+    return links.length > 0;
   }
 
   /**
    * Ways are clogged one after the other, and come free one after the other, each in its own time.
    */
   #swizzle(): boolean {
-    const { network, random, trace } = this.around;
-    for (const way of this.ways(() => true)) {
+    const { network, random, trace } = this.context;
+    for (const link of this.links(() => true)) {
       if (random.chance(0.5)) continue;
       this.later(() => {
-        trace.line(0, `clogged: ${way[0]} -> ${way[1]}`);
-        network.cut([way], false);
-        this.later(() => network.mend([way]));
+        trace.line(0, `clogged: ${link[0]} -> ${link[1]}`);
+        network.cut([link], false);
+        this.later(() => network.heal([link]));
       });
     }
-    return this.around.servers.length > 1;
+    return this.context.servers.length > 1;
   }
 
   /** The next one is stopped when the one before it is most likely back. */
   #restartAll(): boolean {
-    const { random, servers, settings } = this.around;
+    const { random, servers, settings } = this.context;
     for (const [turn, server] of random.shuffled(servers).entries()) {
-      this.around.after(1 + turn * 2 * settings.faultLasts, () => {
+      this.context.after(1 + turn * 2 * settings.faultLasts, () => {
         if (!this.isOver) this.end(server, () => server.stop());
       });
     }

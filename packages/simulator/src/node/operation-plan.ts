@@ -2,7 +2,7 @@ import type { Command, Result } from '@zkl/state-machine';
 import type { Call, Consistency } from '../history/record.js';
 import { keyOf } from '../shared/zxid-key.js';
 import type { Random } from '../shared/random.js';
-import type { ReadAnswer } from './edge.js';
+import type { ReadAnswer } from './request-handling.js';
 import type { NodeSettings } from './settings.js';
 
 interface Begun {

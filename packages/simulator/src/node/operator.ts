@@ -17,7 +17,7 @@ import { Random } from '../shared/random.js';
 import type { NodeServer } from './server.js';
 import type { NodeSettings } from './settings.js';
 
-export interface OperatorSurroundings {
+export interface OperatorContext {
   readonly settings: NodeSettings;
   readonly queue: EventQueue;
   /** The initial members, followed by the servers that may join. */
@@ -39,7 +39,7 @@ interface Current extends MemberChange {
  * later, with or without their data. It also checks that every request ends as it was reported.
  */
 export class Operator {
-  readonly #around: OperatorSurroundings;
+  readonly #context: OperatorContext;
   readonly #random: Random;
   /** The last committed member list, or the initial members. */
   #committed: Quorums;
@@ -52,9 +52,9 @@ export class Operator {
   #requests = 0;
   #isStopped = false;
 
-  constructor(around: OperatorSurroundings) {
-    const { settings, servers } = around;
-    this.#around = around;
+  constructor(context: OperatorContext) {
+    const { settings, servers } = context;
+    this.#context = context;
     this.#random = new Random(settings.seed, 15);
     this.#committed = Quorums.ofVoters(servers.slice(0, settings.servers).map(({ id }) => id));
     for (const server of servers.slice(settings.servers)) {
@@ -64,7 +64,7 @@ export class Operator {
   }
 
   start(): void {
-    const { changeEvery } = this.#around.settings;
+    const { changeEvery } = this.#context.settings;
     if (changeEvery === 0) return;
     this.#every(changeEvery, () => this.#act());
     this.#every(4 * UNITS_PER_TICK, () => this.#stopRemoved());
@@ -80,12 +80,12 @@ export class Operator {
     if (block.members === undefined) return;
     this.#committed = Quorums.of(block.members);
     this.#committedAt = endOf(block);
-    this.#around.count(this.#committed.isJoint ? 'joint member list' : 'member list');
+    this.#context.count(this.#committed.isJoint ? 'joint member list' : 'member list');
     for (const change of this.#open) if (compareZxid(change.basedOn, this.#committedAt) < 0) this.#open.delete(change);
     for (const { id, address } of block.members.members) {
       this.#committedAddresses.add(address);
       this.#checkRefusal(address);
-      if (this.#server(id).isAbsent) this.#around.queue.after(1, () => this.#bringIn(this.#server(id)));
+      if (this.#server(id).isAbsent) this.#context.queue.after(1, () => this.#bringIn(this.#server(id)));
     }
   }
 
@@ -100,7 +100,7 @@ export class Operator {
   }
 
   #every(meanUnits: number, action: () => void): void {
-    this.#around.queue.after(1 + this.#random.below(2 * meanUnits), () => {
+    this.#context.queue.after(1 + this.#random.below(2 * meanUnits), () => {
       if (this.#isStopped) return;
       action();
       this.#every(meanUnits, action);
@@ -119,7 +119,7 @@ export class Operator {
 
   /** Picks any server that believes it is the leader, including a deposed one. */
   #current(): Current | undefined {
-    const leaders = this.#around.servers.filter(({ isLeading, isPaused }) => isLeading && !isPaused);
+    const leaders = this.#context.servers.filter(({ isLeading, isPaused }) => isLeading && !isPaused);
     if (leaders.length === 0) return undefined;
     const leader = this.#random.pick(leaders);
     const logged = leader.run!.node.status.members;
@@ -134,7 +134,7 @@ export class Operator {
     const ids = random.shuffled(same.members.map(({ id }) => id));
     switch (kind) {
       case 'join': {
-        const [joiner] = random.shuffled(this.#around.servers.filter(({ id }) => !ids.includes(id)));
+        const [joiner] = random.shuffled(this.#context.servers.filter(({ id }) => !ids.includes(id)));
         if (joiner === undefined) return same;
         // Otherwise it is started once it is a member.
         if (random.chance(0.5)) this.#bringIn(joiner);
@@ -144,7 +144,7 @@ export class Operator {
         const { node } = leader.run!;
         const ready = node.status.peers.flatMap(({ id, counts }) => (counts && ids.includes(id) ? [id] : []));
         const isSilent = (id: ServerId): boolean =>
-          id !== leader.id && (node.silentMs(id) ?? 0) > this.#around.settings.electionTimeoutMs;
+          id !== leader.id && (node.silentMs(id) ?? 0) > this.#context.settings.electionTimeoutMs;
         return { ...same, voters: nextVoters({ voters: same.voters, silent: same.voters.filter(isSilent), ready }) };
       }
       case 'shuffle': {
@@ -160,13 +160,13 @@ export class Operator {
 
   #change(leader: NodeServer, drawn: MemberChange): void {
     // The leader cannot see damage that a running server has not noticed yet.
-    const isHarmed = drawn.voters.some((id) => this.#server(id).harmedInRun !== undefined);
-    if (isHarmed && !Quorums.ofVoters(drawn.voters).isQuorum((id) => this.#server(id).counts)) return;
+    const isDamaged = drawn.voters.some((id) => this.#server(id).damagedInRun !== undefined);
+    if (isDamaged && !Quorums.ofVoters(drawn.voters).isQuorum((id) => this.#server(id).counts)) return;
     const address = `request-${++this.#requests}.example:7001`;
     const members = drawn.members.map((member) => (member.id === drawn.voters[0] ? { ...member, address } : member));
     const change = { ...drawn, members };
     const ids = members.map(({ id }) => id);
-    leader.tell(
+    leader.log(
       `is asked for voters [${change.voters.join(' ')}] of [${ids.join(' ')}], without [${change.removed?.join(' ') ?? ''}]`,
     );
     if (compareZxid(change.basedOn, this.#committedAt) >= 0) this.#open.add(change);
@@ -174,12 +174,12 @@ export class Operator {
     run.node.changeMembers(change).then(
       (zxid) => {
         if (!run.isAlive) return;
-        this.#around.count('change committed');
+        this.#context.count('change committed');
         const applied = run.node.status.appliedMembers;
         const voters = JSON.stringify([change.voters.toSorted((a, b) => a - b)]);
         if (!run.node.status.serving && compareZxid(applied?.zxid ?? ZXID_ZERO, zxid) < 0) return;
         if (JSON.stringify(applied?.list.voters) === voters && this.#committedAddresses.has(address)) return;
-        this.#around.violate(
+        this.#context.violate(
           'changes-end-as-reported',
           `${address} is reported at ${formatZxid(zxid)}, but not applied`,
         );
@@ -195,27 +195,27 @@ export class Operator {
 
   #transfer({ leader, members }: Current): void {
     const to = this.#random.chance(0.3) ? undefined : this.#random.pick(members).id;
-    leader.tell(`is asked to transfer leadership to ${to ?? 'any voter'}`);
+    leader.log(`is asked to transfer leadership to ${to ?? 'any voter'}`);
     leader.run!.node.transferLeadership(to).then(
-      (successor) => this.#around.count(successor === leader.id ? 'transfer to itself' : 'transfer done'),
+      (successor) => this.#context.count(successor === leader.id ? 'transfer to itself' : 'transfer done'),
       (error: unknown) => this.#isRefusal('transfer', error),
     );
   }
 
   #isRefusal(request: string, error: unknown): boolean {
-    if (error instanceof MembershipError) this.#around.count(`${request} ${error.code}`);
-    else this.#around.violate('changes-end-as-reported', `a ${request} failed with ${String(error)}`);
+    if (error instanceof MembershipError) this.#context.count(`${request} ${error.code}`);
+    else this.#context.violate('changes-end-as-reported', `a ${request} failed with ${String(error)}`);
     return error instanceof MembershipError && error.outcome === 'refused';
   }
 
   #checkRefusal(address: string): void {
     if (!this.#refusedAddresses.has(address) || !this.#committedAddresses.has(address)) return;
-    this.#around.violate('changes-end-as-reported', `${address} was rejected, but is committed`);
+    this.#context.violate('changes-end-as-reported', `${address} was rejected, but is committed`);
   }
 
   #bringIn(server: NodeServer): void {
     if (!server.isAbsent) return;
-    this.#around.count(server.runNumber === 0 ? 'server joined' : 'removed server returned');
+    this.#context.count(server.runNumber === 0 ? 'server joined' : 'removed server returned');
     server.isAbsent = false;
     server.start();
   }
@@ -223,22 +223,22 @@ export class Operator {
   /** Stops servers that no member list needs any more, whether or not they know that. */
   #stopRemoved(): void {
     const needed = [...this.#open].flatMap(({ members }) => members.map(({ id }) => id));
-    for (const server of this.#around.servers) {
+    for (const server of this.#context.servers) {
       const isNeeded = this.#committed.isMember(server.id) || needed.includes(server.id);
       if (server.isAbsent || isNeeded || !this.#random.chance(0.3)) continue;
-      server.tell('is not a member, and is shut down');
+      server.log('is not a member, and is shut down');
       server.isAbsent = true;
       server.losePower();
       if (this.#random.chance(0.5)) continue;
-      server.harm(() => server.disk.wipe(), 'its disk is discarded');
-      this.#around.forget(server.id);
+      server.damage(() => server.disk.wipe(), 'its disk is discarded');
+      this.#context.forget(server.id);
       // An initial member may return as a joining server, without its configured voters.
       if (this.#random.chance(0.5)) server.voters = [];
     }
   }
 
   #server(id: ServerId): NodeServer {
-    return this.#around.servers[id - 1]!;
+    return this.#context.servers[id - 1]!;
   }
 }
 

@@ -23,7 +23,7 @@ import { WatchedLogStore } from '../shared/watched-log-store.js';
 import { WatchedStateMachine } from './watched-state-machine.js';
 
 /** What a run needs of the world. */
-export interface RunSurroundings {
+export interface RunContext {
   readonly settings: NodeSettings;
   readonly queue: EventQueue;
   readonly random: Random;
@@ -42,7 +42,7 @@ export interface RunSurroundings {
 /** What a run needs of the server that outlives it, and tells it. */
 export interface RunServer {
   readonly id: ServerId;
-  readonly around: RunSurroundings;
+  readonly context: RunContext;
   readonly disk: SimulatedDisk;
   readonly durable: DurableLog;
   /** The present run: any other one is dead. */
@@ -54,7 +54,7 @@ export interface RunServer {
   readonly turnDelayMax: number;
   whenAwake(callback: () => void): void;
   send(run: ServerRun, to: ServerId, message: Message): void;
-  tell(text: string): void;
+  log(text: string): void;
   onOpened(recovered: RecoveredLog): void;
   onWrite(write: LogWrite): void;
   onWritten(write: LogWrite): void;
@@ -78,8 +78,8 @@ export class ServerRun implements StreamEnd {
   constructor(server: RunServer, number: number) {
     this.#server = server;
     this.number = number;
-    const { around } = server;
-    const { settings, random, queue } = around;
+    const { context } = server;
+    const { settings, random, queue } = context;
     const random32 = (): number => random.below(0x1_0000_0000);
     const machine = new ZnodeStateMachine({
       hashSeed: random32(),
@@ -100,8 +100,8 @@ export class ServerRun implements StreamEnd {
     this.store = this.#makeStore(random32);
     this.#transport = new NodeTransport({
       isRunning: () => this.isAlive,
-      attach: () => around.attach(server.id),
-      detach: () => around.detach(server.id),
+      attach: () => context.attach(server.id),
+      detach: () => context.detach(server.id),
       send: (to, message) => server.send(this, to, message),
       sendSnapshot: (to, attempt, snapshot, signal) => this.#sendSnapshot(to, attempt, snapshot, signal),
     });
@@ -169,7 +169,7 @@ export class ServerRun implements StreamEnd {
   }
 
   #makeStore(random: () => number): WatchedLogStore {
-    const { settings } = this.#server.around;
+    const { settings } = this.#server.context;
     const store = new FileLogStore({
       folder: 'data',
       disk: this.#server.disk.attach(),
@@ -180,7 +180,7 @@ export class ServerRun implements StreamEnd {
       logRetainedBytes: settings.logRetainedBytes,
       indexEveryBytes: 1_000,
       onNotice: (notice) => {
-        if (this.isAlive) this.#server.tell(`notices: ${notice}`);
+        if (this.isAlive) this.#server.log(`notices: ${notice}`);
       },
     });
     const whenAlive = (event: () => void): void => {
@@ -199,6 +199,6 @@ export class ServerRun implements StreamEnd {
   }
 
   #sendSnapshot(to: ServerId, attempt: number, snapshot: SnapshotReader, signal: AbortSignal): Promise<void> {
-    return this.#server.around.sendSnapshot(this, this.#server.id, to, attempt, snapshot, signal);
+    return this.#server.context.sendSnapshot(this, this.#server.id, to, attempt, snapshot, signal);
   }
 }

@@ -15,11 +15,11 @@ import type { Result } from '@zkl/state-machine';
 import type { Trace } from '../shared/trace.js';
 import { Violation } from '../shared/violation.js';
 import { DurableLog } from '../shared/durable-log.js';
-import { ServerRun, type RunServer, type RunSurroundings } from './server-run.js';
+import { ServerRun, type RunServer, type RunContext } from './server-run.js';
 import { SimulatedDisk } from '../shared/simulated-disk.js';
 
 /** What a server needs of the world, and tells it. */
-export interface ServerSurroundings extends RunSurroundings {
+export interface ServerContext extends RunContext {
   readonly trace: Trace;
   send(from: ServerId, to: ServerId, message: Message): void;
   onOpened(server: NodeServer, recovered: RecoveredLog): void;
@@ -38,7 +38,7 @@ const EXPECTED_OF_A_BAD_DISK = new Set(['DISK_FAILED', 'DISK_FULL', 'LOG_DAMAGED
 /** One server: a disk that stays, and a run of the process that comes and goes. */
 export class NodeServer implements RunServer {
   readonly id: ServerId;
-  readonly around: ServerSurroundings;
+  readonly context: ServerContext;
   readonly disk: SimulatedDisk;
   readonly clockRate: number;
   /** The configured voters. Empty for a server that joins. */
@@ -50,18 +50,18 @@ export class NodeServer implements RunServer {
   wallOffsetMs = 0;
   turnDelayMax: number;
   /** Something of its disk was destroyed: it counts as lost until it has been started after that, and serves as a voter. Holds the number of the last run that it may have fooled. */
-  harmedInRun: number | undefined;
+  damagedInRun: number | undefined;
   /** The process dies, with all power, at so many operations from now. */
   #powerLossIn = 0;
   #isPaused = false;
   #held: (() => void)[] = [];
   #runs = 0;
 
-  constructor(id: ServerId, voters: readonly ServerId[], around: ServerSurroundings) {
+  constructor(id: ServerId, voters: readonly ServerId[], context: ServerContext) {
     this.id = id;
     this.voters = voters;
-    this.around = around;
-    const { settings, random, queue } = around;
+    this.context = context;
+    const { settings, random, queue } = context;
     this.turnDelayMax = settings.turnDelayMax;
     this.clockRate = 1 + settings.skew * (2 * random.fraction() - 1);
     this.disk = new SimulatedDisk(
@@ -95,7 +95,7 @@ export class NodeServer implements RunServer {
 
   /** Its disk holds, durably and whole, a history and its promises: it counts for a quorum, now or after its next start. */
   get counts(): boolean {
-    return this.harmedInRun === undefined && this.durable.hardState.currentEpoch > 0;
+    return this.damagedInRun === undefined && this.durable.hardState.currentEpoch > 0;
   }
 
   /**
@@ -103,12 +103,12 @@ export class NodeServer implements RunServer {
    * configured voters. They are therefore restarted as members of an existing cluster.
    */
   get joinsExisting(): boolean {
-    return this.around.settings.changeEvery > 0 && this.harmedInRun !== undefined;
+    return this.context.settings.changeEvery > 0 && this.damagedInRun !== undefined;
   }
 
   start(): void {
     if (this.run !== undefined || this.isAbsent) return;
-    this.tell('starts');
+    this.log('starts');
     this.#isPaused = false;
     this.#held = [];
     this.#powerLossIn = 0;
@@ -120,26 +120,26 @@ export class NodeServer implements RunServer {
   /** The process dies; what it wrote is kept, though not synced. */
   kill(): void {
     if (this.run === undefined) return;
-    this.tell('is killed');
+    this.log('is killed');
     this.#endRun();
-    this.disk.device.kill(this.around.random.fraction);
+    this.disk.device.kill(this.context.random.fraction);
   }
 
   /** The machine loses power: what was not synced may be lost, whole or in part. */
   losePower(): void {
     if (this.run === undefined) return;
-    this.tell('loses power');
+    this.log('loses power');
     this.#endRun();
-    this.disk.device.crash(this.around.random.fraction);
+    this.disk.device.crash(this.context.random.fraction);
   }
 
   /**
    * Something is done to what its disk holds: it does not count until it has been started after
    * that.
    */
-  harm(destroy: () => void, what: string): void {
-    this.tell(what);
-    this.harmedInRun = this.runNumber;
+  damage(destroy: () => void, what: string): void {
+    this.log(what);
+    this.damagedInRun = this.runNumber;
     destroy();
   }
 
@@ -159,7 +159,7 @@ export class NodeServer implements RunServer {
   stop(): void {
     const { run } = this;
     if (run === undefined) return;
-    this.tell('is told to stop');
+    this.log('is told to stop');
     run.node.stop().then(
       () => this.onEnded(run, undefined),
       (error: unknown) => this.onEnded(run, error as Error),
@@ -168,18 +168,18 @@ export class NodeServer implements RunServer {
 
   pause(): void {
     if (this.run === undefined) return;
-    this.tell('pauses');
+    this.log('pauses');
     this.#isPaused = true;
   }
 
   resume(): void {
     if (!this.#isPaused) return;
-    this.tell('goes on');
+    this.log('goes on');
     this.#isPaused = false;
     const held = this.#held;
     this.#held = [];
     // Each in an event of its own, in order, as it would have come.
-    for (const callback of held) this.around.queue.after(0, () => this.whenAwake(callback));
+    for (const callback of held) this.context.queue.after(0, () => this.whenAwake(callback));
   }
 
   /** Calls back while the process runs; what comes while it is paused, after that; what its next run would get is dropped. */
@@ -192,55 +192,55 @@ export class NodeServer implements RunServer {
   /** The process ended by itself: stopped, or failed. */
   onEnded(run: ServerRun, error: Error | undefined): void {
     if (this.run !== run) return;
-    this.tell(error === undefined ? 'has stopped' : `ends: ${error.message}`);
+    this.log(error === undefined ? 'has stopped' : `ends: ${error.message}`);
     if (error !== undefined) this.#judge(error);
     this.#endRun();
-    this.disk.device.kill(this.around.random.fraction);
-    this.around.onExit(this);
+    this.disk.device.kill(this.context.random.fraction);
+    this.context.onExit(this);
   }
 
   onOpened(recovered: RecoveredLog): void {
     const { lastZxid, hardState, damage } = recovered;
-    this.tell(
+    this.log(
       `finds its log up to ${formatZxid(lastZxid)}, accepted ${hardState.acceptedEpoch}, current ${hardState.currentEpoch}` +
         (damage === undefined ? '' : `; damaged: ${damage}`),
     );
-    if (damage !== undefined) this.around.count('damage found');
-    if (damage !== undefined && this.harmedInRun === undefined) this.around.count('damage found where none was done');
-    this.around.onOpened(this, recovered);
+    if (damage !== undefined) this.context.count('damage found');
+    if (damage !== undefined && this.damagedInRun === undefined) this.context.count('damage found where none was done');
+    this.context.onOpened(this, recovered);
     this.durable.found(lastZxid, hardState);
   }
 
   onWrite(write: LogWrite): void {
     this.durable.begin(write);
-    this.around.onWrite(this, write);
+    this.context.onWrite(this, write);
   }
 
   onWritten(write: LogWrite): void {
     this.durable.end(write);
-    this.around.trace.add(2, this.id, write.blocks.length);
-    if (this.around.trace.isPrinted) this.tell(describeWrite(write));
+    this.context.trace.add(2, this.id, write.blocks.length);
+    if (this.context.trace.isPrinted) this.log(describeWrite(write));
   }
 
   onInstalled(zxid: Zxid): void {
-    this.tell(`has installed a snapshot at ${formatZxid(zxid)}`);
+    this.log(`has installed a snapshot at ${formatZxid(zxid)}`);
     this.durable.installed(zxid);
-    this.around.count('snapshot installed');
+    this.context.count('snapshot installed');
   }
 
   onSnapshotSaved(zxid: Zxid): void {
-    this.tell(`has saved a snapshot at ${formatZxid(zxid)}`);
-    this.around.count('snapshot saved');
+    this.log(`has saved a snapshot at ${formatZxid(zxid)}`);
+    this.context.count('snapshot saved');
   }
 
   onApplied(block: Block, results: readonly Result[], digest: string): void {
-    this.around.trace.add(3, this.id, endOf(block).counter);
-    this.around.onApplied(this, block, results, digest);
+    this.context.trace.add(3, this.id, endOf(block).counter);
+    this.context.onApplied(this, block, results, digest);
   }
 
   onRestored(zxid: Zxid, digest: string): void {
-    this.tell(`restores its state at ${formatZxid(zxid)}`);
-    this.around.onRestored(this, zxid, digest);
+    this.log(`restores its state at ${formatZxid(zxid)}`);
+    this.context.onRestored(this, zxid, digest);
   }
 
   onStatus(): void {
@@ -248,41 +248,41 @@ export class NodeServer implements RunServer {
     if (status === undefined) return;
     const { role, serving, epoch, standing, leader, lookingBecause } = status;
     const why = role === 'looking' ? ` (${lookingBecause})` : '';
-    this.around.trace.add(4, this.id, epoch * 8 + (serving ? 4 : 0) + role.length);
-    if (this.around.trace.isPrinted)
-      this.tell(
+    this.context.trace.add(4, this.id, epoch * 8 + (serving ? 4 : 0) + role.length);
+    if (this.context.trace.isPrinted)
+      this.log(
         `is ${role}${serving ? `, serving under ${leader ?? 0}` : ''}${why}: ${standing}, epoch ${epoch}, log ${formatZxid(status.lastLogged)}${describeVoters(status)}`,
       );
-    if (this.harmedInRun !== undefined && this.runNumber > this.harmedInRun && serving && standing === 'voter')
-      this.#isWellAgain();
-    this.around.onStatus(this);
+    if (this.damagedInRun !== undefined && this.runNumber > this.damagedInRun && serving && standing === 'voter')
+      this.#markRecovered();
+    this.context.onStatus(this);
   }
 
   /** Called when it may have changed without a change of status. */
   checkHealth(): void {
     const status = this.run?.node.status;
-    if (status?.serving === true && status.standing === 'voter' && this.harmedInRun !== undefined) {
-      if (this.runNumber > this.harmedInRun) this.#isWellAgain();
+    if (status?.serving === true && status.standing === 'voter' && this.damagedInRun !== undefined) {
+      if (this.runNumber > this.damagedInRun) this.#markRecovered();
     }
   }
 
   send(run: ServerRun, to: ServerId, message: Message): void {
     this.#countDown();
-    if (this.run === run) this.around.send(this.id, to, message);
+    if (this.run === run) this.context.send(this.id, to, message);
   }
 
-  tell(text: string): void {
-    this.around.trace.line(this.id, text);
+  log(text: string): void {
+    this.context.trace.line(this.id, text);
   }
 
   /** Only once what it has is durable: the promise that makes it a voter may still be on its way to the disk. */
-  #isWellAgain(): void {
+  #markRecovered(): void {
     if (this.durable.hardState.currentEpoch === 0) return;
     if (this.durable.hardState.currentEpoch !== this.run?.node.status.epoch) return;
-    this.harmedInRun = undefined;
+    this.damagedInRun = undefined;
     // What was to strike it and has not, would strike one that counts: perhaps while another does not.
     this.disk.misreads = this.disk.misdirects = 0;
-    this.tell('counts again');
+    this.log('counts again');
   }
 
   #endRun(): void {
@@ -290,34 +290,36 @@ export class NodeServer implements RunServer {
     this.#isPaused = false;
     this.#held = [];
     this.#powerLossIn = 0;
-    this.around.detach(this.id);
+    this.context.detach(this.id);
   }
 
   #onOperation(operation: DiskOperation): void {
-    this.around.trace.add(1, this.id, operation.kind.length * 1_000 + (operation.bytes ?? 0));
+    this.context.trace.add(1, this.id, operation.kind.length * 1_000 + (operation.bytes ?? 0));
     this.#countDown();
   }
 
   #countDown(): void {
     if (this.#powerLossIn > 0 && --this.#powerLossIn === 0) {
-      this.around.count('power lost in the middle');
+      this.context.count('power lost in the middle');
       this.losePower();
     }
   }
 
   #onMisdirected(path: string): void {
-    this.harmedInRun = this.runNumber;
-    this.tell(`a write to ${path} goes elsewhere, or a read comes from there`);
+    this.damagedInRun = this.runNumber;
+    this.log(`a write to ${path} goes elsewhere, or a read comes from there`);
   }
 
   /** A process may end by itself only for a reason: a disk that failed or was tampered with. Anything else is a bug. */
   #judge(error: Error): void {
     const code = 'code' in error ? String(error.code) : '';
-    const isDiskBad = this.disk.errorsGiven > 0 || this.harmedInRun !== undefined || this.disk.isFull;
-    if (error instanceof Violation) this.around.fail(error);
+    const isDiskBad = this.disk.errorsGiven > 0 || this.damagedInRun !== undefined || this.disk.isFull;
+    if (error instanceof Violation) this.context.fail(error);
     else if (error instanceof ConsensusFault || !EXPECTED_OF_A_BAD_DISK.has(code) || !isDiskBad) {
-      this.around.fail(new Violation('no-unexplained-end', `server ${this.id} ended: ${error.stack ?? error.message}`));
-    } else this.around.count(`ended: ${code}`);
+      this.context.fail(
+        new Violation('no-unexplained-end', `server ${this.id} ended: ${error.stack ?? error.message}`),
+      );
+    } else this.context.count(`ended: ${code}`);
   }
 }
 

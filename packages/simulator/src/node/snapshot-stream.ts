@@ -33,7 +33,7 @@ class StreamRefused extends Error {
 }
 
 /** How long a transfer may hang on a connection that lets nothing through before both ends give it up. */
-const PATIENCE_TICKS = 20;
+const TIMEOUT_TICKS = 20;
 
 /**
  * One snapshot on its way, on a connection of its own: chunk by chunk, each only when the one before was taken. When either process ends or the
@@ -86,7 +86,7 @@ export class SnapshotStream {
     queue.after(latency(), () =>
       receiver.whenAwake(() => {
         const received = receiver.onSnapshot(from, attempt, snapshot.zxid, this.#chunks());
-        const later = (tell: () => void): void => queue.after(latency(), () => sender.whenAwake(tell));
+        const later = (notify: () => void): void => queue.after(latency(), () => sender.whenAwake(notify));
         if (received === undefined) return later(() => onFailed('the server is starting'));
         received.then(
           () => later(onDone),
@@ -150,7 +150,7 @@ export class SnapshotStream {
     const { queue, sender, receiver, isOpen, signal } = this.#options;
     queue.after(UNITS_PER_TICK, () => {
       this.#closedFor = isOpen() ? 0 : this.#closedFor + 1;
-      const isGone = !sender.isAlive || !receiver.isAlive || this.#closedFor > PATIENCE_TICKS || signal.aborted;
+      const isGone = !sender.isAlive || !receiver.isAlive || this.#closedFor > TIMEOUT_TICKS || signal.aborted;
       if (isGone && !this.#isOver) this.#error ??= new StreamCut('the connection ended');
       if (this.#error !== undefined) {
         sender.whenAwake(() => this.#wake('sender'));

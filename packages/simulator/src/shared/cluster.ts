@@ -57,9 +57,9 @@ export abstract class SimulatedCluster<S, C> implements Run<S> {
     this.#failure ??= error;
   }
 
-  protected each(tell: (checker: C) => void): void {
+  protected each(notify: (checker: C) => void): void {
     if (this.#failure !== undefined) return;
-    for (const checker of this.checkers) tell(checker);
+    for (const checker of this.checkers) notify(checker);
   }
 
   protected *runFor(units: number): Events {

@@ -25,7 +25,7 @@ export interface Change {
   /** The session that owns it, 0 for none. */
   readonly owner: number;
   /** A transaction of the leader's own made it: those of clients have names. */
-  readonly isClusters: boolean;
+  readonly isByLeader: boolean;
 }
 
 /** A znode at some time. */
@@ -81,7 +81,7 @@ export class CommittedLog {
   constructor(plant: (block: Block) => Block = (block) => block) {
     this.#plant = plant;
     this.#reference = new ZnodeStateMachine({ history: this.#history });
-    for (const path of ['/', REGISTER_PARENT_PATH, REGISTER_PATH]) this.#noteFromTheStart(path);
+    for (const path of ['/', REGISTER_PARENT_PATH, REGISTER_PATH]) this.#recordInitialZnode(path);
   }
 
   /** How many blocks it has. */
@@ -93,7 +93,7 @@ export class CommittedLog {
     return this.#reference.rules.level;
   }
 
-  get isNamed(): boolean {
+  get hasClusterUuid(): boolean {
     return this.#reference.rules.historyId !== undefined;
   }
 
@@ -147,7 +147,7 @@ export class CommittedLog {
     const results = this.#reference.apply(this.#plant(block));
     this.#last = endOf(block);
     this.#blocks.set(this.last, { block, results, digest: this.#reference.digest });
-    this.#readChanges(clustersOwn(block));
+    this.#readChanges(leaderTransactions(block));
     return { results, ended: this.#followSessions() };
   }
 
@@ -187,7 +187,7 @@ export class CommittedLog {
     for (let at = lastUpTo(this.changes, after) + 1; at < this.changes.length; at++) {
       const change = this.changes[at]!;
       if (change.zxid > upTo) break;
-      if (isToBeTold(scope, change)) found.push(change);
+      if (isDelivered(scope, change)) found.push(change);
     }
     return found;
   }
@@ -203,7 +203,7 @@ export class CommittedLog {
   }
 
   /** What is there before anything happened. */
-  #noteFromTheStart(path: string): void {
+  #recordInitialZnode(path: string): void {
     const found = this.#reference.get(path);
     if (found.kind !== 'node') return;
     const { version } = found.stat;
@@ -216,12 +216,12 @@ export class CommittedLog {
       version,
       czxid: 0,
       owner: 0,
-      isClusters: false,
+      isByLeader: false,
     };
     this.#byPath.set(path, [first]);
   }
 
-  #readChanges(clustersOwn: ReadonlySet<number>): void {
+  #readChanges(leaderTransactions: ReadonlySet<number>): void {
     const { end } = this.#history;
     for (; this.#position < end; this.#position++) {
       if (!this.#history.read(this.#position, this.#view)) continue;
@@ -235,7 +235,7 @@ export class CommittedLog {
         version: stat.version,
         czxid: keyOf(stat.czxid),
         owner: keyOf(stat.ephemeralOwner),
-        isClusters: clustersOwn.has(keyOf(this.#view.zxid)),
+        isByLeader: leaderTransactions.has(keyOf(this.#view.zxid)),
       };
       this.changes.push(change);
       if (typeof change.data === 'string' && !this.#zxidsByValue.has(change.data))
@@ -264,7 +264,7 @@ export class CommittedLog {
 }
 
 /** The zxids of the transactions in a block that have no write id. */
-function clustersOwn({ epoch, firstCounter, payload }: Block): ReadonlySet<number> {
+function leaderTransactions({ epoch, firstCounter, payload }: Block): ReadonlySet<number> {
   const own = new Set<number>();
   splitOperations(payload).forEach((operation, i) => {
     const tag = operation[0]!;
@@ -275,7 +275,7 @@ function clustersOwn({ epoch, firstCounter, payload }: Block): ReadonlySet<numbe
 }
 
 /** Whether a watch tells of a change. One of children tells of the parent only that it comes and goes. */
-function isToBeTold(scope: Scope, { type, path }: Change): boolean {
+function isDelivered(scope: Scope, { type, path }: Change): boolean {
   if (scope.types.length > 0 && !scope.types.includes(type)) return false;
   if (scope.scope === 'children' && path === scope.path && type === 'set') return false;
   return isWithin(scope, path);

@@ -3,7 +3,7 @@ import type { Random } from './random.js';
 import type { Trace } from './trace.js';
 
 /** One direction between two of those who talk to each other. */
-export type Way = readonly [from: number, to: number];
+export type Link = readonly [from: number, to: number];
 
 /** What every level's servers can be asked and told. */
 export interface FaultyServer {
@@ -31,15 +31,15 @@ export interface FaultSettings<K extends string> {
   readonly aimAtLeader: number;
 }
 
-export interface FaultSurroundings<K extends string, V extends FaultyServer> {
+export interface FaultContext<K extends string, V extends FaultyServer> {
   readonly settings: FaultSettings<K>;
   readonly random: Random;
   readonly trace: Trace;
   readonly servers: readonly V[];
   readonly network: {
     /** From now on nothing goes these ways. `isNoticed`: connections end too. */
-    cut(ways: readonly Way[], isNoticed: boolean): void;
-    mend(ways: readonly Way[]): void;
+    cut(links: readonly Link[], isNoticed: boolean): void;
+    heal(links: readonly Link[]): void;
   };
   after(units: number, action: () => void): void;
   count(what: string): void;
@@ -53,14 +53,14 @@ export interface FaultSurroundings<K extends string, V extends FaultyServer> {
  * What destroys what a disk held durably strikes a server only while a quorum of the others counts:
  * no protocol could stand the loss of more copies. Power may be lost everywhere at once.
  */
-export abstract class Faults<K extends string, V extends FaultyServer, A extends FaultSurroundings<K, V>> {
-  protected readonly around: A;
+export abstract class Faults<K extends string, V extends FaultyServer, A extends FaultContext<K, V>> {
+  protected readonly context: A;
   readonly #kinds: readonly K[];
   #isOver = false;
 
-  constructor(around: A) {
-    this.around = around;
-    const weights = Object.entries(around.settings.faults) as [K, number][];
+  constructor(context: A) {
+    this.context = context;
+    const weights = Object.entries(context.settings.faults) as [K, number][];
     this.#kinds = weights.flatMap(([kind, weight]) => Array<K>(weight).fill(kind));
   }
 
@@ -70,7 +70,7 @@ export abstract class Faults<K extends string, V extends FaultyServer, A extends
   }
 
   start(): void {
-    if (this.around.settings.faultEvery > 0 && this.#kinds.length > 0) this.#nextLater();
+    if (this.context.settings.faultEvery > 0 && this.#kinds.length > 0) this.#nextLater();
   }
 
   /** Nothing breaks any more. A level mends what is broken, as far as an operator would. */
@@ -79,35 +79,35 @@ export abstract class Faults<K extends string, V extends FaultyServer, A extends
   }
 
   /** @param index - Goes into the trace. */
-  protected abstract strike(kind: K, index: number): void;
+  protected abstract inject(kind: K, index: number): void;
 
   #nextLater(): void {
-    const { random, settings } = this.around;
-    this.around.after(1 + random.below(2 * settings.faultEvery), () => {
+    const { random, settings } = this.context;
+    this.context.after(1 + random.below(2 * settings.faultEvery), () => {
       if (this.#isOver) return;
       const kind = random.pick(this.#kinds);
-      this.strike(kind, this.#kinds.indexOf(kind));
+      this.inject(kind, this.#kinds.indexOf(kind));
       this.#nextLater();
     });
   }
 
   /** Calls back when a fault has lasted long enough, unless all faults have ended by then. */
   protected later(action: () => void, factor = 1): void {
-    const { random, settings } = this.around;
-    this.around.after(1 + random.below(2 * factor * settings.faultLasts), () => {
+    const { random, settings } = this.context;
+    this.context.after(1 + random.below(2 * factor * settings.faultLasts), () => {
       if (!this.#isOver) action();
     });
   }
 
   protected victim(): V {
-    const { random, servers, settings } = this.around;
+    const { random, servers, settings } = this.context;
     const leader = servers.find(({ isLeading }) => isLeading);
     return leader !== undefined && random.chance(settings.aimAtLeader) ? leader : random.pick(servers);
   }
 
   /** Whether a quorum of the other servers counts. */
   protected canLose(victim: V): boolean {
-    const { servers } = this.around;
+    const { servers } = this.context;
     const quorum = Math.floor(servers.length / 2) + 1;
     return servers.filter((server) => server !== victim && server.counts).length >= quorum;
   }
@@ -130,32 +130,32 @@ export abstract class Faults<K extends string, V extends FaultyServer, A extends
   /** Often long enough for the others to elect another leader meanwhile. */
   protected pause(victim: V): void {
     victim.pause();
-    this.later(() => victim.resume(), this.around.random.pick([1, 4]));
+    this.later(() => victim.resume(), this.context.random.pick([1, 4]));
   }
 
-  protected partition(): readonly [ways: readonly Way[], what: string] {
-    const { random, servers } = this.around;
+  protected partition(): readonly [links: readonly Link[], what: string] {
+    const { random, servers } = this.context;
     const side = new Set(servers.filter(() => random.chance(0.5)).map(({ id }) => id));
-    return [this.ways((from, to) => side.has(from) !== side.has(to)), `partition {${[...side].join(' ')}} | rest`];
+    return [this.links((from, to) => side.has(from) !== side.has(to)), `partition {${[...side].join(' ')}} | rest`];
   }
 
-  protected isolation({ id }: V): readonly [ways: readonly Way[], what: string] {
-    return [this.ways((from, to) => from === id || to === id), `${id} is cut off`];
+  protected isolation({ id }: V): readonly [links: readonly Link[], what: string] {
+    return [this.links((from, to) => from === id || to === id), `${id} is cut off`];
   }
 
   /** All ways between servers that are to be cut. */
-  protected ways(isCut: (from: ServerId, to: ServerId) => boolean): readonly Way[] {
-    const ids = this.around.servers.map(({ id }) => id);
+  protected links(isCut: (from: ServerId, to: ServerId) => boolean): readonly Link[] {
+    const ids = this.context.servers.map(({ id }) => id);
     return ids.flatMap((from) => ids.filter((to) => from !== to && isCut(from, to)).map((to) => [from, to] as const));
   }
 
-  protected cut(ways: readonly Way[], what: string, isNoticed: boolean): void {
-    const { network, trace } = this.around;
+  protected cut(links: readonly Link[], what: string, isNoticed: boolean): void {
+    const { network, trace } = this.context;
     trace.line(0, what);
-    network.cut(ways, isNoticed);
+    network.cut(links, isNoticed);
     this.later(() => {
       trace.line(0, `end of: ${what}`);
-      network.mend(ways);
+      network.heal(links);
     });
   }
 }

@@ -9,10 +9,10 @@ const options = { plantedBugs: new Set(['edge-reads-without-barrier']), members:
 it('makes the settings of a failing seed milder, and the same property still fails', async () => {
   const seed = await firstFailing();
   const before = await runSeed(NODE_LEVEL, seed, options);
-  const told: string[] = [];
-  const override = await minimise(NODE_LEVEL, seed, options, (line) => told.push(line));
-  expect(told[0]).toContain('fails: ');
-  expect(told.length).toBeGreaterThan(3);
+  const lines: string[] = [];
+  const override = await minimise(NODE_LEVEL, seed, options, (line) => lines.push(line));
+  expect(lines[0]).toContain('fails: ');
+  expect(lines.length).toBeGreaterThan(3);
   const after = await runSeed(NODE_LEVEL, seed, { ...options, override });
   expect(after.failure?.message.split(':')[0]).toBe(before.failure?.message.split(':')[0]);
   // Shorter, and with fewer kinds of faults.

@@ -12,7 +12,7 @@ export async function minimise<S extends CommonSettings, R extends Run<S>, O ext
   level: Level<S, R, O>,
   seed: number,
   options: DrawOptions<S>,
-  tell: (line: string) => void,
+  print: (line: string) => void,
 ): Promise<Partial<S> | undefined> {
   /** The part of a violation's message before the colon: what failed, without the details. */
   const propertyThatFails = async (override: Partial<S>): Promise<string | undefined> => {
@@ -22,13 +22,13 @@ export async function minimise<S extends CommonSettings, R extends Run<S>, O ext
   let best: Partial<S> = options.override ?? {};
   const failing = await propertyThatFails(best);
   if (failing === undefined) return undefined;
-  tell(`fails: ${failing}`);
+  print(`fails: ${failing}`);
   for (let improved = true; improved;) {
     improved = false;
     for (const milder of level.milderSettings(level.drawSettings(seed, { ...options, override: best }))) {
       const candidate = { ...best, ...milder };
       if ((await propertyThatFails(candidate)) !== failing) continue;
-      tell(`still fails with ${JSON.stringify(milder)}`);
+      print(`still fails with ${JSON.stringify(milder)}`);
       best = candidate;
       improved = true;
       break;

@@ -1,6 +1,6 @@
 import type { DiskTimes, SimulatedDisk } from './simulated-disk.js';
 import { UNITS_PER_TICK } from './event-queue.js';
-import { Faults, type FaultSettings, type FaultSurroundings, type FaultyServer, type Way } from './faults.js';
+import { Faults, type FaultSettings, type FaultContext, type FaultyServer, type Link } from './faults.js';
 
 /** A server that is a process of a machine, with files. */
 export interface ProcessServer extends FaultyServer {
@@ -15,7 +15,7 @@ export interface ProcessServer extends FaultyServer {
   stop(): void;
   /** Its wall clock jumps, and is so far off then. */
   setWallClock(offsetMs: number): void;
-  tell(text: string): void;
+  log(text: string): void;
 }
 
 /** What strikes processes, their disks and what is between them. */
@@ -34,7 +34,7 @@ export type ProcessFault =
   | 'writeError'
   | 'diskFull';
 
-export interface ProcessFaultSurroundings<K extends string, V extends ProcessServer> extends FaultSurroundings<K, V> {
+export interface ProcessFaultContext<K extends string, V extends ProcessServer> extends FaultContext<K, V> {
   readonly settings: FaultSettings<K> & { readonly disk: DiskTimes };
 }
 
@@ -44,14 +44,14 @@ const HOUR_MS = 3_600_000;
 export abstract class ProcessFaults<
   K extends string,
   V extends ProcessServer,
-  A extends ProcessFaultSurroundings<K, V>,
+  A extends ProcessFaultContext<K, V>,
 > extends Faults<K, V, A> {
   protected abstract readonly slowDisk: DiskTimes;
   protected abstract readonly mildDisk: DiskTimes;
 
   override healAll(): void {
     super.healAll();
-    for (const server of this.around.servers) {
+    for (const server of this.context.servers) {
       server.cancelPowerLoss();
       server.resume();
       server.disk.heal(this.mildDisk);
@@ -60,14 +60,14 @@ export abstract class ProcessFaults<
 
   /** A process that ended by itself is started again by whoever keeps it running. */
   onExit(server: V): void {
-    const { random, settings } = this.around;
+    const { random, settings } = this.context;
     const delay = this.isOver ? UNITS_PER_TICK : 1 + random.below(2 * settings.faultLasts);
-    this.around.after(delay, () => server.start());
+    this.context.after(delay, () => server.start());
   }
 
   /** False when it cannot strike there and now. */
-  protected strikeProcess(kind: ProcessFault, victim: V): boolean {
-    const { random, servers } = this.around;
+  protected injectProcessFault(kind: ProcessFault, victim: V): boolean {
+    const { random, servers } = this.context;
     const { id } = victim;
     switch (kind) {
       case 'kill':
@@ -95,33 +95,33 @@ export abstract class ProcessFaults<
       case 'oneWay':
         return random.chance(0.5)
           ? this.cutIfAny(
-              this.ways((from) => from === id),
+              this.links((from) => from === id),
               `nothing leaves ${id}`,
             )
           : this.cutIfAny(
-              this.ways((_, to) => to === id),
+              this.links((_, to) => to === id),
               `nothing reaches ${id}`,
             );
       default:
-        return this.#strikeDisk(kind, victim);
+        return this.#injectDiskFault(kind, victim);
     }
   }
 
-  protected abstract cutIfAny(ways: readonly Way[], what: string): boolean;
+  protected abstract cutIfAny(links: readonly Link[], what: string): boolean;
 
-  #strikeDisk(kind: 'slowDisk' | 'writeError' | 'diskFull', victim: V): boolean {
+  #injectDiskFault(kind: 'slowDisk' | 'writeError' | 'diskFull', victim: V): boolean {
     const { disk } = victim;
     switch (kind) {
       case 'slowDisk':
         disk.times = this.slowDisk;
-        this.later(() => (disk.times = this.around.settings.disk));
+        this.later(() => (disk.times = this.context.settings.disk));
         return true;
       case 'writeError':
-        disk.writeErrors = this.around.random.between(1, 2);
-        victim.tell('its disk refuses to write');
+        disk.writeErrors = this.context.random.between(1, 2);
+        victim.log('its disk refuses to write');
         return true;
       case 'diskFull':
-        victim.tell('its disk is full');
+        victim.log('its disk is full');
         disk.full = true;
         this.later(() => (disk.full = false));
         return true;

@@ -45,7 +45,7 @@ describe('a run that is stepped by hand', () => {
   });
 
   it('the same with whole servers and clients', async () => {
-    const override = { ...QUIET, clients: 1, slips: [], upgrades: false, safetyMs: 4_000 };
+    const override = { ...QUIET, clients: 1, operatorErrors: [], upgrades: false, safetyMs: 4_000 };
     const world = prepareSeed(WORLD_LEVEL, 1, { override });
     const events = world.events();
     expect(await runEvents(events, () => leaderOf(world) === undefined)).toBe(true);
@@ -61,9 +61,9 @@ describe('a run that is stepped by hand', () => {
     const cluster = prepareSeed(NODE_LEVEL, 3);
     const events = cluster.events();
     let steps = 0;
-    for (let goesOn = true; goesOn; steps++) {
+    for (let shouldContinue = true; shouldContinue; steps++) {
       let isFirst = true;
-      goesOn = await runEvents(events, () => isFirst && !(isFirst = false));
+      shouldContinue = await runEvents(events, () => isFirst && !(isFirst = false));
     }
     expect(steps).toBeGreaterThan(100);
     expect(cluster.trace.hash).toBe((await runSeed(NODE_LEVEL, 3)).traceHash);

@@ -13,11 +13,11 @@ export type Events = Generator<Promise<void> | undefined, void, void>;
  * many more they make. That is what makes the production driver, with all its promises,
  * deterministic.
  */
-export function runEvents(events: Events, goesOn: () => boolean = () => true): Promise<boolean> {
+export function runEvents(events: Events, shouldContinue: () => boolean = () => true): Promise<boolean> {
   return new Promise((resolve, reject) => {
     const next = (): void => {
       try {
-        if (!goesOn()) return resolve(true);
+        if (!shouldContinue()) return resolve(true);
         const { done, value } = events.next();
         if (done === true) return resolve(false);
         if (value !== undefined) return void value.then(whenSettled, reject);
@@ -32,7 +32,7 @@ export function runEvents(events: Events, goesOn: () => boolean = () => true): P
 }
 
 /** The same for a run that makes no promises. */
-export function runEventsAtOnce(events: Events, goesOn: () => boolean = () => true): boolean {
-  while (goesOn()) if (events.next().done === true) return false;
+export function runEventsAtOnce(events: Events, shouldContinue: () => boolean = () => true): boolean {
+  while (shouldContinue()) if (events.next().done === true) return false;
   return true;
 }

@@ -1,7 +1,7 @@
 import type { Envelope, Message, ServerId } from '@zkl/consensus';
 import type { EventQueue } from './event-queue.js';
 import type { Random } from './random.js';
-import type { Way } from './faults.js';
+import type { Link } from './faults.js';
 
 /** How the network behaves. Times are in units of virtual time. */
 export interface NetworkSettings {
@@ -36,8 +36,8 @@ export interface NetworkEvents {
 /** Looks on and changes nothing: a run is the same with and without it. */
 export interface NetworkObserver {
   /** A message sets out. `arrivesAt` is undefined when its way is blocked. */
-  onSent(way: Way, message: Message, arrivesAt: number | undefined): void;
-  onWayChanged(way: Way, isBlocked: boolean): void;
+  onSent(link: Link, message: Message, arrivesAt: number | undefined): void;
+  onLinkChanged(link: Link, isBlocked: boolean): void;
 }
 
 /** One direction of a pair of servers. */
@@ -53,7 +53,7 @@ interface Path {
 
 const HELD_MAX = 10_000;
 /** Units of time after which a doubled message comes at the latest. */
-const HAUNTING_MAX = 4_000;
+const DUPLICATE_DELAY_MAX = 4_000;
 
 /**
  * Connections between servers. On each, messages arrive in order and at most once; when one ends, what was on its way may be lost, and each end
@@ -122,21 +122,21 @@ export class VirtualNetwork {
   }
 
   /** From now on nothing goes these ways. `isNoticed`: connections end too. */
-  cut(ways: readonly Way[], isNoticed: boolean): void {
-    for (const [from, to] of ways) {
+  cut(links: readonly Link[], isNoticed: boolean): void {
+    for (const [from, to] of links) {
       this.block(from, to);
       if (isNoticed) this.breakLink(from, to);
     }
   }
 
-  mend(ways: readonly Way[]): void {
-    for (const [from, to] of ways) this.unblock(from, to);
+  heal(links: readonly Link[]): void {
+    for (const [from, to] of links) this.unblock(from, to);
   }
 
   /** From now on nothing gets from one to the other; neither end knows. */
   block(from: ServerId, to: ServerId): void {
     this.#path(from, to).blocked = true;
-    this.observer?.onWayChanged([from, to], true);
+    this.observer?.onLinkChanged([from, to], true);
   }
 
   /** The way is open again: what was held comes late, unless the connection ended meanwhile. */
@@ -144,7 +144,7 @@ export class VirtualNetwork {
     const path = this.#path(from, to);
     if (!path.blocked) return;
     path.blocked = false;
-    this.observer?.onWayChanged([from, to], false);
+    this.observer?.onLinkChanged([from, to], false);
     const held = path.held;
     path.held = [];
     for (const send of held) send();
@@ -176,8 +176,8 @@ export class VirtualNetwork {
     if (path === undefined || connection === 0) return;
     const { dropRate, duplicateRate } = this.settings;
     if (this.#random.chance(dropRate)) return;
-    this.#convey(from, to, path, connection, message);
-    if (this.#random.chance(duplicateRate)) this.#haunt(from, to, message);
+    this.#transmit(from, to, path, connection, message);
+    if (this.#random.chance(duplicateRate)) this.#sendDuplicate(from, to, message);
   }
 
   /** True while messages from `from` arrive at `to`. */
@@ -191,7 +191,7 @@ export class VirtualNetwork {
     return this.settings.latencyMin + this.#random.below(this.settings.latencySpread);
   }
 
-  #convey(from: ServerId, to: ServerId, path: Path, connection: number, message: Message): void {
+  #transmit(from: ServerId, to: ServerId, path: Path, connection: number, message: Message): void {
     const deliver = (): void => {
       if (path.connection === connection && this.#alive.has(to)) this.#events.onMessage(to, from, message);
     };
@@ -210,9 +210,9 @@ export class VirtualNetwork {
   }
 
   /** A second copy comes much later, on whatever connection there is then: what belongs to an attempt that is over must be known by its number. */
-  #haunt(from: ServerId, to: ServerId, message: Message): void {
+  #sendDuplicate(from: ServerId, to: ServerId, message: Message): void {
     const lives = this.#livesOf(to);
-    this.#queue.after(this.#random.below(HAUNTING_MAX), () => {
+    this.#queue.after(this.#random.below(DUPLICATE_DELAY_MAX), () => {
       if (this.#livesOf(to) === lives && this.#alive.has(to) && !this.#path(from, to).blocked)
         this.#events.onMessage(to, from, message);
     });

@@ -31,9 +31,9 @@ export class WatchedLogStore implements LogStore {
   async open(): Promise<RecoveredLog> {
     const recovered = await this.#store.open();
     const isForgetful = this.#plantedBugs.has('store-takes-damage-for-torn-tail');
-    const told = isForgetful ? { ...recovered, damage: undefined } : recovered;
-    this.#events.onOpened(told);
-    return told;
+    const reported = isForgetful ? { ...recovered, damage: undefined } : recovered;
+    this.#events.onOpened(reported);
+    return reported;
   }
 
   async write(write: LogWrite): Promise<void> {

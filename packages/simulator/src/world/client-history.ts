@@ -76,8 +76,8 @@ export class WorldHistory {
  * of recipes are in no history.
  */
 function stepsOf({ changes }: CommittedLog): HistoryRecord[] {
-  return changes.flatMap(({ type, owner, path, zxid, isClusters }): HistoryRecord[] => {
-    if (type !== 'deleted' || owner === 0 || !isClusters || !path.startsWith(EPHEMERALS)) return [];
+  return changes.flatMap(({ type, owner, path, zxid, isByLeader }): HistoryRecord[] => {
+    if (type !== 'deleted' || owner === 0 || !isByLeader || !path.startsWith(EPHEMERALS)) return [];
     return [{ kind: 'delete', client: 'cluster', path, start: 0, end: Number.MAX_SAFE_INTEGER, zxid }];
   });
 }

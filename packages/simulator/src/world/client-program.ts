@@ -17,5 +17,5 @@ export interface ClientProgram {
   lastCalls(): void;
   kill(): void;
   /** Adds a line to the trace. */
-  tell(text: string): void;
+  log(text: string): void;
 }

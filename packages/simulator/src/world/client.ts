@@ -15,7 +15,7 @@ import { KnownAddresses } from './members/known-addresses.js';
 import { addressOf } from './shared-options.js';
 import type { WorldSettings } from './settings.js';
 import { plantInChannel } from './planted-channel.js';
-import { DeafToHistories } from './planted-history.js';
+import { WithoutClusterUuid } from './planted-identity.js';
 
 /** What a client's program does. */
 interface Program {
@@ -25,7 +25,7 @@ interface Program {
 }
 
 /** What a client needs of the world, and tells it. */
-export interface WorldClientSurroundings {
+export interface WorldClientContext {
   readonly program: Program;
   readonly settings: WorldSettings;
   readonly machine: Machine;
@@ -56,7 +56,7 @@ export class WorldClient {
   readonly name: string;
   readonly party: Party;
   readonly process: VirtualProcess;
-  readonly around: WorldClientSurroundings;
+  readonly context: WorldClientContext;
   readonly client: Client;
   /** Another client of the program, by which it only watches: nothing that it waits for tells of a dead connection. */
   readonly listener: Client;
@@ -72,20 +72,20 @@ export class WorldClient {
   readonly #known: readonly KnownAddresses[];
   #values = 0;
 
-  constructor(slot: number, incarnation: number, around: WorldClientSurroundings) {
-    const { settings, machine, network } = around;
+  constructor(slot: number, incarnation: number, context: WorldClientContext) {
+    const { settings, machine, network } = context;
     this.name = `c${slot}.${incarnation}`;
     this.party = CLIENTS_FROM + slot;
-    this.around = around;
+    this.context = context;
     const rate = 1 + settings.skew * (2 * machine.random.fraction() - 1);
     this.process = new VirtualProcess(`client ${this.name}`, machine, rate, settings.lateMax);
-    this.process.tellsSleep = !settings.plantedBugs.has('sleep-is-not-counted');
+    this.process.countsSleep = !settings.plantedBugs.has('sleep-is-not-counted');
     this.isUnary = machine.random.chance(settings.unaryShare);
     const planted = plantInChannel(settings.plantedBugs, machine.random);
     const { process, party } = this;
     const { bounds } = settings;
     const options = {
-      endpoints: around.seeds().map(addressOf),
+      endpoints: context.seeds().map(addressOf),
       timeoutMs: settings.callTimeoutMs,
       attemptTimeoutMs: settings.attemptTimeoutMs,
       leaderAfterCalls: settings.leaderAfterCalls,
@@ -99,9 +99,9 @@ export class WorldClient {
     const open = ({ url }: { readonly url: string }): SimulatedChannel => {
       const to = Number(/10\.0\.0\.(\d+)/.exec(url)?.[1]);
       const bufferedBytesMax = bounds.channelBytesMax;
-      const { serverAt } = around;
-      const [usual, deaf] = [around.makeHooks?.() ?? planted(to), new DeafToHistories()];
-      const hooks = (): ChannelHooks => (serverAt(to)?.knowsHistories === false ? deaf : usual);
+      const { serverAt } = context;
+      const [usual, withoutUuid] = [context.makeHooks?.() ?? planted(to), new WithoutClusterUuid()];
+      const hooks = (): ChannelHooks => (serverAt(to)?.knowsClusterUuid === false ? withoutUuid : usual);
       return new SimulatedChannel(
         {
           process,
@@ -123,11 +123,11 @@ export class WorldClient {
   }
 
   get random(): Random {
-    return this.around.machine.random;
+    return this.context.machine.random;
   }
 
   get now(): number {
-    return this.around.machine.queue.now;
+    return this.context.machine.queue.now;
   }
 
   /** Its program has come to an end, or its process has. */
@@ -146,13 +146,13 @@ export class WorldClient {
   }
 
   start(): void {
-    this.tell('starts');
+    this.log('starts');
     for (const client of [this.client, this.listener]) {
       client.onHistory(({ before, now }) => {
-        if (before === now) this.around.violate('no-false-rollback', `${this.name} received a report of a rollback`);
+        if (before === now) this.context.violate('no-false-rollback', `${this.name} received a report of a rollback`);
       });
     }
-    this.process.soon(() => this.around.program.startActors(this));
+    this.process.soon(() => this.context.program.startActors(this));
   }
 
   /** The program is to end in good order. */
@@ -162,13 +162,13 @@ export class WorldClient {
 
   /** When everything has settled: each client is served once more. */
   lastCalls(): void {
-    this.process.soon(() => this.around.program.lastCalls(this));
+    this.process.soon(() => this.context.program.lastCalls(this));
   }
 
   kill(): void {
-    this.tell('dies');
+    this.log('dies');
     this.process.kill();
-    this.around.network.abandonAll(this.party);
+    this.context.network.abandonAll(this.party);
     for (const watch of this.watches) watch.isOver = true;
   }
 
@@ -184,8 +184,8 @@ export class WorldClient {
   /** The same, that does not come to an end. */
   background(name: string, work: () => Promise<void>): void {
     work().catch((error: unknown) => {
-      const words = error instanceof Error ? (error.stack ?? error.message) : String(error);
-      if (this.process.isAlive) this.around.violate('no-unexpected-error', `${this.name}, ${name}: ${words}`);
+      const description = error instanceof Error ? (error.stack ?? error.message) : String(error);
+      if (this.process.isAlive) this.context.violate('no-unexpected-error', `${this.name}, ${name}: ${description}`);
     });
   }
 
@@ -195,9 +195,9 @@ export class WorldClient {
   }
 
   /** The number of the next call of a lane. */
-  nextNumber(lane: string): number {
-    const number = (this.#numbers.get(lane) ?? 0) + 1;
-    this.#numbers.set(lane, number);
+  nextNumber(stream: string): number {
+    const number = (this.#numbers.get(stream) ?? 0) + 1;
+    this.#numbers.set(stream, number);
     return number;
   }
 
@@ -206,14 +206,14 @@ export class WorldClient {
   }
 
   /** A session whose client is not told that it is over, but would see it when it looks. */
-  noteSession(session: Session): void {
-    this.around.onSession({ client: this, id: Number(session.id), isOver: () => this.isSessionOver(session) });
+  recordSession(session: Session): void {
+    this.context.onSession({ client: this, id: Number(session.id), isOver: () => this.isSessionOver(session) });
   }
 
   /** Whether it is over, or would be found to be by whoever looks. */
   isSessionOver(session: Session): boolean {
     const { process } = this;
-    const { machine } = this.around;
+    const { machine } = this.context;
     if (!process.isAlive) return true;
     const before = machine.running;
     machine.running = process;
@@ -222,7 +222,7 @@ export class WorldClient {
     return remainingMs === 0;
   }
 
-  tell(text: string): void {
-    this.around.trace.line(0, `${this.name} ${text}`);
+  log(text: string): void {
+    this.context.trace.line(0, `${this.name} ${text}`);
   }
 }

@@ -8,9 +8,9 @@ import type { Print } from '../shared/level.js';
 import type { Events } from '../shared/run-events.js';
 import { CommittedLog } from '../shared/committed-log.js';
 import { lastCalls, startActors } from './actors/start-actors.js';
-import { chooseLastAct } from './choose-last-act.js';
+import { chooseFinalScenario } from './choose-final-scenario.js';
 import type { ClientProgram } from './client-program.js';
-import type { LastAct } from './last-act.js';
+import type { ScenarioContext } from './final-scenario.js';
 import { USUAL_BOUNDS } from './bounds.js';
 import { plantInLeader } from './planted-leader.js';
 import { plantInBlock } from './planted-state.js';
@@ -18,7 +18,7 @@ import { installGlobals } from './virtual-globals.js';
 import { Machine, VirtualProcess } from './virtual-process.js';
 import type { WorldChecker, WorldCheckerFactory, WorldView } from './checker.js';
 import type { CallRecord, HoldRecord, SessionRecord, WatchRecord } from './records.js';
-import { WorldClient, type WorldClientSurroundings } from './client.js';
+import { WorldClient, type WorldClientContext } from './client.js';
 import { WorldFaults } from './faults.js';
 import { WorldHistory } from './client-history.js';
 import type { MemberLists } from './members/member-lists.js';
@@ -26,12 +26,12 @@ import type { WorldMemberSettings } from './members/settings.js';
 import { WorldMembers } from './members/world-members.js';
 import { WorldNetwork } from './network.js';
 import { WorldReleases } from './upgrades.js';
-import type { WorldServerEvents } from './server-surroundings.js';
+import type { WorldServerEvents } from './server-context.js';
 import { WorldServer } from './server.js';
 import { endSessions } from './session-operator.js';
 import type { WorldSettings } from './settings.js';
 import { addressOf } from './shared-options.js';
-import { WorldSlips } from './slips.js';
+import { OperatorErrors } from './operator-errors.js';
 import { ZooKeeperClient } from './zookeeper/client.js';
 
 /** How long a client waits that may not start yet. */
@@ -62,10 +62,10 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
   readonly network: WorldNetwork;
   readonly faults: WorldFaults;
   readonly #members: WorldMembers | undefined;
-  readonly #slips: WorldSlips;
+  readonly #operatorErrors: OperatorErrors;
   readonly #releases: WorldReleases;
   readonly #watches: WatchRecord[] = [];
-  readonly #clientSurroundings: WorldClientSurroundings;
+  readonly #clientContext: WorldClientContext;
   readonly #incarnations: number[] = [];
 
   constructor(settings: WorldSettings, checkers: readonly WorldCheckerFactory[], print?: Print) {
@@ -75,18 +75,18 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
     this.network = new WorldNetwork(machine, settings.network);
     this.committed = new CommittedLog((block) => plantInBlock(settings.plantedBugs, block));
     const { trace, committed, network } = this;
-    const tell = {
+    const reporting = {
       count: (what: string): void => this.count(what),
       violate: (property: string, message: string): void => this.violate(property, message),
     };
-    const { count } = tell;
+    const { count } = reporting;
     const length = settings.servers + (settings.members?.spareMachines ?? 0);
-    const around = { ...this.#serverEvents(), settings, machine, trace, network, count };
-    this.servers = Array.from({ length }, (_, index) => new WorldServer(index + 1, around));
+    const context = { ...this.#serverEvents(), settings, machine, trace, network, count };
+    this.servers = Array.from({ length }, (_, index) => new WorldServer(index + 1, context));
     this.#members = settings.members && this.#makeMembers(settings.members);
     this.checkers = checkers.map((create) => create(this));
-    this.#clientSurroundings = {
-      ...tell,
+    this.#clientContext = {
+      ...reporting,
       program: { startActors, lastCalls },
       settings,
       machine,
@@ -121,14 +121,14 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
     });
     const operated = { settings, machine, servers: this.servers, faults: this.faults };
     this.#releases = new WorldReleases(operated);
-    this.#slips = new WorldSlips({
+    this.#operatorErrors = new OperatorErrors({
       ...operated,
       network,
       clients: this.clients,
       committed,
       releases: this.#releases,
       members: this.#members,
-      ...tell,
+      ...reporting,
     });
   }
 
@@ -151,7 +151,7 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
       committed,
       isHeld: () => this.faults.isHeld && !this.faults.isOver,
       interrupt: (server) => this.faults.interrupt(server),
-      makeClient: () => new WorldClient(OPERATOR_SLOT, 0, this.#clientSurroundings),
+      makeClient: () => new WorldClient(OPERATOR_SLOT, 0, this.#clientContext),
       after: (units, action) => this.#machine.after(units, action),
       count: (what) => this.count(what),
       violate: (property, message) => this.violate(property, message),
@@ -172,7 +172,7 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
       },
       onExit: (server: WorldServer) => this.faults.onExit(server),
       onPrepared: (format: number) => this.#releases.onPrepared(format),
-      onResync: (server: WorldServer) => this.#slips.onResync(server),
+      onResync: (server: WorldServer) => this.#operatorErrors.onResync(server),
       fail: (error: Error) => this.fail(error),
     };
   }
@@ -186,11 +186,11 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
   }
 
   *events(): Events {
-    yield this.#slips.prepare();
+    yield this.#operatorErrors.prepare();
     const restore = installGlobals(this.#machine);
     const onUnhandled = (reason: unknown): void => {
-      const words = reason instanceof Error ? (reason.stack ?? reason.message) : String(reason);
-      this.violate('no-unhandled-rejection', words);
+      const description = reason instanceof Error ? (reason.stack ?? reason.message) : String(reason);
+      this.violate('no-unhandled-rejection', description);
     };
     process.on('unhandledRejection', onUnhandled);
     try {
@@ -207,17 +207,18 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
     if (this.#members !== undefined) yield* this.#prepareMembers(this.#members);
     this.faults.start();
     operator?.start();
-    this.#slips.start();
+    this.#operatorErrors.start();
     this.#releases.start();
     plantInLeader(settings.plantedBugs, this.#machine, this.servers, this.committed);
     const slots = settings.clients + (settings.zookeeper?.clients ?? 0);
     for (let slot = 0; slot < slots; slot++) this.#startClient(slot);
-    const ender = settings.sessionEndEveryMs > 0 && new WorldClient(SESSION_OPERATOR_SLOT, 0, this.#clientSurroundings);
-    if (ender) endSessions(ender, this.servers, this.ending);
+    const sessionOperator =
+      settings.sessionEndEveryMs > 0 && new WorldClient(SESSION_OPERATOR_SLOT, 0, this.#clientContext);
+    if (sessionOperator) endSessions(sessionOperator, this.servers, this.ending);
     yield* this.runFor(Math.ceil(settings.safetyMs * UNITS_PER_MS));
-    if (ender) ender.kill();
+    if (sessionOperator) sessionOperator.kill();
     this.trace.line(0, 'all faults end');
-    this.#slips.end();
+    this.#operatorErrors.end();
     this.#releases.end();
     operator?.end();
     this.faults.healAll();
@@ -226,7 +227,7 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
     yield* this.until(() => this.#pending().length === 0, 'a recipe has not recovered');
     for (const client of this.#programs) client.lastCalls();
     yield* this.#settle('after the last calls');
-    if (operator?.isCalm === false) {
+    if (operator?.isStable === false) {
       // A client without a working connection cannot follow the member list.
       for (let ms = 0; ms < NOTICE_SILENCE_MS && this.#isClientStranded(operator.machines.wanted); ms += STEP_MS)
         yield* this.runFor(STEP_MS * UNITS_PER_MS);
@@ -242,8 +243,8 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
     yield* this.until(() => this.#hasCaughtUp(), 'a watch has not caught up with the end of sessions');
     this.each((checker) => checker.onHealed?.(this.#watches));
     this.rethrow();
-    const act = chooseLastAct(settings);
-    if (act !== undefined) yield* this.#playLastAct(act);
+    const scenario = chooseFinalScenario(settings);
+    if (scenario !== undefined) yield* this.#runFinalScenario(scenario);
   }
 
   /** A restore reads the clock, so it needs a process. */
@@ -252,22 +253,22 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
     yield members.prepare();
   }
 
-  *#playLastAct(play: (act: LastAct) => Events): Events {
+  *#runFinalScenario(run: (scenario: ScenarioContext) => Events): Events {
     for (const client of this.#programs) client.kill();
     // A restart that a fault has scheduled must not bring back a server that the act stops.
     if (this.settings.faultEvery > 0) yield* this.runFor(2 * this.settings.faultLasts);
     // One server is always down.
-    const around = { ...this.#clientSurroundings, settings: { ...this.settings, pinnedShare: 0 } };
-    yield* play({
+    const context = { ...this.#clientContext, settings: { ...this.settings, pinnedShare: 0 } };
+    yield* run({
       servers: this.servers,
       settings: this.settings,
       random: new Random(this.settings.seed, 29),
       makeClient: (slot = 0, makeHooks = undefined) => {
         // The SDK of release 0.2 presents no zxid in a unary heartbeat, so it must use streams.
         // Hooks shorten its messages, which flow control with small limits would miscount.
-        const older = { ...around.settings, unaryShare: 0, bounds: USUAL_BOUNDS };
-        const settings = makeHooks === undefined ? around.settings : older;
-        return new WorldClient(slot, 0, { ...around, settings, makeHooks });
+        const older = { ...context.settings, unaryShare: 0, bounds: USUAL_BOUNDS };
+        const settings = makeHooks === undefined ? context.settings : older;
+        return new WorldClient(slot, 0, { ...context, settings, makeHooks });
       },
       runFor: (ms) => this.runFor(Math.ceil(ms * UNITS_PER_MS)),
       runUntil: (isDone, otherwise) => this.until(isDone, otherwise),
@@ -278,15 +279,15 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
   }
 
   #startClient(slot: number): void {
-    if (this.#slips.isAlone) return this.#machine.after(STEP_MS * UNITS_PER_MS, () => this.#startClient(slot));
+    if (this.#operatorErrors.isAlone) return this.#machine.after(STEP_MS * UNITS_PER_MS, () => this.#startClient(slot));
     const incarnation = (this.#incarnations[slot] ?? 0) + 1;
     this.#incarnations[slot] = incarnation;
-    const around = this.#clientSurroundings;
+    const context = this.#clientContext;
     const client =
       slot < this.settings.clients
-        ? (this.clients[slot] = new WorldClient(slot, incarnation, around))
+        ? (this.clients[slot] = new WorldClient(slot, incarnation, context))
         : new ZooKeeperClient(slot, incarnation, {
-            ...around,
+            ...context,
             machines: this.servers.length,
             check: this.each.bind(this),
           });
@@ -308,7 +309,7 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
     if (this.committed.level < this.#releases.levelToReach) return false;
     return statuses.every((status, index) => {
       if (status?.serving !== true || status.leader !== leader.leader || status.epoch !== leader.epoch) return false;
-      if (status.standing !== 'voter' || servers[index]!.harmedInRun !== undefined) return false;
+      if (status.standing !== 'voter' || servers[index]!.damagedInRun !== undefined) return false;
       if (servers[index]!.differs) return false;
       const ends = [status.lastLogged, status.durable, status.applied, this.committed.lastZxid];
       return ends.every((end) => sameZxid(end, leader.lastLogged));
@@ -331,7 +332,9 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
     const { committed } = this;
     return this.#watches.every((watch) => {
       if (watch.isOver) return true;
-      return watch.told !== undefined && committed.between(watch, watch.told, committed.last).length === 0;
+      return (
+        watch.deliveredZxid !== undefined && committed.between(watch, watch.deliveredZxid, committed.last).length === 0
+      );
     });
   }
 
@@ -343,19 +346,22 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
   }
 
   protected describe(): string {
-    const servers = this.#present.map(({ id, status, harmedInRun }) => {
+    const servers = this.#present.map(({ id, status, damagedInRun }) => {
       if (status === undefined) return `${id} is down`;
       const { role, serving, epoch, standing, lastLogged, applied, lookingBecause } = status;
       const at = `${formatZxid(lastLogged)}, applied ${formatZxid(applied)}`;
-      const harm = harmedInRun === undefined ? '' : ', harmed';
-      return `${id} ${role}${serving ? ' serving' : ''} ${standing}${harm} epoch ${epoch} at ${at} (${status.notServing || lookingBecause})`;
+      const damage = damagedInRun === undefined ? '' : ', harmed';
+      return `${id} ${role}${serving ? ' serving' : ''} ${standing}${damage} epoch ${epoch} at ${at} (${status.notServing || lookingBecause})`;
     });
     const busy = this.#programs
       .filter(({ isIdle }) => !isIdle)
       .map(({ name, busyWith }) => `${name} is busy with ${busyWith.join(', ')}`);
     const watches = this.#watches
       .filter(({ isOver }) => !isOver)
-      .map(({ name, client, told }) => `${client.name} ${name} was told up to ${told?.toString(16) ?? 'nothing'}`);
+      .map(
+        ({ name, client, deliveredZxid }) =>
+          `${client.name} ${name} was told up to ${deliveredZxid?.toString(16) ?? 'nothing'}`,
+      );
     const operator = this.#members ? [this.#members.operator.describe()] : [];
     return [...servers, ...operator, ...busy, ...watches, ...this.#pending()].join('; ');
   }

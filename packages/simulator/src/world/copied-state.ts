@@ -1,5 +1,5 @@
 import type { Events } from '../shared/run-events.js';
-import { asClient, UNCHECKED, write, type LastAct } from './last-act.js';
+import { asClient, UNCHECKED, write, type ScenarioContext } from './final-scenario.js';
 import type { WorldServer } from './server.js';
 
 const VALUE = 'x'.repeat(500);
@@ -15,35 +15,35 @@ const COMPARED_AFTER_MS = [4_000, 6_000] as const;
  * 3. The third server returns, with its data directory or an empty one, and gets that snapshot.
  * 4. Some servers restart. The follower with the right state must keep its data throughout.
  */
-export function* copyWrongState(act: LastAct): Events {
-  const { servers, settings, random } = act;
+export function* copyWrongState(scenario: ScenarioContext): Events {
+  const { servers, settings, random } = scenario;
   const away = random.pick(servers);
   // Of two servers with equal logs, the one with the higher id is elected.
   const [right, leader] = servers.filter((server) => server !== away) as [WorldServer, WorldServer];
-  for (const server of servers) server.slip = UNCHECKED;
+  for (const server of servers) server.operatorError = UNCHECKED;
   if (random.chance(0.5)) away.kill();
   else away.loseDisk();
-  leader.part();
-  yield* asClient(act, (client) => write(client, 1, VALUE));
-  leader.part(false);
+  leader.diverge();
+  yield* asClient(scenario, (client) => write(client, 1, VALUE));
+  leader.diverge(false);
   const bytes = 2 * (settings.segmentBytes + settings.snapshotEveryBytes + settings.logRetainedBytes);
-  yield* asClient(act, (client) => write(client, Math.ceil(bytes / VALUE.length), VALUE));
-  yield* act.runFor(random.between(...SNAPSHOT_AFTER_MS));
+  yield* asClient(scenario, (client) => write(client, Math.ceil(bytes / VALUE.length), VALUE));
+  yield* scenario.runFor(random.between(...SNAPSHOT_AFTER_MS));
   for (const server of [right, leader]) server.kill();
   for (const server of [right, leader]) server.start();
-  yield* asClient(act, (client) => write(client, 1, VALUE));
+  yield* asClient(scenario, (client) => write(client, 1, VALUE));
   away.start();
-  yield* act.runFor(random.between(...COMPARED_AFTER_MS));
+  yield* scenario.runFor(random.between(...COMPARED_AFTER_MS));
   const [wrong, copied] = [leader, away].map(({ run }) => run?.state?.digest);
   // The right server may have been elected, or the log may have sufficed.
-  if (copied !== wrong && right.harmedInRun === undefined) return;
-  act.count('wrong state copied');
-  for (let restarts = random.below(3); restarts > 0 && right.harmedInRun === undefined; restarts--) {
+  if (copied !== wrong && right.damagedInRun === undefined) return;
+  scenario.count('wrong state copied');
+  for (let restarts = random.below(3); restarts > 0 && right.damagedInRun === undefined; restarts--) {
     const server = random.pick(servers);
     server.losePower();
     server.start();
-    yield* act.runFor(random.between(...COMPARED_AFTER_MS));
+    yield* scenario.runFor(random.between(...COMPARED_AFTER_MS));
   }
-  if (right.harmedInRun === undefined) return;
-  act.violate('right-state-is-kept', `server ${right.id} set its data aside for the state of server ${leader.id}`);
+  if (right.damagedInRun === undefined) return;
+  scenario.violate('right-state-is-kept', `server ${right.id} set its data aside for the state of server ${leader.id}`);
 }

@@ -1,5 +1,5 @@
-import { ProcessFaults, type ProcessFault, type ProcessFaultSurroundings } from '../shared/process-faults.js';
-import type { Way } from '../shared/faults.js';
+import { ProcessFaults, type ProcessFault, type ProcessFaultContext } from '../shared/process-faults.js';
+import type { Link } from '../shared/faults.js';
 import { UNITS_PER_MS } from '../shared/event-queue.js';
 import type { SessionRecord } from './records.js';
 import type { ClientProgram } from './client-program.js';
@@ -10,7 +10,7 @@ import type { WorldFaultWeights, WorldSettings } from './settings.js';
 
 type FaultKind = keyof WorldFaultWeights;
 
-interface WorldFaultSurroundings extends ProcessFaultSurroundings<FaultKind, WorldServer> {
+interface WorldFaultContext extends ProcessFaultContext<FaultKind, WorldServer> {
   readonly settings: WorldSettings;
   readonly network: WorldNetwork;
   readonly clients: readonly ClientProgram[];
@@ -24,26 +24,26 @@ interface WorldFaultSurroundings extends ProcessFaultSurroundings<FaultKind, Wor
 const MILD_NETWORK = { latencyMin: 1, latencySpread: 4, noticeMax: 40, splitRate: 0 };
 
 /** What goes wrong at the level of worlds, where clients are struck too. */
-export class WorldFaults extends ProcessFaults<FaultKind, WorldServer, WorldFaultSurroundings> {
+export class WorldFaults extends ProcessFaults<FaultKind, WorldServer, WorldFaultContext> {
   protected readonly slowDisk = { readUnits: 10, writeUnits: 80, spreadUnits: 150, stallRate: 0.03 };
   protected readonly mildDisk = { readUnits: 1, writeUnits: 1, spreadUnits: 4, stallRate: 0 };
   /** While true nothing strikes servers or what is between them. */
   isHeld = false;
-  #hasFounder = false;
+  #hasFirstWrite = false;
 
   override start(): void {
-    for (const server of this.around.servers) server.start();
+    for (const server of this.context.servers) server.start();
     super.start();
   }
 
   override healAll(): void {
     super.healAll();
-    const { network, servers, clients } = this.around;
+    const { network, servers, clients } = this.context;
     network.healAll(MILD_NETWORK);
     for (const server of servers) server.start();
     for (const [slot, client] of [...clients.entries()]) {
       client.process.resume();
-      if (!client.process.isAlive) this.around.startClient(slot);
+      if (!client.process.isAlive) this.context.startClient(slot);
     }
   }
 
@@ -52,48 +52,48 @@ export class WorldFaults extends ProcessFaults<FaultKind, WorldServer, WorldFaul
    * the history anew.
    */
   onLogged(server: WorldServer): void {
-    if (this.#hasFounder) return;
-    this.#hasFounder = true;
-    const { settings, network } = this.around;
-    if (!settings.founderFails || this.isOver) return;
-    this.around.after(0, () => {
+    if (this.#hasFirstWrite) return;
+    this.#hasFirstWrite = true;
+    const { settings, network } = this.context;
+    if (!settings.firstLeaderFails || this.isOver) return;
+    this.context.after(0, () => {
       // The switch is on the same power: what is on its way is lost.
       for (const wire of network.wires) if (wire.from === server.id || wire.to === server.id) wire.break();
-      if (this.end(server, () => server.losePower())) this.around.count('founder lost');
+      if (this.end(server, () => server.losePower())) this.context.count('founder lost');
     });
   }
 
   /** The server loses power in the middle of a membership change. */
   interrupt(server: WorldServer): void {
-    this.around.after(0, () => {
+    this.context.after(0, () => {
       if (this.isOver || this.isHeld) return;
-      if (this.end(server, () => server.losePower())) this.around.count('change interrupted');
+      if (this.end(server, () => server.losePower())) this.context.count('change interrupted');
     });
   }
 
   protected override victim(): WorldServer {
-    const { machines, random } = this.around;
+    const { machines, random } = this.context;
     const victim = super.victim();
     return machines !== undefined && victim.isAbsent ? random.pick(machines.present) : victim;
   }
 
-  protected strike(kind: FaultKind, index: number): void {
-    this.around.trace.add(5, 0, index);
-    if (this.#strike(kind)) this.around.count(kind);
+  protected inject(kind: FaultKind, index: number): void {
+    this.context.trace.add(5, 0, index);
+    if (this.#inject(kind)) this.context.count(kind);
   }
 
   /** False when it cannot strike there and now. */
-  #strike(kind: FaultKind): boolean {
+  #inject(kind: FaultKind): boolean {
     return kind.startsWith('client') || kind === 'expire'
-      ? this.#strikeClient(kind, this.around.random.pick(this.around.clients))
-      : !this.isHeld && this.#strikeServer(kind, this.victim());
+      ? this.#injectClientFault(kind, this.context.random.pick(this.context.clients))
+      : !this.isHeld && this.#injectServerFault(kind, this.victim());
   }
 
-  #strikeServer(kind: FaultKind, victim: WorldServer): boolean {
+  #injectServerFault(kind: FaultKind, victim: WorldServer): boolean {
     const isLink = (a: Party, b: Party): boolean => isServer(a) && isServer(b) && (a === victim.id || b === victim.id);
     switch (kind) {
       case 'wipe': {
-        const { machines } = this.around;
+        const { machines } = this.context;
         if (!(machines?.canLose(victim) ?? this.canLose(victim))) return false;
         if (machines === undefined) victim.loseDisk();
         else machines.loseDisk(victim);
@@ -105,18 +105,18 @@ export class WorldFaults extends ProcessFaults<FaultKind, WorldServer, WorldFaul
       case 'silentLink':
         return this.#silence(isLink);
       default:
-        return this.strikeProcess(kind as ProcessFault, victim);
+        return this.injectProcessFault(kind as ProcessFault, victim);
     }
   }
 
-  #strikeClient(kind: FaultKind, victim: ClientProgram): boolean {
-    const { random, settings, servers } = this.around;
+  #injectClientFault(kind: FaultKind, victim: ClientProgram): boolean {
+    const { random, settings, servers } = this.context;
     const { party } = victim;
     switch (kind) {
       case 'clientDies':
         if (!victim.process.isAlive) return false;
         victim.kill();
-        this.later(() => this.around.startClient(party - CLIENTS_FROM));
+        this.later(() => this.context.startClient(party - CLIENTS_FROM));
         return true;
       case 'clientPauses':
         return this.#pauseClient(victim, random.below(2 * settings.faultLasts));
@@ -135,14 +135,14 @@ export class WorldFaults extends ProcessFaults<FaultKind, WorldServer, WorldFaul
         const isCut = (a: Party, b: Party): boolean =>
           (a === party && !reached.has(b)) || (b === party && !reached.has(a));
         return this.cutIfAny(
-          this.#clientWays(party).filter(([a, b]) => isCut(a, b)),
+          this.#clientLinks(party).filter(([a, b]) => isCut(a, b)),
           `${victim.name} is cut off`,
         );
       }
       case 'clientOneWay': {
         const isOut = random.chance(0.5);
-        const ways = this.#clientWays(party).filter(([from]) => (from === party) === isOut);
-        return this.cutIfAny(ways, `nothing ${isOut ? 'leaves' : 'reaches'} ${victim.name}`);
+        const links = this.#clientLinks(party).filter(([from]) => (from === party) === isOut);
+        return this.cutIfAny(links, `nothing ${isOut ? 'leaves' : 'reaches'} ${victim.name}`);
       }
       case 'expire':
         return this.#expire();
@@ -154,50 +154,50 @@ export class WorldFaults extends ProcessFaults<FaultKind, WorldServer, WorldFaul
   #pauseClient(victim: ClientProgram, units: number, isMachineAsleep = false): boolean {
     const { process } = victim;
     if (!process.isAlive || process.isPaused) return false;
-    victim.tell(isMachineAsleep ? 'sleeps with its machine' : 'pauses');
+    victim.log(isMachineAsleep ? 'sleeps with its machine' : 'pauses');
     if (isMachineAsleep) process.sleep();
     else process.pause();
-    this.around.after(1 + units, () => {
+    this.context.after(1 + units, () => {
       if (!process.isAlive || !process.isPaused) return;
-      victim.tell('goes on');
+      victim.log('goes on');
       process.resume();
     });
     return true;
   }
 
   #expire(): boolean {
-    const { random, sessions, forced, servers } = this.around;
+    const { random, sessions, forced, servers } = this.context;
     const leader = servers.find(({ isLeading }) => isLeading);
     const open = [...sessions.keys()].filter((id) => !forced.has(id));
     if (leader === undefined || open.length === 0) return false;
     const id = random.pick(open);
     forced.add(id);
-    leader.tell(`is told to expire session 0x${id.toString(16)}`);
+    leader.log(`is told to expire session 0x${id.toString(16)}`);
     leader.expireSession(BigInt(id));
     return true;
   }
 
   /** A connection breaks: what is on its way is lost. */
   #break(isOne: (a: Party, b: Party) => boolean): boolean {
-    return this.#strikeWire(isOne, 'breaks', (wire) => wire.break());
+    return this.#faultConnection(isOne, 'breaks', (wire) => wire.break());
   }
 
   #silence(isOne: (a: Party, b: Party) => boolean): boolean {
-    return this.#strikeWire(isOne, 'dies without a word', (wire) => wire.fallSilent());
+    return this.#faultConnection(isOne, 'dies without a word', (wire) => wire.fallSilent());
   }
 
-  #strikeWire(isOne: (a: Party, b: Party) => boolean, what: string, strike: (wire: Wire) => void): boolean {
-    const { random, network, trace } = this.around;
+  #faultConnection(isOne: (a: Party, b: Party) => boolean, what: string, inject: (wire: Wire) => void): boolean {
+    const { random, network, trace } = this.context;
     const wires = network.wires.filter(({ from, to }) => isOne(from, to));
     if (wires.length === 0) return false;
     const wire = random.pick(wires);
     trace.line(0, `the connection from ${wire.from} to ${wire.to} ${what}`);
-    strike(wire);
+    inject(wire);
     return true;
   }
 
-  #clientWays(party: Party): Way[] {
-    return this.around.servers.flatMap(
+  #clientLinks(party: Party): Link[] {
+    return this.context.servers.flatMap(
       ({ id }) =>
         [
           [party, id],
@@ -206,9 +206,9 @@ export class WorldFaults extends ProcessFaults<FaultKind, WorldServer, WorldFaul
     );
   }
 
-  protected cutIfAny(ways: readonly Way[], what: string): boolean {
-    if (ways.length > 0) this.cut(ways, what, this.around.random.chance(0.4));
-    return ways.length > 0;
+  protected cutIfAny(links: readonly Link[], what: string): boolean {
+    if (links.length > 0) this.cut(links, what, this.context.random.chance(0.4));
+    return links.length > 0;
   }
 }
 

@@ -1,5 +1,5 @@
 import type { Random } from '../shared/random.js';
-import type { Way } from '../shared/faults.js';
+import type { Link } from '../shared/faults.js';
 import type { Machine, VirtualProcess } from './virtual-process.js';
 
 /** Who has an end of a connection: servers from 1 on, clients from `CLIENTS_FROM` on. */
@@ -48,7 +48,7 @@ export class Wire {
   opener: WireEnd | undefined;
   readonly #network: WorldNetwork;
   readonly #ends = new Map<Party, WireEnd>();
-  readonly #ways = new Map<Party, Direction>();
+  readonly #directions = new Map<Party, Direction>();
   /** The ends that still take it for open. */
   readonly #open = new Set<Party>();
   #isCut = false;
@@ -59,7 +59,7 @@ export class Wire {
     this.from = from;
     this.to = to;
     for (const party of [from, to]) {
-      this.#ways.set(party, { lastArrival: 0 });
+      this.#directions.set(party, { lastArrival: 0 });
       this.#open.add(party);
     }
   }
@@ -89,12 +89,12 @@ export class Wire {
   /** Asks the other party to accept: `onAccepted` runs in its process, `onRefused` in that of the end that dialled when nobody listens there. */
   dial(onAccepted: (listener: Listener) => void, onRefused: () => void): void {
     const { from, to } = this;
-    this.#network.convey(from, to, this.#ways.get(from)!, () => {
+    this.#network.transmit(from, to, this.#directions.get(from)!, () => {
       if (this.#isCut || !this.#open.has(to)) return;
       const listener = this.#network.listenerOf(to);
       if (listener !== undefined) return listener.process.deliver('input', () => onAccepted(listener));
       this.#open.delete(to);
-      this.#network.convey(to, from, this.#ways.get(to)!, () => {
+      this.#network.transmit(to, from, this.#directions.get(to)!, () => {
         if (this.#open.has(from)) this.#ends.get(from)?.process.deliver('input', onRefused);
       });
     });
@@ -104,7 +104,7 @@ export class Wire {
   send(from: Party, arrive: () => void): void {
     const to = this.other(from);
     if (this.#isCut || !this.#open.has(from)) return;
-    this.#network.convey(from, to, this.#ways.get(from)!, () => {
+    this.#network.transmit(from, to, this.#directions.get(from)!, () => {
       if (this.#isCut || !this.#open.has(to)) return;
       this.#ends.get(to)?.process.deliver('input', () => {
         if (!this.#isCut && this.#open.has(to)) arrive();
@@ -116,7 +116,7 @@ export class Wire {
   close(party: Party): void {
     if (!this.#open.has(party)) return;
     const to = this.other(party);
-    if (!this.#isSilent) this.#network.convey(party, to, this.#ways.get(party)!, () => this.#lose(to));
+    if (!this.#isSilent) this.#network.transmit(party, to, this.#directions.get(party)!, () => this.#lose(to));
     this.#open.delete(party);
     this.#settle();
   }
@@ -139,7 +139,7 @@ export class Wire {
     const to = this.other(party);
     this.#settle();
     if (this.#isSilent) return;
-    this.#network.later(() => this.#network.convey(party, to, this.#ways.get(party)!, () => this.#lose(to)));
+    this.#network.later(() => this.#network.transmit(party, to, this.#directions.get(party)!, () => this.#lose(to)));
   }
 
   #lose(party: Party): void {
@@ -212,15 +212,15 @@ export class WorldNetwork {
   }
 
   /** From now on nothing goes these ways. `isNoticed`: connections end too. */
-  cut(ways: readonly Way[], isNoticed: boolean): void {
-    for (const [from, to] of ways) this.block(from, to);
+  cut(links: readonly Link[], isNoticed: boolean): void {
+    for (const [from, to] of links) this.block(from, to);
     if (!isNoticed) return;
-    const isCut = (a: Party, b: Party): boolean => ways.some(([from, to]) => from === a && to === b);
+    const isCut = (a: Party, b: Party): boolean => links.some(([from, to]) => from === a && to === b);
     for (const wire of this.wires) if (isCut(wire.from, wire.to) || isCut(wire.to, wire.from)) wire.break();
   }
 
-  mend(ways: readonly Way[]): void {
-    for (const [from, to] of ways) this.unblock(from, to);
+  heal(links: readonly Link[]): void {
+    for (const [from, to] of links) this.unblock(from, to);
   }
 
   block(from: Party, to: Party): void {
@@ -254,11 +254,11 @@ export class WorldNetwork {
     this.#machine.after(1 + this.#random.below(this.settings.noticeMax), callback);
   }
 
-  convey(from: Party, to: Party, way: Direction, arrive: () => void): void {
+  transmit(from: Party, to: Party, direction: Direction, arrive: () => void): void {
     const path = this.#path(from, to);
     const depart = (): void => {
-      const at = Math.max(way.lastArrival, this.#machine.queue.now + this.latency());
-      way.lastArrival = at;
+      const at = Math.max(direction.lastArrival, this.#machine.queue.now + this.latency());
+      direction.lastArrival = at;
       this.#machine.after(at - this.#machine.queue.now, arrive);
     };
     if (path.isBlocked) path.held.push(depart);

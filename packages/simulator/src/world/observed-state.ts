@@ -6,7 +6,7 @@ export interface StateEvents {
   onApplied(block: Block): void;
   onRestored(): void;
   /** Whether a bug, that no other server has, makes another state of what is applied now. */
-  isParting(): boolean;
+  isDiverging(): boolean;
 }
 
 /** Passes everything on to a server's state machine, and tells what was applied. */
@@ -24,7 +24,7 @@ export class ObservedState implements StateMachine<Result> {
   apply(block: Block, resultsWanted: boolean): readonly Result[] {
     const planted = plantInBlock(this.#plantedBugs, block);
     // No client asks for the time at which a znode was made; the digest has it.
-    const own = this.#events.isParting() ? { ...planted, timeMs: planted.timeMs + 1 } : planted;
+    const own = this.#events.isDiverging() ? { ...planted, timeMs: planted.timeMs + 1 } : planted;
     const results = this.#machine.apply(own, resultsWanted);
     this.#events.onApplied(block);
     return results;

@@ -61,11 +61,11 @@ const SMALL: Partial<WorldSettings> = {
   partitions: undefined,
   sessionEndEveryMs: 0,
   ephemeralsTogether: 10_000,
-  slips: [],
+  operatorErrors: [],
   upgrades: false,
-  founderFails: false,
-  beginsTwice: false,
-  lastAct: undefined,
+  firstLeaderFails: false,
+  reusesEpoch: false,
+  finalScenario: undefined,
   rollback: undefined,
 };
 const ZOOKEEPER_WORKLOAD: ZooKeeperSettings = {
@@ -82,7 +82,7 @@ const ZOOKEEPER_WORKLOAD: ZooKeeperSettings = {
 /** Little happens before the last act. */
 const QUIET: Partial<WorldSettings> = { servers: 3, clients: 1, safetyMs: 500, faultEvery: 0 };
 /** One operator's mistake after the other, and few other faults. */
-const MISTAKEN: Partial<WorldSettings> = { servers: 3, slipEvery: 1_000, faultEvery: 4_000 };
+const WITH_OPERATOR_ERRORS: Partial<WorldSettings> = { servers: 3, operatorErrorEvery: 1_000, faultEvery: 4_000 };
 /** Clusters of release 0.1 that get an id while servers come and go, with logs that are purged soon. */
 const UPGRADED: Partial<WorldSettings> = {
   servers: 3,
@@ -101,10 +101,10 @@ const UPGRADED: Partial<WorldSettings> = {
   logRetainedBytes: 0,
 };
 /** The first leader writes before the others hear of it, and is gone for long. */
-const FOUNDER_LOST: Partial<WorldSettings> = {
+const FIRST_LEADER_LOST: Partial<WorldSettings> = {
   servers: 3,
   clients: 1,
-  founderFails: true,
+  firstLeaderFails: true,
   safetyMs: 6_000,
   faultEvery: 0,
   faultLasts: 8_000,
@@ -242,15 +242,18 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
       retryDelayMs: 0,
     },
   }),
-  bug('promises-not-compared', 5, ['who-forgot-is-repaired'], { ...MISTAKEN, slips: ['oldCopy'] }),
+  bug('promises-not-compared', 5, ['who-forgot-is-repaired'], { ...WITH_OPERATOR_ERRORS, operatorErrors: ['oldCopy'] }),
   bug(
     'ids-not-compared',
     10,
-    ['slips-are-noticed', 'no-unexplained-end', 'equal-replicas', 'mirror-is-state'],
-    { ...MISTAKEN, slips: ['otherFolder'] },
+    ['operator-errors-are-detected', 'no-unexplained-end', 'equal-replicas', 'mirror-is-state'],
+    { ...WITH_OPERATOR_ERRORS, operatorErrors: ['otherDirectory'] },
     2,
   ),
-  bug('limits-not-compared', 10, ['slips-are-noticed'], { ...MISTAKEN, slips: ['otherLimits'] }),
+  bug('limits-not-compared', 10, ['operator-errors-are-detected'], {
+    ...WITH_OPERATOR_ERRORS,
+    operatorErrors: ['otherLimits'],
+  }),
   bug('id-drawn-while-one-is-away', 10, ['no-unexplained-end', 'no-unexpected-error', 'liveness'], UPGRADED, 36),
   bug(
     'snapshot-without-its-id',
@@ -259,18 +262,18 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
     { ...UPGRADED, upgrades: false },
     13,
   ),
-  bug('id-told-before-it-is-committed', 5, ['no-unexplained-end', 'liveness'], FOUNDER_LOST),
-  bug('marks-without-time', 5, ['histories-never-mix'], { ...QUIET, beginsTwice: true, logRetainedBytes: 1 << 20 }),
+  bug('id-told-before-it-is-committed', 5, ['no-unexplained-end', 'liveness'], FIRST_LEADER_LOST),
+  bug('marks-without-time', 5, ['histories-never-mix'], { ...QUIET, reusesEpoch: true, logRetainedBytes: 1 << 20 }),
   bug('copy-is-a-witness', 5, ['right-state-is-kept'], {
     ...QUIET,
-    lastAct: 'copiedState',
+    finalScenario: 'copiedState',
     segmentBytes: 4_096,
     snapshotEveryBytes: 2_000,
     logRetainedBytes: 0,
   }),
   bug('restore-ignores-the-clock', 5, ['tokens-grow-across-restores'], {
     ...QUIET,
-    lastAct: 'restoredTwice',
+    finalScenario: 'restoredTwice',
     levels: true,
   }),
   bug('rollback-is-not-checked', 5, ['rollback-is-noticed'], {
@@ -281,8 +284,8 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
     logRetainedBytes: 1 << 20,
   }),
   bug('client-follows-any-address', 10, ['answers-are-history', 'exactly-once', 'liveness'], {
-    ...MISTAKEN,
-    slips: ['alone'],
+    ...WITH_OPERATOR_ERRORS,
+    operatorErrors: ['alone'],
     pinnedShare: 0,
     safetyMs: 5_000,
   }),

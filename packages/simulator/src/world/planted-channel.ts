@@ -9,7 +9,7 @@ import {
 import type { Random } from '../shared/random.js';
 import type { ClientMessage, ServerMessage } from './call-messages.js';
 import type { ChannelHooks } from './channel-hooks.js';
-import { DeafToHistories, WithoutFields } from './planted-history.js';
+import { WithoutClusterUuid, WithoutFields } from './planted-identity.js';
 import type { Party } from './network.js';
 
 const NONE: ChannelHooks = { onMessage: (_, message) => message, onSend: (_, message) => message };
@@ -27,7 +27,7 @@ const SWITCHES = [
 
 /** For each channel of a client: what bugs of watches and signs of life, planted in the messages of its streams, make of them. */
 export function plantInChannel(bugs: ReadonlySet<string>, random: Random): (server: Party) => ChannelHooks {
-  if (bugs.has('client-follows-any-address')) return () => new DeafToHistories();
+  if (bugs.has('client-follows-any-address')) return () => new WithoutClusterUuid();
   if (bugs.has('rollback-is-not-checked')) return () => new WithoutFields({ lastSeenZxid: 0n });
   if (!SWITCHES.some((name) => bugs.has(name))) return () => NONE;
   const planted = new PlantedStreams(bugs, random);
@@ -73,18 +73,19 @@ class PlantedStreams {
     const state = 'id' in message ? this.#streams.get(`${server}/${message.id}`) : undefined;
     if (message.kind !== 'message' || state === undefined) return message;
     const response = fromBinary(AttachResponseSchema, message.bytes);
-    this.#spoil(response, state);
+    this.#corrupt(response, state);
     return { ...message, bytes: toBinary(AttachResponseSchema, response) };
   }
 
-  #spoil(response: AttachResponse, state: StreamState): void {
+  #corrupt(response: AttachResponse, state: StreamState): void {
     const bugs = this.#bugs;
-    const told = response.events.findIndex(({ events }) => events.length > 0);
-    if (bugs.has('watch-resume-skips') && !state.isFirst && !state.hasSkipped && told >= 0) {
+    const firstBatch = response.events.findIndex(({ events }) => events.length > 0);
+    if (bugs.has('watch-resume-skips') && !state.isFirst && !state.hasSkipped && firstBatch >= 0) {
       state.hasSkipped = true;
-      response.events.splice(told, 1);
+      response.events.splice(firstBatch, 1);
     }
-    if (bugs.has('slow-reader-loses-events') && told >= 0 && this.#random.chance(0.05)) response.events.splice(told, 1);
+    if (bugs.has('slow-reader-loses-events') && firstBatch >= 0 && this.#random.chance(0.05))
+      response.events.splice(firstBatch, 1);
     if (bugs.has('watch-tells-after-the-reply')) {
       // Replies overtake the events that stand before and beside them: those come with the next message.
       const waiting = [...state.late, ...response.events];
@@ -93,12 +94,12 @@ class PlantedStreams {
       state.overdue = isReply ? [...state.overdue, ...waiting] : [];
       state.late = isReply ? [] : waiting;
     }
-    for (const batch of response.events) this.#spoilBatch(batch);
+    for (const batch of response.events) this.#corruptBatch(batch);
     // Every message is a sign that the server lives, and is taken for one that the leader has counted.
     if (bugs.has('session-confirmed-by-nobody')) response.pong = state.ping;
   }
 
-  #spoilBatch(batch: WatchBatch): void {
+  #corruptBatch(batch: WatchBatch): void {
     const bugs = this.#bugs;
     const splits = bugs.has('watch-splits-a-transaction') || bugs.has('mirror-applies-half-a-batch');
     if (splits && batch.events.length > 1) batch.events = batch.events.slice(0, Math.floor(batch.events.length / 2));

@@ -3,7 +3,7 @@ import { UNITS_PER_MS } from '../shared/event-queue.js';
 import type { Machine } from './virtual-process.js';
 import type { WorldServer } from './server.js';
 
-const LOOK_EVERY_MS = 20;
+const POLL_MS = 20;
 
 /**
  * Bugs of the leader's part of sessions, planted beside it: it ends sessions by its own door for operators. `session-timeout-never-renewed`: what was touched
@@ -30,7 +30,7 @@ export function plantInLeader(
       if ((neverRenews && isOld) || (grantsNothing && isNew && epoch !== 0)) leader.expireSession(BigInt(id));
     }
     epoch = leader?.status?.epoch ?? epoch;
-    machine.after(LOOK_EVERY_MS * UNITS_PER_MS, look);
+    machine.after(POLL_MS * UNITS_PER_MS, look);
   };
   machine.after(0, look);
 }

@@ -14,11 +14,11 @@ export function plantInBlock(bugs: ReadonlySet<string>, block: Block): Block {
     const decoded = decodeCommand(operation);
     if (decoded === undefined) return operation;
     const { writeId } = decoded;
-    if (writeId === undefined) return encodeCommand(spoil(bugs, decoded.command));
+    if (writeId === undefined) return encodeCommand(corrupt(bugs, decoded.command));
     // The table of replies begins anew with every leader.
     const clientId = bugs.has('reply-cache-lost') ? `${writeId.clientId}~${block.epoch}` : writeId.clientId;
     const answeredThrough = bugs.has('reply-cache-lost') ? 0 : writeId.answeredThrough;
-    return encodeCommand(spoil(bugs, decoded.command), {
+    return encodeCommand(corrupt(bugs, decoded.command), {
       ...decoded,
       writeId: { ...writeId, clientId, answeredThrough },
     });
@@ -27,7 +27,7 @@ export function plantInBlock(bugs: ReadonlySet<string>, block: Block): Block {
   return { ...block, payload: joinOperations(operations, bytes) };
 }
 
-function spoil(bugs: ReadonlySet<string>, command: Command): Command {
+function corrupt(bugs: ReadonlySet<string>, command: Command): Command {
   if (command.kind === 'sessionsExpire' && bugs.has('expiry-lost')) return { ...command, sessions: [] };
   if (command.kind === 'create' && command.ttlMs !== undefined && bugs.has('ttl-cut-short')) {
     return { ...command, ttlMs: Math.ceil(command.ttlMs / 1_000) };

@@ -13,7 +13,7 @@ export interface RecordedClient {
 export interface CallRecord {
   readonly client: RecordedClient;
   /** What it went over: calls of one lane keep their order. */
-  readonly lane: string;
+  readonly stream: string;
   /** Its number among the calls of its lane, in the order in which they were made. */
   readonly number: number;
   /** In words. */
@@ -61,10 +61,10 @@ export interface WatchRecord {
   readonly scope: WatchScope;
   readonly types: readonly ChangeType[];
   /** What its calls go over too: events come before their replies. */
-  readonly lane: string;
+  readonly stream: string;
   readonly withSnapshot: boolean;
   /** Everything up to here was told; undefined until it stands. */
-  told: number | undefined;
+  deliveredZxid: number | undefined;
   isOver: boolean;
 }
 

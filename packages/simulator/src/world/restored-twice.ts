@@ -1,7 +1,7 @@
 import { restoreEpoch } from '@zkl/server/testing';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import type { Events } from '../shared/run-events.js';
-import { asClient, UNCHECKED, write, type LastAct } from './last-act.js';
+import { asClient, UNCHECKED, write, type ScenarioContext } from './final-scenario.js';
 import { restoredDisk } from './restored-disk.js';
 import type { WorldServer } from './server.js';
 
@@ -25,31 +25,34 @@ interface Survivor {
  *
  * The operator passes `--after-epoch` only if the runbook demands it: when the week has changed.
  */
-export function* restoreTwice(act: LastAct): Events {
-  const { servers, random } = act;
+export function* restoreTwice(scenario: ScenarioContext): Events {
+  const { servers, random } = scenario;
   const [worse, better, third] = servers as [WorldServer, WorldServer, WorldServer];
-  for (const server of servers) server.slip = UNCHECKED;
+  for (const server of servers) server.operatorError = UNCHECKED;
   const first = stop(worse);
-  const tokens = [yield* asClient(act, (client) => write(client, 1, 'lost'))];
+  const tokens = [yield* asClient(scenario, (client) => write(client, 1, 'lost'))];
   const second = stop(better);
 
   const firstMs = random.below(WEEK_MS);
-  yield* restore(act, first, third, { nowMs: firstMs, afterEpoch: 0 });
+  yield* restore(scenario, first, third, { nowMs: firstMs, afterEpoch: 0 });
   for (let restarts = random.below(3); ; restarts--) {
-    tokens.push(yield* asClient(act, (client) => write(client, 1, 'first')));
+    tokens.push(yield* asClient(scenario, (client) => write(client, 1, 'first')));
     if (restarts === 0) break;
-    yield* act.runUntil(() => third.status?.standing === 'voter', 'the empty server does not become a voter');
+    yield* scenario.runUntil(() => third.status?.standing === 'voter', 'the empty server does not become a voter');
     worse.kill();
     worse.start();
   }
 
   const nowMs = firstMs + random.pick(BETWEEN_MS);
   worse.kill();
-  yield* restore(act, second, third, { nowMs, afterEpoch: nowMs < WEEK_MS ? 0 : Number(tokens.at(-1)! >> 32n) });
-  tokens.push(yield* asClient(act, (client) => write(client, 1, 'second')));
-  act.count('restored twice');
+  yield* restore(scenario, second, third, { nowMs, afterEpoch: nowMs < WEEK_MS ? 0 : Number(tokens.at(-1)! >> 32n) });
+  tokens.push(yield* asClient(scenario, (client) => write(client, 1, 'second')));
+  scenario.count('restored twice');
   if (tokens.every((token, at) => at === 0 || token > tokens[at - 1]!)) return;
-  act.violate('tokens-grow-across-restores', `the tokens were ${tokens.map((one) => one.toString(16)).join(', ')}`);
+  scenario.violate(
+    'tokens-grow-across-restores',
+    `the tokens were ${tokens.map((one) => one.toString(16)).join(', ')}`,
+  );
 }
 
 function stop(server: WorldServer): Survivor {
@@ -60,16 +63,18 @@ function stop(server: WorldServer): Survivor {
 
 /** Restores a survivor in place, and starts it together with an empty server. */
 function* restore(
-  act: LastAct,
+  scenario: ScenarioContext,
   { server, state, epoch: knownEpoch }: Survivor,
   empty: WorldServer,
   { nowMs, afterEpoch }: { readonly nowMs: number; readonly afterEpoch: number },
 ): Events {
-  const { settings, random } = act;
+  const { settings, random } = scenario;
   empty.loseDisk();
   const clockMs = settings.plantedBugs.has('restore-ignores-the-clock') ? 0 : nowMs;
   const epoch = restoreEpoch(Math.max(knownEpoch, afterEpoch), clockMs);
-  const { disk } = yield* asClient(act, () => restoredDisk({ serverId: server.id, state, epoch, settings, random }));
+  const { disk } = yield* asClient(scenario, () =>
+    restoredDisk({ serverId: server.id, state, epoch, settings, random }),
+  );
   server.disk.replace(disk);
   server.start();
   empty.start();

@@ -5,10 +5,10 @@ const QUIET = {
   clients: 1,
   safetyMs: 200,
   faultEvery: 0,
-  slips: [],
+  operatorErrors: [],
   upgrades: false,
-  beginsTwice: false,
-  lastAct: undefined,
+  reusesEpoch: false,
+  finalScenario: undefined,
 };
 
 it.each([

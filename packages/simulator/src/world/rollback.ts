@@ -2,8 +2,8 @@ import { isZklError, type Mirror } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import type { Events } from '../shared/run-events.js';
 import type { WorldClient } from './client.js';
-import { UNCHECKED, type LastAct } from './last-act.js';
-import { WithoutFields } from './planted-history.js';
+import { UNCHECKED, type ScenarioContext } from './final-scenario.js';
+import { WithoutFields } from './planted-identity.js';
 import type { RollbackSettings } from './settings.js';
 
 const OLDER_SDK = { handlesRollback: false, rolledBack: false, 'zkl.v1.SessionRef.lastSeenZxid': 0n };
@@ -19,46 +19,46 @@ const NOTICE_MS = 8_000;
  * Ends a run by replacing all data directories with older copies. A client has taken a lock and
  * mirrored a value since the copy. It must lose both, and then be able to work again.
  */
-export function* rollBack(act: LastAct, { isCold, isOlderSdk, downMs, idleMs }: RollbackSettings): Events {
-  const { servers } = act;
-  for (const server of servers) server.slip = UNCHECKED;
-  const holder = act.makeClient(0, isOlderSdk ? () => new WithoutFields(OLDER_SDK) : undefined);
-  const session = yield* run(act, holder, () => holder.client.session({ timeoutMs: SESSION_MS }));
-  yield* run(act, holder, () => holder.client.create(PATH, 'kept').catch(() => holder.client.get(PATH)));
-  const mirror = yield* run(act, holder, () => holder.client.mirror(PATH));
+export function* rollBack(scenario: ScenarioContext, { isCold, isOlderSdk, downMs, idleMs }: RollbackSettings): Events {
+  const { servers } = scenario;
+  for (const server of servers) server.operatorError = UNCHECKED;
+  const holder = scenario.makeClient(0, isOlderSdk ? () => new WithoutFields(OLDER_SDK) : undefined);
+  const session = yield* run(scenario, holder, () => holder.client.session({ timeoutMs: SESSION_MS }));
+  yield* run(scenario, holder, () => holder.client.create(PATH, 'kept').catch(() => holder.client.get(PATH)));
+  const mirror = yield* run(scenario, holder, () => holder.client.mirror(PATH));
 
   if (isCold) for (const server of servers) server.kill();
   const copies = servers.map(({ disk }) => disk.device.fork());
   for (const server of servers) server.start();
-  for (let made = 0; made < LOST_WRITES; made++) yield* run(act, holder, () => holder.client.set(PATH, 'lost'));
-  yield* run(act, holder, () => new Lock(session, LOCK).acquire());
-  yield* act.runUntil(() => textOf(mirror) === 'lost', 'a mirror misses a write');
+  for (let made = 0; made < LOST_WRITES; made++) yield* run(scenario, holder, () => holder.client.set(PATH, 'lost'));
+  yield* run(scenario, holder, () => new Lock(session, LOCK).acquire());
+  yield* scenario.runUntil(() => textOf(mirror) === 'lost', 'a mirror misses a write');
 
   for (const [at, server] of servers.entries()) {
     server.kill();
     server.disk.replace(copies[at]!);
   }
-  yield* act.runFor(downMs);
+  yield* scenario.runFor(downMs);
   for (const server of servers) server.start();
-  yield* act.runFor(idleMs);
-  const rival = act.makeClient(1);
-  const rivalSession = yield* run(act, rival, () => rival.client.session({ timeoutMs: SESSION_MS }));
-  yield* run(act, rival, () => new Lock(rivalSession, LOCK).acquire());
-  act.count('rolled back');
+  yield* scenario.runFor(idleMs);
+  const rival = scenario.makeClient(1);
+  const rivalSession = yield* run(scenario, rival, () => rival.client.session({ timeoutMs: SESSION_MS }));
+  yield* run(scenario, rival, () => new Lock(rivalSession, LOCK).acquire());
+  scenario.count('rolled back');
 
   // The older SDK cannot forget its zxid, so it is rejected until the cluster has passed that.
   const mustRecover = !(isOlderSdk && isCold);
   const isNoticed = (): boolean => holder.isSessionOver(session) && (!mustRecover || textOf(mirror) === 'kept');
-  for (let waitedMs = 0; waitedMs < NOTICE_MS && !isNoticed(); waitedMs += 100) yield* act.runFor(100);
+  for (let waitedMs = 0; waitedMs < NOTICE_MS && !isNoticed(); waitedMs += 100) yield* scenario.runFor(100);
   if (!isNoticed()) {
     const what = holder.isSessionOver(session) ? 'mirrors a lost value' : `holds ${LOCK}, and so does ${rival.name}`;
-    return act.violate('rollback-is-noticed', `${holder.name} ${what}`);
+    return scenario.violate('rollback-is-noticed', `${holder.name} ${what}`);
   }
   if (!mustRecover) return;
-  const next = yield* run(act, holder, () => holder.client.session({ timeoutMs: SESSION_MS }));
-  yield* run(act, holder, () => next.set(PATH, 'later'));
-  yield* act.runUntil(() => textOf(mirror) === 'later', 'a mirror misses a write after a rollback');
-  if (holder.isSessionOver(next)) act.violate('no-false-rollback', `${holder.name} has lost its new session`);
+  const next = yield* run(scenario, holder, () => holder.client.session({ timeoutMs: SESSION_MS }));
+  yield* run(scenario, holder, () => next.set(PATH, 'later'));
+  yield* scenario.runUntil(() => textOf(mirror) === 'later', 'a mirror misses a write after a rollback');
+  if (holder.isSessionOver(next)) scenario.violate('no-false-rollback', `${holder.name} has lost its new session`);
 }
 
 function textOf(mirror: Mirror): string | undefined {
@@ -67,7 +67,7 @@ function textOf(mirror: Mirror): string | undefined {
 
 /** Runs a call in the client's process, and repeats it after a timeout or an outage. */
 function* run<T>(
-  act: LastAct,
+  scenario: ScenarioContext,
   client: WorldClient,
   call: () => Promise<T>,
 ): Generator<Promise<void> | undefined, T, void> {
@@ -82,6 +82,6 @@ function* run<T>(
     }
   };
   client.process.soon(() => client.background('rollback', repeat));
-  yield* act.runUntil(() => results.length > 0, `${client.name} is not served around a rollback`);
+  yield* scenario.runUntil(() => results.length > 0, `${client.name} is not served around a rollback`);
   return results[0]!;
 }

@@ -14,7 +14,7 @@ export interface CallServer {
    */
   readonly bufferedBytesMax: number;
   /** False of release 0.1: it skips what clients say of histories, and says nothing of its own. */
-  readonly knowsHistories: boolean;
+  readonly knowsClusterUuid: boolean;
 }
 
 /** A gRPC message's prefix, which the lane's frames have: 1 byte of flags, and a length. */

@@ -25,13 +25,13 @@ export function networkOf(
       network.listen(id, {
         process,
         onPeer: (wire) => {
-          const place = {
+          const addresses = {
             localAddress: hostOf(id),
             localPort: PORT,
             remoteAddress: hostOf(wire.from),
             remotePort: 40_000,
           };
-          const socket = new SimulatedSocket(process, id, wire, network, place, bounds, false);
+          const socket = new SimulatedSocket(process, id, wire, network, addresses, bounds, false);
           const there = wire.opener as SimulatedSocket;
           socket.join(there);
           wire.send(id, () => there.join(socket));
@@ -47,8 +47,8 @@ export function networkOf(
 /** Opens a TCP connection to the port of the server on a machine. */
 export function dial({ id, process, network, bounds }: NetworkNode, to: Party): SimulatedSocket {
   const wire = network.open(id, to);
-  const place = { localAddress: hostOf(id), localPort: 40_000, remoteAddress: hostOf(to), remotePort: PORT };
-  const socket = new SimulatedSocket(process, id, wire, network, place, bounds, true);
+  const addresses = { localAddress: hostOf(id), localPort: 40_000, remoteAddress: hostOf(to), remotePort: PORT };
+  const socket = new SimulatedSocket(process, id, wire, network, addresses, bounds, true);
   wire.opener = socket;
   wire.dial(
     (listener) => listener.onPeer(wire),

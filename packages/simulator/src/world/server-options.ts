@@ -1,30 +1,34 @@
+import type { ServerId } from '@zkl/consensus';
+import type { LogFields, Logger } from '@zkl/server';
 import type { CreateServerOptions } from '@zkl/server/testing';
+import type { Trace } from '../shared/trace.js';
 import { placementOptions, type Placement } from './members/placement.js';
 import { PRESENT_RELEASE } from './releases.js';
-import type { WorldServerSurroundings } from './server-surroundings.js';
-import { sharedOptions, type ServerSlip } from './shared-options.js';
-import { toldLog } from './told-log.js';
+import type { WorldServerContext } from './server-context.js';
+import { sharedOptions, type Misconfiguration } from './shared-options.js';
 
 interface ConfiguredServer {
   readonly id: number;
-  readonly around: Pick<WorldServerSurroundings<never>, 'settings' | 'trace'>;
+  readonly context: Pick<WorldServerContext<never>, 'settings' | 'trace'>;
   readonly release: number;
-  readonly slip: ServerSlip | undefined;
+  readonly operatorError: Misconfiguration | undefined;
   readonly placement: Placement | undefined;
 }
 
 /** The options with which a server is started next. */
 export function optionsOf(server: ConfiguredServer): CreateServerOptions {
-  const { id, release, slip, placement } = server;
-  const { settings, trace } = server.around;
+  const { id, release, operatorError, placement } = server;
+  const { settings, trace } = server.context;
   const { servers, members, upgradeDelayMs, heartbeatMs, electionTimeoutMs } = settings;
   return {
-    ...(placement ? placementOptions(placement, id, servers) : { serverId: id, ...sharedOptions(servers, slip) }),
+    ...(placement
+      ? placementOptions(placement, id, servers)
+      : { serverId: id, ...sharedOptions(servers, operatorError) }),
     peerSecret: 'the secret of a simulated cluster',
     metrics: false,
     reflection: false,
     zookeeper: { enabled: settings.zookeeper !== undefined && release >= PRESENT_RELEASE },
-    logger: toldLog(trace, id),
+    logger: traceLogger(trace, id),
     timing: {
       tickMs: 25,
       upgradeDelayMs,
@@ -34,4 +38,20 @@ export function optionsOf(server: ConfiguredServer): CreateServerOptions {
       ...(members && { replaceAfterMs: members.replaceAfterMs }),
     },
   };
+}
+
+/** What a server logs becomes part of the story, so that a seed tells why a server does nothing. */
+function traceLogger(trace: Trace, id: ServerId): Logger | false {
+  if (!trace.isPrinted) return false;
+  const line = ({ event, ...facts }: LogFields, message?: string): void =>
+    trace.line(id, `logs ${event}: ${message ?? JSON.stringify(facts)}`);
+  const logger: Logger = {
+    debug: () => undefined,
+    info: line,
+    warn: line,
+    error: line,
+    fatal: line,
+    child: () => logger,
+  };
+  return logger;
 }

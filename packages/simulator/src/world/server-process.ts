@@ -18,18 +18,18 @@ export class ServerProcess implements CallServer {
   /** Whether it was removed or has asked to leave. It does not announce itself after that. */
   hasLeft = false;
   readonly number: number;
-  readonly knowsHistories: boolean;
+  readonly knowsClusterUuid: boolean;
 
   constructor(process: VirtualProcess, number: number, release: number, { streamBytesMax }: WorldSettings) {
     this.process = process;
     this.number = number;
     this.bufferedBytesMax = streamBytesMax;
-    this.knowsHistories = release !== FIRST_RELEASE;
+    this.knowsClusterUuid = release !== FIRST_RELEASE;
   }
 }
 
 /** Little data must reach what much data does elsewhere. */
-export function beyondBounds(options: ServerOptions, settings: WorldSettings): ServerOptions {
+export function withSmallLimits(options: ServerOptions, settings: WorldSettings): ServerOptions {
   return {
     ...options,
     // Without a policy, a server accepts ACLs only if it listens on loopback.

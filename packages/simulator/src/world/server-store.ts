@@ -2,7 +2,7 @@ import { FileLogStore } from '@zkl/log-store';
 import type { SimulatedDisk } from '../shared/simulated-disk.js';
 import { WatchedLogStore, type LogStoreEvents } from '../shared/watched-log-store.js';
 import type { Random } from '../shared/random.js';
-import { plantInStore } from './planted-history.js';
+import { plantInStore } from './planted-identity.js';
 import { FirstReleaseStore, SecondReleaseStore } from './releases.js';
 import type { WorldSettings } from './settings.js';
 

@@ -9,21 +9,21 @@ import type { Placement } from './members/placement.js';
 import { ObservedState } from './observed-state.js';
 import { FIRST_RELEASE, PRESENT_RELEASE, RELEASES } from './releases.js';
 import { makeServerStore } from './server-store.js';
-import { beyondBounds, ServerProcess } from './server-process.js';
+import { withSmallLimits, ServerProcess } from './server-process.js';
 import { networkOf } from './server-network.js';
-import { judgeExit } from './server-exit.js';
+import { checkExit } from './server-exit.js';
 import { optionsOf } from './server-options.js';
-import type { ServerSlip } from './shared-options.js';
+import type { Misconfiguration } from './shared-options.js';
 import { plantInEndpoint } from './planted-endpoint.js';
-import { comparesNothing, plantInNaming, plantInWitness } from './planted-history.js';
+import { comparesNothing, plantInUuidAssigner, plantInWitness } from './planted-identity.js';
 import { VirtualProcess } from './virtual-process.js';
-import type { WorldServerSurroundings } from './server-surroundings.js';
+import type { WorldServerContext } from './server-context.js';
 
 /** One server: a disk that stays, and a process that comes and goes. */
 export class WorldServer {
   /** The number of its machine, which decides its address. It is the id of an initial member. */
   readonly id: ServerId;
-  readonly around: WorldServerSurroundings<WorldServer>;
+  readonly context: WorldServerContext<WorldServer>;
   readonly disk: SimulatedDisk;
   readonly clockRate: number;
   durable = new DurableLog();
@@ -33,8 +33,8 @@ export class WorldServer {
   release: number;
   installed: number;
   /** The last run before its disk was lost. It counts again once it serves as a voter. */
-  harmedInRun: number | undefined;
-  slip: ServerSlip | undefined;
+  damagedInRun: number | undefined;
+  operatorError: Misconfiguration | undefined;
   /** Undefined in a world whose members never change. */
   placement: Placement | undefined;
   /** While true, nothing starts a server on this machine. */
@@ -50,14 +50,14 @@ export class WorldServer {
   /** Its state is another one than that of the others, until it has begun anew. */
   differs = false;
   /** The run that makes another state of what it applies. */
-  #partingRun: ServerProcess | undefined;
+  #divergingRun: ServerProcess | undefined;
   #powerLossIn = 0;
   #runs = 0;
 
-  constructor(id: ServerId, around: WorldServerSurroundings<WorldServer>) {
+  constructor(id: ServerId, context: WorldServerContext<WorldServer>) {
     this.id = id;
-    this.around = around;
-    const { settings, machine } = around;
+    this.context = context;
+    const { settings, machine } = context;
     // The first release notices no slip: its servers do not introduce themselves.
     const isSilent = comparesNothing(settings.plantedBugs);
     this.installed = this.release = isSilent
@@ -105,7 +105,7 @@ export class WorldServer {
   }
 
   get counts(): boolean {
-    return this.harmedInRun === undefined && this.durable.hardState.currentEpoch > 0;
+    return this.damagedInRun === undefined && this.durable.hardState.currentEpoch > 0;
   }
 
   /** Whether its data directory names its cluster. Otherwise the others treat it as empty. */
@@ -115,11 +115,11 @@ export class WorldServer {
 
   /** It has the data of another cluster: a state of its own, which it must serve to nobody. */
   get isForeign(): boolean {
-    return this.slip?.isEmptied === true;
+    return this.operatorError?.isEmptied === true;
   }
 
   /** It serves, counts, and nothing is about to happen to it. */
-  get isWell(): boolean {
+  get isHealthy(): boolean {
     const { run, status, disk } = this;
     if (run === undefined || run.process.isPaused || this.#powerLossIn > 0 || !this.counts) return false;
     return status?.serving === true && status.standing === 'voter' && !disk.isFull && disk.writeErrors === 0;
@@ -127,10 +127,10 @@ export class WorldServer {
 
   start(): void {
     if (this.run !== undefined || this.isAbsent) return;
-    this.tell('starts');
+    this.log('starts');
     this.#powerLossIn = 0;
     this.disk.errorsGiven = this.disk.isFull ? 1 : 0;
-    const { machine, settings } = this.around;
+    const { machine, settings } = this.context;
     this.#changeRelease();
     const process = new VirtualProcess(`server ${this.id}`, machine, this.clockRate, settings.lateMax);
     process.wallOffsetMs = this.wallOffsetMs;
@@ -141,32 +141,32 @@ export class WorldServer {
 
   #changeRelease(): void {
     if (this.installed === this.release) return;
-    this.around.count(this.installed > this.release ? 'upgrade' : 'return');
+    this.context.count(this.installed > this.release ? 'upgrade' : 'return');
     this.release = this.installed;
-    this.tell(`is release ${this.release} now`);
+    this.log(`is release ${this.release} now`);
   }
 
   /** The process dies; what it wrote is kept, though not synced. */
   kill(): void {
     if (this.run === undefined) return;
-    this.tell('is killed');
+    this.log('is killed');
     this.#endRun();
-    this.disk.device.kill(this.around.machine.random.fraction);
+    this.disk.device.kill(this.context.machine.random.fraction);
   }
 
   /** The machine loses power: what was not synced may be lost, whole or in part. */
   losePower(): void {
     if (this.run === undefined) return;
-    this.tell('loses power');
+    this.log('loses power');
     this.#endRun();
-    this.disk.device.crash(this.around.machine.random.fraction);
+    this.disk.device.crash(this.context.machine.random.fraction);
   }
 
   /** Its disk is lost, and with it the power. */
   loseDisk(): void {
     this.losePower();
-    this.tell('its disk is lost');
-    this.harmedInRun = this.runNumber;
+    this.log('its disk is lost');
+    this.damagedInRun = this.runNumber;
     this.storedId = this.#store = undefined;
     this.disk.wipe();
   }
@@ -188,7 +188,7 @@ export class WorldServer {
   stop(): void {
     const { run } = this;
     if (run?.server === undefined) return;
-    this.tell('is told to stop');
+    this.log('is told to stop');
     const { server } = run;
     run.process.soon(() => {
       server.stop().then(
@@ -199,13 +199,13 @@ export class WorldServer {
   }
 
   pause(): void {
-    this.tell('pauses');
+    this.log('pauses');
     this.run?.process.pause();
   }
 
   resume(): void {
     if (this.run?.process.isPaused !== true) return;
-    this.tell('goes on');
+    this.log('goes on');
     this.run.process.resume();
   }
 
@@ -216,36 +216,36 @@ export class WorldServer {
   }
 
   /** Starts or stops applying writes differently, so that this server's state diverges. */
-  part(isParting = true): void {
-    this.tell(isParting ? 'applies writes in its own way' : 'applies writes like the others');
-    this.#partingRun = isParting ? this.run : undefined;
+  diverge(isDiverging = true): void {
+    this.log(isDiverging ? 'applies writes in its own way' : 'applies writes like the others');
+    this.#divergingRun = isDiverging ? this.run : undefined;
   }
 
-  get isParting(): boolean {
-    return this.#partingRun !== undefined && this.#partingRun === this.run;
+  get isDiverging(): boolean {
+    return this.#divergingRun !== undefined && this.#divergingRun === this.run;
   }
 
   /** Whether it serves again as a voter, after its disk was lost. */
   checkHealth(): void {
     const { status, run } = this;
-    if (this.harmedInRun === undefined || run === undefined || run.number <= this.harmedInRun) return;
+    if (this.damagedInRun === undefined || run === undefined || run.number <= this.damagedInRun) return;
     if (status?.serving !== true || status.standing !== 'voter') return;
     if (this.durable.hardState.currentEpoch === 0 || this.durable.hardState.currentEpoch !== status.epoch) return;
-    this.harmedInRun = undefined;
-    this.tell('counts again');
+    this.damagedInRun = undefined;
+    this.log('counts again');
   }
 
   get runNumber(): number {
     return this.#runs;
   }
 
-  tell(text: string): void {
-    this.around.trace.line(this.id, text);
+  log(text: string): void {
+    this.context.trace.line(this.id, text);
   }
 
   async #begin(run: ServerProcess): Promise<void> {
     try {
-      const server = await createServerIn(this.#surroundings(run), optionsOf(this));
+      const server = await createServerIn(this.#dependencies(run), optionsOf(this));
       if (this.run !== run) return;
       run.server = server;
       void server.failed.then((error) => this.#onEnded(run, error));
@@ -254,8 +254,8 @@ export class WorldServer {
     }
   }
 
-  #surroundings(run: ServerProcess): ServerDependencies {
-    const { network, settings } = this.around;
+  #dependencies(run: ServerProcess): ServerDependencies {
+    const { network, settings } = this.context;
     return {
       storedServerId: async () => this.storedId,
       openStore: async (serverId) => {
@@ -263,9 +263,9 @@ export class WorldServer {
         if (this.run === run) [this.storedId, this.#store] = [serverId, store];
         return store;
       },
-      settle: (options) => beyondBounds(options, settings),
+      settle: (options) => withSmallLimits(options, settings),
       bounds: settings.bounds.server,
-      ...plantInNaming(settings.plantedBugs),
+      ...plantInUuidAssigner(settings.plantedBugs),
       ...RELEASES[this.release],
       ...(settings.levels ? {} : { levelMax: 0 }),
       onCalls: (rpcCalls) => {
@@ -285,18 +285,18 @@ export class WorldServer {
       {
         onApplied: (block) => {
           if (this.run !== run) return;
-          this.around.trace.add(3, this.id, endOf(block).counter);
-          this.around.onApplied(this, block, state);
+          this.context.trace.add(3, this.id, endOf(block).counter);
+          this.context.onApplied(this, block, state);
         },
         onRestored: () => {
           if (this.run !== run) return;
-          this.tell(`restores its state at ${formatZxid(state.appliedZxid)}`);
-          this.around.count('state restored');
-          this.around.onRestored(this, state);
+          this.log(`restores its state at ${formatZxid(state.appliedZxid)}`);
+          this.context.count('state restored');
+          this.context.onRestored(this, state);
         },
-        isParting: () => this.isParting && this.run === run,
+        isDiverging: () => this.isDiverging && this.run === run,
       },
-      this.around.settings.plantedBugs,
+      this.context.settings.plantedBugs,
     );
   }
 
@@ -305,7 +305,7 @@ export class WorldServer {
       if (this.run === run) event();
     };
     return makeServerStore(
-      { disk: this.disk, settings: this.around.settings, random: this.around.machine.random, release: this.release },
+      { disk: this.disk, settings: this.context.settings, random: this.context.machine.random, release: this.release },
       {
         onOpened: (recovered) => whenAlive(() => this.#onOpened(recovered)),
         onWrite: (write) => whenAlive(() => this.durable.begin(write)),
@@ -313,21 +313,21 @@ export class WorldServer {
           whenAlive(() => {
             this.durable.end(write);
             if (write.repaired === true) this.repairs++;
-            this.around.trace.add(2, this.id, write.blocks.length);
-            if (write.blocks.length > 0) this.around.onLogged(this, write);
+            this.context.trace.add(2, this.id, write.blocks.length);
+            if (write.blocks.length > 0) this.context.onLogged(this, write);
           }),
         onInstalling: (zxid: Zxid) => whenAlive(() => this.durable.installing(zxid)),
         onInstalled: (zxid: Zxid) =>
           whenAlive(() => {
             this.durable.installed(zxid);
-            this.around.count('snapshot installed');
+            this.context.count('snapshot installed');
           }),
-        onSnapshotSaved: () => whenAlive(() => this.around.count('snapshot saved')),
+        onSnapshotSaved: () => whenAlive(() => this.context.count('snapshot saved')),
         onSetAside: () => whenAlive(() => this.#onSetAside()),
         onFormatRaised: (format) =>
           whenAlive(() => {
-            this.around.count('prepared for a level');
-            this.around.onPrepared(format);
+            this.context.count('prepared for a level');
+            this.context.onPrepared(format);
           }),
       },
     );
@@ -335,34 +335,34 @@ export class WorldServer {
 
   /** Its disk counts for lost until it has begun anew, in this process or in the next. */
   #onSetAside(): void {
-    this.tell('sets its data aside');
-    this.around.count('set aside');
-    if (this.differs) this.around.onResync(this);
-    this.harmedInRun = Number.POSITIVE_INFINITY;
-    this.#partingRun = undefined;
-    if (this.isForeign && this.slip?.what !== 'lastAct') this.slip = undefined;
+    this.log('sets its data aside');
+    this.context.count('set aside');
+    if (this.differs) this.context.onResync(this);
+    this.damagedInRun = Number.POSITIVE_INFINITY;
+    this.#divergingRun = undefined;
+    if (this.isForeign && this.operatorError?.what !== 'finalScenario') this.operatorError = undefined;
   }
 
   #onOpened(found: RecoveredLog): void {
     const { lastZxid, hardState } = found;
     this.found = found;
-    if (this.harmedInRun === Number.POSITIVE_INFINITY) {
-      this.harmedInRun = this.#runs - 1;
+    if (this.damagedInRun === Number.POSITIVE_INFINITY) {
+      this.damagedInRun = this.#runs - 1;
       this.differs = false;
     }
-    this.tell(`finds its log up to ${formatZxid(lastZxid)}`);
+    this.log(`finds its log up to ${formatZxid(lastZxid)}`);
     this.durable.found(lastZxid, hardState);
-    this.around.onOpened(this);
+    this.context.onOpened(this);
   }
 
   /** The process ended by itself: stopped, or failed. */
   #onEnded(run: ServerProcess, error: Error | undefined): void {
     if (this.run !== run) return;
-    this.tell(error === undefined ? 'has stopped' : `ends: ${error.message}`);
-    if (error !== undefined) judgeExit(this, error);
+    this.log(error === undefined ? 'has stopped' : `ends: ${error.message}`);
+    if (error !== undefined) checkExit(this, error);
     this.#endRun();
-    this.disk.device.kill(this.around.machine.random.fraction);
-    this.around.onExit(this);
+    this.disk.device.kill(this.context.machine.random.fraction);
+    this.context.onExit(this);
   }
 
   #endRun(): void {
@@ -370,25 +370,25 @@ export class WorldServer {
     this.run = undefined;
     run?.process.kill();
     this.#powerLossIn = 0;
-    this.around.network.listen(this.id, undefined);
-    this.around.network.abandonAll(this.id);
+    this.context.network.listen(this.id, undefined);
+    this.context.network.abandonAll(this.id);
   }
 
   #onOperation(operation: DiskOperation): void {
-    this.around.trace.add(1, this.id, operation.kind.length * 1_000 + (operation.bytes ?? 0));
+    this.context.trace.add(1, this.id, operation.kind.length * 1_000 + (operation.bytes ?? 0));
     if (this.#powerLossIn > 0 && --this.#powerLossIn === 0) {
-      this.around.count('power lost in the middle');
+      this.context.count('power lost in the middle');
       this.losePower();
     }
   }
 
   /** The world looks into the process: its clocks are asked for. */
-  #within<T>(run: ServerProcess, look: () => T): T {
-    const { machine } = this.around;
+  #within<T>(run: ServerProcess, action: () => T): T {
+    const { machine } = this.context;
     const before = machine.running;
     machine.running = run.process;
     try {
-      return look();
+      return action();
     } finally {
       machine.running = before;
     }

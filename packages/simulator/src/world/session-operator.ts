@@ -12,25 +12,25 @@ import type { WorldServer } from './server.js';
  * @param ending - Receives the id of each such session.
  */
 export function endSessions(client: WorldClient, servers: readonly WorldServer[], ending: Set<number>): void {
-  const { around } = client;
-  const { settings, committed } = around;
+  const { context } = client;
+  const { settings, committed } = context;
   const random = new Random(settings.seed, 3_102);
   const inspector = new Inspector(client.client);
 
   const end = async (id: number): Promise<void> => {
     ending.add(id);
-    client.tell(`ends session ${showZxid(id)}`);
+    client.log(`ends session ${showZxid(id)}`);
     if (settings.plantedBugs.has('end-session-expires-at-once'))
       servers.find(({ isLeading }) => isLeading)?.expireSession(BigInt(id));
     try {
-      if (await inspector.endSession(BigInt(id))) around.count('session ended by the operator');
+      if (await inspector.endSession(BigInt(id))) context.count('session ended by the operator');
     } catch (error) {
       if (!isZklError(error)) throw error;
       return;
     }
     // After an operator's mistake, a server of another cluster may have responded.
-    if (committed.sessions.get(id)?.endedAt === undefined && settings.slips.length === 0)
-      around.violate('ended-session-is-gone', `session ${showZxid(id)} is open, but was reported as gone`);
+    if (committed.sessions.get(id)?.endedAt === undefined && settings.operatorErrors.length === 0)
+      context.violate('ended-session-is-gone', `session ${showZxid(id)} is open, but was reported as gone`);
   };
 
   const run = async (): Promise<void> => {

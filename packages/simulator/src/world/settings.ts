@@ -51,9 +51,18 @@ export interface WorldFaultWeights {
  * bug does wrong: `partedState`, one server makes another state of the same writes. `alone`: a server that
  * has lost its disk starts without a list of members, and serves data of its own.
  */
-export type Slip = 'oldCopy' | 'otherFolder' | 'otherList' | 'noList' | 'otherLimits' | 'partedState' | 'alone';
+export type OperatorError =
+  'oldCopy' | 'otherDirectory' | 'otherList' | 'noList' | 'otherLimits' | 'divergedState' | 'alone';
 
-const SLIPS: readonly Slip[] = ['oldCopy', 'otherFolder', 'otherList', 'noList', 'otherLimits', 'partedState', 'alone'];
+const OPERATOR_ERRORS: readonly OperatorError[] = [
+  'oldCopy',
+  'otherDirectory',
+  'otherList',
+  'noList',
+  'otherLimits',
+  'divergedState',
+  'alone',
+];
 
 /** The parameters of `rollBack`. */
 export interface RollbackSettings {
@@ -92,8 +101,8 @@ export interface WorldSettings {
   readonly faultLasts: number;
   readonly aimAtLeader: number;
   /** See `WorldSlips`. */
-  readonly slips: readonly Slip[];
-  readonly slipEvery: number;
+  readonly operatorErrors: readonly OperatorError[];
+  readonly operatorErrorEvery: number;
   readonly sessionTimeoutMs: number;
   readonly callTimeoutMs: number;
   readonly attemptTimeoutMs: number;
@@ -141,11 +150,11 @@ export interface WorldSettings {
   /** Whether the cluster rises to levels. */
   readonly levels: boolean;
   /** Whether the first leader loses power when its first write is on no other disk yet. */
-  readonly founderFails: boolean;
+  readonly firstLeaderFails: boolean;
   /** Whether one of three servers begins an epoch twice in the end: see `beginEpochTwice`. */
-  readonly beginsTwice: boolean;
+  readonly reusesEpoch: boolean;
   /** The last act otherwise: see `copyWrongState` and `restoreTwice`. */
-  readonly lastAct: 'copiedState' | 'restoredTwice' | undefined;
+  readonly finalScenario: 'copiedState' | 'restoredTwice' | undefined;
   /** How all data directories are replaced by older copies in the end, if at all. */
   readonly rollback: RollbackSettings | undefined;
   readonly plantedBugs: ReadonlySet<string>;
@@ -195,8 +204,8 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
     // Planted bugs name the seeds that find them, which another actor would change.
     parents: new Random(seed, 3_202).chance(0.2) && (options.plantedBugs?.size ?? 0) === 0,
     ephemeralsTogether: later.pick([1, 2, 4, 10_000]),
-    slips: later.chance(0.2) ? [later.pick(SLIPS), later.pick(SLIPS)] : [],
-    slipEvery: UNITS_PER_TICK * later.pick([10, 30]),
+    operatorErrors: later.chance(0.2) ? [later.pick(OPERATOR_ERRORS), later.pick(OPERATOR_ERRORS)] : [],
+    operatorErrorEvery: UNITS_PER_TICK * later.pick([10, 30]),
     pinnedShare: random.pick([0, 0, 0.4]),
     unaryShare: random.pick([0, 0, 0.3]),
     historyChanges: random.pick([20, 100, 5_000]),
@@ -214,9 +223,15 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
     releaseEvery: UNITS_PER_TICK * later.pick([20, 60]),
     upgradeDelayMs: later.pick([500, 2_000, 60_000]),
     levels: later.chance(0.8),
-    founderFails: later.chance(0.1),
-    beginsTwice: later.chance(0.1),
-    lastAct: new Random(seed, 28).pick(['copiedState', 'copiedState', 'restoredTwice', undefined, undefined] as const),
+    firstLeaderFails: later.chance(0.1),
+    reusesEpoch: later.chance(0.1),
+    finalScenario: new Random(seed, 28).pick([
+      'copiedState',
+      'copiedState',
+      'restoredTwice',
+      undefined,
+      undefined,
+    ] as const),
     rollback: drawRollback(seed),
     plantedBugs: options.plantedBugs ?? new Set(),
   };
@@ -272,8 +287,8 @@ function drawMixed(seed: number, servers: number | undefined): Partial<WorldSett
     electionTimeoutMs: 200,
     faultEvery: UNITS_PER_TICK * random.pick([8, 20]),
     faultLasts: UNITS_PER_TICK * random.pick([4, 16]),
-    slips: random.chance(0.3) ? [random.pick(SLIPS)] : [],
-    slipEvery: UNITS_PER_TICK * 10,
+    operatorErrors: random.chance(0.3) ? [random.pick(OPERATOR_ERRORS)] : [],
+    operatorErrorEvery: UNITS_PER_TICK * 10,
     clients: 1,
     sessionTimeoutMs: 500,
     actors: 1,

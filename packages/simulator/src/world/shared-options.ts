@@ -13,7 +13,7 @@ export function addressOf(machine: number): string {
 }
 
 /** What is wrong with how a server is started. */
-export interface ServerSlip {
+export interface Misconfiguration {
   readonly what: string;
   /** How many members its list has; 0 for no list. */
   readonly members?: number;
@@ -30,11 +30,11 @@ interface SharedOptions {
 }
 
 /** The options that must be the same on all servers, but for a slip. */
-export function sharedOptions(servers: number, slip: ServerSlip | undefined): SharedOptions {
-  const ids = Array.from({ length: slip?.members ?? servers }, (_, index) => index + 1);
+export function sharedOptions(servers: number, operatorError: Misconfiguration | undefined): SharedOptions {
+  const ids = Array.from({ length: operatorError?.members ?? servers }, (_, index) => index + 1);
   const members = Object.fromEntries(ids.map((id) => [id, addressOf(id)]));
   return {
     ...(ids.length === 0 ? {} : { members }),
-    ...(slip?.valueBytesMax === undefined ? {} : { limits: { valueBytesMax: slip.valueBytesMax } }),
+    ...(operatorError?.valueBytesMax === undefined ? {} : { limits: { valueBytesMax: operatorError.valueBytesMax } }),
   };
 }

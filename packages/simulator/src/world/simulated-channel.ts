@@ -23,7 +23,7 @@ import type { Party, Wire, WorldNetwork } from './network.js';
 const CONNECT_TIMEOUT_MS = 5_000;
 
 /** What a channel needs of the world. */
-export interface ChannelSurroundings {
+export interface ChannelContext {
   readonly process: VirtualProcess;
   readonly network: WorldNetwork;
   readonly party: Party;
@@ -51,7 +51,7 @@ interface Connection {
 
 /** A channel of the SDK over the virtual network: whole messages, in order, on a connection that breaks as one of HTTP/2 does. */
 export class SimulatedChannel implements Channel {
-  readonly #around: ChannelSurroundings;
+  readonly #context: ChannelContext;
   readonly #server: Party;
   #connection: Connection | undefined;
   readonly #calls = new Map<number, UnaryCall>();
@@ -61,8 +61,8 @@ export class SimulatedChannel implements Channel {
   #isProbed = false;
   aliveAtMs = 0;
 
-  constructor(around: ChannelSurroundings, server: Party) {
-    this.#around = around;
+  constructor(context: ChannelContext, server: Party) {
+    this.#context = context;
     this.#server = server;
   }
 
@@ -88,9 +88,9 @@ export class SimulatedChannel implements Channel {
 
   openStream(method: DescMethodBiDiStreaming, listener: StreamListener): ChannelStream {
     const id = ++this.#ids;
-    const stream = new SimulatedStream(listener, this.#around.bufferedBytesMax, {
+    const stream = new SimulatedStream(listener, this.#context.bufferedBytesMax, {
       send: (bytes) => this.#send({ kind: 'message', id, bytes }),
-      defer: (callback) => this.#around.process.nextTurn(callback),
+      defer: (callback) => this.#context.process.nextTurn(callback),
       close: () => {
         if (this.#streams.delete(id)) this.#cancel(id);
       },
@@ -106,7 +106,7 @@ export class SimulatedChannel implements Channel {
     if (connection?.isReady !== true || this.#isProbed) return;
     this.#isProbed = true;
     this.#post(connection, { kind: 'ping' });
-    const { process } = this.#around;
+    const { process } = this.#context;
     process.afterMs(timeoutMs, () =>
       // If this process stood still, the answer may wait.
       process.nextTurn(() => {
@@ -132,8 +132,8 @@ export class SimulatedChannel implements Channel {
   }
 
   #post(connection: Connection, message: ClientMessage): void {
-    const sent = this.#around.onSend(this.#server, message);
-    connection.wire.send(this.#around.party, () => connection.there?.onMessage(sent));
+    const sent = this.#context.onSend(this.#server, message);
+    connection.wire.send(this.#context.party, () => connection.there?.onMessage(sent));
   }
 
   /** True when the request may have reached the server. */
@@ -149,7 +149,7 @@ export class SimulatedChannel implements Channel {
   }
 
   #connect(): Connection {
-    const { network, party, process } = this.#around;
+    const { network, party, process } = this.#context;
     const wire = network.open(party, this.#server);
     const connection: Connection = { wire, there: undefined, isReady: false, early: [] };
     wire.join(party, {
@@ -160,7 +160,7 @@ export class SimulatedChannel implements Channel {
     });
     wire.dial(
       (listener) => {
-        const server = this.#around.serverAt(this.#server);
+        const server = this.#context.serverAt(this.#server);
         if (server === undefined) return;
         const there = new ServerConnection(listener.process, wire, this.#server, server, (message) => {
           if (this.#connection === connection) this.#onMessage(connection, message);
@@ -179,7 +179,7 @@ export class SimulatedChannel implements Channel {
   }
 
   #onMessage(connection: Connection, arrived: ServerMessage): void {
-    const message = this.#around.onMessage(this.#server, arrived);
+    const message = this.#context.onMessage(this.#server, arrived);
     switch (message.kind) {
       case 'settings': {
         connection.isReady = true;
@@ -214,7 +214,7 @@ export class SimulatedChannel implements Channel {
     if (connection === undefined) return;
     this.#connection = undefined;
     this.#isProbed = false;
-    connection.wire.close(this.#around.party);
+    connection.wire.close(this.#context.party);
     this.#lose([...this.#calls.keys(), ...this.#streams.keys()], connection.isReady, reason);
   }
 

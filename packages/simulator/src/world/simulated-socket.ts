@@ -7,7 +7,7 @@ import type { Party, Wire, WireEnd, WorldNetwork } from './network.js';
 type SocketBounds = Pick<WorldBounds, 'socketBytesMax' | 'receivedBytesMax'>;
 
 /** Where a socket says it is. */
-export interface SocketPlace {
+export interface SocketAddresses {
   readonly localAddress: string;
   readonly localPort: number;
   readonly remoteAddress: string;
@@ -37,7 +37,7 @@ export class SimulatedSocket extends EventEmitter implements WireEnd {
   #other: SimulatedSocket | undefined;
   #isFlowing: boolean | undefined;
   /** `isTold`: the writer knows that it has arrived. */
-  #received: { readonly bytes: Buffer; readonly sentAt: number; readonly isTold: boolean }[] = [];
+  #received: { readonly bytes: Buffer; readonly sentAt: number; readonly isAcknowledged: boolean }[] = [];
   #receivedBytes = 0;
   #hasEnded = false;
   #isEnding = false;
@@ -49,7 +49,7 @@ export class SimulatedSocket extends EventEmitter implements WireEnd {
     party: Party,
     wire: Wire,
     network: WorldNetwork,
-    place: SocketPlace,
+    addresses: SocketAddresses,
     bounds: SocketBounds,
     connecting: boolean,
   ) {
@@ -59,10 +59,10 @@ export class SimulatedSocket extends EventEmitter implements WireEnd {
     this.#wire = wire;
     this.#network = network;
     this.#bounds = bounds;
-    this.localAddress = place.localAddress;
-    this.localPort = place.localPort;
-    this.remoteAddress = place.remoteAddress;
-    this.remotePort = place.remotePort;
+    this.localAddress = addresses.localAddress;
+    this.localPort = addresses.localPort;
+    this.remoteAddress = addresses.remoteAddress;
+    this.remotePort = addresses.remotePort;
     this.connecting = connecting;
     wire.join(party, this);
   }
@@ -200,9 +200,9 @@ export class SimulatedSocket extends EventEmitter implements WireEnd {
   #receive(bytes: Buffer, sentAt: number): void {
     if (this.destroyed) return;
     this.#receivedBytes += bytes.byteLength;
-    const isTold = this.#receivedBytes <= this.#bounds.receivedBytesMax;
-    this.#received.push({ bytes, sentAt, isTold });
-    if (isTold) this.#tell(bytes.byteLength);
+    const isAcknowledged = this.#receivedBytes <= this.#bounds.receivedBytesMax;
+    this.#received.push({ bytes, sentAt, isAcknowledged });
+    if (isAcknowledged) this.#acknowledge(bytes.byteLength);
     if (this.#isFlowing === true) this.#flow();
   }
 
@@ -216,10 +216,10 @@ export class SimulatedSocket extends EventEmitter implements WireEnd {
     while (this.#isFlowing === true && !this.destroyed) {
       const next = this.#received.shift();
       if (next === undefined) break;
-      const { bytes, sentAt, isTold } = next;
+      const { bytes, sentAt, isAcknowledged } = next;
       this.inputSentAt = sentAt;
       this.#receivedBytes -= bytes.byteLength;
-      if (!isTold) this.#tell(bytes.byteLength);
+      if (!isAcknowledged) this.#acknowledge(bytes.byteLength);
       this.emit('data', bytes);
     }
     if (!this.#hasEnded || this.#received.length > 0 || this.#isFlowing !== true || this.destroyed) return;
@@ -229,7 +229,7 @@ export class SimulatedSocket extends EventEmitter implements WireEnd {
   }
 
   /** The writer's system learns that there is room again. */
-  #tell(bytes: number): void {
+  #acknowledge(bytes: number): void {
     this.#wire.send(this.#party, () => this.#other!.#onTaken(bytes));
   }
 

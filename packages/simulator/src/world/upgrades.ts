@@ -6,7 +6,7 @@ import type { WorldFaults } from './faults.js';
 import type { WorldServer } from './server.js';
 import type { WorldSettings } from './settings.js';
 
-export interface WorldReleasesSurroundings {
+export interface WorldReleasesContext {
   readonly settings: WorldSettings;
   readonly machine: Machine;
   readonly servers: readonly WorldServer[];
@@ -24,7 +24,7 @@ const DELAY_WORTH_WAITING_MS = 5_000;
  * back to a release without that level.
  */
 export class WorldReleases {
-  readonly #around: WorldReleasesSurroundings;
+  readonly #context: WorldReleasesContext;
   /** Its own: worlds without upgrades stay what they are. */
   readonly #random: Random;
   /** The earliest release that can open all data directories. */
@@ -32,9 +32,9 @@ export class WorldReleases {
   #isFinishing = false;
   #isOver = false;
 
-  constructor(around: WorldReleasesSurroundings) {
-    this.#around = around;
-    this.#random = new Random(around.settings.seed, 26);
+  constructor(context: WorldReleasesContext) {
+    this.#context = context;
+    this.#random = new Random(context.settings.seed, 26);
   }
 
   /** Whether a data folder is prepared for a level. */
@@ -43,7 +43,7 @@ export class WorldReleases {
   }
 
   start(): void {
-    if (this.#around.settings.upgrades) this.#nextLater();
+    if (this.#context.settings.upgrades) this.#nextLater();
   }
 
   /**
@@ -52,13 +52,13 @@ export class WorldReleases {
    */
   end(): void {
     this.#isOver = true;
-    this.#isFinishing = this.#around.settings.upgrades && this.#random.chance(0.3);
-    this.#leaveNobodyBehind();
+    this.#isFinishing = this.#context.settings.upgrades && this.#random.chance(0.3);
+    this.#upgradeStragglers();
   }
 
   /** The level that the cluster must reach when nothing strikes it any more. */
   get levelToReach(): number {
-    const { levels, upgrades, upgradeDelayMs, zookeeper } = this.#around.settings;
+    const { levels, upgrades, upgradeDelayMs, zookeeper } = this.#context.settings;
     if (!levels || upgradeDelayMs >= DELAY_WORTH_WAITING_MS) return 0;
     if (zookeeper !== undefined) return this.#isFinishing || !upgrades ? LEVEL_OF_ZOOKEEPER : 0;
     return this.#isFinishing ? LEVEL_OF_MEMBERS : 0;
@@ -66,11 +66,11 @@ export class WorldReleases {
 
   onPrepared(format: number): void {
     this.#earliest = Math.max(this.#earliest, firstReleaseFor(format));
-    if (this.#isOver) this.#leaveNobodyBehind();
+    if (this.#isOver) this.#upgradeStragglers();
   }
 
   #nextLater(): void {
-    const { machine, settings, servers, faults } = this.#around;
+    const { machine, settings, servers, faults } = this.#context;
     machine.after(1 + this.#random.below(2 * settings.releaseEvery), () => {
       if (this.#isOver) return;
       // What a slip leads to is judged without anything else that happens.
@@ -80,7 +80,7 @@ export class WorldReleases {
   }
 
   #install(server: WorldServer): void {
-    const { machine, settings, servers } = this.#around;
+    const { machine, settings, servers } = this.#context;
     const release = server.installed + (this.#random.chance(0.6) ? 1 : -1);
     if (release < FIRST_RELEASE || release > LAST_RELEASE) return;
     if (release < this.#earliest && !this.#random.chance(TRIES_ANYWAY)) return;
@@ -94,9 +94,9 @@ export class WorldReleases {
   }
 
   /** Prepared servers refuse earlier releases, so the operator continues the upgrade. */
-  #leaveNobodyBehind(): void {
+  #upgradeStragglers(): void {
     const earliest = this.#isFinishing ? PRESENT_RELEASE : this.#earliest;
-    for (const server of this.#around.servers) {
+    for (const server of this.#context.servers) {
       server.installed = Math.max(server.installed, earliest);
       if (server.release >= earliest || !server.isRunning) continue;
       server.kill();

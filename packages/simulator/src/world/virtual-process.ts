@@ -52,7 +52,7 @@ export class VirtualProcess {
    * Whether the time since the start of its machine counts the time in which that slept, as it
    * should.
    */
-  tellsSleep = true;
+  countsSleep = true;
 
   constructor(name: string, machine: Machine, clockRate: number, lateMax: number) {
     this.name = name;
@@ -76,7 +76,7 @@ export class VirtualProcess {
 
   /** Goes on while its machine sleeps. */
   sinceBootMs(): number {
-    return this.tellsSleep ? this.#msAt(this.machine.queue.now) : this.monotonicMs();
+    return this.countsSleep ? this.#msAt(this.machine.queue.now) : this.monotonicMs();
   }
 
   wallMs(): number {
@@ -152,7 +152,7 @@ export class VirtualProcess {
     if (this.#asleepSince === undefined) return;
     this.#slept += this.machine.queue.now - this.#asleepSince;
     this.#asleepSince = undefined;
-    for (const goOn of this.#untilAwake.splice(0)) goOn();
+    for (const resume of this.#untilAwake.splice(0)) resume();
   }
 
   /** What was held comes one by one, each in an event of its own; what comes meanwhile stands behind it. */

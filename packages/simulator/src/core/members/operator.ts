@@ -3,7 +3,7 @@ import { UNITS_PER_TICK } from '../../shared/event-queue.js';
 import type { CoreServer } from '../server.js';
 import { isServingLeader } from '../workload.js';
 import { Requests } from './requests.js';
-import type { MemberSurroundings } from './surroundings.js';
+import type { MemberContext } from './context.js';
 
 /**
  * Models the operator, and the parts of a real server that manage members. It asks leaders for
@@ -12,19 +12,19 @@ import type { MemberSurroundings } from './surroundings.js';
  */
 export class Operator {
   readonly requests: Requests;
-  readonly #around: MemberSurroundings;
+  readonly #context: MemberContext;
   /** The size of the StatefulSet. Its pods are the servers 1 to `replicas`. */
   #replicas: number;
   #isStopped = false;
 
-  constructor(around: MemberSurroundings) {
-    this.#around = around;
-    this.requests = new Requests(around);
-    this.#replicas = around.settings.servers;
+  constructor(context: MemberContext) {
+    this.#context = context;
+    this.requests = new Requests(context);
+    this.#replicas = context.settings.servers;
   }
 
   start(): void {
-    const { changeEvery, isScaled } = this.#around.members;
+    const { changeEvery, isScaled } = this.#context.members;
     this.#repeat(isScaled ? 4 * changeEvery : changeEvery, () => {
       if (this.#isStopped) return;
       if (isScaled) this.#scale();
@@ -45,7 +45,7 @@ export class Operator {
   isSettled(leader: CoreServer): boolean {
     const { quorums } = leader.core!;
     if (quorums.isJoint || !quorums.isVoter(leader.id) || !this.requests.isIdle) return false;
-    if (!this.#around.members.isScaled) return true;
+    if (!this.#context.members.isScaled) return true;
     const { ids, voters } = quorums;
     const hasAllPods = ids.length === this.#replicas && ids.at(-1) === this.#replicas;
     return hasAllPods && ids.length - voters.length <= voters.length % 2;
@@ -53,28 +53,28 @@ export class Operator {
 
   /** Whether the other servers that count are a quorum in every list that may be in effect. */
   canLose(victim: CoreServer): boolean {
-    const { servers } = this.#around;
+    const { servers } = this.#context;
     const remains = (id: ServerId): boolean => id !== victim.id && servers[id - 1]!.counts;
     return this.requests.possibleQuorums().every((quorums) => quorums.isQuorum(remains));
   }
 
   /** Called before a server loses data. It is restarted so that it cannot bootstrap a cluster. */
-  onHarmed(server: CoreServer): void {
-    const { servers, settings } = this.#around;
+  onDamaged(server: CoreServer): void {
+    const { servers, settings } = this.#context;
     for (const { core } of servers) core?.forget(server.id);
     server.config.joinsExisting = !settings.plantedBugs.has('empty-server-bootstraps');
   }
 
   /** A server with an empty disk may be restarted without any configured members. */
   onWiped(server: CoreServer): void {
-    const { history, settings, random } = this.#around;
+    const { history, settings, random } = this.#context;
     // A real server's join completes only once the log has a member list.
     const mayJoin = history.committed.zxid.epoch > 0 || settings.plantedBugs.has('join-without-member-list');
     if (mayJoin && random.chance(0.5)) server.config.voters = [];
   }
 
   #repeat(mean: number, action: () => void): void {
-    const { queue, random } = this.#around;
+    const { queue, random } = this.#context;
     queue.after(1 + random.below(2 * mean), () => {
       action();
       this.#repeat(mean, action);
@@ -83,13 +83,13 @@ export class Operator {
 
   /** Any server that considers itself a serving leader, even if it has been deposed. */
   #pickLeader(): CoreServer | undefined {
-    const { servers, random } = this.#around;
+    const { servers, random } = this.#context;
     const leaders = servers.filter(({ core }) => core !== undefined && isServingLeader(core.status));
     return leaders.length === 0 ? undefined : random.pick(leaders);
   }
 
   #startAndStopServers(): void {
-    const { servers, history, members, random } = this.#around;
+    const { servers, history, members, random } = this.#context;
     for (const server of servers) {
       const isMember = history.committed.quorums.isMember(server.id);
       if (isMember !== server.config.isAbsent) continue;
@@ -99,7 +99,7 @@ export class Operator {
   }
 
   #startMember(server: CoreServer): void {
-    this.#around.count(server.run === 0 ? 'joined' : 'rejoined');
+    this.#context.count(server.run === 0 ? 'joined' : 'rejoined');
     server.config.isAbsent = false;
     server.start();
   }
@@ -107,22 +107,22 @@ export class Operator {
   /** The server need not know that it was removed. */
   #stopIfRemoved(server: CoreServer): void {
     if (this.requests.possibleQuorums().some((quorums) => quorums.isMember(server.id))) return;
-    this.#around.trace.line(server.id, 'was removed, and is stopped');
+    this.#context.trace.line(server.id, 'was removed, and is stopped');
     server.crash();
     server.config.isAbsent = true;
-    if (this.#around.random.chance(0.5)) server.loseDisk();
+    if (this.#context.random.chance(0.5)) server.loseDisk();
   }
 
   #scale(): void {
-    const { random, servers, trace } = this.#around;
+    const { random, servers, trace } = this.#context;
     this.#replicas = random.between(1, servers.length);
-    this.#around.count('scaled');
+    this.#context.count('scaled');
     trace.line(0, `scaled to ${this.#replicas}`);
   }
 
   /** Adds the missing pods or removes the surplus ones, and lets `nextVoters` choose the voters. */
   #reconcile(): void {
-    const { servers, settings } = this.#around;
+    const { servers, settings } = this.#context;
     const leader = this.#pickLeader();
     if (leader === undefined || leader.core!.quorums.isJoint) return;
     const core = leader.core!;
@@ -142,7 +142,7 @@ export class Operator {
   }
 
   #changeAtRandom(): void {
-    const { servers, random } = this.#around;
+    const { servers, random } = this.#context;
     const leader = this.#pickLeader();
     if (leader === undefined) return;
     const { quorums, peers } = leader.core!;
@@ -164,7 +164,7 @@ export class Operator {
 
   /** Removes, adds or replaces at most one voter. */
   #nearby(voters: readonly ServerId[], pool: readonly ServerId[]): ServerId[] {
-    const { random } = this.#around;
+    const { random } = this.#context;
     const added = pool.find((id) => !voters.includes(id));
     const kept = random.shuffled(voters).slice(voters.length > 1 && random.chance(0.5) ? 1 : 0);
     return added !== undefined && (kept.length === voters.length || random.chance(0.5)) ? [...kept, added] : kept;

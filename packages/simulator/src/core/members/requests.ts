@@ -1,7 +1,7 @@
 import { compareZxid, Quorums, ZXID_ZERO, type MemberChange, type Ready, type ServerId } from '@zkl/consensus';
 import { Violation } from '../../shared/violation.js';
 import type { CoreServer } from '../server.js';
-import type { MemberSurroundings } from './surroundings.js';
+import type { MemberContext } from './context.js';
 
 interface Request {
   readonly server: CoreServer;
@@ -12,12 +12,12 @@ interface Request {
 
 /** Sends membership changes and leadership transfers to servers, and tracks them until they end. */
 export class Requests {
-  readonly #around: MemberSurroundings;
+  readonly #context: MemberContext;
   readonly #pending = new Map<number, Request>();
   #ticket = 0;
 
-  constructor(around: MemberSurroundings) {
-    this.#around = around;
+  constructor(context: MemberContext) {
+    this.#context = context;
   }
 
   /** Whether every request has an outcome, or has ended with the process of its server. */
@@ -34,7 +34,7 @@ export class Requests {
     // The address is unique to this request, so that checkers can recognize its blocks.
     const members = [...kept, ...removed].map((id) => ({ id, address: `change-${ticket}`, wantsVote: true }));
     const change = { basedOn: memberList?.zxid ?? ZXID_ZERO, voters, members, removed };
-    const { trace } = this.#around;
+    const { trace } = this.#context;
     if (trace.isPrinted)
       trace.line(server.id, `is asked for voters [${voters.join(' ')}], observers [${observers.join(' ')}]`);
     this.#pending.set(ticket, { server, run: server.run, change });
@@ -43,7 +43,7 @@ export class Requests {
 
   transfer(server: CoreServer, to: ServerId | undefined): void {
     const ticket = ++this.#ticket;
-    this.#around.trace.line(server.id, `is asked to transfer leadership to ${to ?? 'any voter'}`);
+    this.#context.trace.line(server.id, `is asked to transfer leadership to ${to ?? 'any voter'}`);
     this.#pending.set(ticket, { server, run: server.run, change: undefined });
     server.input({ kind: 'transferLeadership', ticket, to });
   }
@@ -51,7 +51,7 @@ export class Requests {
   onReady(server: CoreServer, { changes, transfers }: Ready): void {
     if (changes.length + transfers.length === 0) return;
     for (const { ticket, outcome } of changes) {
-      this.#around.onChangeEnded(this.#take(server, ticket, 'change', outcome).change!, outcome);
+      this.#context.onChangeEnded(this.#take(server, ticket, 'change', outcome).change!, outcome);
     }
     for (const { ticket, outcome } of transfers) this.#take(server, ticket, 'transfer', outcome);
   }
@@ -61,7 +61,7 @@ export class Requests {
    * every later list on any server, and of the changes that a leader may be about to log.
    */
   possibleQuorums(): Quorums[] {
-    const { servers, history } = this.#around;
+    const { servers, history } = this.#context;
     const { committed } = history;
     // A proposed list may be on no server, and still arrive after its leader has lost its disk.
     const possible = new Set([committed.quorums, (history.undecided ?? committed).quorums]);
@@ -89,9 +89,9 @@ export class Requests {
     if (request?.server !== server) throw new Violation('change-outcomes', `${what} ${ticket} has a second outcome`);
     this.#pending.delete(ticket);
     const result = `${what}:${outcome.reason ?? outcome.kind}`;
-    this.#around.count(result);
-    this.#around.trace.add(8, server.id, ticket);
-    this.#around.trace.line(server.id, result);
+    this.#context.count(result);
+    this.#context.trace.add(8, server.id, ticket);
+    this.#context.trace.line(server.id, result);
     return request;
   }
 }

@@ -1,15 +1,15 @@
 import { hasForgotten, type ServerId } from '@zkl/consensus';
 import type { CoreDisk } from '../disk.js';
 import type { CoreServer } from '../server.js';
-import type { MemberSurroundings } from './surroundings.js';
+import type { MemberContext } from './context.js';
 
 /** Copies disks, and restarts servers from those copies after they have become stale. */
 export class StaleCopies {
-  readonly #around: MemberSurroundings;
+  readonly #context: MemberContext;
   readonly #copies = new Map<ServerId, { readonly disk: CoreDisk; readonly voters: readonly ServerId[] }>();
 
-  constructor(around: MemberSurroundings) {
-    this.#around = around;
+  constructor(context: MemberContext) {
+    this.#context = context;
   }
 
   /**
@@ -17,8 +17,8 @@ export class StaleCopies {
    * restarts only while a running peer remembers more than the copy has, because nothing else can
    * detect a copy. The handshake with that peer marks the log as damaged.
    */
-  strike(victim: CoreServer, canLose: () => boolean): boolean {
-    const { servers, settings, random } = this.#around;
+  inject(victim: CoreServer, canLose: () => boolean): boolean {
+    const { servers, settings, random } = this.#context;
     const copy = this.#copies.get(victim.id);
     if (copy === undefined || random.chance(0.1)) {
       const { disk, config } = victim;

@@ -1,5 +1,5 @@
 import type { HistoryFault } from '../fault.js';
-import { formatPlace, type DigestRecord, type HistoryRecord } from '../record.js';
+import { formatZxidNumber, type DigestRecord, type HistoryRecord } from '../record.js';
 
 /** The digest of the state at a zxid is the same on all servers. */
 export function* checkDigests(history: readonly HistoryRecord[]): Iterable<HistoryFault> {
@@ -10,7 +10,7 @@ export function* checkDigests(history: readonly HistoryRecord[]): Iterable<Histo
     if (other === undefined) digests.set(record.zxid, record);
     else if (other.digest !== record.digest) {
       const servers = `server ${other.server} has ${other.digest}, server ${record.server} has ${record.digest}`;
-      yield { property: 'digest', message: `at ${formatPlace(record.zxid)} ${servers}` };
+      yield { property: 'digest', message: `at ${formatZxidNumber(record.zxid)} ${servers}` };
     }
   }
 }

@@ -1,6 +1,6 @@
 import { describeRecord } from '../describe.js';
 import type { HistoryFault } from '../fault.js';
-import { KnownPlaces } from '../known-places.js';
+import { KnownZxids } from '../known-zxids.js';
 import { isAnswered, isCall, isLinearizable, isWrite, type Call, type HistoryRecord } from '../record.js';
 
 /**
@@ -9,7 +9,7 @@ import { isAnswered, isCall, isLinearizable, isWrite, type Call, type HistoryRec
  */
 export function* checkRealTime(
   history: readonly HistoryRecord[],
-  known = new KnownPlaces(history),
+  known = new KnownZxids(history),
 ): Iterable<HistoryFault> {
   const begun = history
     .filter((record): record is Call & { readonly zxid: number } => isCall(record) && isPlaced(record))

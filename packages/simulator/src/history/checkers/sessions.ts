@@ -13,7 +13,7 @@ interface Lifetime {
   /** Until when its client claims to have it; infinite when to the end of the history. */
   claimedUntil: number;
   /** When its client said by itself that it was over: it may not use it after that. */
-  saidOver: number;
+  reportedEndAt: number;
   /** Where the cluster ended it. */
   endedAt: number | undefined;
 }
@@ -44,7 +44,7 @@ export function* checkSessions(
     const life = lives.get(record.session);
     if (life === undefined || isRead(record) || !isAnswered(record) || record.refused !== undefined) continue;
     const isBehind = life.endedAt !== undefined && record.kind !== 'sessionClose' && (record.zxid ?? 0) > life.endedAt;
-    if (isBehind || record.start > life.saidOver)
+    if (isBehind || record.start > life.reportedEndAt)
       yield { property: 'session', message: `a write of a session that is over\n    ${describeRecord(record)}` };
   }
 }
@@ -57,7 +57,7 @@ function tooEarly(session: number, record: HistoryRecord): HistoryFault {
 function livesIn(history: readonly HistoryRecord[]): Map<number, Lifetime> {
   const lives = new Map<number, Lifetime>();
   const lifeOf = (session: number): Lifetime => {
-    const life = lives.get(session) ?? { claimedUntil: Infinity, saidOver: Infinity, endedAt: undefined };
+    const life = lives.get(session) ?? { claimedUntil: Infinity, reportedEndAt: Infinity, endedAt: undefined };
     lives.set(session, life);
     return life;
   };
@@ -81,7 +81,7 @@ function note(life: Lifetime, record: SessionRecord): void {
     case 'expired':
     case 'closed':
       life.claimedUntil = Math.min(life.claimedUntil, record.at);
-      life.saidOver = Math.min(life.saidOver, record.at);
+      life.reportedEndAt = Math.min(life.reportedEndAt, record.at);
       return;
     case 'gone':
       life.claimedUntil = Math.min(life.claimedUntil, record.at);

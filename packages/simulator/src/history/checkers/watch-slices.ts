@@ -1,7 +1,7 @@
 import { describeRecord } from '../describe.js';
 import type { HistoryFault } from '../fault.js';
-import { formatPlace, type HistoryRecord, type WatchedChange, type WatchRecord } from '../record.js';
-import { isTold } from '../scope.js';
+import { formatZxidNumber, type HistoryRecord, type WatchedChange, type WatchRecord } from '../record.js';
+import { isDelivered } from '../scope.js';
 import type { ModelChange } from '../tree-model.js';
 
 /** What is known of the changes of the history, beside what watches tell. */
@@ -9,7 +9,7 @@ export interface KnownChanges {
   /** Of the components whose answers agree with the order of the zxids. */
   readonly changes: readonly ModelChange[];
   /** Whether all that happens to a path is known; false where writes of unknown outcome, or others than the history's clients, may have changed it. */
-  readonly isWhollyKnown: (path: string) => boolean;
+  readonly isFullyKnown: (path: string) => boolean;
 }
 
 type Opened = WatchRecord & { readonly event: 'opened' };
@@ -37,12 +37,12 @@ export function* checkWatches(history: readonly HistoryRecord[], known: KnownCha
   const watches = watchesIn(history);
   const happened = [...happenedByWrites(known), ...happenedByWatches(watches)];
   const byZxid = happened.sort((a, b) => a.zxid - b.zxid);
-  const ofWrites = new Map(byZxid.filter(({ source }) => source === undefined).map((one) => [placeOf(one), one]));
+  const ofWrites = new Map(byZxid.filter(({ source }) => source === undefined).map((one) => [changeKey(one), one]));
   for (const watch of watches) {
     if (watch.opened === undefined) continue;
     yield* checkOrder(watch, watch.opened);
-    yield* checkTold(watch, watch.opened, ofWrites, known);
-    yield* checkWhole(watch, watch.opened, byZxid);
+    yield* checkDelivered(watch, watch.opened, ofWrites, known);
+    yield* checkComplete(watch, watch.opened, byZxid);
   }
 }
 
@@ -59,21 +59,21 @@ function watchesIn(history: readonly HistoryRecord[]): Watch[] {
   return [...watches.values()];
 }
 
-function placeOf({ zxid, path }: { readonly zxid: number; readonly path: string }): string {
+function changeKey({ zxid, path }: { readonly zxid: number; readonly path: string }): string {
   return `${zxid} ${path}`;
 }
 
-function happenedByWrites({ changes, isWhollyKnown }: KnownChanges): Happened[] {
-  const places = new Map<string, Happened & { readonly changes: WatchedChange[] }>();
+function happenedByWrites({ changes, isFullyKnown }: KnownChanges): Happened[] {
+  const byKey = new Map<string, Happened & { readonly changes: WatchedChange[] }>();
   for (const { zxid, type, path, before, after } of changes) {
-    if (zxid === undefined || !path.startsWith('/') || !isWhollyKnown(path)) continue;
-    const place = { zxid, path, changes: [] as WatchedChange[], source: undefined };
-    const one = places.get(placeOf(place)) ?? place;
-    places.set(placeOf(place), one);
+    if (zxid === undefined || !path.startsWith('/') || !isFullyKnown(path)) continue;
+    const empty = { zxid, path, changes: [] as WatchedChange[], source: undefined };
+    const one = byKey.get(changeKey(empty)) ?? empty;
+    byKey.set(changeKey(empty), one);
     const version = (after ?? before)!.version;
     one.changes.push({ type, path, version, value: after?.value, previous: before?.value });
   }
-  return [...places.values()];
+  return [...byKey.values()];
 }
 
 /** What one watch tells holds for all; one that filters by type tells a part only. */
@@ -105,7 +105,7 @@ function* checkOrder({ name, steps }: Watch, opened: Opened): Iterable<HistoryFa
   for (const step of steps as readonly Exclude<WatchRecord, Opened>[]) {
     const isBack = step.event === 'batch' ? step.zxid <= last : step.zxid < last;
     if (isBack || step.at < at) {
-      const message = `watch ${name} goes back behind ${formatPlace(last)}\n    ${describeRecord(step)}`;
+      const message = `watch ${name} goes back behind ${formatZxidNumber(last)}\n    ${describeRecord(step)}`;
       yield { property: 'watch-order', message };
     }
     [last, at] = [Math.max(last, step.zxid), Math.max(at, step.at)];
@@ -113,7 +113,7 @@ function* checkOrder({ name, steps }: Watch, opened: Opened): Iterable<HistoryFa
 }
 
 /** Nothing but what happened, as it happened. */
-function* checkTold(
+function* checkDelivered(
   { name, steps }: Watch,
   opened: Opened,
   ofWrites: ReadonlyMap<string, Happened>,
@@ -122,10 +122,10 @@ function* checkTold(
   for (const step of steps) {
     if (step.event !== 'batch') continue;
     for (const [path, events] of groupByPath(step.events)) {
-      const outside = events.find(({ type }) => !isTold(opened, path, type) || !isWanted(opened, type));
+      const outside = events.find(({ type }) => !isDelivered(opened, path, type) || !isWanted(opened, type));
       if (outside !== undefined) yield slice(name, `tells of what it does not look at: ${path}`, step);
-      const happened = ofWrites.get(placeOf({ zxid: step.zxid, path }));
-      if (happened === undefined && known.isWhollyKnown(path))
+      const happened = ofWrites.get(changeKey({ zxid: step.zxid, path }));
+      if (happened === undefined && known.isFullyKnown(path))
         yield slice(name, `tells of a change of ${path} that never was`, step);
       const problem = happened === undefined ? undefined : differs(opened, events, happened);
       if (problem !== undefined) yield slice(name, `tells of ${path}: ${problem}`, step);
@@ -134,28 +134,28 @@ function* checkTold(
 }
 
 /** All that happened from where it began to the last that it told, but for what a reset stands for. */
-function* checkWhole({ name, steps }: Watch, opened: Opened, happened: readonly Happened[]): Iterable<HistoryFault> {
-  const told = new Map<string, readonly WatchedChange[]>();
+function* checkComplete({ name, steps }: Watch, opened: Opened, happened: readonly Happened[]): Iterable<HistoryFault> {
+  const reported = new Map<string, readonly WatchedChange[]>();
   for (const step of steps) {
     if (step.event !== 'batch') continue;
-    for (const [path, events] of groupByPath(step.events)) told.set(placeOf({ zxid: step.zxid, path }), events);
+    for (const [path, events] of groupByPath(step.events)) reported.set(changeKey({ zxid: step.zxid, path }), events);
   }
   for (const [after, upTo] of rangesOf(steps, opened)) {
     for (let at = firstAfter(happened, after); at < happened.length && happened[at]!.zxid <= upTo; at++) {
       const one = happened[at]!;
-      const isToBeTold = one.changes.some(({ type }) => isTold(opened, one.path, type) && isWanted(opened, type));
-      if (!isToBeTold) continue;
-      const events = told.get(placeOf(one));
+      const isDue = one.changes.some(({ type }) => isDelivered(opened, one.path, type) && isWanted(opened, type));
+      if (!isDue) continue;
+      const events = reported.get(changeKey(one));
       const by = one.source === undefined ? '' : ', which another watch tells';
       if (events === undefined) {
-        const message = `watch ${name} leaves out ${one.path} at ${formatPlace(one.zxid)}${by}: ${JSON.stringify(one.changes)}`;
+        const message = `watch ${name} leaves out ${one.path} at ${formatZxidNumber(one.zxid)}${by}: ${JSON.stringify(one.changes)}`;
         yield { property: 'watch-slice', message };
       } else if (one.source !== undefined) {
         const problem = differs(opened, events, one);
         if (problem !== undefined)
           yield slice(
             name,
-            `tells of ${one.path} at ${formatPlace(one.zxid)} otherwise than another watch: ${problem}`,
+            `tells of ${one.path} at ${formatZxidNumber(one.zxid)} otherwise than another watch: ${problem}`,
             one.source,
           );
       }
@@ -202,8 +202,8 @@ function differs(opened: Opened, events: readonly WatchedChange[], happened: Hap
   return undefined;
 }
 
-function agree<T>(told: T | undefined, own: T | undefined): boolean {
-  return told === undefined || own === undefined || told === own;
+function agree<T>(reported: T | undefined, own: T | undefined): boolean {
+  return reported === undefined || own === undefined || reported === own;
 }
 
 function slice(name: string, what: string, record: HistoryRecord): HistoryFault {

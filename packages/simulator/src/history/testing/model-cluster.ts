@@ -8,7 +8,7 @@ import {
 } from '@zkl/state-machine';
 import type { ReadItem, SnapshotNode, WatchedChange } from '../record.js';
 import { childPath } from '../tree-model.js';
-import { placeNumber, seenIn, toValue, toZxid } from './to-record.js';
+import { zxidNumber, seenIn, toValue, toZxid } from './to-record.js';
 
 const EPOCH = 3;
 
@@ -47,7 +47,7 @@ export class ModelCluster {
     const block = { epoch: EPOCH, leader: 1, firstCounter: ++this.#counter, count: 1, timeMs: 1_000 + at, payload };
     const [result] = this.#leader.apply(block);
     this.#lag.push(block);
-    this.#tell(first, at);
+    this.#recordChanges(first, at);
     return result!;
   }
 
@@ -88,7 +88,7 @@ export class ModelCluster {
   register(): { value?: string; version: number; mzxid?: number } {
     const { value, version, mzxid } = this.#leader.register();
     if (value === undefined) return { version };
-    return { value: toValue(value) ?? '', version, mzxid: placeNumber(mzxid) };
+    return { value: toValue(value) ?? '', version, mzxid: zxidNumber(mzxid) };
   }
 
   /** A node and all below it. */
@@ -105,7 +105,7 @@ export class ModelCluster {
     return this.#leader.ephemerals(toZxid(session));
   }
 
-  #tell(first: number, at: number): void {
+  #recordChanges(first: number, at: number): void {
     const view = new ChangeView();
     const changes: Required<WatchedChange>[] = [];
     for (let position = first; this.#history.read(position, view); position++) {

@@ -237,7 +237,7 @@ export const PLANTED_ANOMALIES: readonly PlantedAnomaly[] = [
     change(done('deleteRecursive'), (call) => ({ ...call, deleted: call.deleted! + 1 })),
     true,
   ),
-  row('two writes have one zxid', 'one-place', (history, random) => {
+  row('two writes have one zxid', 'unique-zxid', (history, random) => {
     const pair = pairOfWrites(history, random, false);
     return pair === undefined ? undefined : replace(history, new Map([[pair[1], { ...pair[1], zxid: pair[0].zxid }]]));
   }),
@@ -315,20 +315,20 @@ export const PLANTED_ANOMALIES: readonly PlantedAnomaly[] = [
   row(
     'a watch leaves out a batch',
     'watch-slice',
-    change(isBatch, (batch) => (isTold(batch) ? [] : undefined)),
+    change(isBatch, (batch) => (isExplainedByWrites(batch) ? [] : undefined)),
   ),
   row(
     'a watch leaves out an event of a batch',
     'watch-slice',
     change(isBatch, (batch) =>
-      batch.events.length > 1 && isTold(batch) ? { ...batch, events: batch.events.slice(1) } : undefined,
+      batch.events.length > 1 && isExplainedByWrites(batch) ? { ...batch, events: batch.events.slice(1) } : undefined,
     ),
   ),
   row(
     'a watch tells an event twice',
     'watch-slice',
     change(isBatch, (batch) =>
-      isTold(batch) ? { ...batch, events: [...batch.events, batch.events.at(-1)!] } : undefined,
+      isExplainedByWrites(batch) ? { ...batch, events: [...batch.events, batch.events.at(-1)!] } : undefined,
     ),
   ),
   row(
@@ -352,7 +352,7 @@ export const PLANTED_ANOMALIES: readonly PlantedAnomaly[] = [
     'a watch tells another value',
     'watch-slice',
     change(isBatch, (batch) =>
-      batch.events[0]!.type === 'set' && isTold(batch)
+      batch.events[0]!.type === 'set' && isExplainedByWrites(batch)
         ? { ...batch, events: [{ ...batch.events[0]!, value: 'nobody wrote this' }, ...batch.events.slice(1)] }
         : undefined,
     ),
@@ -361,7 +361,7 @@ export const PLANTED_ANOMALIES: readonly PlantedAnomaly[] = [
     'a watch tells another value of before',
     'watch-slice',
     change(isBatch, (batch) =>
-      batch.events[0]!.type === 'set' && isTold(batch)
+      batch.events[0]!.type === 'set' && isExplainedByWrites(batch)
         ? { ...batch, events: [{ ...batch.events[0]!, previous: 'nobody wrote this' }, ...batch.events.slice(1)] }
         : undefined,
     ),
@@ -478,6 +478,6 @@ function isLateRead(record: HistoryRecord): record is Kind<'get'> {
 }
 
 /** What the writes of the history explain by themselves. */
-function isTold({ watch }: Batch): boolean {
+function isExplainedByWrites({ watch }: Batch): boolean {
   return watch === '/q' || watch === '/k1';
 }

@@ -7,12 +7,12 @@ type TransactionOperation = TransactionCommand['then'][number];
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-export function placeNumber({ epoch, counter }: Zxid): number {
+export function zxidNumber({ epoch, counter }: Zxid): number {
   return epoch * 2 ** 32 + counter;
 }
 
-export function toZxid(place: number): Zxid {
-  return { epoch: Math.floor(place / 2 ** 32), counter: place % 2 ** 32 };
+export function toZxid(zxid: number): Zxid {
+  return { epoch: Math.floor(zxid / 2 ** 32), counter: zxid % 2 ** 32 };
 }
 
 export function toBytes(value: Value): Uint8Array | null {
@@ -24,7 +24,7 @@ export function toValue(data: Uint8Array | null): Value {
 }
 
 export function seenIn({ version, czxid, mzxid }: Stat): { version: number; czxid: number; mzxid: number } {
-  return { version, czxid: placeNumber(czxid), mzxid: placeNumber(mzxid) };
+  return { version, czxid: zxidNumber(czxid), mzxid: zxidNumber(mzxid) };
 }
 
 /** A step of a history as the state machine's command. */
@@ -62,7 +62,7 @@ export function toCompare(compare: Compare): TransactionCommand['compares'][numb
 
 /** What a history has of a result. */
 export function answerOf(result: Result): object {
-  const zxid = placeNumber(result.zxid);
+  const zxid = zxidNumber(result.zxid);
   switch (result.kind) {
     case 'error':
       return { zxid, refused: result.code };

@@ -2,7 +2,7 @@ import { Random } from '../../shared/random.js';
 import type { Compare, HistoryRecord, ReadItem, Step, WriteCall } from '../record.js';
 import { isInScope } from '../scope.js';
 import { ModelCluster } from './model-cluster.js';
-import { answerOf, placeNumber, toCompare, toOperation } from './to-record.js';
+import { answerOf, zxidNumber, toCompare, toOperation } from './to-record.js';
 
 /** How a {@link validHistory} comes about. */
 export interface ValidHistoryOptions {
@@ -222,7 +222,7 @@ class Generator {
       undefined,
       at,
     );
-    const session = placeNumber(opened.zxid);
+    const session = zxidNumber(opened.zxid);
     this.#records.push({
       kind: 'sessionOpen',
       client: SESSION_CLIENT,
@@ -231,8 +231,8 @@ class Generator {
       end: at,
       zxid: session,
     });
-    const told = { kind: 'session', client: SESSION_CLIENT, session } as const;
-    this.#records.push({ ...told, event: 'opened', at });
+    const common = { kind: 'session', client: SESSION_CLIENT, session } as const;
+    this.#records.push({ ...common, event: 'opened', at });
     const path = `/k-${session % 2 ** 32}`;
     this.#perform(slot(1), { kind: 'create', path, value: this.#value(), mode: 'ephemeral' }, session);
     const token = this.#cluster.zxid;
@@ -247,12 +247,13 @@ class Generator {
     this.#records.push(hold);
     const end = this.#random.pick(['close', 'expire', 'expire unknown'] as const);
     if (end === 'close') {
-      this.#records.push({ ...told, event: 'closed', at: at + 5 });
+      this.#records.push({ ...common, event: 'closed', at: at + 5 });
       this.#perform(slot(5), { kind: 'sessionClose', session }, session);
     } else {
-      this.#records.push({ ...told, event: 'expired', at: at + 5 });
+      this.#records.push({ ...common, event: 'expired', at: at + 5 });
       const result = this.#cluster.write({ kind: 'sessionsExpire', sessions: [opened.zxid] }, undefined, at + 6);
-      if (end === 'expire') this.#records.push({ ...told, event: 'ended', zxid: placeNumber(result.zxid), at: at + 6 });
+      if (end === 'expire')
+        this.#records.push({ ...common, event: 'ended', zxid: zxidNumber(result.zxid), at: at + 6 });
     }
     if (unknownPercent === 0) {
       const seen = this.#cluster.read({ kind: 'exists', path }, false);
@@ -262,15 +263,15 @@ class Generator {
 
   /** A watch that is opened, and then reset, and tells nothing more. */
   #reset(at: number): void {
-    const told = { kind: 'watch', client: 'w', watch: 'reset', at } as const;
+    const common = { kind: 'watch', client: 'w', watch: 'reset', at } as const;
     const { zxid } = this.#cluster;
-    this.#records.push({ ...told, event: 'opened', path: QUEUE, scope: 'subtree', since: zxid });
-    this.#records.push({ ...told, event: 'reset', zxid, nodes: this.#cluster.snapshot(QUEUE) });
+    this.#records.push({ ...common, event: 'opened', path: QUEUE, scope: 'subtree', since: zxid });
+    this.#records.push({ ...common, event: 'reset', zxid, nodes: this.#cluster.snapshot(QUEUE) });
   }
 
   #watch(scope: 'node' | 'subtree', path: string, since: number): void {
-    const told = { kind: 'watch', client: 'w', watch: path } as const;
-    const opened = { ...told, event: 'opened', path, scope, since, at: 4 } as const;
+    const common = { kind: 'watch', client: 'w', watch: path } as const;
+    const opened = { ...common, event: 'opened', path, scope, since, at: 4 } as const;
     this.#records.push(opened);
     let at = 4;
     for (const one of this.#cluster.changes) {
@@ -280,11 +281,16 @@ class Generator {
         .map((change) => Object.fromEntries(Object.entries(change).filter(([, value]) => value !== undefined)));
       at = Math.max(at, one.at);
       if (this.#random.below(10) === 0 && events.length === 0)
-        this.#records.push({ ...told, event: 'progress', zxid: one.zxid, at });
+        this.#records.push({ ...common, event: 'progress', zxid: one.zxid, at });
       if (events.length === 0) continue;
-      this.#records.push({ ...told, event: 'batch', zxid: one.zxid, at, events: events as never });
+      this.#records.push({ ...common, event: 'batch', zxid: one.zxid, at, events: events as never });
     }
-    this.#records.push({ ...told, event: 'progress', zxid: Math.max(since, this.#cluster.zxid), at: at + 100_000_000 });
+    this.#records.push({
+      ...common,
+      event: 'progress',
+      zxid: Math.max(since, this.#cluster.zxid),
+      at: at + 100_000_000,
+    });
   }
 }
 

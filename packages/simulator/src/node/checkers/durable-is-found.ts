@@ -4,8 +4,8 @@ import type { NodeCheckerFactory } from '../checker.js';
 /** What a store has said to be durable, log and promises, is found at the next start, unless the disk was tampered with: and then it is damage, or is whole. */
 export const durableIsFound: NodeCheckerFactory = (world) => ({
   onOpened: (server, { lastZxid, hardState, damage }) => {
-    const { durable, harmedInRun } = server;
-    if (damage !== undefined || (harmedInRun !== undefined && hardState.acceptedEpoch === 0)) return;
+    const { durable, damagedInRun } = server;
+    if (damage !== undefined || (damagedInRun !== undefined && hardState.acceptedEpoch === 0)) return;
     const floor = durable.floor ?? durable.last;
     if (compareZxid(lastZxid, floor) < 0) {
       const message = `server ${server.id} finds its log up to ${formatZxid(lastZxid)}, and ${formatZxid(floor)} was durable`;

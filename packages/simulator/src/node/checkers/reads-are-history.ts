@@ -38,12 +38,13 @@ export const readsAreHistory: NodeCheckerFactory = (world) => {
       });
     },
     onRead: (server, operation, served) => {
-      const told = `server ${server.id} tells ${JSON.stringify(operation)} at ${formatZxid(served)}`;
-      if (!world.committed.isEnd(served)) return world.violate('reads-are-history', `${told}, where no block ends`);
+      const description = `server ${server.id} tells ${JSON.stringify(operation)} at ${formatZxid(served)}`;
+      if (!world.committed.isEnd(served))
+        return world.violate('reads-are-history', `${description}, where no block ends`);
       const { value, version } = stateAt(operation.kind === 'get' ? operation.path : 'register', served);
       const seen = operation as ReadCall & { readonly kind: 'get' | 'registerRead' };
       if (seen.value === value && (value === undefined || seen.version === version)) return;
-      world.violate('reads-are-history', `${told}; the history has ${JSON.stringify({ value, version })}`);
+      world.violate('reads-are-history', `${description}; the history has ${JSON.stringify({ value, version })}`);
     },
   };
 };

@@ -3,7 +3,7 @@ import type { CallRecord, Effect, Seen } from '../records.js';
 import type { WorldClient } from '../client.js';
 
 /** What a call came to, when it went well. */
-export interface Told {
+export interface CallResult {
   readonly zxid: bigint;
   readonly seen?: readonly Seen[];
   readonly effects?: readonly Effect[];
@@ -14,12 +14,12 @@ export interface Told {
 /** What a call is. */
 export interface Plan {
   readonly what: string;
-  readonly lane: string;
+  readonly stream: string;
   readonly consistency: CallRecord['consistency'];
   readonly values?: readonly string[];
   /** For the history: what was asked, in the fields of a `HistoryRecord`. */
   readonly request: object;
-  readonly run: () => Promise<Told>;
+  readonly run: () => Promise<CallResult>;
 }
 
 /** Codes that may come of a call that was rightly made. */
@@ -48,9 +48,9 @@ const EXPECTED = new Set([
 ]);
 
 /** A client that reaches only the server whose data are of another cluster. */
-function isMisled(client: WorldClient, code: string): boolean {
-  const { slips } = client.around.settings;
-  return code === 'OTHER_HISTORY' && (slips.includes('otherFolder') || slips.includes('alone'));
+function reachesOtherCluster(client: WorldClient, code: string): boolean {
+  const { operatorErrors } = client.context.settings;
+  return code === 'OTHER_HISTORY' && (operatorErrors.includes('otherDirectory') || operatorErrors.includes('alone'));
 }
 
 /** Refusals of writes that the cluster has ordered. */
@@ -59,21 +59,21 @@ const ORDERED = new Set(['NO_NODE', 'NODE_EXISTS', 'BAD_VERSION', 'NOT_EMPTY']);
 /** Makes a call, and notes what came of it. Resolves with whether it went well. */
 export async function makeCall(client: WorldClient, plan: Plan): Promise<boolean> {
   const start = client.now;
-  const { what, lane, consistency, values = [], request, run } = plan;
+  const { what, stream, consistency, values = [], request, run } = plan;
   const isWrite = consistency === 'write';
   const asked = { client: client.name, start, ...request, ...(isWrite ? {} : { consistency }) };
-  const number = client.nextNumber(lane);
-  const isNoted = client.around.history.begin(asked, isWrite);
+  const number = client.nextNumber(stream);
+  const isNoted = client.context.history.begin(asked, isWrite);
   const note = (rest: Pick<CallRecord, 'outcome' | 'zxid' | 'code' | 'seen' | 'effects'>): void => {
     const end = client.now;
-    const { trace } = client.around;
+    const { trace } = client.context;
     trace.add(9, client.party, number * 4 + rest.outcome.length + (rest.zxid ?? 0));
     if (trace.isPrinted) {
       const came =
         rest.outcome === 'done' ? `0x${(rest.zxid ?? 0).toString(16)}` : `${rest.outcome} ${rest.code ?? ''}`;
-      client.tell(`${what}: ${came}`);
+      client.log(`${what}: ${came}`);
     }
-    client.around.onCall({ client, lane, number, what, start, end, consistency, values, ...rest });
+    client.context.onCall({ client, stream, number, what, start, end, consistency, values, ...rest });
   };
   try {
     const { zxid, seen = [], effects = [], answer = {} } = await run();
@@ -81,7 +81,7 @@ export async function makeCall(client: WorldClient, plan: Plan): Promise<boolean
     note({ outcome: 'done', zxid: Number(zxid), seen, effects });
     return true;
   } catch (error) {
-    if (!isZklError(error) || !(EXPECTED.has(error.code) || isMisled(client, error.code))) throw error;
+    if (!isZklError(error) || !(EXPECTED.has(error.code) || reachesOtherCluster(client, error.code))) throw error;
     const { code, outcome } = error;
     const zxid = error.zxid === undefined || error.zxid === 0n ? {} : { zxid: Number(error.zxid) };
     if (outcome !== 'rejected') isNoted({ error: code });

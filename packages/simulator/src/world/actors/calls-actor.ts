@@ -2,17 +2,17 @@ import { isZklError, type Calls, type Client, type ReadCallOptions, type Stat } 
 import { textOf } from '../../shared/committed-log.js';
 import type { CallRecord, Effect, Seen } from '../records.js';
 import type { WorldClient } from '../client.js';
-import { makeCall, type Plan, type Told } from './call.js';
+import { makeCall, type Plan, type CallResult } from './call.js';
 
 /** Calls that one actor makes at most, so that a run stays short. */
 const CALLS_MAX = 60;
 
 /** Makes calls of all kinds, one after the other. */
-export async function callsActor(client: WorldClient, calls: Calls, lane: string): Promise<void> {
-  const { settings } = client.around;
+export async function callsActor(client: WorldClient, calls: Calls, stream: string): Promise<void> {
+  const { settings } = client.context;
   for (let made = 0; made < CALLS_MAX && !client.stopping.signal.aborted; made++) {
     await client.sleep(1 + client.random.below(2 * settings.thinkMs));
-    await makeCall(client, drawCall(client, calls, lane));
+    await makeCall(client, drawCall(client, calls, stream));
   }
 }
 
@@ -32,17 +32,17 @@ export async function prepare(client: WorldClient): Promise<void> {
 }
 
 /** A call as chance will have it. */
-export function drawCall(client: WorldClient, calls: Calls, lane: string): Plan {
+export function drawCall(client: WorldClient, calls: Calls, stream: string): Plan {
   const { random } = client;
   const draw = random.below(20);
-  const path = `/k${random.between(1, client.around.settings.keys)}`;
-  const args = { client, calls, lane, path };
+  const path = `/k${random.between(1, client.context.settings.keys)}`;
+  const args = { client, calls, stream, path };
   if (draw < 3) return createPlan(args);
   if (draw < 6) return setPlan(args);
   if (draw < 8) return deletePlan(args);
   if (draw < 10) return sequentialPlan(args);
   if (draw < 12) return transactionPlan(args);
-  if (draw < 13 && 'register' in calls) return registerPlan(client, calls as Client, lane);
+  if (draw < 13 && 'register' in calls) return registerPlan(client, calls as Client, stream);
   if (draw < 17) return getPlan(args);
   if (draw < 18) return childrenPlan(args);
   return multiReadPlan(args);
@@ -51,19 +51,19 @@ export function drawCall(client: WorldClient, calls: Calls, lane: string): Plan 
 interface Arguments {
   readonly client: WorldClient;
   readonly calls: Calls;
-  readonly lane: string;
+  readonly stream: string;
   readonly path: string;
 }
 
 /** The parent of what is created one after the other. */
 const QUEUE = '/q';
 
-function createPlan({ client, calls, lane, path }: Arguments): Plan {
+function createPlan({ client, calls, stream, path }: Arguments): Plan {
   const value = client.newValue();
   return {
     what: `create ${path} ${value}`,
     request: { kind: 'create', path, value },
-    lane,
+    stream,
     consistency: 'write',
     values: [value],
     run: async () => {
@@ -73,13 +73,13 @@ function createPlan({ client, calls, lane, path }: Arguments): Plan {
   };
 }
 
-function setPlan({ client, calls, lane, path }: Arguments): Plan {
+function setPlan({ client, calls, stream, path }: Arguments): Plan {
   const value = client.newValue();
   const version = client.random.chance(0.4) ? client.random.below(4) : -1;
   return {
     what: `set ${path} ${value} if ${version}`,
     request: { kind: 'set', path, value, expected: version },
-    lane,
+    stream,
     consistency: 'write',
     values: [value],
     run: async () => {
@@ -90,12 +90,12 @@ function setPlan({ client, calls, lane, path }: Arguments): Plan {
   };
 }
 
-function deletePlan({ client, calls, lane, path }: Arguments): Plan {
+function deletePlan({ client, calls, stream, path }: Arguments): Plan {
   const version = client.random.chance(0.3) ? client.random.below(3) : -1;
   return {
     what: `delete ${path} if ${version}`,
     request: { kind: 'delete', path, expected: version },
-    lane,
+    stream,
     consistency: 'write',
     run: async () => {
       const { zxid } = await calls.delete(path, { version });
@@ -105,12 +105,12 @@ function deletePlan({ client, calls, lane, path }: Arguments): Plan {
 }
 
 /** One more child of the queue. */
-export function sequentialPlan({ client, calls, lane }: Arguments): Plan {
+export function sequentialPlan({ client, calls, stream }: Arguments): Plan {
   const value = client.newValue();
   return {
     what: `create ${QUEUE}/s- ${value}`,
     request: { kind: 'create', path: `${QUEUE}/s-`, value, mode: 'persistentSequential' },
-    lane,
+    stream,
     consistency: 'write',
     values: [value],
     run: async () => {
@@ -121,11 +121,11 @@ export function sequentialPlan({ client, calls, lane }: Arguments): Plan {
 }
 
 /** Sets or makes two znodes at once, or one on a condition. */
-function transactionPlan({ client, calls, lane, path }: Arguments): Plan {
+function transactionPlan({ client, calls, stream, path }: Arguments): Plan {
   const [first, second] = [client.newValue(), client.newValue()];
-  const other = `/k${client.random.between(1, client.around.settings.keys)}b`;
+  const other = `/k${client.random.between(1, client.context.settings.keys)}b`;
   const isChoice = client.random.chance(0.4);
-  const run = async (): Promise<Told> => {
+  const run = async (): Promise<CallResult> => {
     const transaction = calls.transaction();
     if (isChoice)
       transaction.when(path, { exists: true }).set(path, first).create(other, second).otherwise().create(path, first);
@@ -144,11 +144,11 @@ function transactionPlan({ client, calls, lane, path }: Arguments): Plan {
   };
   const what = `transaction on ${path} and ${other} ${first} ${second}${isChoice ? ' on a condition' : ''}`;
   const request = requestOf(path, other, first, second, isChoice);
-  return { what, request, lane, consistency: 'write', values: [first, second], run };
+  return { what, request, stream, consistency: 'write', values: [first, second], run };
 }
 
 /** What a stat tells of the writes that made the node what it is. */
-function placesOf({ version, czxid, mzxid }: Stat): { version: number; czxid: number; mzxid: number } {
+function statFields({ version, czxid, mzxid }: Stat): { version: number; czxid: number; mzxid: number } {
   return { version, czxid: Number(czxid), mzxid: Number(mzxid) };
 }
 
@@ -161,13 +161,13 @@ function requestOf(path: string, other: string, first: string, second: string, i
   return { kind: 'transaction', compares, then: [set, create], else: [{ kind: 'create', path, value: first }] };
 }
 
-function registerPlan(client: WorldClient, { register }: Client, lane: string): Plan {
+function registerPlan(client: WorldClient, { register }: Client, stream: string): Plan {
   const value = client.newValue();
   if (client.random.chance(0.5)) {
     return {
       what: `write ${value}`,
       request: { kind: 'registerWrite', value },
-      lane,
+      stream,
       consistency: 'write',
       values: [value],
       run: async () => {
@@ -179,7 +179,7 @@ function registerPlan(client: WorldClient, { register }: Client, lane: string): 
   return {
     what: 'read',
     request: { kind: 'registerRead' },
-    lane,
+    stream,
     consistency: 'linearizable',
     run: async () => {
       const { zxid, value: data, version } = await register.read();
@@ -194,43 +194,43 @@ function drawConsistency(client: WorldClient): Pick<CallRecord, 'consistency'> {
 
 /** How a read is asked for: a planted bug asks for less than it says. */
 function optionsOf(client: WorldClient, consistency: CallRecord['consistency']): ReadCallOptions {
-  const isWeak = client.around.settings.plantedBugs.has('reads-are-local');
+  const isWeak = client.context.settings.plantedBugs.has('reads-are-local');
   return consistency === 'local' || isWeak ? { consistency: 'local' } : {};
 }
 
-function getPlan({ client, calls, lane, path }: Arguments): Plan {
+function getPlan({ client, calls, stream, path }: Arguments): Plan {
   const { consistency } = drawConsistency(client);
   const options = optionsOf(client, consistency);
   if (client.random.chance(0.3)) {
-    const run = async (): Promise<Told> => {
+    const run = async (): Promise<CallResult> => {
       const { zxid, answers } = await calls.multiRead([{ exists: path }], options);
       const [first] = answers;
       if (first.kind !== 'exists') return { zxid };
-      const seen = first.stat === undefined ? {} : placesOf(first.stat);
+      const seen = first.stat === undefined ? {} : statFields(first.stat);
       return { zxid, seen: [statSeen(path, first.stat)], answer: { reads: [{ kind: 'exists', path, ...seen }] } };
     };
     const request = { kind: 'multiRead' };
-    return { what: `exists ${path}, ${consistency}`, request, lane, consistency, run };
+    return { what: `exists ${path}, ${consistency}`, request, stream, consistency, run };
   }
   return {
     what: `get ${path}, ${consistency}`,
     request: { kind: 'get', path },
-    lane,
+    stream,
     consistency,
     run: async () => {
       const { zxid, data, stat } = await calls.get(path, options);
       const znode = { data: textOf(data), version: stat.version };
-      return { zxid, seen: [{ kind: 'znode', path, znode }], answer: { value: znode.data, ...placesOf(stat) } };
+      return { zxid, seen: [{ kind: 'znode', path, znode }], answer: { value: znode.data, ...statFields(stat) } };
     },
   };
 }
 
-function childrenPlan({ client, calls, lane }: Arguments): Plan {
+function childrenPlan({ client, calls, stream }: Arguments): Plan {
   const { consistency } = drawConsistency(client);
   return {
     what: `children of ${QUEUE}, ${consistency}`,
     request: { kind: 'children', path: QUEUE },
-    lane,
+    stream,
     consistency,
     run: async () => {
       const page = await calls.listChildren(QUEUE, {
@@ -244,9 +244,9 @@ function childrenPlan({ client, calls, lane }: Arguments): Plan {
   };
 }
 
-function multiReadPlan({ client, calls, lane, path }: Arguments): Plan {
+function multiReadPlan({ client, calls, stream, path }: Arguments): Plan {
   const { consistency } = drawConsistency(client);
-  const run = async (): Promise<Told> => {
+  const run = async (): Promise<CallResult> => {
     const options = optionsOf(client, consistency);
     const { zxid, answers } = await calls.multiRead(
       [{ exists: path }, { get: `${path}b` }, { children: QUEUE, pageSize: 5_000 }],
@@ -256,9 +256,9 @@ function multiReadPlan({ client, calls, lane, path }: Arguments): Plan {
     const reads: object[] = [];
     const [first, second, third] = answers;
     if (first.kind === 'exists')
-      reads.push({ kind: 'exists', path, ...(first.stat === undefined ? {} : placesOf(first.stat)) });
+      reads.push({ kind: 'exists', path, ...(first.stat === undefined ? {} : statFields(first.stat)) });
     if (second.kind === 'node')
-      reads.push({ kind: 'get', path: `${path}b`, value: textOf(second.node.data), ...placesOf(second.node.stat) });
+      reads.push({ kind: 'get', path: `${path}b`, value: textOf(second.node.data), ...statFields(second.node.stat) });
     else reads.push({ kind: 'get', path: `${path}b` });
     if (first.kind === 'exists') seen.push(statSeen(path, first.stat));
     if (second.kind === 'node') {
@@ -273,7 +273,7 @@ function multiReadPlan({ client, calls, lane, path }: Arguments): Plan {
     return { zxid, seen, answer: { reads } };
   };
   const request = { kind: 'multiRead' };
-  return { what: `multi-read of ${path}, ${consistency}`, request, lane, consistency, run };
+  return { what: `multi-read of ${path}, ${consistency}`, request, stream, consistency, run };
 }
 
 function statSeen(path: string, stat: Stat | undefined): Seen {

@@ -10,8 +10,8 @@ export async function mirrorActor(client: WorldClient): Promise<void> {
     const show = (zxid: bigint): void => {
       const znodes = new Map<string, string | null>();
       for (const node of mirror.nodes()) znodes.set(node.path, textOf(node.data));
-      client.around.count('mirrored');
-      client.around.onMirror(client, path, Number(zxid), znodes);
+      client.context.count('mirrored');
+      client.context.onMirror(client, path, Number(zxid), znodes);
     };
     show(mirror.zxid);
     mirror.onChange(({ zxid }) => show(zxid));

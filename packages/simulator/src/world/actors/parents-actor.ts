@@ -13,7 +13,7 @@ const PATHS = ['/k1', '/p', '/p/a', '/p/a/x', '/p/a/y', '/p/b/x/z'];
 export async function parentsActor(client: WorldClient): Promise<void> {
   const { random } = client;
   for (let round = 0; round < ROUNDS_MAX && !client.stopping.signal.aborted; round++) {
-    await client.sleep(1 + random.below(2 * client.around.settings.thinkMs));
+    await client.sleep(1 + random.below(2 * client.context.settings.thinkMs));
     const plans = Array.from({ length: random.between(1, 3) }, () =>
       random.pick([putPlan, putPlan, createPlan, deletePlan])(client),
     );
@@ -40,7 +40,7 @@ function putPlan(client: WorldClient): Plan {
   return {
     what: `put ${path} ${value}`,
     request,
-    lane: 'client',
+    stream: 'client',
     consistency: 'write',
     values: [value],
     run: async () => {
@@ -59,7 +59,7 @@ function createPlan(client: WorldClient): Plan {
   return {
     what: `create -p ${path} ${value}`,
     request: { kind: 'transaction', then: createsOf(path, value) },
-    lane: 'client',
+    stream: 'client',
     consistency: 'write',
     values: [value],
     run: async () => {
@@ -74,7 +74,7 @@ function deletePlan(client: WorldClient): Plan {
   return {
     what: `delete -R ${path}`,
     request: { kind: 'deleteRecursive', path },
-    lane: 'client',
+    stream: 'client',
     consistency: 'write',
     run: async () => {
       const { zxid, deleted } = await client.client.deleteRecursive(path);

@@ -43,17 +43,17 @@ class SimulatedWorker implements WorkerRecord {
     this.accepts = Array.from({ length: count }, (_, partition) => partition);
     this.#client = client;
     this.#settings = settings;
-    client.around.onWorker(this);
-    client.tell(`starts ${this.name} with ${count} partitions`);
+    client.context.onWorker(this);
+    client.log(`starts ${this.name} with ${count} partitions`);
     const session = (options?: SessionOptions): Promise<Session> => this.#open(options);
     this.#finished = withPartitions({ session }, PARTITIONS_PATH, count, (owned) => this.#handle(owned), {
       signal: this.#stop.signal,
-      sessionTimeoutMs: client.around.settings.sessionTimeoutMs,
+      sessionTimeoutMs: client.context.settings.sessionTimeoutMs,
       rebalanceDelayMs: settings.rebalanceDelayMs,
       retryDelayMs: settings.retryDelayMs,
       onError: (error) => {
-        if (error === FAILURE) client.around.count('partition handler failed');
-        else if ((error as Error).name === 'TimeoutError') client.around.count('partition handler overdue');
+        if (error === FAILURE) client.context.count('partition handler failed');
+        else if ((error as Error).name === 'TimeoutError') client.context.count('partition handler overdue');
         else throw error;
       },
     });
@@ -63,14 +63,14 @@ class SimulatedWorker implements WorkerRecord {
   readonly isRunning = (): boolean => this.#client.process.isAlive && !this.#stop.signal.aborted;
 
   stop(): Promise<void> {
-    this.#client.tell(`stops ${this.name}`);
+    this.#client.log(`stops ${this.name}`);
     this.#stop.abort();
     return this.#finished;
   }
 
   async #open(options: SessionOptions | undefined): Promise<Session> {
     this.#session = await this.#client.client.session(options);
-    this.#client.noteSession(this.#session);
+    this.#client.recordSession(this.#session);
     return this.#session;
   }
 
@@ -78,9 +78,9 @@ class SimulatedWorker implements WorkerRecord {
     const [client, session] = [this.#client, this.#session!];
     const { partition, signal, token } = owned;
     let isFinished = false;
-    client.tell(`${this.name} owns partition ${partition} with 0x${token.toString(16)}`);
-    client.around.count('partition owned');
-    client.around.onHeld({
+    client.log(`${this.name} owns partition ${partition} with 0x${token.toString(16)}`);
+    client.context.count('partition owned');
+    client.context.onHeld({
       client,
       path: `${PARTITIONS_PATH}/partitions/${partition}`,
       token: Number(token),
@@ -90,7 +90,7 @@ class SimulatedWorker implements WorkerRecord {
     this.owned.add(partition);
     onAbort(signal, () => this.owned.delete(partition));
     const working = this.#work(owned, session).finally(() => (isFinished = true));
-    const isPlanted = client.around.settings.plantedBugs.has('partition-released-early');
+    const isPlanted = client.context.settings.plantedBugs.has('partition-released-early');
     return isPlanted ? Promise.race([working, untilAborted(signal)]) : working;
   }
 
@@ -106,7 +106,7 @@ class SimulatedWorker implements WorkerRecord {
       const isOver = client.isSessionOver(session);
       isAborted = owned.signal.aborted;
       if (isOver && !isAborted)
-        client.around.violate('partition-signal-aborts', `${this.name} works on ${owned.partition} without a session`);
+        client.context.violate('partition-signal-aborts', `${this.name} works on ${owned.partition} without a session`);
       if (willFail && !stopping.signal.aborted) throw FAILURE;
     }
     if (finishMs > 0) await client.sleep(random.below(finishMs));

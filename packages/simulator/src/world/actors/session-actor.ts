@@ -8,29 +8,29 @@ import { makeCall, type Plan } from './call.js';
 import { drawCall } from './calls-actor.js';
 import { watchActor } from './watch-actor.js';
 
-const FOLDER = '/e';
+const PARENT = '/e';
 const LOCK = '/locks/a';
 const SESSIONS_MAX = 6;
 const CALLS_MAX = 30;
 
 /** Opens sessions, one after the other, and does with each what sessions are for. */
 export async function sessionActor(client: WorldClient): Promise<void> {
-  const { settings } = client.around;
+  const { settings } = client.context;
   for (let opened = 0; opened < SESSIONS_MAX && !client.stopping.signal.aborted; opened++) {
     const session = await open(client);
     if (session === undefined) continue;
     await useSession(client, session);
     await session.close();
-    client.tell(`session 0x${session.id.toString(16)} is ${session.state}`);
+    client.log(`session 0x${session.id.toString(16)} is ${session.state}`);
     await client.sleep(client.random.below(2 * settings.thinkMs));
   }
 }
 
 async function open(client: WorldClient): Promise<Session | undefined> {
   try {
-    const session = await client.client.session({ timeoutMs: client.around.settings.sessionTimeoutMs });
-    client.noteSession(session);
-    client.tell(`has session 0x${session.id.toString(16)}`);
+    const session = await client.client.session({ timeoutMs: client.context.settings.sessionTimeoutMs });
+    client.recordSession(session);
+    client.log(`has session 0x${session.id.toString(16)}`);
     return session;
   } catch (error) {
     if (!isZklError(error)) throw error;
@@ -41,38 +41,38 @@ async function open(client: WorldClient): Promise<Session | undefined> {
 
 /** Until it is over, or the program ends. */
 async function useSession(client: WorldClient, session: Session): Promise<void> {
-  const { settings } = client.around;
-  const lane = `session ${session.id.toString(16)}`;
-  if (settings.watches > 1) client.background(`watch of ${lane}`, () => watchActor(client, session, lane));
-  const together = [callsOfSession(client, session, lane)];
+  const { settings } = client.context;
+  const stream = `session ${session.id.toString(16)}`;
+  if (settings.watches > 1) client.background(`watch of ${stream}`, () => watchActor(client, session, stream));
+  const together = [callsOfSession(client, session, stream)];
   if (settings.locks) together.push(lockActor(client, session));
   if (settings.elections) together.push(electionActor(client, session));
   await Promise.all(together);
 }
 
-async function callsOfSession(client: WorldClient, session: Session, lane: string): Promise<void> {
+async function callsOfSession(client: WorldClient, session: Session, stream: string): Promise<void> {
   const { random } = client;
-  const { settings } = client.around;
+  const { settings } = client.context;
   const mine: string[] = [];
   const count = random.between(5, CALLS_MAX);
   for (let made = 0; made < count && !session.signal.aborted && !client.stopping.signal.aborted; made++) {
     await client.sleep(1 + random.below(2 * settings.thinkMs));
-    if (random.chance(0.4)) await makeCall(client, ephemeralPlan(client, session, lane, mine));
-    else if (random.chance(0.3) && mine.length > 0) await makeCall(client, releasePlan(client, session, lane, mine));
-    else await makeCall(client, drawCall(client, session, lane));
+    if (random.chance(0.4)) await makeCall(client, ephemeralPlan(client, session, stream, mine));
+    else if (random.chance(0.3) && mine.length > 0) await makeCall(client, releasePlan(client, session, stream, mine));
+    else await makeCall(client, drawCall(client, session, stream));
   }
 }
 
-function ephemeralPlan(client: WorldClient, session: Session, lane: string, mine: string[]): Plan {
+function ephemeralPlan(client: WorldClient, session: Session, stream: string, mine: string[]): Plan {
   const value = client.newValue();
   return {
-    what: `create ${FOLDER}/e- ${value}, ephemeral`,
-    request: { kind: 'create', path: `${FOLDER}/e-`, value, mode: 'ephemeralSequential', session: Number(session.id) },
-    lane,
+    what: `create ${PARENT}/e- ${value}, ephemeral`,
+    request: { kind: 'create', path: `${PARENT}/e-`, value, mode: 'ephemeralSequential', session: Number(session.id) },
+    stream,
     consistency: 'write',
     values: [value],
     run: async () => {
-      const { zxid, path, stat } = await session.create(`${FOLDER}/e-`, value, { mode: 'ephemeralSequential' });
+      const { zxid, path, stat } = await session.create(`${PARENT}/e-`, value, { mode: 'ephemeralSequential' });
       if (stat.ephemeralOwner !== session.id)
         throw new Error(`${path} belongs to ${stat.ephemeralOwner}, not to ${session.id}`);
       mine.push(path);
@@ -82,7 +82,7 @@ function ephemeralPlan(client: WorldClient, session: Session, lane: string, mine
 }
 
 /** Deletes an own ephemeral, or looks whether it is there. */
-function releasePlan(client: WorldClient, session: Session, lane: string, mine: string[]): Plan {
+function releasePlan(client: WorldClient, session: Session, stream: string, mine: string[]): Plan {
   if (client.random.chance(0.5)) {
     const path = mine.shift()!;
     const run = async () => {
@@ -90,7 +90,7 @@ function releasePlan(client: WorldClient, session: Session, lane: string, mine: 
       return { zxid, effects: [{ type: 'deleted', path }] as const };
     };
     const request = { kind: 'delete', path, session: Number(session.id) };
-    return { what: `delete ${path}`, request, lane, consistency: 'write', run };
+    return { what: `delete ${path}`, request, stream, consistency: 'write', run };
   }
   const path = mine[0]!;
   const run = async () => {
@@ -99,7 +99,7 @@ function releasePlan(client: WorldClient, session: Session, lane: string, mine: 
     const answer = { value: znode.data, version: znode.version };
     return { zxid, seen: [{ kind: 'znode', path, znode }] as const, answer };
   };
-  return { what: `get ${path}`, request: { kind: 'get', path }, lane, consistency: 'linearizable', run };
+  return { what: `get ${path}`, request: { kind: 'get', path }, stream, consistency: 'linearizable', run };
 }
 
 /** Contends for the lock, holds it for a while, and gives it back. */
@@ -108,7 +108,7 @@ async function lockActor(client: WorldClient, session: Session): Promise<void> {
   const lock = new Lock(session, LOCK);
   // Both exclude each other.
   const writing = new ReadWriteLock(session, LOCK);
-  await holdAgainAndAgain(client, session, LOCK, async () => {
+  await holdRepeatedly(client, session, LOCK, async () => {
     if (client.random.chance(0.25)) await removeLock(client);
     return client.random.chance(0.7) ? lock.acquire(options) : writing.acquireWrite(options);
   });
@@ -121,8 +121,8 @@ async function lockActor(client: WorldClient, session: Session): Promise<void> {
 async function removeLock(client: WorldClient): Promise<void> {
   try {
     await client.client.deleteRecursive(LOCK);
-    client.tell(`has removed ${LOCK}`);
-    client.around.count('lock removed');
+    client.log(`has removed ${LOCK}`);
+    client.context.count('lock removed');
   } catch (error) {
     if (!isZklError(error)) throw error;
   }
@@ -131,22 +131,22 @@ async function removeLock(client: WorldClient): Promise<void> {
 /** As if a release deleted whatever has the name of the place. */
 async function releaseByName(session: Session, path: string, token: bigint): Promise<() => Promise<unknown>> {
   const { children } = await session.listChildren(path, { withStat: true });
-  const place = children.find(({ stat }) => stat?.czxid === token);
-  return async () => place && session.delete(place.path);
+  const entry = children.find(({ stat }) => stat?.czxid === token);
+  return async () => entry && session.delete(entry.path);
 }
 
 async function electionActor(client: WorldClient, session: Session): Promise<void> {
   const election = new LeaderElection(session, '/leaders/a');
-  await holdAgainAndAgain(client, session, '/leaders/a', () => election.lead({ signal: client.stopping.signal }));
+  await holdRepeatedly(client, session, '/leaders/a', () => election.lead({ signal: client.stopping.signal }));
 }
 
-async function holdAgainAndAgain(
+async function holdRepeatedly(
   client: WorldClient,
   session: Session,
   path: string,
   acquire: () => ReturnType<Lock['acquire']>,
 ): Promise<void> {
-  const { settings } = client.around;
+  const { settings } = client.context;
   const { stopping, process } = client;
   const { plantedBugs } = settings;
   // As if the holder were not told that its session is over.
@@ -155,9 +155,9 @@ async function holdAgainAndAgain(
     try {
       const holding = await acquire();
       let isReleased = false;
-      client.tell(`holds ${path} with 0x${holding.token.toString(16)}`);
-      client.around.count('held');
-      client.around.onHeld({
+      client.log(`holds ${path} with 0x${holding.token.toString(16)}`);
+      client.context.count('held');
+      client.context.onHeld({
         client,
         path,
         token: Number(plantedBugs.has('token-does-not-grow') ? session.id : holding.token),
@@ -172,10 +172,10 @@ async function holdAgainAndAgain(
       await client.sleep(1 + client.random.below(3 * settings.thinkMs));
       isReleased = true;
       await release();
-      client.tell(`has released ${path}`);
+      client.log(`has released ${path}`);
     } catch (error) {
       // The program ends, or the session did. One that an operator ended may find its place gone before it hears of that.
-      if (stopping.signal.aborted || session.signal.aborted || client.around.forced.has(Number(session.id))) return;
+      if (stopping.signal.aborted || session.signal.aborted || client.context.forced.has(Number(session.id))) return;
       if (!isZklError(error)) throw error;
     }
     await client.sleep(client.random.below(2 * settings.thinkMs));

@@ -10,7 +10,7 @@ import { callsActor, prepare, sequentialPlan } from './calls-actor.js';
 
 /** What the program of a client does, all at the same time. */
 export function startActors(client: WorldClient): void {
-  const { settings } = client.around;
+  const { settings } = client.context;
   client.act('begin', async () => {
     await prepare(client);
     for (let n = 1; n <= settings.actors; n++)
@@ -25,8 +25,8 @@ export function startActors(client: WorldClient): void {
       client.act(`worker ${n}`, () => partitionsActor(client, settings.partitions!));
     // They go on for as long as the client lives: in the end they must have caught up.
     for (let n = 1; n <= settings.watches; n++) {
-      const [calls, lane] = client.random.chance(0.3) ? [client.listener, 'listener'] : [client.client, 'client'];
-      client.background(`watch ${n}`, () => watchActor(client, calls, lane));
+      const [calls, stream] = client.random.chance(0.3) ? [client.listener, 'listener'] : [client.client, 'client'];
+      client.background(`watch ${n}`, () => watchActor(client, calls, stream));
     }
   });
 }
@@ -36,8 +36,8 @@ export function lastCalls(client: WorldClient): void {
   stopWorkers(client);
   client.act('the last calls', async () => {
     for (let made = 0; made < 10; made++) {
-      if (await makeCall(client, sequentialPlan({ client, calls: client.client, lane: 'client', path: '' }))) return;
+      if (await makeCall(client, sequentialPlan({ client, calls: client.client, stream: 'client', path: '' }))) return;
     }
-    client.around.violate('liveness', `${client.name} is not served after all faults have ended`);
+    client.context.violate('liveness', `${client.name} is not served after all faults have ended`);
   });
 }

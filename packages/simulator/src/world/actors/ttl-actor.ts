@@ -2,7 +2,7 @@ import { isZklError } from '@zkl/client-sdk';
 import { UNITS_PER_MS } from '../../shared/event-queue.js';
 import type { WorldClient } from '../client.js';
 
-const FOLDER = '/ttl';
+const PARENT = '/ttl';
 const ROUNDS_MAX = 12;
 /** How much too early a clock that runs too fast may find a time to be over, beside its rate. */
 const GRAIN_MS = 5;
@@ -13,14 +13,14 @@ const GRAIN_MS = 5;
  */
 export async function ttlActor(client: WorldClient): Promise<void> {
   const { random, stopping } = client;
-  await attempt(client, () => client.client.create(FOLDER, null, { ifAbsent: true }));
+  await attempt(client, () => client.client.create(PARENT, null, { ifAbsent: true }));
   for (let round = 0; round < ROUNDS_MAX && !stopping.signal.aborted; round++) {
-    await watchOne(client, `${FOLDER}/${client.newValue()}`, random.pick([500, 2_000, 600_000]));
+    await watchOne(client, `${PARENT}/${client.newValue()}`, random.pick([500, 2_000, 600_000]));
   }
 }
 
 async function watchOne(client: WorldClient, path: string, ttlMs: number): Promise<void> {
-  const { random, stopping, around } = client;
+  const { random, stopping, context } = client;
   const madeAt = client.now;
   const made = await attempt(client, () => client.client.create(path, null, { mode: 'ttl', ttlMs }));
   if (made === undefined) return;
@@ -29,9 +29,9 @@ async function watchOne(client: WorldClient, path: string, ttlMs: number): Promi
     const seen = await attempt(client, async () => ({ stat: await client.client.exists(path) }));
     if (seen === undefined || seen.stat !== undefined) continue;
     const livedMs = (client.now - madeAt) / UNITS_PER_MS;
-    around.count('time to live over');
-    if (livedMs < ttlMs * (1 - 2 * around.settings.skew) - GRAIN_MS) {
-      around.violate('ttl-is-lived', `${path} was to live ${ttlMs} ms, and was gone after ${livedMs}`);
+    context.count('time to live over');
+    if (livedMs < ttlMs * (1 - 2 * context.settings.skew) - GRAIN_MS) {
+      context.violate('ttl-is-lived', `${path} was to live ${ttlMs} ms, and was gone after ${livedMs}`);
     }
     return;
   }

@@ -13,14 +13,14 @@ import type { WatchRecord } from '../records.js';
 const WATCH_BYTES_ENOUGH = 1 << 20;
 
 /** Watches something, again and again: from now on, or from where it was; until the program is gone. */
-export async function watchActor(client: WorldClient, calls: Calls, lane: string): Promise<void> {
+export async function watchActor(client: WorldClient, calls: Calls, stream: string): Promise<void> {
   const { random } = client;
   const path = random.pick(['/', '/', '/k1', '/q', '/e', '/k1b']);
   const scope = random.pick(['subtree', 'subtree', 'children', 'node'] as const);
   const types = random.pick([[], [], ['deleted'], ['created', 'set']] as const);
   let from: bigint | undefined;
-  for (let part = 1; ; part++) {
-    const isLast = part > 3 || client.stopping.signal.aborted;
+  for (let round = 1; ; round++) {
+    const isLast = round > 3 || client.stopping.signal.aborted;
     const withSnapshot = random.chance(0.2);
     const options: WatchOptions = {
       scope,
@@ -34,11 +34,11 @@ export async function watchActor(client: WorldClient, calls: Calls, lane: string
     };
     const spec = { client, path, scope, types, withSnapshot };
     // What does not fit into its buffer a client hears of later, whatever else it sees.
-    const waits = client.around.settings.bounds.client.watchBytesMax < WATCH_BYTES_ENOUGH;
-    const record = newRecord(spec, waits || options.bufferMax === 2 ? `${lane}, slow` : lane);
+    const waits = client.context.settings.bounds.client.watchBytesMax < WATCH_BYTES_ENOUGH;
+    const record = newRecord(spec, waits || options.bufferMax === 2 ? `${stream}, slow` : stream);
     // Another one that wants the same: the two become one on the stream.
     const listening = new AbortController();
-    const beside = newRecord(spec, waits ? `${lane}, slow` : lane);
+    const beside = newRecord(spec, waits ? `${stream}, slow` : stream);
     const listener = { ...options, bufferMax: 10_000, signal: listening.signal };
     client.background(`${beside.name}, beside ${record.name}`, () => listen(client, calls, beside, listener));
     try {
@@ -56,13 +56,13 @@ export async function watchActor(client: WorldClient, calls: Calls, lane: string
 
 function newRecord(
   spec: Pick<WatchRecord, 'path' | 'scope' | 'types' | 'withSnapshot'> & { readonly client: WorldClient },
-  lane: string,
+  stream: string,
 ): WatchRecord {
   const { client } = spec;
   const name = `watch ${client.nextNumber('watches')}`;
-  const record: WatchRecord = { ...spec, name, lane, told: undefined, isOver: false };
+  const record: WatchRecord = { ...spec, name, stream, deliveredZxid: undefined, isOver: false };
   client.watches.push(record);
-  client.around.onWatch(record);
+  client.context.onWatch(record);
   return record;
 }
 
@@ -70,7 +70,7 @@ function newRecord(
 function endsWatches(client: WorldClient, { name }: WatchRecord, error: unknown): boolean {
   if (!isZklError(error)) return false;
   if (hasEndedSession(error)) return true;
-  client.tell(`${name} ends: ${error.message}`);
+  client.log(`${name} ends: ${error.message}`);
   // Nobody watched in time: it is begun anew.
   return error.retryable;
 }
@@ -129,30 +129,30 @@ async function follow(
 
 /** A watch that stands, unless it begins with a snapshot. */
 async function begin(client: WorldClient, calls: Calls, record: WatchRecord, options: WatchOptions): Promise<Watch> {
-  const { around } = client;
+  const { context } = client;
   const watch = calls.watch(record.path, options);
-  if (record.withSnapshot) around.history.onWatch(record, 0, client.now);
+  if (record.withSnapshot) context.history.onWatch(record, 0, client.now);
   else {
     const at = await watch.ready();
-    record.told = Number(options.from ?? at);
-    around.history.onWatch(record, record.told, client.now);
-    client.tell(
-      `${record.name} (${record.scope} ${record.path}) stands at 0x${at.toString(16)}, from 0x${record.told.toString(16)}`,
+    record.deliveredZxid = Number(options.from ?? at);
+    context.history.onWatch(record, record.deliveredZxid, client.now);
+    client.log(
+      `${record.name} (${record.scope} ${record.path}) stands at 0x${at.toString(16)}, from 0x${record.deliveredZxid.toString(16)}`,
     );
   }
   return watch;
 }
 
 function onStep(client: WorldClient, record: WatchRecord, step: WatchStep): void {
-  const { around } = client;
-  if (around.trace.isPrinted) {
-    const words =
+  const { context } = client;
+  if (context.trace.isPrinted) {
+    const description =
       step.kind === 'events' ? step.events.map(({ type, path }) => `${type} ${path}`).join(', ') : step.kind;
-    client.tell(`${record.name}: ${words} at 0x${step.zxid.toString(16)}`);
+    client.log(`${record.name}: ${description} at 0x${step.zxid.toString(16)}`);
   }
-  around.trace.add(10, client.party, Number(step.zxid));
-  around.count(`watch ${step.kind}`);
-  around.onStep(record, step);
-  around.history.onStep(record, step, client.now);
-  record.told = Number(step.zxid);
+  context.trace.add(10, client.party, Number(step.zxid));
+  context.count(`watch ${step.kind}`);
+  context.onStep(record, step);
+  context.history.onStep(record, step, client.now);
+  record.deliveredZxid = Number(step.zxid);
 }

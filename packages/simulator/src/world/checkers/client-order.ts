@@ -6,14 +6,14 @@ import type { CallRecord } from '../records.js';
  * calls. And no client goes back in time, whatever it reads. (A read that was not awaited may see more than was written before it.)
  */
 export function clientOrder(world: WorldView): WorldChecker {
-  const lanes = new Map<string, CallRecord[]>();
+  const streams = new Map<string, CallRecord[]>();
   return {
     onCall: (call) => {
       if (call.outcome !== 'done') return;
       const { client } = call;
-      const key = `${client.name} ${call.lane}`;
-      let calls = lanes.get(key);
-      if (calls === undefined) lanes.set(key, (calls = []));
+      const key = `${client.name} ${call.stream}`;
+      let calls = streams.get(key);
+      if (calls === undefined) streams.set(key, (calls = []));
       for (let at = calls.length - 1; at >= Math.max(0, calls.length - 20); at--) {
         const other = calls[at]!;
         // Calls that are requests of their own have no order but that of who waits for whom.

@@ -11,7 +11,7 @@ export function equalReplicas(world: WorldView): WorldChecker {
   const compare = (server: WorldServer, state: ZnodeStateMachine): void => {
     const expected = world.committed.digestAt(state.appliedZxid);
     const differs = state.appliedZxid.counter > 0 && expected !== state.digest;
-    const isExpected = server.isParting || server.differs;
+    const isExpected = server.isDiverging || server.differs;
     server.differs = differs && isExpected;
     if (!differs || isExpected) return;
     const at = formatZxid(state.appliedZxid);

@@ -14,8 +14,8 @@ export function watchesAreSlices(world: WorldView): WorldChecker {
 
   const reset = (watch: WatchRecord, event: ResetEvent): void => {
     const zxid = Number(event.zxid);
-    if (watch.told !== undefined && zxid < watch.told)
-      fail(watch, `a reset at ${showZxid(zxid)} after ${showZxid(watch.told)} was told`);
+    if (watch.deliveredZxid !== undefined && zxid < watch.deliveredZxid)
+      fail(watch, `a reset at ${showZxid(zxid)} after ${showZxid(watch.deliveredZxid)} was told`);
     const expected = committed.allAt(watch, zxid);
     for (const { path, stat, data } of event.nodes) {
       const znode = expected.get(path);
@@ -33,17 +33,22 @@ export function watchesAreSlices(world: WorldView): WorldChecker {
       if (step.kind === 'reset') return reset(watch, step.reset);
       if (zxid > committed.last)
         return fail(watch, `told of ${showZxid(zxid)}, and the history ends at ${showZxid(committed.last)}`);
-      if (watch.told === undefined) return fail(watch, 'told something before it stood');
-      if (zxid < watch.told || (step.kind === 'events' && zxid === watch.told))
-        return fail(watch, `told of ${showZxid(zxid)} after ${showZxid(watch.told)}`);
-      const expected = committed.between(watch, watch.told, zxid);
-      const told = step.kind === 'events' ? step.events : [];
-      const missing = expected.length - told.length;
+      if (watch.deliveredZxid === undefined) return fail(watch, 'told something before it stood');
+      if (zxid < watch.deliveredZxid || (step.kind === 'events' && zxid === watch.deliveredZxid))
+        return fail(watch, `told of ${showZxid(zxid)} after ${showZxid(watch.deliveredZxid)}`);
+      const expected = committed.between(watch, watch.deliveredZxid, zxid);
+      const deliveredZxid = step.kind === 'events' ? step.events : [];
+      const missing = expected.length - deliveredZxid.length;
       if (missing !== 0) {
-        const words = expected.map((change) => `${change.type} ${change.path} at ${showZxid(change.zxid)}`).join(', ');
-        return fail(watch, `${told.length} events up to ${showZxid(zxid)}, where there were: ${words || 'none'}`);
+        const description = expected
+          .map((change) => `${change.type} ${change.path} at ${showZxid(change.zxid)}`)
+          .join(', ');
+        return fail(
+          watch,
+          `${deliveredZxid.length} events up to ${showZxid(zxid)}, where there were: ${description || 'none'}`,
+        );
       }
-      told.forEach((event, index) => {
+      deliveredZxid.forEach((event, index) => {
         const why = differenceOf(event, expected[index]!);
         if (why !== undefined) fail(watch, `at ${showZxid(zxid)}, event ${index}: ${why}`);
       });
@@ -51,8 +56,8 @@ export function watchesAreSlices(world: WorldView): WorldChecker {
     },
     onHealed: (watches) => {
       for (const watch of watches) {
-        if (watch.isOver || watch.told === undefined) continue;
-        const missing = committed.between(watch, watch.told, committed.last);
+        if (watch.isOver || watch.deliveredZxid === undefined) continue;
+        const missing = committed.between(watch, watch.deliveredZxid, committed.last);
         if (missing.length > 0) fail(watch, `${missing.length} changes were never told`);
       }
     },

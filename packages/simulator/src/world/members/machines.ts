@@ -2,7 +2,7 @@ import { UNITS_PER_MS } from '../../shared/event-queue.js';
 import type { WorldServer } from '../server.js';
 import { addressOf } from '../shared-options.js';
 import type { Placement } from './placement.js';
-import type { MemberSurroundings } from './surroundings.js';
+import type { MemberContext } from './context.js';
 
 /** A leader appends a new voter set at most one election timeout after its trial block. */
 const TRIAL_ELECTIONS = 2;
@@ -14,27 +14,27 @@ const TRIAL_ELECTIONS = 2;
 export class Machines {
   /** The machines whose servers are meant to be members. */
   readonly wanted = new Set<WorldServer>();
-  readonly #around: MemberSurroundings;
+  readonly #context: MemberContext;
   /** For how much longer a leader may append a voter set that is in no log yet, in units. */
   #trialUnits = 0;
 
-  constructor(around: MemberSurroundings) {
-    this.#around = around;
-    for (const server of around.servers) {
-      server.isAbsent = server.id > around.settings.servers;
+  constructor(context: MemberContext) {
+    this.#context = context;
+    for (const server of context.servers) {
+      server.isAbsent = server.id > context.settings.servers;
       server.placement = this.#configured(server);
-      if (server.isAbsent) server.harmedInRun = 0;
+      if (server.isAbsent) server.damagedInRun = 0;
       else this.wanted.add(server);
     }
   }
 
   get present(): WorldServer[] {
-    return this.#around.servers.filter(({ isAbsent }) => !isAbsent);
+    return this.#context.servers.filter(({ isAbsent }) => !isAbsent);
   }
 
   /** The machines without a server whose address would not give a new server the id of another. */
   get free(): WorldServer[] {
-    const { servers, lists } = this.#around;
+    const { servers, lists } = this.#context;
     const listed = lists.possible.flatMap(({ members }) => members);
     return servers.filter((server) => {
       const ids = listed.filter(({ address }) => address === addressOf(server.id)).map(({ id }) => id);
@@ -43,12 +43,12 @@ export class Machines {
   }
 
   onTrial(): void {
-    this.#trialUnits = TRIAL_ELECTIONS * this.#around.settings.electionTimeoutMs * UNITS_PER_MS;
+    this.#trialUnits = TRIAL_ELECTIONS * this.#context.settings.electionTimeoutMs * UNITS_PER_MS;
   }
 
   onListStored(): void {
     this.#trialUnits = 0;
-    for (const server of this.#around.servers) server.placement = { ...server.placement!, isExisting: true };
+    for (const server of this.#context.servers) server.placement = { ...server.placement!, isExisting: true };
   }
 
   /** The time of a paused leader's trial does not run out. */
@@ -58,12 +58,12 @@ export class Machines {
 
   /** Whether the cluster survives the permanent loss of this server's data. */
   canLose(victim: WorldServer): boolean {
-    return this.#trialUnits <= 0 && this.#around.lists.hasQuorumWithout(victim);
+    return this.#trialUnits <= 0 && this.#context.lists.hasQuorumWithout(victim);
   }
 
   /** Whether the server may disappear from its address permanently. */
   canTakeAway(victim: WorldServer): boolean {
-    const { clients, lists } = this.#around;
+    const { clients, lists } = this.#context;
     const staying = this.present.filter((server) => server !== victim && lists.entryOf(server) !== undefined);
     const addresses = staying.map(({ id }) => addressOf(id));
     return this.canLose(victim) && clients.every((client) => client.knowsAnyOf(addresses));
@@ -71,7 +71,7 @@ export class Machines {
 
   /** Starts a server with the data that the machine has, if any. */
   add(server: WorldServer, isObserver: boolean): void {
-    this.#around.count(server.storedId === undefined ? 'started empty' : 'returned with data');
+    this.#context.count(server.storedId === undefined ? 'started empty' : 'returned with data');
     this.wanted.add(server);
     server.isAbsent = false;
     server.placement = { ...server.placement!, isObserver };
@@ -79,16 +79,16 @@ export class Machines {
   }
 
   takeAway(server: WorldServer): void {
-    server.tell('is taken away');
+    server.log('is taken away');
     this.wanted.delete(server);
     server.losePower();
     server.isAbsent = true;
-    if (this.#around.random.chance(0.5)) this.loseDisk(server);
+    if (this.#context.random.chance(0.5)) this.loseDisk(server);
   }
 
   /** Starts the server of `from`, with its data, at the address of `to`. */
   move(from: WorldServer, to: WorldServer): void {
-    from.tell(`moves to machine ${to.id}`);
+    from.log(`moves to machine ${to.id}`);
     from.losePower();
     to.loseDisk();
     to.disk.replace(from.disk.device);
@@ -105,7 +105,7 @@ export class Machines {
 
   /** The next server on this machine starts empty: with its old options, or with only `join`. */
   loseDisk(server: WorldServer): void {
-    const { random, mayChange, isScaled } = this.#around;
+    const { random, mayChange, isScaled } = this.#context;
     const placement = server.placement!;
     server.loseDisk();
     const hasMoved = placement.initialId !== undefined && placement.initialId !== server.id;
@@ -120,7 +120,7 @@ export class Machines {
   }
 
   #configured(server: WorldServer): Placement {
-    const { settings, members, isScaled } = this.#around;
+    const { settings, members, isScaled } = this.#context;
     const initialId = server.id <= settings.servers ? server.id : undefined;
     if (initialId === undefined && !isScaled) return this.#joining(server);
     return { initialId, isObserver: false, isExisting: members.isRestored, join: undefined };
@@ -132,7 +132,7 @@ export class Machines {
 
   /** Most of these addresses have no server, or a removed one. */
   #addressesFor(server: WorldServer): string[] {
-    const { servers, random } = this.#around;
+    const { servers, random } = this.#context;
     return random.shuffled(servers.filter((other) => other !== server)).map(({ id }) => addressOf(id));
   }
 }

@@ -6,9 +6,9 @@ import { Machines } from './machines.js';
 import { describeList } from './member-lists.js';
 import { Requests } from './requests.js';
 import type { MemberAction } from './settings.js';
-import type { MemberSurroundings } from './surroundings.js';
+import type { MemberContext } from './context.js';
 
-const LOOK_EVERY = 50 * UNITS_PER_MS;
+const POLL_UNITS = 50 * UNITS_PER_MS;
 
 /**
  * Models an operator who decides which machines should run members, and then does only what the
@@ -17,19 +17,19 @@ const LOOK_EVERY = 50 * UNITS_PER_MS;
  */
 export class Operator {
   readonly machines: Machines;
-  readonly #around: MemberSurroundings;
+  readonly #context: MemberContext;
   readonly #requests: Requests;
   #isEnding = false;
 
-  constructor(around: MemberSurroundings) {
-    this.#around = around;
-    this.machines = new Machines(around);
-    this.#requests = new Requests(around);
+  constructor(context: MemberContext) {
+    this.#context = context;
+    this.machines = new Machines(context);
+    this.#requests = new Requests(context);
   }
 
   start(): void {
     this.#actLater();
-    this.#lookLater();
+    this.#pollLater();
   }
 
   /** Makes no more decisions, but completes those that were made. */
@@ -39,7 +39,7 @@ export class Operator {
 
   /** Whether exactly the wanted servers are members, with as many votes as they can have. */
   get hasConverged(): boolean {
-    const { lists } = this.#around;
+    const { lists } = this.#context;
     const { voters, members } = lists.committed;
     const { wanted } = this.machines;
     const isListed = (server: WorldServer): boolean =>
@@ -49,13 +49,13 @@ export class Operator {
   }
 
   /** Whether the members have converged, and no other server runs. */
-  get isCalm(): boolean {
+  get isStable(): boolean {
     return this.hasConverged && this.machines.present.length === this.machines.wanted.size;
   }
 
   describe(): string {
     const wanted = [...this.machines.wanted].map(({ id, storedId }) => `${storedId ?? 'new'}=${addressOf(id)}`);
-    return `${describeList(this.#around.lists.committed)}; wanted: ${wanted.join(', ')}`;
+    return `${describeList(this.#context.lists.committed)}; wanted: ${wanted.join(', ')}`;
   }
 
   /** Stops the removed servers, whether or not clients know others. */
@@ -64,14 +64,14 @@ export class Operator {
   }
 
   onCommitted(list: MemberList): void {
-    for (const { run, storedId } of this.#around.servers) {
+    for (const { run, storedId } of this.#context.servers) {
       if (run !== undefined && !list.members.some(({ id }) => id === storedId) && run.wasListed) run.hasLeft = true;
     }
-    this.#noteListed();
+    this.#markListed();
   }
 
-  #noteListed(): void {
-    const { servers, lists } = this.#around;
+  #markListed(): void {
+    const { servers, lists } = this.#context;
     for (const { run, storedId } of servers) {
       if (run !== undefined && lists.committed.members.some(({ id }) => id === storedId)) run.wasListed = true;
     }
@@ -83,7 +83,7 @@ export class Operator {
 
   /** Whether the leader must still give a vote to a wanted server, without being asked. */
   get #isPromotionDue(): boolean {
-    const { lists } = this.#around;
+    const { lists } = this.#context;
     const voters = lists.committed.voters.at(-1)!;
     const running = this.machines.present.flatMap((server) => lists.entryOf(server) ?? []);
     const ready = running.filter(({ wantsVote }) => wantsVote).map(({ id }) => id);
@@ -92,18 +92,18 @@ export class Operator {
   }
 
   #actLater(): void {
-    const { random, members } = this.#around;
-    this.#around.after(1 + random.below(2 * members.changeEvery), () => {
+    const { random, members } = this.#context;
+    this.#context.after(1 + random.below(2 * members.changeEvery), () => {
       if (this.#isEnding) return;
       const action = random.pick(members.actions);
-      if (!this.#around.isHeld() && this.#act(action)) this.#around.count(`operator: ${action}`);
+      if (!this.#context.isHeld() && this.#act(action)) this.#context.count(`operator: ${action}`);
       this.#actLater();
     });
   }
 
   /** Returns false if the action is not possible at the moment. */
   #act(action: MemberAction): boolean {
-    const { random, members, lists, mayChange } = this.#around;
+    const { random, members, lists, mayChange } = this.#context;
     const { machines } = this;
     const wanted = [...machines.wanted];
     const leader = wanted.find(({ isLeading }) => isLeading);
@@ -123,7 +123,7 @@ export class Operator {
     if (!mayChange()) return false;
     switch (action) {
       case 'scale':
-        return this.#scale(random.between(1, this.#around.servers.length));
+        return this.#scale(random.between(1, this.#context.servers.length));
       case 'transfer':
         this.#requests.transfer(random.pick([undefined, ...lists.committed.voters[0]!]));
         return true;
@@ -153,14 +153,14 @@ export class Operator {
     const { wanted } = this.machines;
     if ([...wanted].every((server) => servers.includes(server) || server.placement!.isObserver)) return false;
     for (const server of servers) {
-      server.tell('is to be removed');
+      server.log('is to be removed');
       wanted.delete(server);
     }
     return true;
   }
 
   #scale(replicas: number): boolean {
-    const { servers, trace } = this.#around;
+    const { servers, trace } = this.#context;
     const { machines } = this;
     trace.line(0, `scaled to ${replicas}`);
     for (const server of servers) {
@@ -171,20 +171,20 @@ export class Operator {
     return true;
   }
 
-  #lookLater(): void {
-    this.#around.after(LOOK_EVERY, () => {
-      this.machines.passTime(LOOK_EVERY);
+  #pollLater(): void {
+    this.#context.after(POLL_UNITS, () => {
+      this.machines.passTime(POLL_UNITS);
       for (const server of this.machines.present) server.checkHealth();
-      this.#noteListed();
-      if (!this.#around.isHeld()) this.#reconcile();
-      this.#lookLater();
+      this.#markListed();
+      if (!this.#context.isHeld()) this.#reconcile();
+      this.#pollLater();
     });
   }
 
   #reconcile(): void {
-    const { random, members, lists, mayChange } = this.#around;
+    const { random, members, lists, mayChange } = this.#context;
     const { machines } = this;
-    const isDue = (): boolean => this.#isEnding || random.chance(LOOK_EVERY / members.cleanUpAfter);
+    const isDue = (): boolean => this.#isEnding || random.chance(POLL_UNITS / members.cleanUpAfter);
     const surplus = lists.committed.members.filter((member) => !this.#isWanted(member));
     const isRunning = ({ id }: Member): boolean => machines.present.some(({ storedId }) => storedId === id);
     // In the end, the cluster must replace lost voters by itself before they are removed.
@@ -208,7 +208,7 @@ export class Operator {
 
   /** Restarts a wanted server that cannot become a member as it runs. */
   #bringBack(server: WorldServer): void {
-    const { settings, lists, isScaled } = this.#around;
+    const { settings, lists, isScaled } = this.#context;
     // An initial member connects only to the ids that its options expect at the initial addresses.
     const isContact = (other: WorldServer): boolean =>
       other !== server && other.id <= settings.servers && lists.entryOf(other)?.id === other.id;

@@ -2,15 +2,15 @@ import { isZklError, type Client } from '@zkl/client-sdk';
 import type { ServerId } from '@zkl/consensus';
 import type { WorldServer } from '../server.js';
 import { describeList } from './member-lists.js';
-import type { MemberSurroundings } from './surroundings.js';
+import type { MemberContext } from './context.js';
 
 /** Makes the operator's calls, one at a time, and checks what their results promise. */
 export class Requests {
-  readonly #around: MemberSurroundings;
+  readonly #context: MemberContext;
   #isCalling = false;
 
-  constructor(around: MemberSurroundings) {
-    this.#around = around;
+  constructor(context: MemberContext) {
+    this.#context = context;
   }
 
   get isIdle(): boolean {
@@ -29,7 +29,7 @@ export class Requests {
     this.#call(`lead ${to ?? 'any'}`, 'transfer', async ({ cluster }) => {
       const leader = await cluster.transferLeadership(to);
       if (leader !== (to ?? leader))
-        this.#around.violate('member-requests-hold', `leadership went to server ${leader} instead of ${to}`);
+        this.#context.violate('member-requests-hold', `leadership went to server ${leader} instead of ${to}`);
     });
   }
 
@@ -41,42 +41,42 @@ export class Requests {
     run!.process.soon(() => {
       server.leave().then(
         () => {
-          this.#around.count('leave done');
+          this.#context.count('leave done');
           check();
         },
-        () => this.#around.count('leave failed'),
+        () => this.#context.count('leave failed'),
       );
     });
   }
 
   /** A removal that is confirmed must be in a committed list with a single voter set. */
   #removalCheck(ids: readonly ServerId[]): () => void {
-    const { lists } = this.#around;
+    const { lists } = this.#context;
     const since = lists.history.length - 1;
     return () => {
       const finals = lists.history.slice(since).filter(({ voters }) => voters.length === 1);
       if (finals.some(({ members }) => members.every(({ id }) => !ids.includes(id)))) return;
-      const words = `the removal of ${ids.join(' ')} is confirmed with ${describeList(lists.committed)}`;
-      this.#around.violate('member-requests-hold', words);
+      const description = `the removal of ${ids.join(' ')} is confirmed with ${describeList(lists.committed)}`;
+      this.#context.violate('member-requests-hold', description);
     };
   }
 
   #call(what: string, kind: string, work: (client: Client) => Promise<void>): void {
     if (this.#isCalling) return;
     this.#isCalling = true;
-    const client = this.#around.makeClient();
-    client.tell(`asks: ${what}`);
+    const client = this.#context.makeClient();
+    client.log(`asks: ${what}`);
     const call = async (): Promise<void> => {
       let outcome = 'done';
       try {
         await work(client.client);
       } catch (error) {
         if (!isZklError(error)) throw error;
-        client.tell(`${what} fails: ${error.message}`);
+        client.log(`${what} fails: ${error.message}`);
         outcome = error.code;
       }
-      this.#around.count(`${kind} ${outcome}`);
-      this.#around.after(0, () => {
+      this.#context.count(`${kind} ${outcome}`);
+      this.#context.after(0, () => {
         client.kill();
         this.#isCalling = false;
       });

@@ -29,8 +29,8 @@ interface ChangedSettings {
   readonly servers: number;
   readonly members: WorldMemberSettings;
   readonly bounds: WorldBounds;
-  readonly slips: readonly ('oldCopy' | 'partedState')[];
-  readonly slipEvery: number;
+  readonly operatorErrors: readonly ('oldCopy' | 'divergedState')[];
+  readonly operatorErrorEvery: number;
   readonly upgrades: boolean;
   readonly levels: boolean;
   readonly upgradeDelayMs: number;
@@ -93,8 +93,8 @@ export function drawWorldMembers(
       isRestored: random.chance(0.2),
     },
     bounds: { ...bounds, server: { ...bounds.server, peers } },
-    slips: random.pick([[], [], [], ['oldCopy'], ['oldCopy'], ['partedState']] as const),
-    slipEvery: UNITS_PER_TICK * random.pick([2, 6]),
+    operatorErrors: random.pick([[], [], [], ['oldCopy'], ['oldCopy'], ['divergedState']] as const),
+    operatorErrorEvery: UNITS_PER_TICK * random.pick([2, 6]),
     upgrades: false,
     levels: true,
     upgradeDelayMs: random.pick([0, 200]),

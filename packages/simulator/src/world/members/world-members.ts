@@ -1,14 +1,16 @@
 import type { Block, LogWrite, MemberList } from '@zkl/consensus';
+import { ZnodeStateMachine } from '@zkl/state-machine';
 import { LEVEL_OF_MEMBERS } from '@zkl/wire';
 import type { CommittedLog } from '../../shared/committed-log.js';
 import { Random } from '../../shared/random.js';
+import { restoredDisk, snapshotOf } from '../restored-disk.js';
 import type { WorldServer } from '../server.js';
+import type { WorldSettings } from '../settings.js';
 import { describeList, MemberLists } from './member-lists.js';
 import { Operator } from './operator.js';
-import { restoreBackup } from './restore-backup.js';
-import type { MemberSurroundings } from './surroundings.js';
+import type { MemberContext } from './context.js';
 
-type Given = Omit<MemberSurroundings, 'random' | 'lists' | 'mayChange' | 'isScaled'> & {
+type Given = Omit<MemberContext, 'random' | 'lists' | 'mayChange' | 'isScaled'> & {
   readonly committed: CommittedLog;
   /** Cuts the power of a server, and starts it again later. */
   interrupt(server: WorldServer): void;
@@ -46,7 +48,7 @@ export class WorldMembers {
     const { settings, members, servers, committed } = this.#given;
     if (!members.isRestored) return;
     const origin = servers[this.#random.below(settings.servers)]!;
-    for (const server of servers) if (server !== origin) server.harmedInRun = 0;
+    for (const server of servers) if (server !== origin) server.damagedInRun = 0;
     this.#restored = await restoreBackup(origin, settings, committed, this.#random);
     if (this.#restored !== undefined) this.lists.history.push(this.#restored);
     this.#given.count('restore');
@@ -86,4 +88,23 @@ export class WorldMembers {
     count('voters changed');
     if (voters[0]!.some((id) => !voters[1]!.includes(id) && !removed.includes(id))) count('voter replaced');
   }
+}
+
+/**
+ * Restores a backup of an empty tree on `origin`, and starts the committed log from it. Resolves
+ * with the member list that the restore wrote, which a single server does not have.
+ */
+async function restoreBackup(
+  origin: WorldServer,
+  settings: WorldSettings,
+  committed: CommittedLog,
+  random: Random,
+): Promise<MemberList | undefined> {
+  const state = new ZnodeStateMachine({});
+  const epoch = random.between(2, 1_000);
+  const { disk, memberList } = await restoredDisk({ serverId: origin.id, state, epoch, settings, random });
+  origin.disk.replace(disk);
+  origin.storedId = origin.id;
+  await committed.restore(snapshotOf({ chunks: state.snapshot() }));
+  return memberList;
 }

@@ -9,7 +9,7 @@ import { addWatch, create, drawOperation, drawRead, getData, GROUP, ROOT, SYNC, 
 import type { Operation } from './records.js';
 import { ZooKeeperSession } from './session.js';
 import type { ZooKeeperSettings } from './settings.js';
-import type { ClientProcess, ZooKeeperSurroundings } from './surroundings.js';
+import type { ClientProcess, ZooKeeperContext } from './context.js';
 
 /** One process of a program that uses ZooKeeper's protocol, with one session at a time. */
 export class ZooKeeperClient implements ClientProcess {
@@ -18,7 +18,7 @@ export class ZooKeeperClient implements ClientProcess {
   readonly party: Party;
   readonly process: VirtualProcess;
   readonly node: NetworkNode;
-  readonly around: ZooKeeperSurroundings;
+  readonly context: ZooKeeperContext;
   readonly settings: ZooKeeperSettings;
   readonly random: Random;
   readonly isUnary = false;
@@ -29,12 +29,12 @@ export class ZooKeeperClient implements ClientProcess {
   #values = 0;
 
   /** @param slot - The slots of ZooKeeper clients follow those of native clients. */
-  constructor(slot: number, incarnation: number, around: ZooKeeperSurroundings) {
-    const { settings, machine, network } = around;
+  constructor(slot: number, incarnation: number, context: ZooKeeperContext) {
+    const { settings, machine, network } = context;
     this.user = userOf(slot - settings.clients);
     this.name = `${this.user}.${incarnation}`;
     this.party = CLIENTS_FROM + slot;
-    this.around = around;
+    this.context = context;
     this.settings = settings.zookeeper!;
     this.random = new Random(settings.seed, 30_000 + 100 * incarnation + slot);
     const rate = 1 + settings.skew * (2 * this.random.fraction() - 1);
@@ -51,7 +51,7 @@ export class ZooKeeperClient implements ClientProcess {
   }
 
   start(): void {
-    this.tell('starts');
+    this.log('starts');
     this.#act('sessions', async () => {
       while (!this.isStopping) await this.#useSession((this.#session = new ZooKeeperSession(this)));
     });
@@ -68,7 +68,7 @@ export class ZooKeeperClient implements ClientProcess {
 
   /** After everything has settled, a new session must be able to write. */
   lastCalls(): void {
-    if (this.around.committed.level < LEVEL_OF_ZOOKEEPER) return;
+    if (this.context.committed.level < LEVEL_OF_ZOOKEEPER) return;
     this.#act('the last calls', async () => {
       for (let isServed = false; !isServed;) {
         const session = new ZooKeeperSession(this);
@@ -79,9 +79,9 @@ export class ZooKeeperClient implements ClientProcess {
   }
 
   kill(): void {
-    this.tell('dies');
+    this.log('dies');
     this.process.kill();
-    this.around.network.abandonAll(this.party);
+    this.context.network.abandonAll(this.party);
   }
 
   newValue(): string {
@@ -92,8 +92,8 @@ export class ZooKeeperClient implements ClientProcess {
     return new Promise((resolve) => setTimeout(resolve, ms));
   }
 
-  tell(text: string): void {
-    this.around.trace.line(0, `${this.name} ${text}`);
+  log(text: string): void {
+    this.context.trace.line(0, `${this.name} ${text}`);
   }
 
   #act(name: string, work: () => Promise<void>): void {
@@ -107,16 +107,16 @@ export class ZooKeeperClient implements ClientProcess {
     // It has seen no zxid yet, so the next server may not even know the session.
     if ((await session.connected()) && random.chance(settings.moveRate)) session.move();
     for (const path of [ROOT, GROUP, LOCK]) {
-      if (this.around.committed.at(path, Infinity) === undefined)
+      if (this.context.committed.at(path, Infinity) === undefined)
         await this.#complete(session, () => create(path, this.newValue()));
     }
     if (random.chance(0.6) && (await session.connected()))
       void session.send(addWatch(random.pick([ROOT, ROOT, GROUP]), random.pick(['persistent', 'recursive'] as const)));
     let batchesLeft = random.between(1, 2 * settings.batchesPerSession);
-    const goesOn = (): boolean => batchesLeft > 0 && !this.isStopping;
+    const shouldContinue = (): boolean => batchesLeft > 0 && !this.isStopping;
     const isReadOnly = random.chance(settings.readOnlyRate);
-    const locking = settings.locks && !isReadOnly ? lockActor(this, session, goesOn) : undefined;
-    for (; goesOn() && (await session.connected()); batchesLeft--) await this.#sendBatch(session, isReadOnly);
+    const locking = settings.locks && !isReadOnly ? lockActor(this, session, shouldContinue) : undefined;
+    for (; shouldContinue() && (await session.connected()); batchesLeft--) await this.#sendBatch(session, isReadOnly);
     session.wake();
     await locking;
     // The response to this read must come after all events that are still due.

@@ -2,7 +2,7 @@ import { CONNECTION_LOSS, CREATE_FLAGS, ERROR } from '@zkl/zookeeper/testing';
 import { keyOf } from '../../shared/zxid-key.js';
 import { create, getChildren, getData, remove, ROOT } from './operations.js';
 import type { ZooKeeperSession } from './session.js';
-import type { ClientProcess } from './surroundings.js';
+import type { ClientProcess } from './context.js';
 
 export const LOCK = `${ROOT}/lock`;
 const SEQUENCE_DIGITS = 10;
@@ -11,10 +11,10 @@ const SEQUENCE_DIGITS = 10;
 export async function lockActor(
   client: ClientProcess,
   session: ZooKeeperSession,
-  goesOn: () => boolean,
+  shouldContinue: () => boolean,
 ): Promise<void> {
-  const { random, settings, around } = client;
-  const isWanted = async (): Promise<boolean> => goesOn() && (await session.connected());
+  const { random, settings, context } = client;
+  const isWanted = async (): Promise<boolean> => shouldContinue() && (await session.connected());
   while (await isWanted()) {
     const name = await enqueue(client, session, isWanted);
     if (name === undefined) return;
@@ -22,10 +22,10 @@ export async function lockActor(
     const token = await acquire(client, session, name, isWanted);
     if (token !== undefined) {
       let isReleased = false;
-      client.tell(`holds ${path}`);
-      around.count('zookeeper lock held');
+      client.log(`holds ${path}`);
+      context.count('zookeeper lock held');
       const isOver = (): boolean => isReleased || !session.isTrusted;
-      around.onHeld({ client, path: LOCK, token, sessionId: session.record!.id, isOver });
+      context.onHeld({ client, path: LOCK, token, sessionId: session.record!.id, isOver });
       await client.sleep(random.below(3 * settings.thinkMs));
       isReleased = true;
     }

@@ -4,7 +4,7 @@ import { CREATE_FLAGS, ERROR, requests, type RawRequest } from '@zkl/zookeeper/t
 import { textOf } from '../../shared/committed-log.js';
 import type { Seen } from '../records.js';
 import type { Operation } from './records.js';
-import type { ClientProcess } from './surroundings.js';
+import type { ClientProcess } from './context.js';
 import type { Watch, WatchKind } from './watch-set.js';
 
 export const ROOT = '/zk';

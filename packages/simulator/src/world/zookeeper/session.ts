@@ -22,7 +22,7 @@ import {
   type Response,
   type ZooKeeperSessionRecord,
 } from './records.js';
-import type { ClientProcess } from './surroundings.js';
+import type { ClientProcess } from './context.js';
 import { isPersistent, WatchSet } from './watch-set.js';
 
 interface Pending extends RequestRecord {
@@ -62,7 +62,7 @@ export class ZooKeeperSession {
 
   constructor(client: ClientProcess) {
     this.#client = client;
-    this.#servers = client.random.shuffled(Array.from({ length: client.around.machines }, (_, index) => index + 1));
+    this.#servers = client.random.shuffled(Array.from({ length: client.context.machines }, (_, index) => index + 1));
     this.#connect();
   }
 
@@ -78,10 +78,10 @@ export class ZooKeeperSession {
    * server's write, and excludes the drift.
    */
   get #mayHaveTimedOut(): boolean {
-    const { around, settings } = this.#client;
-    const { skew } = around.settings;
+    const { context, settings } = this.#client;
+    const { skew } = context.settings;
     const trustedMs = settings.sessionTimeoutMs * (1 / (1 + skew) - 1 / (3 * (1 - skew)));
-    return around.machine.queue.now >= this.#inputSentAt + trustedMs * UNITS_PER_MS;
+    return context.machine.queue.now >= this.#inputSentAt + trustedMs * UNITS_PER_MS;
   }
 
   /** Waits for a connection. Resolves to false if the session has ended. */
@@ -103,15 +103,15 @@ export class ZooKeeperSession {
   send<T>(operation: Operation<T>, onTriggered?: () => void): Promise<Response<T>> {
     const connection = this.#established;
     if (connection === undefined || this.#isClosing) return Promise.resolve(LOST);
-    const { around } = this.#client;
+    const { context } = this.#client;
     return new Promise((resolve) => {
       const number = ++this.#requests;
       const xid = operation.request.xid ?? number;
-      const [start, committedBefore] = [around.machine.queue.now, around.committed.last];
+      const [start, committedBefore] = [context.machine.queue.now, context.committed.last];
       const request: Pending = { connection, number, operation, committedBefore, xid, start, onTriggered, resolve };
       this.#pending.push(request);
-      around.check((checker) => checker.onZooKeeperRequest?.(request));
-      if (around.trace.isPrinted) this.#client.tell(`sends #${number} ${operation.what}`);
+      context.check((checker) => checker.onZooKeeperRequest?.(request));
+      if (context.trace.isPrinted) this.#client.log(`sends #${number} ${operation.what}`);
       this.#connection!.send(operation.request, xid);
     });
   }
@@ -140,7 +140,7 @@ export class ZooKeeperSession {
     const { node, settings } = this.#client;
     const to = this.#servers[this.#attempts++ % this.#servers.length]!;
     const options = { ...this.#credentials, timeoutMs: settings.sessionTimeoutMs, lastSeen: this.#lastZxid };
-    this.#client.tell(`connects to ${to}`);
+    this.#client.log(`connects to ${to}`);
     this.#connection = new ZooKeeperConnection(node, to, options, {
       onConnected: (response) => this.#onConnected(response, to),
       onReceived: (received) => this.#onReceived(received),
@@ -151,9 +151,9 @@ export class ZooKeeperSession {
 
   #onConnected(response: ConnectResponse, to: number): void {
     const client = this.#client;
-    const { around } = client;
+    const { context } = client;
     if (response.timeoutMs === 0) return this.#onExpired();
-    around.count(this.record === undefined ? 'zookeeper session opened' : 'zookeeper session resumed');
+    context.count(this.record === undefined ? 'zookeeper session opened' : 'zookeeper session resumed');
     this.#credentials ??= response;
     this.#inputSentAt = this.#connection!.inputSentAt;
     const session = (this.record ??= {
@@ -163,12 +163,12 @@ export class ZooKeeperSession {
       mayHaveTimedOut: () => this.#mayHaveTimedOut,
       isDenied: (path) => isDenied(client.user, path),
     });
-    around.onSession(session);
+    context.onSession(session);
     const name = `${client.name} (session ${showZxid(session.id)}, connection ${this.#attempts} to server ${to})`;
     const connection = { name, session, lastSeen: keyOf(this.#lastZxid), pending: this.#pending };
     this.#established = connection;
-    around.trace.line(0, `${name} is connected`);
-    around.check((checker) => checker.onZooKeeperConnected?.(connection));
+    context.trace.line(0, `${name} is connected`);
+    context.check((checker) => checker.onZooKeeperConnected?.(connection));
     void this.send(auth(client.user));
     this.#restoreWatches();
     this.wake();
@@ -185,45 +185,45 @@ export class ZooKeeperSession {
   }
 
   #onExpired(): void {
-    const { around, name } = this.#client;
+    const { context, name } = this.#client;
     const { record } = this;
-    this.#client.tell('is told that its session has expired');
-    around.count('zookeeper session expired');
-    if (record === undefined) around.violate('zookeeper-expired-is-true', `${name} asked for a new session`);
-    else around.check((checker) => checker.onZooKeeperExpired?.(record));
+    this.#client.log('is told that its session has expired');
+    context.count('zookeeper session expired');
+    if (record === undefined) context.violate('zookeeper-expired-is-true', `${name} asked for a new session`);
+    else context.check((checker) => checker.onZooKeeperExpired?.(record));
     this.abandon();
   }
 
   #onReceived(received: Received): void {
-    const { around } = this.#client;
+    const { context } = this.#client;
     this.#inputSentAt = this.#connection!.inputSentAt;
     if (received.kind === 'response') return this.#onResponse(received);
-    this.#client.tell(`receives event ${received.type} of ${received.path}`);
-    around.count('zookeeper event');
-    around.check((checker) => checker.onZooKeeperEvent?.(this.#established!, received));
+    this.#client.log(`receives event ${received.type} of ${received.path}`);
+    context.count('zookeeper event');
+    context.check((checker) => checker.onZooKeeperEvent?.(this.#established!, received));
     for (const { state } of this.#watches.onEvent(received)) for (const watcher of state.splice(0)) watcher();
   }
 
   #onResponse(raw: RawResponse): void {
-    const { around } = this.#client;
+    const { context } = this.#client;
     const index = this.#pending.findIndex(({ xid }) => xid === raw.xid);
     const request = this.#pending.splice(index, 1)[0]!;
     const { watch, path, kind } = request.operation;
     const response = { zxid: keyOf(raw.zxid), error: errorOf(raw), value: raw.value as never };
-    if (around.trace.isPrinted)
-      this.#client.tell(`receives #${request.number}: error ${response.error} at ${showZxid(response.zxid)}`);
-    around.trace.add(6, 0, raw.zxid.counter + response.error);
-    around.count(`zookeeper ${kind}${response.error === ERROR.noAuth ? ' denied' : ''}`);
-    around.check((checker) => checker.onZooKeeperResponse?.(request, response));
+    if (context.trace.isPrinted)
+      this.#client.log(`receives #${request.number}: error ${response.error} at ${showZxid(response.zxid)}`);
+    context.trace.add(6, 0, raw.zxid.counter + response.error);
+    context.count(`zookeeper ${kind}${response.error === ERROR.noAuth ? ' denied' : ''}`);
+    context.check((checker) => checker.onZooKeeperResponse?.(request, response));
     const watchers = watch && this.#watches.onResponse(watch, path!, response.error, [])?.state;
     if (request.onTriggered !== undefined) watchers?.push(request.onTriggered);
     this.#finish(request, response);
   }
 
   #onClosed(): void {
-    const { random, settings, around } = this.#client;
-    if (this.#established !== undefined && !this.#isClosing) around.count('zookeeper connection lost');
-    this.#client.tell('is disconnected');
+    const { random, settings, context } = this.#client;
+    if (this.#established !== undefined && !this.#isClosing) context.count('zookeeper connection lost');
+    this.#client.log('is disconnected');
     this.#lastZxid = this.#connection!.raw.lastZxid;
     this.#connection = this.#established = undefined;
     for (const request of this.#pending.splice(0)) this.#finish(request, LOST);
@@ -233,13 +233,13 @@ export class ZooKeeperSession {
   #finish(request: Pending, response: Response<never>): void {
     const { kind } = request.operation;
     if (kind === 'read' || kind === 'write' || kind === 'sync')
-      this.#client.around.onCall(this.#callOf(request, response));
+      this.#client.context.onCall(this.#callOf(request, response));
     request.resolve(response);
   }
 
   /** Describes a request for the checkers that native clients also have. */
   #callOf({ connection, number, operation, start }: Pending, { error, zxid, value }: Response): CallRecord {
-    const { machine, committed } = this.#client.around;
+    const { machine, committed } = this.#client.context;
     const { kind, what, path, effects = [] } = operation;
     const values = valuesOf(operation);
     const isMissing = kind === 'read' && error === ERROR.noNode;
@@ -248,7 +248,7 @@ export class ZooKeeperSession {
     const isPlaced = values.length > 0;
     return {
       client: this.#client,
-      lane: `session ${connection.session.id}`,
+      stream: `session ${connection.session.id}`,
       number,
       what,
       start,

@@ -30,7 +30,7 @@ interface ChangedSettings {
   readonly bounds: WorldBounds;
   readonly faults: object;
   readonly faultEvery: number;
-  readonly slips: readonly string[];
+  readonly operatorErrors: readonly string[];
   readonly upgrades: boolean;
   readonly upgradesFrom: number;
   readonly levels: boolean;
@@ -58,7 +58,7 @@ const STRESSING = [
   'clientOneWay',
   'clientCutOff',
 ];
-const NO_LAST_ACT = { beginsTwice: false, lastAct: undefined, rollback: undefined };
+const NO_FINAL_SCENARIO = { reusesEpoch: false, finalScenario: undefined, rollback: undefined };
 
 /**
  * Adds ZooKeeper clients to the settings of a share of the seeds, with its own random stream. One
@@ -90,7 +90,7 @@ export function drawZooKeeper<S extends ChangedSettings & { readonly seed: numbe
     faults: { ...drawn.faults, ...Object.fromEntries(stressed.map((kind) => [kind, random.between(2, 6)])) },
     faultEvery: Math.min(drawn.faultEvery, UNITS_PER_MS * random.pick([150, 300, 500])),
     // The protocol has no cluster UUID, so its clients cannot tell a standalone server from theirs.
-    slips: drawn.slips.filter((slip) => slip !== 'alone'),
+    operatorErrors: drawn.operatorErrors.filter((operatorError) => operatorError !== 'alone'),
     // Most of a run with upgrades is below the feature level that these clients need.
     upgrades: random.chance(0.15) && drawn.upgrades,
     upgradesFrom: SECOND_RELEASE,
@@ -107,7 +107,7 @@ export function drawZooKeeper<S extends ChangedSettings & { readonly seed: numbe
     safetyMs: random.pick([1_500, 2_000, 3_000]),
   };
   // A last act takes long, and has only native clients.
-  return { ...drawn, ...changed, ...(random.chance(0.1) ? {} : NO_LAST_ACT) };
+  return { ...drawn, ...changed, ...(random.chance(0.1) ? {} : NO_FINAL_SCENARIO) };
 }
 
 function drawLimits(random: Random, seed: number): FrontEndLimits {

@@ -7,7 +7,7 @@ import type { MemberLists } from './member-lists.js';
 import type { WorldMemberSettings } from './settings.js';
 
 /** What the parts of a world that change the members share. */
-export interface MemberSurroundings {
+export interface MemberContext {
   readonly settings: WorldSettings;
   readonly members: WorldMemberSettings;
   /** Whether the servers are the pods of a StatefulSet, which all have the same options. */

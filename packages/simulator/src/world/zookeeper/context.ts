@@ -1,12 +1,12 @@
 import type { Random } from '../../shared/random.js';
-import type { WorldClientSurroundings } from '../client.js';
+import type { WorldClientContext } from '../client.js';
 import type { RecordedClient } from '../records.js';
 import type { NetworkNode } from '../server-network.js';
 import type { ZooKeeperChecker } from './records.js';
 import type { ZooKeeperSettings } from './settings.js';
 
 /** What ZooKeeper clients need of the world, and report to it. */
-export interface ZooKeeperSurroundings extends WorldClientSurroundings {
+export interface ZooKeeperContext extends WorldClientContext {
   /** The number of machines, whether or not a server runs on them. */
   readonly machines: number;
   check(report: (checker: ZooKeeperChecker) => void): void;
@@ -14,7 +14,7 @@ export interface ZooKeeperSurroundings extends WorldClientSurroundings {
 
 /** One process of a ZooKeeper client, as its sessions and actors see it. */
 export interface ClientProcess extends RecordedClient {
-  readonly around: ZooKeeperSurroundings;
+  readonly context: ZooKeeperContext;
   readonly settings: ZooKeeperSettings;
   readonly node: NetworkNode;
   readonly random: Random;
@@ -25,5 +25,5 @@ export interface ClientProcess extends RecordedClient {
   /** Returns a value that nothing else in the run writes. */
   newValue(): string;
   sleep(ms: number): Promise<void>;
-  tell(text: string): void;
+  log(text: string): void;
 }

@@ -8,7 +8,7 @@ import type { MemberHistory } from './member-history.js';
 import type { MemberSettings } from './settings.js';
 
 /** What the parts of a run that change the members share. */
-export interface MemberSurroundings {
+export interface MemberContext {
   readonly queue: EventQueue;
   readonly random: Random;
   readonly trace: Trace;

@@ -19,7 +19,7 @@ interface ServerEvents<S> {
   onSendSnapshot(server: S, to: ServerId, attempt: number): void;
   onRetired(server: S): void;
   /** Its disk is about to be lost, or part of it. */
-  onHarmed(server: S): void;
+  onDamaged(server: S): void;
   /** Its disk was replaced with an empty one. */
   onWiped(server: S): void;
 }
@@ -34,7 +34,7 @@ export interface ServerConfig {
 }
 
 /** `S`: the server. */
-export interface ServerSurroundings<S> {
+export interface ServerContext<S> {
   readonly queue: EventQueue;
   readonly random: Random;
   readonly network: VirtualNetwork;

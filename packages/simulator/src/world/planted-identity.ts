@@ -52,7 +52,7 @@ function idIn({ blocks }: LogWrite): string | undefined {
 }
 
 /** `id-drawn-while-one-is-away`: a leader asks no other server before it names the history. */
-export function plantInNaming(bugs: ReadonlySet<string>): Pick<ServerDependencies, 'aroundUuidAssigner'> {
+export function plantInUuidAssigner(bugs: ReadonlySet<string>): Pick<ServerDependencies, 'aroundUuidAssigner'> {
   if (!bugs.has('id-drawn-while-one-is-away')) return {};
   return { aroundUuidAssigner: (known) => ({ ...known, membership: { peers: [] }, allSpeak: () => true }) };
 }
@@ -104,7 +104,7 @@ export class WithoutFields implements ChannelHooks {
 }
 
 /** `client-follows-any-address`: a client neither sends nor receives the cluster UUID. */
-export class DeafToHistories extends WithoutFields {
+export class WithoutClusterUuid extends WithoutFields {
   constructor() {
     super({ history: new Uint8Array(0), parentHistory: new Uint8Array(0) });
   }

@@ -10,7 +10,7 @@ import type { WorldSettings } from './settings.js';
  * What a last act needs of the world. A last act is a scenario for three servers that runs after
  * all other checks, because it loses writes or leaves a wrong state behind.
  */
-export interface LastAct {
+export interface ScenarioContext {
   readonly servers: readonly WorldServer[];
   readonly settings: WorldSettings;
   readonly random: Random;
@@ -22,7 +22,7 @@ export interface LastAct {
 }
 
 /** Exempts a server from the checkers that compare it with the committed log. */
-export const UNCHECKED = { what: 'lastAct', isEmptied: true };
+export const UNCHECKED = { what: 'finalScenario', isEmptied: true };
 
 /** Creates znodes with this value until `writes` have succeeded. Resolves with the last zxid. */
 export async function write(client: WorldClient, writes: number, value: string): Promise<bigint> {
@@ -40,13 +40,15 @@ export async function write(client: WorldClient, writes: number, value: string):
 
 /** Runs `work` in the process of a new client, and returns its result. */
 export function* asClient<T>(
-  act: LastAct,
+  scenario: ScenarioContext,
   work: (client: WorldClient) => Promise<T>,
 ): Generator<Promise<void> | undefined, T, void> {
-  const client = act.makeClient();
+  const client = scenario.makeClient();
   const results: T[] = [];
-  client.process.soon(() => void client.background('last act', async () => void results.push(await work(client))));
-  yield* act.runUntil(() => results.length > 0, 'a step of the last act does not finish');
+  client.process.soon(
+    () => void client.background('final scenario', async () => void results.push(await work(client))),
+  );
+  yield* scenario.runUntil(() => results.length > 0, 'a step of the final scenario does not finish');
   client.kill();
   return results[0]!;
 }

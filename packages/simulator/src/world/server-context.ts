@@ -23,7 +23,7 @@ export interface WorldServerEvents<Server> {
 }
 
 /** What a server needs of the world, and tells it. */
-export interface WorldServerSurroundings<Server> extends WorldServerEvents<Server> {
+export interface WorldServerContext<Server> extends WorldServerEvents<Server> {
   readonly settings: WorldSettings;
   readonly machine: Machine;
   readonly trace: Trace;

@@ -14,7 +14,7 @@ export type ReadAnswer =
   | { readonly kind: 'read'; readonly zxid: Zxid; readonly answer: NodeAnswer | ReadError | RegisterAnswer }
   | { readonly kind: 'refused' };
 
-export interface ReadQuestion {
+export interface ReadRequest {
   /** A path, or `register`. */
   readonly key: string;
   readonly consistency: Consistency;
@@ -34,16 +34,17 @@ export function submitWrite({ node }: ServerRun, operation: Uint8Array, done: (a
 /** What a server does with a client's read, as the server's read path does. The state is read in the very call that allows it. */
 export function submitRead(
   run: ServerRun,
-  question: ReadQuestion,
+  request: ReadRequest,
   plantedBugs: ReadonlySet<string>,
   done: (answer: ReadAnswer) => void,
 ): void {
-  const read = (): void => done({ kind: 'read', zxid: run.machine.state.appliedZxid, answer: look(run, question.key) });
+  const read = (): void =>
+    done({ kind: 'read', zxid: run.machine.state.appliedZxid, answer: readKey(run, request.key) });
   const isWeak = plantedBugs.has('edge-reads-without-barrier');
-  if (question.consistency === 'local' || (isWeak && question.consistency === 'linearizable')) return read();
-  if (question.consistency === 'atLeast') {
+  if (request.consistency === 'local' || (isWeak && request.consistency === 'linearizable')) return read();
+  if (request.consistency === 'atLeast') {
     if (plantedBugs.has('edge-ignores-at-least')) return read();
-    run.node.whenApplied(question.atLeast, read);
+    run.node.whenApplied(request.atLeast, read);
     return;
   }
   run.node.readBarrier((refusal) => {
@@ -52,6 +53,6 @@ export function submitRead(
   });
 }
 
-function look({ machine }: ServerRun, key: string): NodeAnswer | ReadError | RegisterAnswer {
+function readKey({ machine }: ServerRun, key: string): NodeAnswer | ReadError | RegisterAnswer {
   return key === 'register' ? machine.state.register() : machine.state.get(key);
 }

@@ -1,0 +1,325 @@
+import { hasForgotten, ZXID_ZERO, type HardState, type Remembered, joinOperations, type Block } from '@zkl/consensus';
+import { MemoryDisk, FileLogStore } from '@zkl/log-store';
+import { encodeCommand, HISTORY_ID_BYTES, type Command } from '@zkl/wire';
+import type { CommittedLog } from '../shared/committed-log.js';
+import { UNITS_PER_MS } from '../shared/event-queue.js';
+import { Random } from '../shared/random.js';
+import type { WorldClient } from './client.js';
+import type { WorldFaults } from './faults.js';
+import type { WorldMembers } from './members/world-members.js';
+import type { WorldNetwork } from './network.js';
+import { FIRST_RELEASE } from './releases.js';
+import type { WorldServer } from './server.js';
+import type { OperatorError, WorldSettings } from './settings.js';
+import type { Misconfiguration } from './shared-options.js';
+import type { WorldReleases } from './upgrades.js';
+import type { Machine } from './virtual-process.js';
+
+export interface OperatorErrorContext {
+  readonly settings: WorldSettings;
+  readonly machine: Machine;
+  readonly network: WorldNetwork;
+  readonly servers: readonly WorldServer[];
+  readonly clients: readonly WorldClient[];
+  readonly committed: CommittedLog;
+  readonly faults: WorldFaults;
+  readonly releases: WorldReleases;
+  readonly members: WorldMembers | undefined;
+  count(what: string): void;
+  violate(property: string, message: string): void;
+}
+
+interface Copy {
+  readonly disk: MemoryDisk;
+  readonly hardState: HardState;
+  readonly serverId: number | undefined;
+  readonly initialId: number | undefined;
+}
+
+const POLL_MS = 20;
+/** How long a server that came back with an older copy has to count again, before other faults go on. */
+const REPAIR_MS_MAX = 10_000;
+/** How long a state that parted may stand beside right ones: it takes a write to part, and two comparisons. */
+const DIVERGED_MS_MAX = 20_000;
+/** How long a server runs with what is wrong, before somebody corrects it. */
+const NOTICED_AFTER_MS = [200, 1_500] as const;
+
+/**
+ * What operators do wrong with the folder and the options of one server. A slip strikes while all servers are
+ * well, and no other fault strikes before it is over: an older copy of a folder is found by what the others
+ * remember, so one that remembers must run and be reached.
+ */
+export class OperatorErrors {
+  readonly #context: OperatorErrorContext;
+  /** Its own: seeds without slips stay what they are. */
+  readonly #random: Random;
+  readonly #copies = new Map<WorldServer, Copy>();
+  /** Whose state has parted once. */
+  readonly #diverged = new Set<WorldServer>();
+  #otherDirectory: MemoryDisk | undefined;
+  #isAlone = false;
+  #isOver = false;
+
+  constructor(context: OperatorErrorContext) {
+    this.#context = context;
+    this.#random = new Random(context.settings.seed, 24);
+  }
+
+  /** Before virtual time begins. */
+  async prepare(): Promise<void> {
+    if (this.#context.settings.operatorErrors.includes('otherDirectory'))
+      this.#otherDirectory = await makeOtherDirectory(this.#random);
+  }
+
+  start(): void {
+    const { operatorErrors, operatorErrorEvery } = this.#context.settings;
+    if (operatorErrors.length > 0 && operatorErrorEvery > 0) this.#nextLater();
+  }
+
+  /** A server serves other data than the cluster: a client that knows neither could not tell which are right. */
+  get isAlone(): boolean {
+    return this.#isAlone;
+  }
+
+  /** Somebody has corrected everything. */
+  end(): void {
+    this.#isOver = true;
+    this.#isAlone = false;
+    for (const server of this.#context.servers) this.#correct(server);
+  }
+
+  #nextLater(): void {
+    const { machine, settings } = this.#context;
+    machine.after(1 + this.#random.below(2 * settings.operatorErrorEvery), () => {
+      if (this.#isOver) return;
+      for (const server of this.#context.servers) server.checkHealth();
+      const operatorError = this.#random.pick(settings.operatorErrors);
+      if (this.#isStable() && this.#inject(operatorError, this.#random.pick(this.#present)))
+        this.#context.count(operatorError);
+      else this.#nextLater();
+    });
+  }
+
+  get #present(): WorldServer[] {
+    return this.#context.servers.filter(({ isAbsent }) => !isAbsent);
+  }
+
+  /** All servers serve and count, and nothing between them is cut. Release 0.1 notices no slip, but for bugs that make all others like it. */
+  #isStable(): boolean {
+    const { network, settings, members } = this.#context;
+    const servers = this.#present;
+    // A copy from the time when a server was the only voter is a quorum, and cannot be detected.
+    if (members !== undefined && (!members.operator.isStable || members.lists.committed.voters[0]!.length < 3))
+      return false;
+    if (servers.length < 3 || network.isCut || !servers.every((server) => server.isHealthy)) return false;
+    return (
+      !settings.upgrades || servers.every(({ release, installed }) => Math.min(release, installed) > FIRST_RELEASE)
+    );
+  }
+
+  #inject(operatorError: OperatorError, victim: WorldServer): boolean {
+    switch (operatorError) {
+      case 'oldCopy':
+        return this.#putCopyBack(victim);
+      case 'otherDirectory':
+        victim.losePower();
+        victim.damagedInRun = victim.runNumber;
+        victim.disk.replace(this.#otherDirectory!);
+        return this.#runWith(victim, { what: operatorError, isEmptied: true });
+      case 'alone':
+        if (!this.#isKnownToClients()) return false;
+        victim.losePower();
+        victim.damagedInRun = victim.runNumber;
+        victim.disk.wipe();
+        this.#isAlone = true;
+        return this.#runWith(victim, { what: operatorError, members: 0, isEmptied: true, servesOthers: true });
+      case 'otherList':
+        return this.#restartWith(victim, { what: operatorError, members: this.#context.servers.length + 2 });
+      case 'noList':
+        return this.#restartWith(victim, { what: operatorError, members: 0 });
+      case 'divergedState':
+        return this.#diverge(victim);
+      case 'otherLimits':
+        // From level 1 on these options decide nothing any more.
+        if (this.#context.releases.isPrepared) return false;
+        return this.#restartWith(victim, { what: operatorError, valueBytesMax: this.#random.pick([1_024, 2_097_152]) });
+    }
+  }
+
+  /** The history has an id, all clients have heard it, and none of them knows that one address alone. */
+  #isKnownToClients(): boolean {
+    const { settings, clients, committed } = this.#context;
+    return settings.pinnedShare === 0 && committed.hasClusterUuid && clients.every(({ hasWritten }) => hasWritten);
+  }
+
+  /** Of five servers or more, two part at a time: more than half still agree. */
+  #diverge(victim: WorldServer): boolean {
+    const { faults, members } = this.#context;
+    const servers = this.#present;
+    const voters = members?.lists.committed.voters[0]!.length ?? servers.length;
+    const diverging = [victim, ...servers.filter((server) => server !== victim)].slice(0, voters < 5 ? 1 : 2);
+    // One that differs again soon after is left to people.
+    if (diverging.some((server) => this.#diverged.has(server))) return false;
+    // A copy that no leader has confirmed yet cannot outvote anybody.
+    if (!servers.every(({ run }) => run?.witness?.isWitness === true)) return false;
+    faults.isHeld = true;
+    for (const server of diverging) {
+      this.#diverged.add(server);
+      server.diverge();
+    }
+    let pollsLeft = DIVERGED_MS_MAX / POLL_MS;
+    this.#watch(DIVERGED_MS_MAX, () => {
+      for (const server of diverging) server.checkHealth();
+      if (!diverging.some((server) => server.isDiverging || server.differs || server.damagedInRun !== undefined))
+        return true;
+      if (--pollsLeft === 1) {
+        const description = `server ${victim.id} goes on with a state of its own`;
+        this.#context.violate('diverged-states-are-repaired', description);
+      }
+      return false;
+    });
+    return true;
+  }
+
+  /** Nothing else strikes meanwhile: all others must be there for the one that is brought up. */
+  onResync(server: WorldServer): void {
+    const other = this.#present.find((one) => one !== server && one.damagedInRun !== undefined);
+    if (other === undefined || !this.#context.faults.isHeld) return;
+    this.#context.violate('one-resync-at-a-time', `server ${server.id} does while server ${other.id} is brought up`);
+  }
+
+  /** A copy is made the first time, and put back the next time. */
+  #putCopyBack(victim: WorldServer): boolean {
+    const copy = this.#copies.get(victim);
+    const ids = { serverId: victim.storedId, initialId: victim.placement?.initialId };
+    if (copy === undefined || copy.serverId !== ids.serverId || copy.initialId !== ids.initialId) {
+      victim.log('its folder is copied');
+      this.#copies.set(victim, { disk: victim.disk.device.fork(), hardState: victim.durable.hardState, ...ids });
+      return false;
+    }
+    // Of a leader the others know the promise at once, and how far its log is durable a moment later.
+    if (victim.isLeading && copy.hardState.acceptedEpoch === victim.durable.hardState.acceptedEpoch) return false;
+    const known = this.#remembered(victim);
+    if (known === undefined || this.#context.members?.operator.machines.canLose(victim) === false) return false;
+    const { repairs } = victim;
+    this.#copies.delete(victim);
+    this.#context.faults.isHeld = true;
+    victim.losePower();
+    victim.log('gets an older copy of its folder');
+    victim.damagedInRun = victim.runNumber;
+    victim.disk.replace(copy.disk);
+    victim.start();
+    this.#watch(REPAIR_MS_MAX, () => {
+      victim.checkHealth();
+      if (victim.damagedInRun !== undefined) return false;
+      this.#checkRepaired(victim, known, repairs);
+      return true;
+    });
+    return true;
+  }
+
+  /** What the others know of it, at the least: a leader has the acks of the others, and they have its promise. */
+  #remembered(victim: WorldServer): Remembered | undefined {
+    const leader = this.#context.servers.find(({ isLeading }) => isLeading)?.status;
+    if (leader === undefined) return undefined;
+    const durable = leader.peers.find(({ id }) => id === victim.storedId)?.durable ?? ZXID_ZERO;
+    return { epoch: leader.epoch, durable };
+  }
+
+  #checkRepaired(victim: WorldServer, known: Remembered, repairs: number): void {
+    const { found } = victim;
+    if (found === undefined || victim.repairs > repairs) return;
+    const { lastZxid, hardState } = found;
+    if (!hasForgotten({ lastZxid, acceptedEpoch: hardState.acceptedEpoch }, known)) return;
+    this.#context.violate('who-forgot-is-repaired', `server ${victim.id} counts again with what it has forgotten`);
+  }
+
+  #restartWith(victim: WorldServer, operatorError: Misconfiguration): boolean {
+    victim.losePower();
+    return this.#runWith(victim, operatorError);
+  }
+
+  #runWith(victim: WorldServer, operatorError: Misconfiguration): boolean {
+    victim.log(`starts with an operator error: ${operatorError.what}`);
+    victim.operatorError = operatorError;
+    this.#context.faults.isHeld = true;
+    victim.start();
+    this.#watch(this.#random.between(...NOTICED_AFTER_MS), () => {
+      const { status } = victim;
+      if (status?.serving !== true || victim.operatorError !== operatorError || operatorError.servesOthers === true)
+        return false;
+      this.#context.violate(
+        'operator-errors-are-detected',
+        `server ${victim.id} serves with an operator error: ${operatorError.what}`,
+      );
+      return true;
+    });
+    return true;
+  }
+
+  /** Looks now and again until it is over, or for so long; then other faults go on. */
+  #watch(forMs: number, isOver: () => boolean): void {
+    const { machine, faults, servers } = this.#context;
+    const until = machine.queue.now + forMs * UNITS_PER_MS;
+    const look = (): void => {
+      if (this.#isOver) return;
+      if (!isOver() && machine.queue.now < until) return machine.after(POLL_MS * UNITS_PER_MS, look);
+      for (const server of servers) this.#correct(server);
+      faults.isHeld = this.#isAlone = false;
+      this.#nextLater();
+    };
+    machine.after(POLL_MS * UNITS_PER_MS, look);
+  }
+
+  /** Somebody reads what the server says, and corrects it. */
+  #correct(server: WorldServer): void {
+    const { operatorError } = server;
+    if (operatorError === undefined) return;
+    server.kill();
+    server.operatorError = undefined;
+    server.log('is corrected');
+    if (operatorError.isEmptied === true) server.disk.wipe();
+    server.start();
+  }
+}
+
+const WALL_MS = 1_650_000_000_000;
+
+/** The data folder of a server of another cluster: of release 0.1, which gives no name to its history, or of a later one. */
+async function makeOtherDirectory(random: Random): Promise<MemoryDisk> {
+  const disk = new MemoryDisk();
+  const store = new FileLogStore({ folder: 'data', disk: disk.attach(), random: () => random.below(0x1_0000_0000) });
+  await store.open();
+  const hasClusterUuid = random.chance(0.5);
+  const epoch = random.pick([1, 2, 9]);
+  const commands: Command[] = Array.from({ length: random.between(2, 60) }, (_, index) => ({
+    kind: 'create',
+    path: `/other${index}`,
+    data: new Uint8Array(8),
+    mode: 'persistent',
+  }));
+  if (hasClusterUuid) commands.unshift({ kind: 'nameHistory', id: new Uint8Array(HISTORY_ID_BYTES).fill(7) });
+  await store.write({ blocks: blocksOf(epoch, commands), hardState: { acceptedEpoch: epoch, currentEpoch: epoch } });
+  await store.close();
+  return disk;
+}
+
+function blocksOf(epoch: number, commands: readonly Command[]): Block[] {
+  return commands.map((command, index) => {
+    const bytes = encodeCommand(command);
+    const prev = index === 0 ? ZXID_ZERO : { epoch, counter: index };
+    return {
+      epoch,
+      leader: 1,
+      firstCounter: index + 1,
+      count: 1,
+      prevEpoch: prev.epoch,
+      prevCounter: prev.counter,
+      committedEpoch: prev.epoch,
+      committedCounter: prev.counter,
+      timeMs: WALL_MS + index,
+      payload: joinOperations([bytes], bytes.byteLength),
+      record: undefined,
+    };
+  });
+}
