@@ -52,7 +52,7 @@ it.each([
   ],
   [2, 'return this.#ctx.durable;', 'return this.#ctx.last;', /durable-on-quorum/],
   [2, 'learner?.counts === true ? learner', 'learner?.synced ? learner', /a recovering member does not/],
-  [2, 'learner?.counts === true ? learner', 'learner?.guest === false ? learner', /not synced/],
+  [2, 'learner?.counts === true ? learner', 'learner?.recovering === false ? learner', /not synced/],
   [2, 'learner?.counts === true ? learner', 'learner.counts ? learner', /error/],
   [3, 'leader !== self && !this.#agrees(leader)', 'false', /the candidate must/],
   [3, 'a.epoch - b.epoch || ', '', /a later epoch/],

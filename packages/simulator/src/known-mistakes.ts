@@ -64,7 +64,7 @@ export const KNOWN_MISTAKES: readonly KnownMistake[] = [
   {
     knownAs: ['ZOOKEEPER-4712', 'ZOOKEEPER-3240'],
     rule: 'Messages to or from a role that has ended are ignored.',
-    stories: ['stale-attempt', 'zab-paper-5-a-promise-shuts-the-door', 'a-leaver-that-loses-its-quorum'],
+    stories: ['stale-attempt', 'zab-paper-5-a-promise-fences-old-primaries', 'stopping-leader-loses-its-quorum'],
     switches: ['keep-releases', 'accept-stale-attempts'],
   },
   {

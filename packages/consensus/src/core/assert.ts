@@ -25,7 +25,7 @@ export class CommittedLost extends ConsensusFault {
   }
 }
 
-/** Stays on in production. */
+/** Throws a `ConsensusFault` if the condition is false. Assertions stay enabled in production. */
 export function assert(condition: boolean, message: string): asserts condition {
   if (!condition) throw new ConsensusFault(message);
 }

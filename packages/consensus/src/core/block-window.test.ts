@@ -32,7 +32,7 @@ function filled(...counts: number[]): { window: BlockWindow; blocks: Block[] } {
 }
 
 describe('BlockWindow', () => {
-  it('refuses a block that leaves a gap, goes back, or names another predecessor', () => {
+  it('rejects a block that leaves a gap, goes backwards, or names the wrong predecessor', () => {
     const { window } = filled(2, 1);
     expect(() => window.append(blockAfter({ epoch: 1, counter: 2 }))).toThrow(ConsensusFault);
     expect(() => window.append(blockAfter({ epoch: 1, counter: 4 }))).toThrow(ConsensusFault);
@@ -41,18 +41,18 @@ describe('BlockWindow', () => {
     expect(window.last).toEqual({ epoch: 1, counter: 3 });
   });
 
-  it('tells where histories part: the last block end before a zxid that is none', () => {
+  it('reports the last block end before an unknown zxid as the point of divergence', () => {
     const { window } = filled(2, 3, 1);
     expect(window.read({ epoch: 1, counter: 4 }, 1 << 20)).toEqual({ kind: 'diverged', at: { epoch: 1, counter: 2 } });
     expect(window.read({ epoch: 9, counter: 1 }, 1 << 20)).toEqual({ kind: 'diverged', at: { epoch: 1, counter: 6 } });
   });
 
-  it('reads at least one block, however large', () => {
+  it('returns at least one block, even if it exceeds the byte limit', () => {
     const { window, blocks } = filled(1, 1, 1);
     expect(window.read(ZXID_ZERO, 1)).toEqual({ kind: 'blocks', blocks: blocks.slice(0, 1) });
   });
 
-  it('forgets only what it may, and says so', () => {
+  it('evicts blocks only up to the given zxid, and reports evicted blocks as gone', () => {
     const { window } = filled(1, 1, 1, 1);
     window.evict({ epoch: 1, counter: 2 }, 0);
     expect(window.base).toEqual({ epoch: 1, counter: 2 });
@@ -60,7 +60,7 @@ describe('BlockWindow', () => {
     expect(window.read(window.base, 1 << 20).kind).toBe('blocks');
   });
 
-  it('is cut only where a block ends; a cut before what it holds leaves nothing in memory', () => {
+  it('truncates only at a block end, and is empty after a truncation before its first block', () => {
     const { window } = filled(2, 2);
     expect(() => window.truncateTo({ epoch: 1, counter: 3 })).toThrow(ConsensusFault);
     const other = filled(1, 1, 1).window;
@@ -72,7 +72,7 @@ describe('BlockWindow', () => {
     ]);
   });
 
-  it('does what a plain list does, for any row of appends, cuts and evictions', () => {
+  it('behaves like a plain array for any sequence of appends, truncations and evictions', () => {
     const operation = fc.oneof(
       fc.record({
         kind: fc.constant('append' as const),

@@ -4,9 +4,9 @@ import type { HistoryResult } from './core-io.js';
 import { compareZxid, formatZxid, sameZxid, type Zxid } from './zxid.js';
 
 /**
- * The newest part of the log, in memory: what is not durable or not applied yet, and as much before
- * it as fits, so that learners that are a little behind are served without touching the disk.
- * Blocks only enter at the end and only in an unbroken chain.
+ * An in-memory cache of the newest blocks of the log. It holds every block that is not yet durable
+ * or applied, and as many older blocks as fit, so that the leader can serve slightly lagging
+ * learners without reading the disk. Blocks are only appended, and never leave a gap.
  */
 export class BlockWindow {
   #blocks: (Block | undefined)[] = [];
@@ -15,25 +15,25 @@ export class BlockWindow {
   #base: Zxid;
   #last: Zxid;
 
-  /** `last`: where the log on disk ends. */
+  /** @param last - The last zxid of the log on disk. */
   constructor(last: Zxid) {
     this.#base = last;
     this.#last = last;
   }
 
-  /** Blocks after this zxid are in memory; those up to it are not. */
+  /** The blocks after this zxid are in memory. Earlier blocks are not. */
   get base(): Zxid {
     return this.#base;
   }
 
-  /** The end of the log. */
+  /** The last zxid of the log. */
   get last(): Zxid {
     return this.#last;
   }
 
   append(block: Block): void {
     const fault = chainFault(block, this.#last);
-    // Not `assert`: the message is not to be made for every block.
+    // `assert` would build the error message for every block, even when there is no fault.
     if (fault !== undefined) {
       throw new ConsensusFault(`block ${formatZxid(endOf(block))} cannot follow ${formatZxid(this.#last)}: ${fault}`);
     }
@@ -43,8 +43,8 @@ export class BlockWindow {
   }
 
   /**
-   * Drops what ends after `zxid`. When `zxid` lies before the window, nothing is left in memory and
-   * the log ends there.
+   * Drops the blocks that end after `zxid`. If `zxid` is before the first cached block, the cache
+   * becomes empty and the log ends at `zxid`.
    */
   truncateTo(zxid: Zxid): void {
     if (compareZxid(zxid, this.#base) < 0) {
@@ -59,7 +59,7 @@ export class BlockWindow {
     this.#last = tail;
   }
 
-  /** The log now ends at `zxid`, and nothing is in memory. */
+  /** Empties the cache, and sets the end of the log to `zxid`. */
   reset(zxid: Zxid): void {
     this.#blocks = [];
     this.#head = 0;
@@ -69,8 +69,8 @@ export class BlockWindow {
   }
 
   /**
-   * Blocks that follow on `after`, at least one if there is any, about `maxBytes` at most; `gone`
-   * when memory does not reach back so far.
+   * Returns the blocks that follow the zxid `after`: up to about `maxBytes`, but at least one block
+   * if any exists. Returns `gone` if those blocks are no longer in memory.
    */
   read(after: Zxid, maxBytes: number): HistoryResult {
     if (compareZxid(after, this.#base) < 0) return { kind: 'gone' };
@@ -80,7 +80,7 @@ export class BlockWindow {
     return { kind: 'blocks', blocks: this.#take(start, maxBytes) };
   }
 
-  /** Bytes of the blocks after `zxid` that are in memory. */
+  /** Returns the total size of the cached blocks after `zxid`, in bytes. */
   bytesAfter(zxid: Zxid): number {
     let bytes = 0;
     for (let i = this.#blocks.length - 1; i >= this.#head && endsAfter(this.#blocks[i]!, zxid); i--) {
@@ -90,7 +90,8 @@ export class BlockWindow {
   }
 
   /**
-   * Forgets the oldest blocks that end at or before `upTo` while more than `keepBytes` are held.
+   * Evicts the oldest blocks until at most `keepBytes` are cached, but no block that ends after
+   * `upTo`.
    */
   evict(upTo: Zxid, keepBytes: number): void {
     while (this.#bytes > keepBytes && this.#head < this.#blocks.length) {
@@ -98,7 +99,7 @@ export class BlockWindow {
       if (endsAfter(block, upTo)) break;
       this.#base = endOf(block);
       this.#bytes -= weightOf(block);
-      // What is evicted is to be free now, not when the array is compacted.
+      // Clear the slot, so that the block can be garbage-collected before the array is compacted.
       this.#blocks[this.#head++] = undefined;
     }
     if (this.#head > 1024 && this.#head * 2 > this.#blocks.length) {
@@ -119,10 +120,7 @@ export class BlockWindow {
     return blocks;
   }
 
-  /**
-   * The index of the first block that ends after `zxid`: a binary search, since blocks are in
-   * order.
-   */
+  /** Returns the index of the first block that ends after `zxid`, by binary search. */
   #indexAfter(zxid: Zxid): number {
     let low = this.#head;
     let high = this.#blocks.length;

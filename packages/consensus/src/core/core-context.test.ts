@@ -6,7 +6,7 @@ import { ZXID_ZERO, type Zxid } from './zxid.js';
 
 const BYTES = 100;
 
-/** A server that keeps the newest two blocks for nobody, and eight for those who need them. */
+/** Creates a context that caches two blocks by default, and up to eight for lagging learners. */
 function contextOf(): CoreContext {
   const weight = weightOf(blockAfter(ZXID_ZERO));
   return new CoreContext(
@@ -41,7 +41,7 @@ function blockAfter(prev: Zxid): Block {
   };
 }
 
-/** Appends blocks, each of which is durable and applied before the next. */
+/** Appends blocks one at a time, and marks each as durable and applied. */
 function grow(ctx: CoreContext, blocks: number): void {
   for (let i = 0; i < blocks; i++) {
     const block = blockAfter(ctx.last);
@@ -58,7 +58,7 @@ function learnerAt(counter: number): LearnerProgress {
   return learner;
 }
 
-it('lets go of blocks soon when no learner needs them', () => {
+it('the block cache evicts old blocks early when no learner needs them', () => {
   const ctx = contextOf();
   grow(ctx, 20);
   expect(ctx.window.base).toEqual({ epoch: 1, counter: 18 });
@@ -67,7 +67,7 @@ it('lets go of blocks soon when no learner needs them', () => {
   expect(ctx.window.base).toEqual({ epoch: 1, counter: 19 });
 });
 
-it('keeps what a learner needs, within bounds', () => {
+it('the block cache keeps the blocks that a lagging learner needs, up to its size limit', () => {
   const ctx = contextOf();
   grow(ctx, 5);
   ctx.learners = new Map([[2, learnerAt(4)]]);
@@ -75,7 +75,7 @@ it('keeps what a learner needs, within bounds', () => {
   expect(ctx.window.base).toEqual({ epoch: 1, counter: 4 });
   grow(ctx, 9);
   expect(ctx.window.base).toEqual({ epoch: 1, counter: 12 });
-  // It has caught up.
+  // The learner has caught up, so the cache can shrink again.
   ctx.learners = new Map([[2, learnerAt(20)]]);
   grow(ctx, 1);
   expect(ctx.window.base).toEqual({ epoch: 1, counter: 19 });

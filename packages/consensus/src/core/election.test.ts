@@ -44,7 +44,7 @@ describe('compareVotes', () => {
 });
 
 describe('countsFor', () => {
-  it('a fresh server counts only where nobody has a history, a damaged one nowhere', () => {
+  it('counts an empty server only in a new cluster, and never counts a damaged server', () => {
     expect([countsFor('voter', 0), countsFor('voter', 5)]).toEqual([true, true]);
     expect([countsFor('fresh', 0), countsFor('fresh', 5)]).toEqual([true, false]);
     expect([countsFor('damaged', 0), countsFor('damaged', 5)]).toEqual([false, false]);
@@ -55,7 +55,7 @@ it.each([
   ['that bootstraps', of(3, 0, 0, 0), true],
   ['that serves', of(3, 2, 1, 5), true],
   ['that is a recovering member, as release 0.1 elects it', of(3, 0, 1, 5), false],
-])('decides whether a fresh server follows a leader %s', (_name, leaderVote, follows) => {
+])('an empty server follows or refuses a leader %s, as appropriate', (_name, leaderVote, follows) => {
   const ctx = contextOfServer2();
   const message = { kind: 'notification', state: 'leading', round: 1, vote: leaderVote, standing: 'fresh' } as const;
   new Election(ctx, 0).onNotification(3, message);
@@ -65,7 +65,7 @@ it.each([
 it.each([
   ['adopts a relayed vote for a server that it can reach', [3, 4], 3],
   ['ignores a relayed vote for a server that it cannot reach', [4], 2],
-])('%s', (_name, reachable, leader) => {
+])('an election %s', (_name, reachable, leader) => {
   const ctx = contextOfServer2();
   for (const id of reachable) ctx.reachable.add(id);
   const election = new Election(ctx, 0);

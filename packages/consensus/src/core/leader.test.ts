@@ -6,7 +6,7 @@ import { ZXID_ZERO } from './zxid.js';
 it.each([
   ['within its log', 5],
   ['beyond its log', 14],
-])('ignores an ack %s that was meant for its previous run', (_name, counter) => {
+])('a leader ignores an ack %s that was sent before it restarted', (_name, counter) => {
   const ticks = { heartbeat: 1, election: 8, sync: 32, settle: 2, resendMin: 1, resendMax: 8 };
   const bytes = { windowBytes: 1_000, recentBytes: 1_000, inflightBytes: 1_000, appendBytes: 1_000 };
   const ctx = new CoreContext(

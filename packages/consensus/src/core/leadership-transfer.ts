@@ -61,7 +61,7 @@ export class LeadershipTransfer {
     outbox.send(learner.id, { kind: 'leaving', attempt: learner.attempt, successor: learner.id });
   }
 
-  /** Called when a peer reports that it is leading. */
+  /** Completes the transfer when the notified successor reports that it is leading. */
   onLeading(from: ServerId): void {
     if (this.#transfer?.successor !== from || !this.#transfer.isNotified) return;
     for (const { id, attempt } of this.#ctx.learners.values()) {

@@ -20,7 +20,7 @@ function block(counter: number, bytes: number): Block {
 }
 
 describe('LearnerProgress', () => {
-  it('takes acknowledgements cumulatively; one that comes late changes nothing', () => {
+  it('treats acks as cumulative, and ignores an ack that arrives out of order', () => {
     const learner = new LearnerProgress(2, 1, 'voter', 0, 0);
     learner.onSent([block(1, 10), block(2, 10)]);
     learner.onSent([block(3, 10)]);
@@ -30,7 +30,7 @@ describe('LearnerProgress', () => {
     expect(learner.inflightBytes).toBe(0);
   });
 
-  it('knows what is on its way: what was sent less what was acknowledged, by message', () => {
+  it('counts the bytes that were sent and not yet acknowledged as in flight', () => {
     fc.assert(
       fc.property(fc.array(fc.nat(100), { minLength: 1, maxLength: 20 }), fc.array(fc.nat(25)), (sizes, acks) => {
         const learner = new LearnerProgress(2, 1, 'voter', 0, 0);

@@ -19,10 +19,13 @@ export interface PeerProgress {
 }
 
 /**
- * What a leader knows of one learner's attempt.
- * - `info`: it said that it follows. `promised`: it acknowledged the epoch. `sending`: history and
- *   broadcast flow, one and the same stream.
- * - `history` and `snapshot`: the same, while the next part is being fetched from disk.
+ * The leader's record of one attempt by a learner to follow it. The stages are:
+ *
+ * - `info`: the learner has asked to follow.
+ * - `promised`: the learner has acknowledged the epoch.
+ * - `sending`: the leader is streaming its log, both old blocks and new proposals.
+ * - `history`: the stream is waiting for blocks to be read from disk.
+ * - `snapshot`: the stream is waiting for a snapshot transfer.
  */
 export class LearnerProgress {
   readonly id: ServerId;
@@ -30,35 +33,44 @@ export class LearnerProgress {
   readonly standing: Standing;
   readonly acceptedEpoch: number;
   stage: 'info' | 'promised' | 'sending' | 'history' | 'snapshot' = 'info';
-  /** Where its log ended when it promised. */
+  /** The last zxid in the learner's log when it acknowledged the epoch. */
   lastZxid: Zxid = ZXID_ZERO;
-  /** Everything up to here was sent. */
+  /** The last zxid that the leader has sent to the learner. */
   sent: Zxid = ZXID_ZERO;
-  /** Everything up to here is durable there. */
+  /** The last zxid that the learner has acknowledged as durable. */
   durable: Zxid = ZXID_ZERO;
-  /** Where the history that it needs for NEWLEADER ends: fixed in the step that begins to send. */
+  /**
+   * The zxid up to which the learner needs the log before it is sent NEWLEADER. It is the end of
+   * the leader's log when synchronization starts.
+   */
   syncTarget: Zxid | undefined;
-  /** It was told where the histories part. */
+  /**
+   * True once the learner has been sent Sync, the zxid up to which its log matches the leader's.
+   */
   syncSent = false;
   /**
-   * Its promise was new: one that was made before, perhaps to another leader, counts for no quorum.
+   * True if the learner newly promised this epoch. An earlier promise of the same epoch may have
+   * been made to another leader, so it does not count toward a quorum.
    */
   promiseCounts = false;
   newLeaderSent = false;
-  /** It acknowledged NEWLEADER: it is served, and counts for commits unless it is a guest. */
+  /**
+   * True once the learner has acknowledged NEWLEADER. It may then serve clients, and it counts
+   * toward commits unless it is a recovering member.
+   */
   synced = false;
   /**
-   * It came without its memory into a cluster that has a history: it counts for nothing until it is
-   * admitted (see `Leader`).
+   * True for a recovering member: a server that joined an existing cluster with missing data. It
+   * counts toward no quorum until the leader admits it.
    */
-  guest = false;
-  /** Where the leader's log ended when the guest came. */
-  guestSince: Zxid = ZXID_ZERO;
-  /** The zxid of the second NEWLEADER, which admits a guest. */
+  recovering = false;
+  /** The last zxid in the leader's log when the recovering member joined. */
+  recoveringSince: Zxid = ZXID_ZERO;
+  /** The zxid of the second NEWLEADER message, which admits a recovering member to quorums. */
   admission: Zxid | undefined;
   committedSent: Zxid = ZXID_ZERO;
   lastHeard: number;
-  /** The newest read barrier that it answered. */
+  /** The number of the newest read barrier (ReadIndex round) that the learner has confirmed. */
   barrier = 0;
   readonly #inflight: { end: Zxid; bytes: number }[] = [];
   #inflightBytes = 0;
@@ -71,9 +83,9 @@ export class LearnerProgress {
     this.lastHeard = now;
   }
 
-  /** Whether its acks count toward quorums, provided that the member list has it as a voter. */
+  /** Whether the learner's acks count toward quorums, provided that it is listed as a voter. */
   get counts(): boolean {
-    return this.synced && !this.guest;
+    return this.synced && !this.recovering;
   }
 
   get inflightBytes(): number {

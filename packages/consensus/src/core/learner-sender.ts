@@ -6,10 +6,10 @@ import type { LearnerProgress } from './learner-progress.js';
 import { compareZxid, minZxid, sameZxid, type Zxid } from './zxid.js';
 
 /**
- * The one path on which history reaches a learner, in synchronisation and in broadcast alike:
- * blocks in an unbroken chain from where the histories part, out of memory, else from disk, else
- * after a snapshot. Because the same cursor serves both phases, nothing can fall between them (TLA+
- * issue 1: a proposal that was sent only to those who had acknowledged NEWLEADER).
+ * Streams the leader's log to a learner, without gaps, from the last zxid that their logs share.
+ * Blocks come from memory if possible, otherwise from disk, and after a snapshot if the log was
+ * purged. Synchronization and broadcast use the same cursor, so no proposal can be lost between the
+ * two phases (issue 1 found by ZAB's TLA+ specification).
  */
 export class LearnerSender {
   readonly #ctx: CoreContext;
@@ -19,8 +19,8 @@ export class LearnerSender {
   }
 
   /**
-   * Fixes what NEWLEADER will cover and finds where the histories part: DIFF, TRUNC or, when the
-   * log no longer reaches back, SNAP.
+   * Starts to synchronize a learner: records the zxid for NEWLEADER, and chooses DIFF, TRUNC or, if
+   * the needed blocks were purged, SNAP.
    */
   begin(learner: LearnerProgress): void {
     learner.syncTarget = this.#ctx.last;
@@ -30,8 +30,8 @@ export class LearnerSender {
   }
 
   onHistory(learner: LearnerProgress, result: HistoryResult): void {
-    // Memory lets go only of what is on disk. Asked again, a disk that lost it would give the same
-    // answer for ever.
+    // Only durable blocks are evicted from memory, so the disk must have them. If it does not,
+    // retrying the read would loop forever.
     assert(
       result.kind !== 'blocks' || result.blocks.length > 0,
       'blocks that were evicted from memory are missing from the log on disk',
@@ -39,7 +39,7 @@ export class LearnerSender {
     learner.stage = 'sending';
     if (learner.syncSent) {
       if (result.kind === 'blocks') this.#append(learner, result.blocks);
-      // What it was being sent was purged meanwhile.
+      // The blocks that the learner needs next have been purged, so send a snapshot.
       else this.#askSnapshot(learner);
       return;
     }
@@ -51,8 +51,8 @@ export class LearnerSender {
   }
 
   /**
-   * Sends what follows on what was sent, as far as the learner keeps up; NEWLEADER as soon as all
-   * that it covers was sent.
+   * Sends the learner its next blocks, up to the limit on unacknowledged bytes. Sends NEWLEADER as
+   * soon as the epoch's initial history has been sent.
    */
   pump(learner: LearnerProgress): void {
     while (learner.stage === 'sending' && learner.inflightBytes < this.#ctx.options.inflightBytes) {
@@ -64,7 +64,7 @@ export class LearnerSender {
     }
   }
 
-  /** Tells learners what is committed, where no Append of this turn has. */
+  /** Sends the commit point to each learner that has not already received it in an Append. */
   sendCommits(learners: Iterable<LearnerProgress>): void {
     for (const learner of learners) {
       if (!learner.synced) continue;

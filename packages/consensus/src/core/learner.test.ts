@@ -5,7 +5,7 @@ import type { Zxid } from './zxid.js';
 
 const of = (epoch: number, counter: number): Zxid => ({ epoch, counter });
 
-/** A server that led epoch 7, whose last writes nobody else has. */
+/** Creates the context of a former leader of epoch 7, whose last writes no other server has. */
 function deposed(): CoreContext {
   const options = {
     id: 2,
@@ -27,7 +27,7 @@ function deposed(): CoreContext {
   });
 }
 
-it('passes over a TRUNC that a snapshot of the same attempt has overtaken (simulation, seed 9027933)', () => {
+it('a learner ignores a TRUNC that arrives after a snapshot of the same attempt (seed 9027933)', () => {
   const ctx = deposed();
   const learner = new Learner(ctx, 1);
   const { attempt } = learner;
@@ -45,7 +45,7 @@ it('passes over a TRUNC that a snapshot of the same attempt has overtaken (simul
   expect(ctx.currentEpoch).toBe(8);
 });
 
-it('cuts its log where a TRUNC says that the leader has another', () => {
+it('a learner truncates its log at the zxid of a TRUNC message', () => {
   const ctx = deposed();
   const learner = new Learner(ctx, 1);
   const { attempt } = learner;

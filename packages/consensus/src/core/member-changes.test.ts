@@ -6,7 +6,7 @@ import { ZXID_ZERO } from './zxid.js';
 
 const membersOf = (...ids: number[]): Member[] => ids.map((id) => ({ id, address: `db${id}:7001`, wantsVote: id < 9 }));
 
-/** Three voters, of which server 3 leads. */
+/** Starts a cluster of three voters, of which server 3 leads. */
 function startCluster() {
   const story = new Story();
   story.play('cluster 3\nrun 20');
@@ -93,7 +93,7 @@ describe('memberListFault', () => {
     [{ voters: [[1], [4]] }, /not a member/],
     [{ removed: [2] }, /old voter set only/],
     [{ removed: [3] }, /old voter set only/],
-  ])('rejects %j', (patch, fault) => {
+  ])('rejects a member list with %j', (patch, fault) => {
     expect(memberListFault({ ...valid, ...patch })).toMatch(fault);
   });
 });

@@ -54,7 +54,7 @@ export class MemberChanges {
     return compareZxid(this.#ctx.memberLists.zxid, this.#ctx.committed) <= 0;
   }
 
-  /** Starts a change, or returns why it cannot start. */
+  /** Starts a membership change, or returns why it cannot start. */
   start(ticket: number, change: MemberChange): ChangeRefusal | undefined {
     const { memberLists, now, ticks } = this.#ctx;
     if (this.inProgress || !sameZxid(change.basedOn, memberLists.zxid)) return 'changeInProgress';
@@ -63,7 +63,8 @@ export class MemberChanges {
       return 'invalidChange';
     }
     const quorums = Quorums.of(list);
-    // Checked before the trial, so that retrying a hopeless change does not fill the log.
+    // Check this before the trial block is appended, so that retries of a change that cannot
+    // succeed do not fill the log.
     if (!Quorums.ofVoters(change.voters).isQuorum((id) => this.#leader.counts(id))) return 'newVotersUnavailable';
     if (!this.#hasZxidLeft()) return 'noQuorum';
     this.#ticket = ticket;
@@ -72,8 +73,8 @@ export class MemberChanges {
   }
 
   /**
-   * Takes the next step, if it is due. Step 3 depends only on the log, so a new leader completes
-   * the change of its predecessor.
+   * Advances the membership change, if its next step is due. Leaving joint consensus depends only
+   * on the log, so a new leader completes the change of its predecessor.
    */
   advance(): void {
     if (this.#trial !== undefined) return this.#checkTrial(this.#trial);
@@ -86,7 +87,7 @@ export class MemberChanges {
     }
   }
 
-  /** Called when this server stops leading. */
+  /** Reports the outcome of a pending membership change when this server stops leading. */
   end(): void {
     if (this.#ticket === undefined) return;
     this.#finish(this.#trial === undefined ? { kind: 'unknown' } : { kind: 'refused', reason: 'noQuorum' });

@@ -10,7 +10,10 @@ export interface Member {
   readonly wantsVote: boolean;
 }
 
-/** The content of a members block. It takes effect as soon as it is appended to a log. */
+/**
+ * The cluster's members, as stored in a members block. A list takes effect as soon as it is
+ * appended to a log.
+ */
 export interface MemberList {
   /** One voter set or, during joint consensus, the old set followed by the new set. */
   readonly voters: readonly (readonly ServerId[])[];

@@ -47,7 +47,7 @@ export class MemberLists {
     this.#set(this.#logged.filter(({ zxid }) => compareZxid(zxid, end) <= 0));
   }
 
-  /** Replaces all lists with the one in a snapshot. */
+  /** Replaces all member lists with the one from a snapshot. */
   reset(logged: LoggedMemberList | undefined): void {
     this.#set(logged === undefined ? [] : [logged]);
   }

@@ -10,11 +10,11 @@ it.each([
   ['a ready observer replaces a silent voter', [1, 2, 3], [2], [4], [1, 3, 4]],
   ['replacement comes before growth', [1, 2, 3], [2], [4, 5], [1, 3, 4]],
   ['a voter is not promoted again', [1, 2], [], [2], [1, 2]],
-])('%s', (_, voters, silent, ready, expected) => {
+])('nextVoters: %s', (_, voters, silent, ready, expected) => {
   expect(nextVoters({ voters, silent, ready })).toEqual(expected);
 });
 
-it('keeps every responsive voter, never shrinks, and grows only to an odd number', () => {
+it('nextVoters keeps every responsive voter, never shrinks, and grows only to an odd number', () => {
   const ids = [1, 2, 3, 4, 5, 6, 7];
   const some = fc.subarray(ids);
   fc.assert(

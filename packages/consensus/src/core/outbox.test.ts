@@ -19,7 +19,7 @@ function block(counter: number): Block {
 }
 
 describe('Outbox', () => {
-  it('hands out nothing when nothing was asked for', () => {
+  it('returns no work when none was queued', () => {
     const outbox = new Outbox();
     expect(outbox.takePersist()).toBeUndefined();
     expect(outbox.takeSend()).toEqual([]);
@@ -36,7 +36,7 @@ describe('Outbox', () => {
     });
   });
 
-  it('keeps what is to be released with the batch that has to be durable first', () => {
+  it('holds an ack back until the persist batch with its blocks is durable', () => {
     const outbox = new Outbox();
     outbox.append(block(1));
     outbox.release(2, { kind: 'ack', attempt: 1, zxid: { epoch: 1, counter: 1 } });
@@ -47,7 +47,7 @@ describe('Outbox', () => {
     expect(outbox.takePersist()).toBeUndefined();
   });
 
-  it('makes a batch of a release alone, so that it follows the batches before it', () => {
+  it('puts a lone ack into a new persist batch, so that it waits for the earlier batches', () => {
     const outbox = new Outbox();
     outbox.append(block(1));
     const first = outbox.takePersist()!;
@@ -55,7 +55,7 @@ describe('Outbox', () => {
     expect(outbox.takePersist()!.batch).toBe(first.batch + 1);
   });
 
-  it('does not write what is cut off in the same turn', () => {
+  it('does not persist blocks that are truncated before the batch is taken', () => {
     const outbox = new Outbox();
     for (const counter of [1, 2, 3]) outbox.append(block(counter));
     outbox.truncateTo({ epoch: 1, counter: 2 });
@@ -64,7 +64,7 @@ describe('Outbox', () => {
     expect(batch.truncateTo).toBeUndefined();
   });
 
-  it('cuts what is on disk when the cut lies before the blocks of the turn', () => {
+  it('truncates the log on disk when the zxid is before all pending blocks', () => {
     const outbox = new Outbox();
     outbox.append(block(5));
     outbox.truncateTo({ epoch: 1, counter: 3 });
@@ -74,7 +74,7 @@ describe('Outbox', () => {
     expect(batch.blocks.map((each) => each.firstCounter)).toEqual([4]);
   });
 
-  it('says which batch makes a hard state durable; the last one of a turn counts', () => {
+  it('persists only the last hard state of a batch, and returns the batch number', () => {
     const outbox = new Outbox();
     const first = outbox.hardState({ acceptedEpoch: 1, currentEpoch: 0 }, false);
     const second = outbox.hardState({ acceptedEpoch: 1, currentEpoch: 1 }, true);
@@ -86,7 +86,7 @@ describe('Outbox', () => {
     });
   });
 
-  it('hands out each request once, and never the list that it goes on to fill', () => {
+  it('returns each rejection once, and does not modify a list that it has returned', () => {
     const outbox = new Outbox();
     outbox.refuse(1, 'noQuorum');
     const { refused } = outbox.takeReady(undefined, undefined, false);

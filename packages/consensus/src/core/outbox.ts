@@ -7,10 +7,10 @@ import type { Zxid } from './zxid.js';
 
 type List<K extends keyof Ready> = Ready[K] extends readonly (infer T)[] ? T[] : never;
 
-/** Not frozen, because V8 iterates over frozen arrays on a slow path. */
+/** A shared empty list. It is not frozen, because V8 iterates over frozen arrays slowly. */
 const NONE: readonly never[] = [];
 
-/** Collects, during the steps of one turn, the work that `takeReady` will hand out. */
+/** Collects the messages and disk writes that the core produces, until `takeReady` returns them. */
 export class Outbox {
   #send: Envelope[] = [];
   #release: Envelope[] = [];
@@ -33,7 +33,7 @@ export class Outbox {
     this.#send.push({ to, message });
   }
 
-  /** Sends once all that was asked to persist so far is durable. */
+  /** Queues a message to be sent once all disk writes requested so far are durable. */
   release(to: ServerId, message: Message): void {
     this.#release.push({ to, message });
     this.#dirty = true;
@@ -48,16 +48,17 @@ export class Outbox {
     this.#dirty = true;
   }
 
-  /** The log is to end at `zxid`; blocks of this turn that end after it never reach the disk. */
+  /** Truncates the log after `zxid`. Pending blocks that end after `zxid` are never written. */
   truncateTo(zxid: Zxid): void {
     const before = this.#blocks.length;
     while (this.#blocks.length > 0 && endsAfter(this.#blocks[this.#blocks.length - 1]!, zxid)) this.#blocks.pop();
-    // When blocks of this turn remain, the cut lies among them, and what is on disk already stays.
+    // If pending blocks remain, the truncation point is among them, so the disk needs no
+    // truncation.
     if (before === 0 || this.#blocks.length === 0) this.#truncateTo = zxid;
     this.#dirty = true;
   }
 
-  /** The batch that will make this durable. */
+  /** Queues the epochs for writing, and returns the number of the batch that will persist them. */
   hardState(state: { readonly acceptedEpoch: number; readonly currentEpoch: number }, repaired: boolean): number {
     this.#hardState = state;
     this.#repaired ||= repaired;
@@ -65,20 +66,20 @@ export class Outbox {
     return this.#batch;
   }
 
-  /** The batch that what is asked now will be part of. */
+  /** The number of the persist batch that is being collected. */
   get batch(): number {
     return this.#batch;
   }
 
   /**
-   * A role has ended: what it promised to say when this turn's batch is durable is not said.
-   * Without this, an ack could speak of blocks that the next role cuts off in the same turn.
+   * Drops the messages that are waiting for the current persist batch, because their role has
+   * ended. Otherwise an ack could cover blocks that the next role truncates in the same batch.
    */
   dropReleases(): void {
     this.#release = [];
   }
 
-  /** The snapshot that replaced the log holds whatever was asked to persist before. */
+  /** Drops the pending blocks and truncation, because a snapshot has replaced the log. */
   dropBlocks(): void {
     this.#blocks = [];
     this.#truncateTo = undefined;
@@ -110,10 +111,10 @@ export class Outbox {
     return batch;
   }
 
-  /** Removes and returns all the work of this turn. */
+  /** Removes and returns all the collected work. */
   takeReady(status: Status | undefined, committed: Zxid | undefined, retired: boolean): Ready {
     const { assigned, refused, changes, transfers, reads, readHistory, sendSnapshot } = this;
-    // Most turns ask for nothing of this: they share one empty list.
+    // These lists are usually empty, so allocate a new one only if the old one is handed out.
     if (assigned.length > 0) this.assigned = [];
     if (refused.length > 0) this.refused = [];
     if (changes.length > 0) this.changes = [];

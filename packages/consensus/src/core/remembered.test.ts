@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { hasForgotten, Memory } from './remembered.js';
+import { hasForgotten, PeerPromises } from './remembered.js';
 
 const zxid = (epoch: number, counter: number) => ({ epoch, counter });
 
-describe('Memory', () => {
-  it('keeps the latest promise, and how far the log of that epoch was durable', () => {
-    const memory = new Memory();
+describe('PeerPromises', () => {
+  it("keeps a peer's latest promised epoch, and its durable zxid in that epoch", () => {
+    const memory = new PeerPromises();
     expect(memory.of(2)).toBeUndefined();
     memory.onPromise(2, 3);
     memory.onDurable(2, 3, zxid(3, 7));
@@ -26,7 +26,7 @@ describe('hasForgotten', () => {
     { acceptedEpoch: 4, lastZxid: zxid(4, 6), forgotten: true },
     { acceptedEpoch: 4, lastZxid: zxid(4, 7), forgotten: false },
     { acceptedEpoch: 5, lastZxid: zxid(3, 99), forgotten: false },
-  ])('$forgotten for a server that has promised $acceptedEpoch', ({ forgotten, ...found }) => {
+  ])('returns $forgotten for a server that reports the promised epoch $acceptedEpoch', ({ forgotten, ...found }) => {
     expect(hasForgotten(found, remembered)).toBe(forgotten);
   });
 });

@@ -10,29 +10,29 @@ export interface Remembered {
 }
 
 /**
- * What this server knows of the promises of others: by it a server is told that its folder is an
- * older copy. It holds only what was durable when it was said, so no honest server is accused: a
- * log is cut only by a server that has promised a later epoch.
+ * Tracks what each peer has promised and stored, to detect a peer that restarts from an old copy of
+ * its data directory. There are no false alarms: only durable state is recorded, and a server
+ * truncates its log only after it has promised a later epoch.
  */
-export class Memory {
+export class PeerPromises {
   readonly #known = new Map<ServerId, { epoch: number; durable: Zxid }>();
 
   of(server: ServerId): Remembered | undefined {
     return this.#known.get(server);
   }
 
-  /** What was known was about another folder of that server. */
+  /** Discards the record of a peer, because its data directory has been replaced. */
   forget(server: ServerId): void {
     this.#known.delete(server);
   }
 
-  /** It has promised this epoch. */
+  /** Records that the peer has durably promised `epoch`. */
   onPromise(server: ServerId, epoch: number): void {
     const known = this.#known.get(server);
     if (known === undefined || known.epoch < epoch) this.#known.set(server, { epoch, durable: ZXID_ZERO });
   }
 
-  /** It has the log of this epoch, which it has promised, up to here. */
+  /** Records that the peer has promised `epoch`, and has stored its log up to `durable`. */
   onDurable(server: ServerId, epoch: number, durable: Zxid): void {
     this.onPromise(server, epoch);
     const known = this.#known.get(server)!;

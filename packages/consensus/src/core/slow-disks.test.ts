@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { Story } from '../testing/story.js';
 import { DEFAULT_TICKS } from './timing.js';
 
-/** Runs until all that are up serve, with disks that need so many ticks for a flush. */
+/** Runs until all live servers are serving, with disks that take `flushTicks` for each sync. */
 function elect(story: Story, flushTicks: number): boolean {
   const disks = [...story.cluster.servers.values()].map((server) => ({ server, busyTicks: 0 }));
   for (const { server } of disks) server.slowDisk = true;
@@ -18,7 +18,7 @@ function elect(story: Story, flushTicks: number): boolean {
   return false;
 }
 
-it.each([12, 24, 36])('a cluster begins and replaces its leader when a flush takes %i ticks', (flushTicks) => {
+it.each([12, 24, 36])('a cluster starts and replaces its leader when a disk sync takes %i ticks', (flushTicks) => {
   const story = new Story();
   story.begin(3, []);
   expect(elect(story, flushTicks)).toBe(true);
@@ -26,7 +26,7 @@ it.each([12, 24, 36])('a cluster begins and replaces its leader when a flush tak
   expect(elect(story, flushTicks)).toBe(true);
 });
 
-it('a server that has served waits no longer for a candidate than at first', () => {
+it('the discovery timeout returns to its initial value once a server has served', () => {
   const story = new Story();
   story.begin(3, []);
   expect(elect(story, 36)).toBe(true);

@@ -1,9 +1,9 @@
 /**
- * All waits of the core, in ticks: the core knows no clock. The driver makes them from milliseconds
- * (`TimingOptions`).
+ * The core's timeouts, in ticks, because the core has no clock. The driver converts them from the
+ * milliseconds in `TimingOptions`.
  */
 export interface Ticks {
-  /** Between a leader's pings. */
+  /** The interval between a leader's heartbeats. */
   readonly heartbeat: number;
   /**
    * The election timeout. A follower whose leader is silent for this long joins another server's
@@ -16,16 +16,17 @@ export interface Ticks {
    */
   readonly electionJitter?: number | undefined;
   /**
-   * A learner that makes no progress in synchronisation for this long looks again; a leader gives
-   * up its epoch. The time for discovery grows from `election` to this while attempts time out.
+   * The synchronization timeout. A learner that makes no progress for this long starts an election,
+   * and a new leader without a synchronized quorum steps down. The discovery timeout grows from
+   * `election` to this value while attempts time out.
    */
   readonly sync: number;
   /**
-   * How long a quorum for a vote waits for a better one, while some server that can be reached has
-   * not voted.
+   * How long an election waits for a better vote after a quorum agrees, if a reachable server has
+   * not voted yet.
    */
   readonly settle: number;
-  /** The first and the longest wait before a notification is sent again. */
+  /** The initial and the maximum interval at which a server resends its vote. */
   readonly resendMin: number;
   readonly resendMax: number;
 }

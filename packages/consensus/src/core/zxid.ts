@@ -4,9 +4,9 @@
  * integer (`epoch << 32 | counter`). See Zab (DSN 2011), section 4.
  */
 export interface Zxid {
-  /** 0 .. 2^32 - 1. */
+  /** The leader's epoch (its term, in Raft), from 0 to 2^32 - 1. */
   readonly epoch: number;
-  /** 0 .. 2^32 - 1; the first write of an epoch has counter 1. */
+  /** The write's position in its epoch, up to 2^32 - 1. The first write has counter 1. */
   readonly counter: number;
 }
 

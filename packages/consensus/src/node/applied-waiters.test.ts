@@ -4,7 +4,7 @@ import { AppliedWaiters } from './applied-waiters.js';
 const at = (counter: number) => ({ epoch: 1, counter });
 
 describe('AppliedWaiters', () => {
-  it('calls those whose zxid is applied, in the order of zxids, equal ones in the order they came', () => {
+  it('calls waiters in zxid order once applied, and in insertion order for equal zxids', () => {
     const waiters = new AppliedWaiters();
     const called: string[] = [];
     for (const [zxid, name] of [
@@ -22,7 +22,7 @@ describe('AppliedWaiters', () => {
     expect(waiters.size).toBe(0);
   });
 
-  it('does not call what was cancelled, even by a callback of the same step', () => {
+  it('does not call a cancelled waiter, even if an earlier callback cancelled it', () => {
     const waiters = new AppliedWaiters();
     const called: string[] = [];
     let cancelSecond = (): void => undefined;

@@ -17,7 +17,9 @@ export class AppliedWaiters {
     return this.#waiters.length;
   }
 
-  /** Returns what cancels it. Waiters for equal zxids keep their order. */
+  /**
+   * Adds a waiter, and returns a function that cancels it. Equal zxids keep their insertion order.
+   */
   add(zxid: Zxid, done: () => void): () => void {
     const waiter: Waiter = { zxid, done, cancelled: false };
     let at = this.#waiters.length;

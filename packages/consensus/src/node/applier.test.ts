@@ -4,7 +4,7 @@ import { MemoryLogStore } from '../memory/index.js';
 import { endOf, type Block } from '../core/block.js';
 import { Applier } from './applier.js';
 
-/** An applier with one committed block, and the turns that it asked for. */
+/** Creates an applier with one committed block, and records the callbacks that it schedules. */
 function withOneBlock(apply: (block: Block) => void, inMemory = true) {
   const block = new BlockMaker().next();
   const turns: (() => void)[] = [];
@@ -34,19 +34,19 @@ function withOneBlock(apply: (block: Block) => void, inMemory = true) {
   return { applier, block, turns, failures };
 }
 
-it('applies at once, and only once, when asked to while it was to apply in the next turn', () => {
+it('the applier applies a block exactly once when run() precedes a scheduled run', () => {
   const applied: Block[] = [];
   const { applier, block, turns } = withOneBlock((one) => applied.push(one));
   applier.runInNextTurn();
   expect(applied).toEqual([]);
-  // As when the role ends: what was committed is answered before that.
+  // The node calls run() like this when its role ends, to answer committed writes first.
   applier.run();
   expect(applied).toEqual([block]);
   for (const turn of turns) turn();
   expect(applied).toEqual([block]);
 });
 
-it('tells its owner of a fault of the state machine, also in a turn of its own', () => {
+it('the applier reports a state machine exception from a scheduled run as fatal', () => {
   const { applier, turns, failures } = withOneBlock(() => {
     throw new Error('a fault');
   });
@@ -55,7 +55,7 @@ it('tells its owner of a fault of the state machine, also in a turn of its own',
   expect(failures.map(({ message }) => message)).toEqual(['a fault']);
 });
 
-it('tells its owner when there is no block that leads on, in place of asking for ever', () => {
+it('the applier fails, instead of retrying forever, when committed blocks are missing', () => {
   const { applier, turns, failures } = withOneBlock(() => undefined, false);
   applier.runInNextTurn();
   for (const turn of turns) turn();

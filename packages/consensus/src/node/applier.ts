@@ -7,7 +7,7 @@ import type { Clock, LogStore, StateMachine } from './ports.js';
 import { splitSnapshot } from './snapshot-prefix.js';
 import { asError } from './as-error.js';
 
-/** Bytes that are fetched at a time, and the time after which the event loop gets its turn. */
+/** The bytes of log to read at a time, and how long to apply before yielding to the event loop. */
 const READ_BYTES = 1 << 20;
 const SLICE_MS = 5;
 
@@ -15,28 +15,28 @@ export interface ApplierOptions<R> {
   readonly stateMachine: StateMachine<R>;
   readonly logStore: LogStore;
   readonly clock: Clock;
-  /** Blocks from memory, as long as they are there. */
+  /** Reads committed blocks from the in-memory cache, if it still has them. */
   readonly fromMemory: (after: Zxid, maxBytes: number) => HistoryResult;
-  /** Whether anybody here waits for the results of a block that is about to be applied. */
+  /** Whether a caller on this server is waiting for the results of this block's writes. */
   readonly resultsWanted: (block: Block) => boolean;
-  /** The results of a block, if they were wanted. */
+  /** Receives the results of a block's writes, if `resultsWanted` returned true. */
   readonly onResults: (block: Block, results: readonly R[]) => void;
   /**
-   * Where memory begins: up to here, and no further, what is on disk is sure to be the log (see
-   * `ConsensusCore.memoryStart`).
+   * The zxid after which the log is in memory. Blocks read from disk may be applied only up to this
+   * zxid, because later ones may be about to be truncated (see `ConsensusCore.memoryStart`).
    */
   readonly memoryStart: () => Zxid;
-  /** After a run of blocks, or a restored snapshot. */
+  /** Called after a series of blocks was applied, or a snapshot was restored. */
   readonly onApplied: (applied: Zxid) => void;
-  /** The state was made from a snapshot of so many bytes. */
+  /** Called after the state was restored from a snapshot, with the snapshot's size. */
   readonly onRestored: (sizeBytes: number) => void;
   readonly onFatal: (error: Error) => void;
 }
 
 /**
- * The one path on which anything reaches the state machine: committed blocks in an unbroken chain,
- * out of memory, else from the log, else after a snapshot. Applies at once in the turn that hears
- * of the commit; a long replay gives way every few milliseconds.
+ * Applies committed blocks to the state machine, in order and without gaps. It reads them from
+ * memory if possible, otherwise from disk, and restores a snapshot if they were purged. A long
+ * replay yields to the event loop every few milliseconds.
  */
 export class Applier<R> {
   readonly #options: ApplierOptions<R>;
@@ -55,17 +55,19 @@ export class Applier<R> {
     return this.#applied;
   }
 
-  /** The member list as of `applied`. */
+  /** The member list in effect at the last applied zxid. */
   get memberList(): LoggedMemberList | undefined {
     return this.#memberList;
   }
 
-  /** Whether something is committed and not applied. */
+  /** Whether any committed block has not been applied yet. */
   get isBehind(): boolean {
     return compareZxid(this.#applied, this.#committed) < 0;
   }
 
-  /** Everything up to here may be applied from now on: `run` does it, or `runInNextTurn`. */
+  /**
+   * Sets the commit point. The blocks up to it are applied by the next `run` or `runInNextTurn`.
+   */
   commitTo(zxid: Zxid): void {
     this.#committed = zxid;
   }
@@ -74,7 +76,9 @@ export class Applier<R> {
     this.#stopped = true;
   }
 
-  /** Loads the newest snapshot, if there is one that is newer than the state. */
+  /**
+   * Restores the state machine from the newest snapshot, if that is newer than the current state.
+   */
   async restore(): Promise<void> {
     const reader = await this.#options.logStore.openSnapshot();
     if (reader === undefined) return;
@@ -92,8 +96,8 @@ export class Applier<R> {
   }
 
   /**
-   * Applies what is committed, when the sockets and the disk have been handed what the present turn
-   * has for them.
+   * Applies the committed blocks in the next event loop iteration, so that this iteration's
+   * messages and disk writes start first.
    */
   runInNextTurn(): void {
     if (this.#isRunDue) return;
@@ -104,7 +108,7 @@ export class Applier<R> {
     });
   }
 
-  /** `run` where nobody catches what the state machine throws. */
+  /** Calls `run` from a callback that has no caller to catch errors, and reports them as fatal. */
   #runGuarded(): void {
     try {
       this.run();
@@ -113,7 +117,7 @@ export class Applier<R> {
     }
   }
 
-  /** Applies what is committed. */
+  /** Applies the committed blocks now. A long replay continues in later event loop iterations. */
   run(): void {
     if (this.#busy || this.#stopped || !this.isBehind) return;
     const { clock } = this.#options;
@@ -155,7 +159,7 @@ export class Applier<R> {
   }
 
   /**
-   * Applies some of the blocks at least: whoever asked for them would ask the same again, for ever.
+   * Applies the blocks, and fails if none could be applied, because the caller would retry forever.
    */
   #advance(blocks: readonly Block[], upTo: Zxid): void {
     const before = this.#applied;

@@ -14,10 +14,10 @@ import { systemClock } from './system-clock.js';
 /** The simulated CPU time of all state machines. */
 let busyMs = 0;
 
-/** A list of everything that was written: its result is the place in the list. */
+/** A state machine that appends each write to a list, and returns the list's new length. */
 class ListMachine implements StateMachine<number> {
   list: string[] = [];
-  /** How many writes were applied without anybody here waiting for their results. */
+  /** The number of writes that were applied with `resultsWanted` false. */
   unwanted = 0;
   /** How far each applied block advances the clock. */
   busyMs = 0;
@@ -41,14 +41,12 @@ class ListMachine implements StateMachine<number> {
   }
 }
 
-/**
- * A store whose snapshots take their time, a little at a time, and that counts what it is given.
- */
+/** A log store that can read snapshots slowly and stall writes, and counts installed snapshots. */
 class SlowStore extends MemoryLogStore {
   isSlow = false;
   installs = 0;
   failure: Error | undefined;
-  /** While set, writes are durable only when it is called. */
+  /** While this is set, a write stalls until the test calls this function. */
   answer: (() => void) | undefined;
 
   override async write(...args: Parameters<MemoryLogStore['write']>): Promise<void> {
@@ -167,8 +165,8 @@ async function allEqual(all: Iterable<Member>, length: number, timeoutMs = 60_00
   expect(new Set(lists).size).toBe(1);
 }
 
-describe.each([1, 2, 3, 5])('%i servers', (size) => {
-  it('elect a leader and apply what is proposed, everywhere and in one order', async () => {
+describe.each([1, 2, 3, 5])('a cluster of %i servers', (size) => {
+  it('elects a leader, and applies all writes in the same order on every server', async () => {
     cluster = new Cluster(size);
     await cluster.startAll();
     const { member } = await cluster.leader();
@@ -177,12 +175,12 @@ describe.each([1, 2, 3, 5])('%i servers', (size) => {
       Array.from({ length: 500 }, (_, i) => i + 1),
     );
     await allEqual(cluster.members.values(), 500);
-    // The leader alone has somebody who waits.
+    // Only the leader has callers that wait for results.
     for (const { machine } of cluster.members.values())
       expect(machine.unwanted).toBe(machine === member.machine ? 0 : 500);
   });
 
-  it('answer a read barrier on every server with everything acknowledged before', async () => {
+  it('passes a read barrier on any server only after all acknowledged writes are applied', async () => {
     cluster = new Cluster(size);
     await cluster.startAll();
     const { member } = await cluster.leader();
@@ -196,8 +194,8 @@ describe.each([1, 2, 3, 5])('%i servers', (size) => {
   });
 });
 
-describe('three servers', () => {
-  it('elect another when the leader is cut off, which then takes neither writes nor reads', async () => {
+describe('a cluster of three servers', () => {
+  it('replaces an isolated leader, which then serves neither writes nor reads', async () => {
     cluster = new Cluster(3);
     await cluster.startAll();
     let first = await cluster.leader();
@@ -222,7 +220,7 @@ describe('three servers', () => {
     expect(first.member.machine.list).toEqual(expected);
   });
 
-  it('bring back one that missed a little by DIFF and one that missed much by SNAP', async () => {
+  it('catches up a slightly lagging server by DIFF, and a far lagging one by SNAP', async () => {
     cluster = new Cluster(3);
     await cluster.startAll();
     const { id, member } = await cluster.leader();
@@ -241,7 +239,7 @@ describe('three servers', () => {
     expect(leaderSnapshot).toBeDefined();
   });
 
-  it('bring one back by a snapshot that takes several times as long as a learner without progress waits', async () => {
+  it('completes a snapshot transfer that takes several times the synchronization timeout', async () => {
     cluster = new Cluster(3);
     await cluster.startAll();
     const { id, member } = await cluster.leader();
@@ -253,11 +251,11 @@ describe('three servers', () => {
     await cluster.start(far);
     await allEqual(cluster.members.values(), 400);
     expect(performance.now() - beganMs).toBeGreaterThan(1_000);
-    // In one attempt: what takes its time and goes on is waited for.
+    // One attempt is enough, because a slow transfer does not time out while it makes progress.
     expect(cluster.stores.get(far)!.installs).toBe(1);
   });
 
-  it('apply on a follower after its disk has answered, but for whoever waits there, and for a disk that does not answer', async () => {
+  it('applies committed writes on a follower whose disk is stalled, and acks when it resumes', async () => {
     cluster = new Cluster(3);
     await cluster.startAll();
     const { id, member } = await cluster.leader();
@@ -269,8 +267,8 @@ describe('three servers', () => {
     store.answer = () => undefined;
     await write(member, 'second');
     await write(member, 'third');
-    // A disk that stands still: what the others have made durable is applied all the same, and the
-    // acks come when it goes on.
+    // The follower's disk is stalled, but it still applies the writes that the other servers have
+    // committed. Its acks follow when the disk resumes.
     await allEqual([slow], 3);
     expect(await barrier(slow)).toBeUndefined();
     const durable = (): string => formatZxid(slow.node.status.durable);
@@ -281,7 +279,7 @@ describe('three servers', () => {
     await vi.waitFor(() => expect(durable()).toBe(formatZxid(member.node.status.durable)), { timeout: 60_000 });
   });
 
-  it('hand over when the leader stops in good order: nothing acknowledged is lost', async () => {
+  it('loses no acknowledged write when the leader shuts down gracefully', async () => {
     cluster = new Cluster(3);
     await cluster.startAll();
     const first = await cluster.leader();
@@ -295,7 +293,7 @@ describe('three servers', () => {
     expect(second.member.machine.list.length).toBe(50);
   });
 
-  it('keep everything when all stop at once and start again', async () => {
+  it('keeps all writes when all servers stop at once and restart', async () => {
     cluster = new Cluster(3);
     await cluster.startAll();
     const first = await cluster.leader();
@@ -306,7 +304,7 @@ describe('three servers', () => {
     await allEqual(cluster.members.values(), 30);
   });
 
-  it('say that they have caught up when all that was committed before is applied, and not sooner', async () => {
+  it('reports caughtUp only once all previously committed writes are applied', async () => {
     cluster = new Cluster(1);
     const first = await cluster.start(1);
     await cluster.leader();
@@ -325,7 +323,7 @@ describe('three servers', () => {
     expect(seen[1]).toEqual({ caughtUp: true, applied: 60 });
   });
 
-  it('fail when their store has failed, even if they have nothing to write', async () => {
+  it('fails a node whose log store has failed, even if the node has nothing to write', async () => {
     cluster = new Cluster(1);
     const { node, failures } = await cluster.start(1);
     await cluster.leader();
@@ -336,7 +334,7 @@ describe('three servers', () => {
     failures.length = 0;
   });
 
-  it('tell of changes of status, each once', async () => {
+  it('reports each status change once', async () => {
     cluster = new Cluster(1);
     const seen: NodeStatus[] = [];
     const member = await cluster.start(1);

@@ -12,10 +12,10 @@ const sourceWith = (kind: 'gone' | 'blocks') =>
     { pay: vi.fn() },
   );
 
-it('hands out no block that is only proposed', async () => {
+it('the backup source returns no uncommitted block', async () => {
   expect(await sourceWith('blocks').read(ZXID_ZERO, { epoch: 1, counter: 2 }, 1_000)).toEqual(blocks.slice(0, 2));
 });
 
-it('hands out no block of a tail that is yet to be cut off the disk', async () => {
+it('the backup source returns no block from disk that is about to be truncated', async () => {
   expect(await sourceWith('gone').read(ZXID_ZERO, { epoch: 2, counter: 5 }, 1_000)).toEqual(blocks.slice(0, 1));
 });

@@ -14,8 +14,8 @@ export interface CopySource {
    */
   openSnapshot(): Promise<StateSnapshot | undefined>;
   /**
-   * Takes a snapshot now. `onCut` is called while the state equals the snapshot's. If the disk is
-   * full, it resolves without a snapshot.
+   * Takes a snapshot now. `onCut` is called at the moment whose state the snapshot captures. If the
+   * disk is full, the promise resolves without a snapshot.
    */
   takeSnapshot(onCut: () => void): Promise<void>;
   /**
@@ -49,7 +49,7 @@ export function copySourceOf(
       if (sameZxid(after, applied)) return [];
       const inMemory = core.blocksAfter(after, maxBytes);
       const isOnDisk = inMemory.kind === 'gone';
-      // Beyond the start of memory the disk may still hold blocks that were never committed.
+      // After `memoryStart`, the disk may still hold uncommitted blocks that await truncation.
       const upTo = isOnDisk ? minZxid(core.memoryStart, applied) : applied;
       const found = isOnDisk ? await logStore.read(after, maxBytes) : inMemory;
       const blocks = found.kind === 'blocks' ? found.blocks.filter((block) => !endsAfter(block, upTo)) : [];

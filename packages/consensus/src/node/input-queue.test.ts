@@ -15,19 +15,19 @@ function taken(...inputs: Input[]): readonly Input[] {
   return queue.take();
 }
 
-it('keeps the order in which things happened', () => {
+it('InputQueue returns inputs in order of arrival', () => {
   expect(taken(up(1), up(2), up(3))).toEqual([up(1), up(2), up(3)]);
 });
 
-it('tells of a snapshot that replaced the log before anything else', () => {
+it('InputQueue returns an installed snapshot before all other inputs', () => {
   expect(taken(up(1), installed(7), up(2))).toEqual([installed(7), up(1), up(2)]);
 });
 
-it('tells only of the last of several snapshots: the others are no more', () => {
+it('InputQueue returns only the last of several installed snapshots', () => {
   expect(taken(installed(7), up(1), installed(9), up(2))).toEqual([installed(9), up(1), up(2)]);
 });
 
-it('tells everything once', () => {
+it('InputQueue returns each input once', () => {
   const queue = new InputQueue();
   queue.push(installed(7));
   queue.push(up(1));

@@ -9,24 +9,24 @@ type Installed = Extract<Input, { kind: 'snapshotInstalled' }>;
  * delivered, because it is the one on disk.
  */
 export class InputQueue {
-  readonly #tellsEach: boolean;
+  readonly #deliversAll: boolean;
   #inputs: Input[] = [];
   #installed: readonly Installed[] = [];
 
   /**
-   * @param tellsEach - For tests only: plants the bug of delivering every installed snapshot,
+   * @param deliversAll - For tests only: injects the bug of delivering every installed snapshot,
    *   newest first.
    */
-  constructor(tellsEach = false) {
-    this.#tellsEach = tellsEach;
+  constructor(deliversAll = false) {
+    this.#deliversAll = deliversAll;
   }
 
   push(input: Input): void {
-    if (input.kind === 'snapshotInstalled') this.#installed = this.#tellsEach ? [input, ...this.#installed] : [input];
+    if (input.kind === 'snapshotInstalled') this.#installed = this.#deliversAll ? [input, ...this.#installed] : [input];
     else this.#inputs.push(input);
   }
 
-  /** Removes and returns all inputs, for one turn of the core. */
+  /** Removes and returns all queued inputs. */
   take(): readonly Input[] {
     const inputs = this.#installed.length === 0 ? this.#inputs : [...this.#installed, ...this.#inputs];
     this.#inputs = [];

@@ -17,7 +17,7 @@ const ZXID_BYTES = 8;
 /** The maximum length of a member's address, in bytes of UTF-8. */
 export const ADDRESS_BYTES_MAX = 512;
 
-/** No encoded member list is longer, including its zxid. */
+/** The maximum length of an encoded member list, including its zxid. */
 export const MEMBER_LIST_BYTES_MAX = ZXID_BYTES + 4 + 2 * (1 + 2 * MEMBERS_MAX) + MEMBERS_MAX * (5 + ADDRESS_BYTES_MAX);
 
 /** A member list cannot be encoded, or bytes are not the encoding of one. */
@@ -54,7 +54,7 @@ export function encodeMemberList(list: MemberList): Uint8Array {
 }
 
 /**
- * The result shares no memory with `bytes`.
+ * Decodes a member list. The result shares no memory with `bytes`.
  *
  * @throws MemberListError unless `bytes` is exactly one well-formed list.
  */

@@ -7,7 +7,9 @@ export type MembershipErrorCode =
   | 'diskFull'
   /** This server's log store does not set `storesMemberLists`. */
   | 'unsupportedStore'
-  /** The only code with the outcome `unknown`. */
+  /**
+   * The request was interrupted, and may still take effect. All other codes mean that it will not.
+   */
   | 'interrupted';
 
 const EXPLANATIONS: Readonly<Record<MembershipErrorCode, string>> = {

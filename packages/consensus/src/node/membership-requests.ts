@@ -19,7 +19,7 @@ export class MembershipRequests {
   readonly #whenApplied: (zxid: Zxid, done: () => void) => void;
   readonly #changes = new Map<number, Request<Zxid>>();
   readonly #transfers = new Map<number, Request<ServerId>>();
-  /** Resolves the changes that are committed, but not applied yet. */
+  /** The callbacks that resolve membership changes which are committed but not yet applied. */
   readonly #committed = new Set<() => void>();
   /** The requests that the core has not seen yet. */
   readonly #queued: RequestInput[] = [];
@@ -31,7 +31,7 @@ export class MembershipRequests {
 
   change(change: MemberChange): Promise<Zxid> {
     const request = 'membership change';
-    // The core does not look at addresses, and a block that cannot be encoded would be fatal.
+    // Validate the addresses here: the core ignores them, and failing to encode a block is fatal.
     const fault = change.members.map(({ address }) => addressFault(address)).find(Boolean);
     if (fault !== undefined) return Promise.reject(new MembershipError(request, 'invalidChange', fault));
     return new Promise((resolve, reject) => {

@@ -10,7 +10,7 @@ import type { ProposalOutcome } from './pending-writes.js';
 import type { StateMachine } from './ports.js';
 import { TestClock } from './test-clock.js';
 
-/** Counts the writes. Its `restore` fails on anything but its own snapshot. */
+/** A state machine that counts writes. `restore` throws if a snapshot has any extra bytes. */
 class Counter implements StateMachine<number> {
   count = 0;
 
@@ -29,7 +29,7 @@ class Counter implements StateMachine<number> {
   }
 }
 
-/** A store that was written before member lists existed. */
+/** A log store implementation that does not support member lists. */
 class OldStore extends MemoryLogStore {
   override readonly storesMemberLists = false;
 }
@@ -41,7 +41,7 @@ interface Server {
   readonly statuses: NodeStatus[];
 }
 
-/** Nodes on a clock that moves only while a test waits, so that no load causes an election. */
+/** A cluster whose clock advances only while a test waits, so that CPU load causes no election. */
 class Cluster {
   readonly network = new LoopbackNetwork();
   readonly servers = new Map<number, Server>();
@@ -171,11 +171,11 @@ describe('changeMembers', () => {
     expect(leader.node.status.members?.zxid).toEqual(zxid);
   });
 
-  it('reports an unknown outcome if the leader is cut off, and later the truncation', async () => {
+  it('reports an unknown outcome on an isolated leader, whose list is truncated when it rejoins', async () => {
     const leader = await cluster.bootstrap(1, 2, 3);
     const id = leader.node.status.leader!;
     const changing = leader.node.changeMembers(changeOf(leader, [1, 2, 3], [1, 2, 3, 4]));
-    // The block is lost for the followers, because they are cut off in the turn that appends it.
+    // Isolate the leader just as it sends the members block, so that no follower receives it.
     const transport = cluster.network.peer(id, id)!;
     const send = transport.send.bind(transport);
     transport.send = (to, message) => {
@@ -191,7 +191,7 @@ describe('changeMembers', () => {
     await cluster.until(() => leader.statuses.at(-1)?.members === undefined);
   });
 
-  it('ends its requests when the node stops', async () => {
+  it('rejects its pending requests when the node stops', async () => {
     const leader = await cluster.bootstrap(1, 2);
     const outcomeOf = () =>
       leader.node.changeMembers(changeOf(leader, [1, 2], [1, 2])).catch((error: unknown) => error);
@@ -226,7 +226,7 @@ describe('the member list', () => {
     expect(restarted.machine.count).toBe(1);
   });
 
-  it.each(['block', 'snapshot'])('in a %s stops a server whose store would forget it', async (way) => {
+  it.each(['block', 'snapshot'])('in a %s stops a server whose log store cannot store member lists', async (way) => {
     const leader = await cluster.bootstrap(1);
     await change(leader, [1], [1, 2]);
     await write(leader);
@@ -237,7 +237,7 @@ describe('the member list', () => {
     expect((await store.open()).memberLists).toBeUndefined();
   });
 
-  it('is never created on such a store, which otherwise works', async () => {
+  it('is never created on a log store without support for it, which still accepts writes', async () => {
     const leader = await cluster.start(1, [1], new OldStore());
     await cluster.until(() => leader.node.status.caughtUp);
     await expect(change(leader, [1], [1, 2])).rejects.toMatchObject({ code: 'unsupportedStore' });
@@ -272,7 +272,7 @@ describe('transferLeadership', () => {
   });
 });
 
-it('reports how long a peer has been silent, on the leader only', async () => {
+it('silentMs reports how long a peer has been silent, on the leader only', async () => {
   const leader = await cluster.bootstrap(1, 2, 3);
   const silent = (leader.node.status.leader! % 3) + 1;
   cluster.network.isolate(silent);

@@ -42,7 +42,7 @@ export interface NodeStatus {
   readonly damage: string | undefined;
   /** Undefined until the log has a member list. The configured voters apply until then. */
   readonly members?: MembersStatus | undefined;
-  /** The member list as of `applied`. It is committed, so it is never taken back. */
+  /** The member list at the last applied zxid. It is committed, so it is never reverted. */
   readonly appliedMembers?: LoggedMemberList | undefined;
   /**
    * The progress of each server that follows this one, whether or not it is a member. Empty unless
@@ -63,7 +63,7 @@ export interface NodeStatus {
   readonly lookingBecause: string;
 }
 
-/** What listeners are told of. */
+/** The status fields whose changes are reported to `onStatus` listeners. */
 export type Announcement = Pick<
   NodeStatus,
   | 'role'
@@ -78,7 +78,9 @@ export type Announcement = Pick<
   | 'appliedMembers'
 >;
 
-/** Whether nothing changed that listeners are told of. Asked in every turn. */
+/**
+ * Whether the fields reported to status listeners are unchanged. Called on every run of the core.
+ */
 export function isSameAnnouncement(one: Announcement, other: Announcement): boolean {
   return (
     one.role === other.role &&
@@ -99,7 +101,7 @@ export function membersStatusOf(latest: LoggedMemberList | undefined, committed:
   return latest && { zxid: latest.zxid, list: latest.list, isCommitted: compareZxid(latest.zxid, committed) <= 0 };
 }
 
-/** A zxid identifies its block, and so the list in it. */
+/** Compares member lists by zxid, because a zxid identifies a block and so the list in it. */
 export function isSameList(one: LoggedMemberList | undefined, other: LoggedMemberList | undefined): boolean {
   return one === undefined || other === undefined ? one === other : sameZxid(one.zxid, other.zxid);
 }

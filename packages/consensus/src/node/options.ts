@@ -43,7 +43,7 @@ export interface NodeLimits {
    * rejected with `overloaded`. Default 64 MiB.
    */
   readonly pendingBytesMax: number;
-  /** The maximum number of such writes. Default 200,000. */
+  /** The maximum number of writes that are accepted but not yet applied. Default 200,000. */
   readonly pendingWritesMax: number;
   /**
    * A snapshot is taken after this much log, or after half the size of the newest snapshot if that
@@ -104,7 +104,7 @@ export interface NodeOptions<R> {
   readonly emptyFolderVotes?: 'auto' | 'always' | undefined;
   /** @deprecated It has no effect: a restore writes a member list with one voter instead. */
   readonly isReceived?: ((last: Zxid) => boolean) | undefined;
-  /** @deprecated It has no effect, like `isReceived`. */
+  /** @deprecated It has no effect: a restore writes a member list with one voter instead. */
   readonly isRestored?: ((last: Zxid) => boolean) | undefined;
   /**
    * Called after the log is recovered and before this server joins the protocol. If peers remember
@@ -122,7 +122,7 @@ export interface NodeOptions<R> {
    * It acknowledges nothing more, and the application should shut the server down.
    */
   readonly onFatal: (error: Error) => void;
-  /** @deprecated It has no effect: see `plantedBugs` of CoreOptions. */
+  /** @deprecated It has no effect: tests now inject bugs by patching the source code. */
   readonly plantedBugs?: ReadonlySet<string> | undefined;
 }
 

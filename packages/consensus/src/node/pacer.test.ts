@@ -4,16 +4,16 @@ import { TestClock } from './test-clock.js';
 
 const MB = 1_000_000;
 
-/** A pace of 10 MB/s over a log that grows by a byte a millisecond, unless it rests. */
-function setUp(options: { readonly isAtRest?: boolean } = {}) {
+/** Creates a pacer limited to 10 MB/s, over a log that grows by 1 byte per ms unless it is idle. */
+function setUp(options: { readonly isIdle?: boolean } = {}) {
   const clock = new TestClock();
   const log = { bytes: 0 };
-  const logBytes = (): number => log.bytes + (options.isAtRest === true ? 0 : clock.nowMs);
+  const logBytes = (): number => log.bytes + (options.isIdle === true ? 0 : clock.nowMs);
   const pacer = new Pacer({ clock, bytesPerSecond: 10 * MB, logBytes });
   return { clock, log, pacer };
 }
 
-/** Pays for pieces of 100 kB one after another, and counts those that were paid for. */
+/** Charges the pacer for 100 kB chunks in a loop, and counts the chunks that it lets through. */
 function keepPaying(pacer: Pacer, workMs = 0): { readonly paid: () => number } {
   let paid = 0;
   void (async (): Promise<void> => {
@@ -25,8 +25,8 @@ function keepPaying(pacer: Pacer, workMs = 0): { readonly paid: () => number } {
   return { paid: () => paid };
 }
 
-describe('the pacer', () => {
-  it('lets so many bytes a second pass while the log grows', async () => {
+describe('the snapshot rate limiter', () => {
+  it('allows the configured bytes per second while the log grows', async () => {
     const { clock, pacer } = setUp();
     const { paid } = keepPaying(pacer);
     await clock.pass(1_000);
@@ -34,7 +34,7 @@ describe('the pacer', () => {
     expect(paid()).toBeLessThanOrEqual(105);
   });
 
-  it('limits a wait on request, and keeps no debt for the rest', async () => {
+  it('caps a wait at waitMsMax, and does not charge the remainder to later chunks', async () => {
     const { clock, pacer } = setUp();
     let paid = 0;
     for (let piece = 0; piece < 3; piece++) void pacer.pay(10 * MB, 0, 200).then(() => paid++);
@@ -47,7 +47,7 @@ describe('the pacer', () => {
     expect(paid).toBe(4);
   });
 
-  it('gives all who share it one budget', async () => {
+  it('shares one budget among all callers', async () => {
     const { clock, pacer } = setUp();
     const [one, other] = [keepPaying(pacer), keepPaying(pacer)];
     await clock.pass(1_000);
@@ -55,8 +55,8 @@ describe('the pacer', () => {
     expect(Math.min(one.paid(), other.paid())).toBeGreaterThanOrEqual(45);
   });
 
-  it('is four times as fast when the log rests', async () => {
-    const { clock, pacer } = setUp({ isAtRest: true });
+  it('allows four times the rate while the log is idle', async () => {
+    const { clock, pacer } = setUp({ isIdle: true });
     await clock.pass(300);
     const { paid } = keepPaying(pacer);
     await clock.pass(1_000);
@@ -64,7 +64,7 @@ describe('the pacer', () => {
     expect(paid()).toBeLessThanOrEqual(420);
   });
 
-  it('lets as many more bytes pass as the log grows by, also when that falls to nothing in between', async () => {
+  it('allows as many extra bytes as the log grows by, even across a reset of the log size', async () => {
     const { clock, log, pacer } = setUp();
     const { paid } = keepPaying(pacer);
     for (let i = 0; i < 100; i++) {
@@ -76,7 +76,7 @@ describe('the pacer', () => {
     expect(paid()).toBeLessThanOrEqual(205);
   });
 
-  it('leaves four fifths of the time to others, however few the bytes', async () => {
+  it('waits several times as long as a chunk blocked the event loop, however small the chunk', async () => {
     const { clock, pacer } = setUp();
     await pacer.pay(0);
     let isPaid = false;
@@ -87,7 +87,7 @@ describe('the pacer', () => {
     expect(isPaid).toBe(true);
   });
 
-  it('takes no pause of the machine for work', async () => {
+  it('caps the wait after a very slow chunk, which may be a pause of the process', async () => {
     const { clock, pacer } = setUp();
     let isPaid = false;
     void pacer.pay(1, 60_000).then(() => (isPaid = true));
@@ -95,7 +95,7 @@ describe('the pacer', () => {
     expect(isPaid).toBe(true);
   });
 
-  it('makes up for little of the time in which nothing was done', async () => {
+  it('allows only a small burst after an idle period', async () => {
     const { clock, pacer } = setUp();
     await clock.pass(1_000);
     const { paid } = keepPaying(pacer);
@@ -103,7 +103,7 @@ describe('the pacer', () => {
     expect(paid()).toBeLessThanOrEqual(14);
   });
 
-  it('ends all waits when woken', async () => {
+  it('ends all waits when wake() is called', async () => {
     const { clock, pacer } = setUp();
     const waits = Promise.all([pacer.pay(10 * MB), pacer.pay(10 * MB)]);
     await clock.pass(10);

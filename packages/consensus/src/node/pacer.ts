@@ -1,43 +1,46 @@
 import type { Clock } from './ports.js';
 
-/** Of the time, at most one part in so many goes into the work on the event loop that is paced. */
+/** Snapshot work may use at most 1 / WORK_PARTS of the event loop's time. */
 const WORK_PARTS = 5;
-/** No single piece is paid for with more than this: a pause of the machine is not work. */
+/**
+ * The longest wait for one chunk's CPU time, so that a pause of the process is not charged as work.
+ */
 const WORK_WAIT_MS_MAX = 100;
 /**
- * Time that passed since a piece was paid for is credited up to this: what the disk took of it is
- * not to be waited for twice.
+ * The maximum credit for time that has passed since the last chunk was due. Time spent waiting for
+ * the disk counts toward the rate limit, but an idle period must not allow a large burst.
  */
 const CREDIT_MS_MAX = 25;
-/** Waits below this are not worth a timer: the debt is kept, and grows into one that is. */
+/** Shorter waits start no timer. They accumulate until the total reaches this length. */
 const WAIT_MS_MIN = 2;
-/** A log that has not grown for so long is at rest, and the pace may be so many times as high. */
-const REST_MS = 250;
-const REST_FACTOR = 4;
+/**
+ * A log that has not grown for IDLE_MS is idle, and the rate limit is then IDLE_FACTOR times
+ * higher.
+ */
+const IDLE_MS = 250;
+const IDLE_FACTOR = 4;
 
 export interface PacerOptions {
   readonly clock: Pick<Clock, 'monotonicMs' | 'every'>;
-  /** How fast, while the log grows. */
+  /** The rate limit while the log is growing. */
   readonly bytesPerSecond: number;
-  /** Bytes of log; falls now and then, when a snapshot was taken. */
+  /** Returns the bytes of log since the newest snapshot. The value drops after each snapshot. */
   readonly logBytes: () => number;
 }
 
 /**
- * Spreads over time what is done beside serving: pieces of snapshots, saved or sent. One budget for
- * all of them together.
+ * The rate limiter for saving and sending snapshots, which keeps them from slowing down clients.
+ * All snapshots share one budget.
  *
- * - So many bytes a second while the log grows, and four times as many when it rests: then nobody
- *   is there to feel it.
- * - Each byte of log allows one more. So what is copied for a snapshot because it is about to be
- *   overwritten never gathers in memory, and a transfer is never slower than what it has to catch
- *   up with.
- * - At most a fifth of the time for work on the event loop: a slow or busy machine goes slower.
+ * - The limit is `bytesPerSecond` while the log grows, and four times that while the log is idle.
+ * - Each byte appended to the log allows one more byte. So copy-on-write data does not pile up in
+ *   memory, and a transfer is never slower than the log that it must catch up with.
+ * - Snapshot work gets at most a fifth of the event loop's time, so a busy machine slows it down.
  */
 export class Pacer {
   readonly #options: PacerOptions;
   readonly #waking = new Set<() => void>();
-  /** What was done until now is paid for at this time. */
+  /** The time from which the next chunk may start, given the cost of all earlier chunks. */
   #dueMs = Number.NEGATIVE_INFINITY;
   #logBytes: number;
   #grewMs: number;
@@ -49,16 +52,16 @@ export class Pacer {
   }
 
   /**
-   * Resolves when the next piece may be begun: after one of so many bytes, which kept the event
-   * loop for `workMs`.
+   * Charges a chunk of `bytes` that blocked the event loop for `workMs`, and resolves when the next
+   * chunk may start.
    *
-   * @param waitMsMax - Limits the wait. The part of this piece's cost beyond it is not charged.
+   * @param waitMsMax - Limits the wait. Any cost beyond it is not charged to later chunks.
    */
   async pay(bytes: number, workMs = 0, waitMsMax = Number.POSITIVE_INFINITY): Promise<void> {
     const nowMs = this.#options.clock.monotonicMs();
     const grown = this.#growth(nowMs);
-    const isAtRest = nowMs - this.#grewMs > REST_MS;
-    const rate = this.#options.bytesPerSecond * (isAtRest ? REST_FACTOR : 1);
+    const isIdle = nowMs - this.#grewMs > IDLE_MS;
+    const rate = this.#options.bytesPerSecond * (isIdle ? IDLE_FACTOR : 1);
     const bytesMs = (Math.max(0, bytes - grown) / rate) * 1_000;
     const restMs = Math.min(workMs * (WORK_PARTS - 1), WORK_WAIT_MS_MAX);
     const dueMs = Math.max(Math.max(this.#dueMs, nowMs - CREDIT_MS_MAX) + bytesMs, nowMs + restMs);
@@ -67,7 +70,7 @@ export class Pacer {
     if (waitMs >= WAIT_MS_MIN) await this.#wait(waitMs);
   }
 
-  /** Ends all waits now. */
+  /** Resolves all pending `pay` calls immediately. */
   wake(): void {
     for (const wake of this.#waking) wake();
   }

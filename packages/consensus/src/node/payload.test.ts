@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { joinOperations, splitOperations, takeRoomBefore } from './payload.js';
 
-describe('payload', () => {
-  it('gives back the writes that were put in, empty ones included', () => {
+describe('a block payload', () => {
+  it('round-trips its writes, including empty ones', () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 300 })), (operations) => {
         const bytes = operations.reduce((sum, operation) => sum + operation.byteLength, 0);
@@ -12,13 +12,13 @@ describe('payload', () => {
     );
   });
 
-  it('refuses lengths that do not add up', () => {
+  it('is rejected if its length prefixes exceed its size', () => {
     const payload = joinOperations([new Uint8Array([1, 2, 3])], 3);
     expect(() => splitOperations(payload.subarray(0, 6))).toThrow(RangeError);
     expect(() => splitOperations(payload.subarray(0, 3))).toThrow(RangeError);
   });
 
-  it('has room for a head before a large one, once', () => {
+  it('has space for a record header in front if it is large, which can be taken once', () => {
     const operation = new Uint8Array(100_000).fill(7);
     const payload = joinOperations([operation], operation.byteLength);
     const whole = takeRoomBefore(payload, 56);
@@ -30,7 +30,7 @@ describe('payload', () => {
     expect(takeRoomBefore(payload, 56)).toBeUndefined();
   });
 
-  it('has no room before anything else', () => {
+  it('has no header space if it is small, copied or sliced, or if the header is too long', () => {
     const payload = joinOperations([new Uint8Array(100_000)], 100_000);
     expect(takeRoomBefore(payload.subarray(1), 56)).toBeUndefined();
     expect(takeRoomBefore(payload.subarray(0, 10), 56)).toBeUndefined();

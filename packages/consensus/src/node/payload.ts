@@ -1,9 +1,11 @@
-/** Free bytes before a large payload: room for the head of the record that is made of it. */
-const ROOM_BYTES = 64;
-/** From this size on a copy costs more than the bookkeeping that saves it. */
+/** The bytes reserved in front of a large payload, so that a record header needs no copy. */
+const HEADER_SPACE_BYTES = 64;
+/**
+ * From this payload size on, reserving space for the header is cheaper than copying the payload.
+ */
 const LARGE_BYTES = 65_536;
-/** The memory of payloads whose room is free. */
-const roomy = new WeakSet<ArrayBufferLike>();
+/** The buffers of payloads whose reserved header space has not been taken yet. */
+const withHeaderSpace = new WeakSet<ArrayBufferLike>();
 
 /**
  * Builds a block's payload from writes, each prefixed with its length as a little-endian uint32.
@@ -25,8 +27,8 @@ export function joinOperations(operations: readonly Uint8Array[], bytes: number)
 
 function newPayload(bytes: number): Uint8Array {
   if (bytes < LARGE_BYTES) return new Uint8Array(bytes);
-  const payload = new Uint8Array(ROOM_BYTES + bytes).subarray(ROOM_BYTES);
-  roomy.add(payload.buffer);
+  const payload = new Uint8Array(HEADER_SPACE_BYTES + bytes).subarray(HEADER_SPACE_BYTES);
+  withHeaderSpace.add(payload.buffer);
   return payload;
 }
 
@@ -36,10 +38,11 @@ function newPayload(bytes: number): Uint8Array {
  */
 export function takeRoomBefore(payload: Uint8Array, headBytes: number): Uint8Array | undefined {
   const { buffer, byteOffset, byteLength } = payload;
-  if (headBytes > ROOM_BYTES || byteOffset !== ROOM_BYTES || !roomy.has(buffer)) return undefined;
-  if (byteLength !== buffer.byteLength - ROOM_BYTES) return undefined;
-  roomy.delete(buffer);
-  return new Uint8Array(buffer, ROOM_BYTES - headBytes, headBytes + byteLength);
+  if (headBytes > HEADER_SPACE_BYTES || byteOffset !== HEADER_SPACE_BYTES || !withHeaderSpace.has(buffer))
+    return undefined;
+  if (byteLength !== buffer.byteLength - HEADER_SPACE_BYTES) return undefined;
+  withHeaderSpace.delete(buffer);
+  return new Uint8Array(buffer, HEADER_SPACE_BYTES - headBytes, headBytes + byteLength);
 }
 
 /** Returns the writes in a payload, as views. Throws a RangeError if the payload is truncated. */

@@ -10,7 +10,7 @@ function collect(): { outcomes: ProposalOutcome<string>[]; done: (outcome: Propo
 }
 
 describe('PendingWrites', () => {
-  it('gives each write of a block its own result, and no result of a block of somebody else', () => {
+  it('gives each write its own result, and ignores the results of other blocks', () => {
     const pending = new PendingWrites<string>();
     const { outcomes, done } = collect();
     pending.assign(pending.add([done, done], 10), block(1, 5, 2));
@@ -30,7 +30,7 @@ describe('PendingWrites', () => {
     expect(pending.awaits(block(1, 5, 2))).toBe(false);
   });
 
-  it('ends what was in the log as unknown when the role ends, once', () => {
+  it('ends pending writes once, with an unknown outcome, when the leader steps down', () => {
     const pending = new PendingWrites<string>();
     const { outcomes, done } = collect();
     pending.assign(pending.add([done], 10), block(1, 1, 1));
@@ -51,7 +51,7 @@ describe('PendingWrites', () => {
     expect([pending.bytes, pending.count]).toEqual([0, 0]);
   });
 
-  it('tells why a batch was refused, and lets the next one be answered', () => {
+  it('reports why a batch was rejected, and still answers the next batch', () => {
     const pending = new PendingWrites<string>();
     const { outcomes, done } = collect();
     pending.refuse(pending.add([done], 10), 'noQuorum');

@@ -22,8 +22,7 @@ interface Batch<R> {
 }
 
 /**
- * The writes that this leader has taken and not yet answered, a batch a block, in the order of the
- * log.
+ * The writes that this leader has accepted and not yet answered, in log order, one batch per block.
  */
 export class PendingWrites<R> {
   readonly #proposed = new Map<number, Batch<R>>();
@@ -40,7 +39,7 @@ export class PendingWrites<R> {
     return this.#count;
   }
 
-  /** The ticket under which the core will speak of the batch. */
+  /** Adds a batch of writes, and returns the ticket by which the core refers to it. */
   add(done: Done<R>[], bytes: number): number {
     this.#proposed.set(++this.#ticket, { done, bytes, epoch: 0, firstCounter: 0 });
     this.#bytes += bytes;
@@ -62,18 +61,17 @@ export class PendingWrites<R> {
     this.#finish(batch, () => ({ kind: 'refused', reason }));
   }
 
-  /** Whether a block that comes to be applied is one of a batch here. */
+  /** Whether this block, which is about to be applied, holds the oldest pending batch of writes. */
   awaits(block: Block): boolean {
     const batch = this.#assigned[0];
     return batch?.epoch === block.epoch && batch.firstCounter === block.firstCounter;
   }
 
-  /** A block was applied: whoever waits for one of its writes gets the result. */
+  /** Passes the results of an applied block to the callbacks of its writes. */
   settle(block: Block, results: readonly R[]): void {
     const batch = this.#assigned[0];
     if (batch === undefined || !this.awaits(block)) return;
-    // At once, and not when there are many: what an answered batch holds on to would outlive its
-    // youth, and cost a collection of the old.
+    // Drop each finished batch immediately, so that V8 does not promote it to the old generation.
     this.#assigned.shift();
     this.#finish(batch, (index) => ({ kind: 'applied', result: results[index]! }));
   }

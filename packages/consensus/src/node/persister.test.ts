@@ -6,7 +6,7 @@ import type { LogStore, LogWrite } from './ports.js';
 
 const eventually = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 60_000, interval: 1 });
 
-/** A log store whose writes end when the test says so. */
+/** A log store whose writes complete only when the test calls `finish`. */
 class GatedStore {
   readonly writes: LogWrite[] = [];
   readonly #gates: { resolve: () => void; reject: (error: Error) => void }[] = [];
@@ -44,7 +44,7 @@ function setUp() {
 const counters = (write: LogWrite | undefined) => write?.blocks.map((block) => block.firstCounter);
 
 describe('Persister', () => {
-  it('has one write under way, and makes the next of all that came meanwhile', async () => {
+  it('runs one write at a time, and merges the batches that arrive meanwhile', async () => {
     const { store, persister, persisted } = setUp();
     for (const number of [1, 2, 3]) persister.add(batch(number));
     expect(store.writes.length).toBe(1);
@@ -55,7 +55,7 @@ describe('Persister', () => {
     await eventually(() => expect(persisted).toEqual([[1], [2, 3]]));
   });
 
-  it('writes much in several steps, each of which is told', async () => {
+  it('splits a large backlog into several writes, and reports each one', async () => {
     const { store, persister, persisted } = setUp();
     const large = (number: number): PersistBatch =>
       batch(number, { blocks: [{ firstCounter: number, payload: new Uint8Array(1_500_000) } as Block] });
@@ -67,7 +67,7 @@ describe('Persister', () => {
     await eventually(() => expect(persisted).toEqual([[1], [2, 3], [4, 5]]));
   });
 
-  it('writes nothing together with a cut that comes after it, or behind a hard state that comes before it', async () => {
+  it('starts a new write at a truncation, and ends a write at a hard state', async () => {
     const { store, persister } = setUp();
     persister.add(batch(1));
     persister.add(batch(2, { hardState: { acceptedEpoch: 1, currentEpoch: 1 } }));
@@ -79,7 +79,7 @@ describe('Persister', () => {
     }
   });
 
-  it('tries again what a full disk refused, and nothing that failed in any other way', async () => {
+  it('retries a write after DISK_FULL, but after no other error', async () => {
     const { store, persister, persisted, full, fatal } = setUp();
     persister.add(batch(1));
     store.finish(Object.assign(new Error('no room'), { code: 'DISK_FULL' }));
@@ -99,7 +99,7 @@ describe('Persister', () => {
     expect(store.writes.length).toBe(3);
   });
 
-  it('waits while it is held', async () => {
+  it('starts no write between hold() and resume()', async () => {
     const { store, persister, persisted } = setUp();
     persister.add(batch(1));
     const held = persister.hold();

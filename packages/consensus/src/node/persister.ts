@@ -4,26 +4,25 @@ import type { LogStore, LogWrite } from './ports.js';
 import { asError } from './as-error.js';
 
 /**
- * More than this is written in several steps: a learner that catches up acknowledges each, so that
- * its leader sees that it gets on however slow its disk is, and nobody waits behind a long write.
+ * The maximum size of one group commit. A learner that is catching up acknowledges each group, so
+ * its leader sees progress even if the disk is slow, and no write waits behind a very long one.
  */
 const GROUP_BYTES_MAX = 4 << 20;
 
 export interface PersisterEvents {
-  /** These batches are durable. */
+  /** Called when these batches have become durable. */
   onPersisted(batches: readonly PersistBatch[]): void;
   /**
-   * The disk is full (true), or has room again (false). Nothing was lost: what waits is tried
-   * again.
+   * Called when the disk becomes full (true) or has space again (false). Queued batches are kept.
    */
   onDiskFull(full: boolean): void;
   onFatal(error: Error): void;
 }
 
 /**
- * Group commit: one write is under way at a time, and whatever comes meanwhile makes the next one.
- * A failed write is never tried again, save one that the store refused for want of room before it
- * touched anything.
+ * Writes batches to the log store with group commit: one write runs at a time, and the batches that
+ * arrive meanwhile form the next. A failed write is never retried, unless the store rejected it
+ * with DISK_FULL and so wrote nothing.
  */
 export class Persister {
   readonly #store: LogStore;
@@ -40,7 +39,7 @@ export class Persister {
     this.#events = events;
   }
 
-  /** Whether a write is under way. */
+  /** Whether a write to the log store is in progress. */
   get isBusy(): boolean {
     return this.#busy;
   }
@@ -50,12 +49,14 @@ export class Persister {
     this.#flush();
   }
 
-  /** Tries again what a full disk refused. */
+  /** Retries the write that was rejected because the disk was full. */
   retry(): void {
     if (this.#diskFull && !this.#busy) this.#flush(true);
   }
 
-  /** Resolves when nothing is under way; what comes afterwards waits for `resume`. */
+  /**
+   * Suspends writing until `resume`, and resolves when the write in progress, if any, has ended.
+   */
   async hold(): Promise<void> {
     this.#held = true;
     if (this.#busy) await new Promise<void>((resolve) => this.#idle.push(resolve));
@@ -66,7 +67,7 @@ export class Persister {
     this.#flush();
   }
 
-  /** Resolves when all that was added is durable, or cannot become so. */
+  /** Resolves when all queued batches are durable, or writing has stopped. */
   async drain(): Promise<void> {
     while (this.#busy && !this.#failed) await new Promise<void>((resolve) => this.#idle.push(resolve));
   }
@@ -83,8 +84,8 @@ export class Persister {
   }
 
   /**
-   * As many batches as one write can hold: a cut comes first in a write, and hard state last, so
-   * each ends a group on its side.
+   * Takes as many batches as one write can hold. A write truncates first and stores the hard state
+   * last, so a truncation starts a new group and a hard state ends one.
    */
   #takeGroup(): PersistBatch[] {
     let size = 1;
@@ -154,8 +155,8 @@ function mergeBatches(batches: readonly PersistBatch[]): LogWrite {
 }
 
 /**
- * What may be said now that these batches are durable; of several cumulative acks to one leader
- * only the last.
+ * Returns the messages that were waiting for these batches to be durable. Acks are cumulative, so
+ * only the last one to each leader is kept.
  */
 export function releasedBy(batches: readonly PersistBatch[]): Envelope[] {
   const released = batches.flatMap((batch) => batch.release as Envelope[]);

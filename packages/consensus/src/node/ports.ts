@@ -66,7 +66,7 @@ export interface LogWrite {
   readonly truncateTo?: Zxid | undefined;
   /** The blocks to append. Each must directly follow the previous one. */
   readonly blocks: readonly Block[];
-  /** Written after the blocks are durable. */
+  /** The new promised and adopted epochs. They are written after the blocks are durable. */
   readonly hardState?: HardState | undefined;
   /** True if the log is complete again, which clears `RecoveredLog.damage`. */
   readonly repaired?: boolean | undefined;

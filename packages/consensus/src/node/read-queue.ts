@@ -4,8 +4,8 @@ import type { RefusalReason } from '../core/core-io.js';
 export type ReadDone = (refusal: RefusalReason | undefined) => void;
 
 /**
- * Reads that wait: those of one turn share a ticket. Tickets of reads are negative, so that they
- * are never taken for those of writes.
+ * The pending linearizable reads. Reads from one event loop iteration share a ticket. Read tickets
+ * are negative, so that they never collide with write tickets.
  */
 export class ReadQueue {
   readonly #asked = new Map<number, ReadDone[]>();
@@ -16,7 +16,9 @@ export class ReadQueue {
     this.#waiting.push(done);
   }
 
-  /** The ticket of all reads that came since the last call; undefined when none did. */
+  /**
+   * Returns one ticket for all reads queued since the last call, or undefined if there are none.
+   */
   takeTicket(): number | undefined {
     if (this.#waiting.length === 0) return undefined;
     this.#asked.set(--this.#ticket, this.#waiting);

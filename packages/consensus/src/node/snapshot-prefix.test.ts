@@ -38,14 +38,14 @@ describe.each([1, 7, 20, PREFIX.length, 1_000])('a snapshot in chunks of %i byte
     expect([memberList, sizeBytes, await bytesOf(chunks)]).toEqual([logged, STATE.length, STATE]);
   });
 
-  it('is all state without a prefix, even if it starts like one', async () => {
+  it('is returned whole if it has no member list, even if it starts like the magic bytes', async () => {
     for (const state of [[], STATE, PREFIX.slice(0, 15), [...PREFIX.slice(0, 15), ...STATE]]) {
       const { memberList, chunks } = await splitSnapshot(readerOf(state, chunkBytes));
       expect([memberList, await bytesOf(chunks)]).toEqual([undefined, state]);
     }
   });
 
-  it('passes an observer unchanged', async () => {
+  it('passes through observePrefix unchanged', async () => {
     const seen: (LoggedMemberList | undefined)[] = [];
     const { chunks } = readerOf([...PREFIX, ...STATE], chunkBytes);
     expect(await bytesOf(observePrefix(zxid, chunks, (list) => seen.push(list)))).toEqual([...PREFIX, ...STATE]);
@@ -58,7 +58,7 @@ it.each([
   [/truncated/, PREFIX.slice(0, -1)],
   [/too long/, [...PREFIX.with(19, 1), ...STATE]],
   [/newer than its snapshot/, [...encodeSnapshotPrefix({ ...logged, zxid: { epoch: 2, counter: 10 } }), ...STATE]],
-])('rejects a prefix that is %s, and ends the stream', async (message, bytes) => {
+])('splitSnapshot rejects a member list prefix that is %s, and ends the stream', async (message, bytes) => {
   const reader = readerOf(bytes, 10);
   await expect(splitSnapshot(reader)).rejects.toThrow(message);
   expect(reader.stream.isEnded).toBe(true);

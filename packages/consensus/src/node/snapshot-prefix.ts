@@ -82,7 +82,10 @@ export async function* observePrefix(
   yield* resume(taken, stream);
 }
 
-/** Chunks may be cut anywhere, even inside the magic. Ends the stream if it fails. */
+/**
+ * Reads the member list from the start of a snapshot, and ends the stream on failure. Chunks may be
+ * split anywhere, even inside the magic bytes.
+ */
 async function readPrefix(stream: AsyncIterator<Uint8Array>, zxid: Zxid): Promise<Prefix> {
   let taken: Uint8Array = new Uint8Array(0);
   const fill = async (length: number): Promise<boolean> => {

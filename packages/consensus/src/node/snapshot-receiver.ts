@@ -3,39 +3,45 @@ import type { ServerId } from '../core/server-id.js';
 import type { Zxid } from '../core/zxid.js';
 import type { LogStore } from './ports.js';
 import { observePrefix } from './snapshot-prefix.js';
-import { telling } from './snapshots.js';
+import { reportingProgress } from './snapshots.js';
 
 export interface SnapshotReceiverOptions {
   readonly logStore: LogStore;
-  /** Whether the core would still take a snapshot for this attempt. */
+  /** Whether the core is still waiting for a snapshot from this leader in this sync attempt. */
   readonly wanted: (from: ServerId, attempt: number) => boolean;
-  /** Resolves when nothing else writes to the log store. */
+  /** Suspends log writes, and resolves when none is in progress. */
   readonly holdWrites: () => Promise<void>;
   readonly resumeWrites: () => void;
   /**
-   * The snapshot came whole and is about to replace the log: the core does nothing until
-   * `onInstalled` or `onFailed`.
+   * Suspends the core until `onInstalled` or `onFailed`, while the received snapshot replaces the
+   * log.
    */
   readonly freeze: () => void;
   readonly onProgress: (from: ServerId, attempt: number) => void;
-  /** The snapshot has a member list. Throws if it must not be installed for that reason. */
+  /**
+   * Called if the snapshot has a member list. Throws if the log store cannot store member lists.
+   */
   readonly onMemberList: () => void;
   readonly onInstalled: (attempt: number, zxid: Zxid, memberList: LoggedMemberList | undefined) => void;
   readonly onFailed: (error: unknown) => void;
 }
 
-/** Refused, or no longer wanted: the leader begins again. */
+/** This server did not expect the snapshot, or no longer needs it. The leader starts over. */
 export class SnapshotRefused extends Error {
   override readonly name = 'SnapshotRefused';
   readonly code = 'SNAPSHOT_REFUSED';
 }
 
 /**
- * Takes a snapshot from the leader. 1. It streams into a file beside the present state, while the
- * core goes on; if the attempt ends meanwhile, the file is dropped. 2. When it came whole, the core
- * stands still while the store checks it and puts it in place of log and snapshots. 3. The core
- * hears of the new log, and the applier loads the state from it. (ZOOKEEPER-3104: a crash at any
- * point leaves either the old state or the new.)
+ * Receives and installs a snapshot from the leader:
+ *
+ * 1. The snapshot streams into a new file while the core keeps running. If the sync attempt ends
+ *    meanwhile, the file is deleted.
+ * 2. Once it is complete, the core is suspended while the store verifies the file and replaces the
+ *    log and the older snapshots with it.
+ * 3. The core is notified of the new log position, and the applier loads the state.
+ *
+ * A crash at any point leaves either the old state or the new one (ZOOKEEPER-3104).
  */
 export class SnapshotReceiver {
   readonly #options: SnapshotReceiverOptions;
@@ -45,7 +51,7 @@ export class SnapshotReceiver {
     this.#options = options;
   }
 
-  /** Ends a transfer whose attempt is over: called when the core may have changed its mind. */
+  /** Cancels the snapshot transfer if the core has abandoned its sync attempt. */
   check(): void {
     const current = this.#current;
     if (current !== undefined && !this.#options.wanted(current.from, current.attempt)) current.cancel();
@@ -65,16 +71,16 @@ export class SnapshotReceiver {
     try {
       await this.#options.holdWrites();
       let memberList: LoggedMemberList | undefined;
-      const told = telling(chunks, () => this.#options.onProgress(from, attempt));
-      const observed = observePrefix(zxid, told, (found) => {
+      const reported = reportingProgress(chunks, () => this.#options.onProgress(from, attempt));
+      const observed = observePrefix(zxid, reported, (found) => {
         memberList = found;
         if (found !== undefined) this.#options.onMemberList();
       });
-      const whole = (): void => {
+      const onComplete = (): void => {
         frozen = true;
         this.#options.freeze();
       };
-      await this.#options.logStore.installSnapshot(zxid, cancellable(observed, cancelled, whole));
+      await this.#options.logStore.installSnapshot(zxid, cancellable(observed, cancelled, onComplete));
       this.#options.onInstalled(attempt, zxid, memberList);
     } catch (error) {
       if (frozen) this.#options.onFailed(error);
@@ -89,7 +95,7 @@ export class SnapshotReceiver {
 async function* cancellable(
   chunks: AsyncIterable<Uint8Array>,
   cancelled: Promise<never>,
-  whole: () => void,
+  onComplete: () => void,
 ): AsyncIterable<Uint8Array> {
   const iterator = chunks[Symbol.asyncIterator]();
   try {
@@ -101,5 +107,5 @@ async function* cancellable(
   } finally {
     void Promise.resolve(iterator.return?.()).catch(() => undefined);
   }
-  whole();
+  onComplete();
 }

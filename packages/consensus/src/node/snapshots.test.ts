@@ -10,13 +10,12 @@ import { TestClock } from './test-clock.js';
 const at = (counter: number): Zxid => ({ epoch: 1, counter });
 
 /**
- * Snapshots over a real store, with a state of two chunks, and what the disk has reached in the
- * test's hand.
+ * Creates `Snapshots` over a state of two chunks. The test controls how much of the log is durable.
  */
 function makeSnapshots(store: MemoryLogStore = new MemoryLogStore()) {
   const disk = { durable: at(3) };
   const failures: Error[] = [];
-  const told: boolean[] = [];
+  const reported: boolean[] = [];
   const clock = new TestClock();
   const snapshots = new Snapshots({
     stateMachine: {
@@ -36,10 +35,10 @@ function makeSnapshots(store: MemoryLogStore = new MemoryLogStore()) {
     isSynchronising: () => false,
     onProgress: () => undefined,
     onSent: () => undefined,
-    onRoom: () => told.push(snapshots.isWithoutRoom),
+    onRoom: () => reported.push(snapshots.isWithoutRoom),
     onFatal: (error) => failures.push(error),
   });
-  return { snapshots, disk, failures, store, clock, told };
+  return { snapshots, disk, failures, store, clock, reported };
 }
 
 async function turns(): Promise<void> {
@@ -47,7 +46,7 @@ async function turns(): Promise<void> {
 }
 
 describe('a snapshot', () => {
-  it('of a server whose disk lags is begun at once, and counts when the disk has caught up', async () => {
+  it('starts at once while the disk lags, but is published only once the log is durable', async () => {
     const { snapshots, disk, store } = makeSnapshots();
     snapshots.takeIfDue();
     await turns();
@@ -62,7 +61,7 @@ describe('a snapshot', () => {
     expect((await store.openSnapshot())?.zxid).toEqual(at(5));
   });
 
-  it('that waits for the disk is given up when the state is about to be replaced', async () => {
+  it('that is waiting for the log to be durable is dropped by abandon()', async () => {
     const { snapshots, disk, failures, store } = makeSnapshots();
     snapshots.takeIfDue();
     await turns();
@@ -73,7 +72,7 @@ describe('a snapshot', () => {
     expect(failures).toEqual([]);
   });
 
-  it('that finds no room is told of once, and tried again much later', async () => {
+  it('that fails on a full disk is reported once, and retried after 30 seconds', async () => {
     class Full extends MemoryLogStore {
       tries = 0;
       isFull = true;
@@ -85,7 +84,7 @@ describe('a snapshot', () => {
       }
     }
     const store = new Full();
-    const { snapshots, disk, failures, clock, told } = makeSnapshots(store);
+    const { snapshots, disk, failures, clock, reported } = makeSnapshots(store);
     disk.durable = at(5);
     const goOn = async (ms: number): Promise<void> => {
       for (let passed = 0; passed < ms; passed += 1_000) {
@@ -98,15 +97,15 @@ describe('a snapshot', () => {
     expect(store.tries).toBe(1);
     await goOn(40_000);
     expect(store.tries).toBe(3);
-    expect(told).toEqual([true]);
+    expect(reported).toEqual([true]);
     store.isFull = false;
     await goOn(31_000);
-    expect(told).toEqual([true, false]);
+    expect(reported).toEqual([true, false]);
     expect(snapshots.newest).toEqual(at(5));
     expect(failures).toEqual([]);
   });
 
-  it('that a snapshot from the leader overtakes is given up, and the server goes on', async () => {
+  it('that is superseded by one from the leader is dropped without a fatal error', async () => {
     class Overtaken extends MemoryLogStore {
       override saveSnapshot(): Promise<void> {
         return Promise.reject(Object.assign(new Error('overtaken'), { code: 'SNAPSHOT_OVERTAKEN' }));
@@ -120,10 +119,13 @@ describe('a snapshot', () => {
   });
 });
 
-/** A log whose length is the test's to say, and which keeps what it was given of a snapshot. */
+/**
+ * A log store whose `bytesSinceSnapshot` the test sets, and which counts snapshots and their
+ * chunks.
+ */
 class LogOf extends MemoryLogStore {
   bytes = 0;
-  /** Chunks that were asked for, of all snapshots. */
+  /** The number of chunks that the store has read, across all snapshots. */
   chunks = 0;
   saved = 0;
 
@@ -146,10 +148,7 @@ class LogOf extends MemoryLogStore {
 
 const KIB = 1024;
 
-/**
- * A state of 100 chunks of 10 KiB, saved and sent at 1 MiB a second, and a transport that takes
- * what it is given.
- */
+/** Creates `Snapshots` over a state of 100 chunks of 10 KiB, with a rate limit of 1 MiB/s. */
 function makePaced(options: { readonly random?: () => number } = {}) {
   const clock = new TestClock();
   const store = new LogOf();
@@ -171,7 +170,7 @@ function makePaced(options: { readonly random?: () => number } = {}) {
     transport: Object.assign(new LoopbackNetwork().transport(1), transport),
     clock,
     random: options.random ?? ((): number => 0),
-    // The log grows by next to nothing, and never rests.
+    // The log grows by one byte per millisecond, so the pacer never considers it idle.
     pacer: new Pacer({ clock, bytesPerSecond: 1 << 20, logBytes: () => clock.nowMs }),
     everyBytes: 1_000,
     applied: () => at(applied.counter),
@@ -183,7 +182,7 @@ function makePaced(options: { readonly random?: () => number } = {}) {
     onRoom: () => undefined,
     onFatal: (error) => expect.unreachable(error.message),
   });
-  /** As much log as this, and a turn. */
+  /** Sets the size of the log since the last snapshot, and checks whether a snapshot is due. */
   const grow = (bytes: number): void => {
     applied.counter += 1;
     store.bytes = bytes;
@@ -192,8 +191,8 @@ function makePaced(options: { readonly random?: () => number } = {}) {
   return { snapshots, clock, store, sent, learner, grow };
 }
 
-describe('the pace of a snapshot', () => {
-  it('is that of the budget when it is saved', async () => {
+describe('the snapshot rate limit', () => {
+  it('applies while a snapshot is saved', async () => {
     const { clock, store, grow } = makePaced();
     grow(1_000);
     await clock.pass(100);
@@ -203,20 +202,20 @@ describe('the pace of a snapshot', () => {
     expect(store.saved).toBe(1);
   });
 
-  it('is that of the budget when it is sent', async () => {
+  it('applies while a snapshot is sent', async () => {
     const { snapshots, clock, sent, grow } = makePaced();
     grow(1_000);
     await clock.pass(1_100);
     snapshots.send(2, 1);
     await clock.pass(100);
-    // A reader in memory hands out 64 KiB at a time.
+    // `MemoryLogStore` reads a snapshot in chunks of 64 KiB.
     expect(sent.chunks).toBeGreaterThanOrEqual(1);
     expect(sent.chunks).toBeLessThanOrEqual(3);
     await clock.pass(1_000);
     expect(sent.chunks).toBe(16);
   });
 
-  it('keeps nobody waiting who gives it up', async () => {
+  it('does not delay abandoning a snapshot', async () => {
     const { snapshots, clock, store, grow } = makePaced();
     grow(1_000);
     await clock.pass(10);
@@ -225,8 +224,8 @@ describe('the pace of a snapshot', () => {
   });
 });
 
-describe('a snapshot is due', () => {
-  it('when enough log has gathered, and up to 30 % earlier by chance', async () => {
+describe('the next snapshot', () => {
+  it('is due once the log reaches the threshold, or up to 30% earlier at random', async () => {
     for (const [draw, bytes] of [
       [0, 1_000],
       [0.5, 850],
@@ -242,7 +241,7 @@ describe('a snapshot is due', () => {
     }
   });
 
-  it('of a large state only after half as much log, also when that was restored from one', async () => {
+  it('of a large state is due only once the log reaches half the size of the last one', async () => {
     const { snapshots, clock, store, grow } = makePaced();
     grow(1_000);
     await clock.pass(1_200);
@@ -259,7 +258,7 @@ describe('a snapshot is due', () => {
     expect(store.saved).toBe(2);
   });
 
-  it('later while the newest is sent, so that the log behind it is kept, but not without end', async () => {
+  it('is delayed while a learner receives the current one, up to four times the threshold', async () => {
     const { snapshots, clock, store, grow } = makePaced();
     grow(1_000);
     await clock.pass(1_200);
@@ -274,7 +273,7 @@ describe('a snapshot is due', () => {
     expect(store.chunks).toBeGreaterThan(100);
   });
 
-  it('takes the place of none that a learner is sent, until that has the log behind it too; also when it was begun before', async () => {
+  it('is not published until a learner that receives the current one is synchronized', async () => {
     const { snapshots, clock, store, sent, learner, grow } = makePaced();
     grow(1_000);
     await clock.pass(1_200);

@@ -8,84 +8,87 @@ import { encodeSnapshotPrefix } from './snapshot-prefix.js';
 import { asError } from './as-error.js';
 
 /**
- * Chunks of a transfer between two signs of life to the core: few, since at a low pace they are far
- * apart.
+ * A transfer reports progress to the core every this many chunks. The number is small, because
+ * chunks are far apart at a low rate limit.
  */
 const PROGRESS_EVERY = 4;
 /**
- * A snapshot is worth its writing only when there is about as much log to be rid of: of a large
- * state one is taken after this share of its size.
+ * A snapshot of a large state is due only once the log has grown by this fraction of the last
+ * snapshot's size, so that the cost of writing it is proportional to the log that it frees.
  */
 const SIZE_SHARE = 0.5;
 /**
- * Up to this share earlier, by chance, so that servers that apply the same log do not all write at
- * the same moment.
+ * A snapshot is due up to this fraction earlier, at random, so that the servers of a cluster do not
+ * all take their snapshots at the same moment.
  */
 const EARLY_SHARE = 0.3;
 /**
- * While a learner is being sent the newest snapshot and what follows on it, the next one waits, so
- * that the log behind it is kept; but not for more log than this many times what makes one due.
+ * While a learner catches up from the newest snapshot, the next snapshot is delayed so that the log
+ * that the learner needs is not purged. The delay ends at this multiple of the usual log size.
  */
-const HELD_BACK_FACTOR = 4;
+const DELAY_FACTOR_MAX = 4;
 
 export interface SnapshotsOptions {
   readonly stateMachine: StateMachine<unknown>;
   readonly logStore: LogStore;
   readonly transport: PeerTransport;
   readonly clock: Pick<Clock, 'monotonicMs'>;
-  /** 0 <= random() < 1. */
+  /** Returns a number in [0, 1), like `Math.random`. */
   readonly random: () => number;
   /** See `NodeLimits.snapshotEveryBytes`. */
   readonly everyBytes: number;
   readonly pacer: Pacer;
   readonly applied: () => Zxid;
-  /** The member list as of `applied`. */
+  /** Returns the member list in effect at the last applied zxid. */
   readonly memberList: () => LoggedMemberList | undefined;
-  /** Up to here the log is on disk. */
+  /** Returns the zxid up to which the log is durable. */
   readonly durable: () => Zxid;
-  /** Whether that learner is still being synchronised in that attempt. */
+  /** Whether this leader is still synchronizing the learner in the given attempt. */
   readonly isSynchronising: (learner: ServerId, attempt: number) => boolean;
   readonly onProgress: (peer: ServerId, attempt: number) => void;
   readonly onSent: (to: ServerId, attempt: number, zxid: Zxid | undefined) => void;
-  /** `isWithoutRoom` has changed. */
+  /** Called when the disk becomes too full for a snapshot, or has space for one again. */
   readonly onRoom: () => void;
   readonly onFatal: (error: Error) => void;
 }
 
 /**
- * After a disk had no room for one, the next is tried so much later: each try fills the disk to its
- * brim, and the log wants that room.
+ * The delay before retrying a snapshot that did not fit on the disk. Each attempt fills the disk
+ * completely, and the log needs that space.
  */
-const NO_ROOM_PAUSE_MS = 30_000;
+const DISK_FULL_PAUSE_MS = 30_000;
 
 /**
- * Takes snapshots when enough log has gathered, and streams the newest one to learners that the log
- * cannot help. Both at a pace that leaves disk, event loop and network to those who write
- * (docs/internals/decisions/0009-runtime-settings.md).
+ * Takes a snapshot whenever the log has grown enough, and streams the newest one to learners whose
+ * next blocks were purged. Both are rate-limited, so that the disk, the event loop and the network
+ * remain available for writes (docs/internals/decisions/0009-runtime-settings.md).
  */
 export class Snapshots {
   readonly #options: SnapshotsOptions;
   readonly #sending = new Map<AbortController, Promise<void>>();
   #saving: Promise<void> | undefined;
   #abandon = false;
-  /** Nothing holds back the one that is being saved any more. */
+  /**
+   * True once the snapshot that is being saved has nothing more to wait for, and is being
+   * published.
+   */
   #isFinishing = false;
-  /** Wakes a snapshot that waits for the disk, or for a learner. */
+  /** Wakes a snapshot that is waiting for the log to be durable, or for a learner to catch up. */
   #wake: () => void = () => undefined;
-  /** The attempts of learners that are sent a snapshot, or after it the log from there on. */
+  /** The sync attempt of each learner that is receiving a snapshot or the log after it. */
   readonly #learners = new Map<ServerId, number>();
   #newest: Zxid | undefined;
   #newestBytes = 0;
-  /** What makes the next one due, less than the rule says: drawn when it is nearly due. */
+  /** The random fraction by which the next snapshot is due early. Chosen when it is nearly due. */
   #earlyShare: number | undefined;
-  /** When the disk had no room for one; undefined when the last one was saved. */
-  #noRoomAtMs: number | undefined;
+  /** The time at which a snapshot last failed on a full disk. Undefined after a successful one. */
+  #diskFullAtMs: number | undefined;
 
   constructor(options: SnapshotsOptions) {
     this.#options = options;
   }
 
-  /** The newest snapshot on disk, as far as this run knows. */
+  /** The zxid of the newest snapshot on disk, if one is known. */
   get newest(): Zxid | undefined {
     return this.#newest;
   }
@@ -94,17 +97,17 @@ export class Snapshots {
     this.#newest = zxid;
   }
 
-  /** True when the disk had no room for the last one that was tried. */
+  /** True if the last snapshot failed because the disk was full. */
   get isWithoutRoom(): boolean {
-    return this.#noRoomAtMs !== undefined;
+    return this.#diskFullAtMs !== undefined;
   }
 
-  /** The size of the newest one: the state was made from it. */
+  /** Sets the size of the newest snapshot, after the state was restored from it. */
   set newestBytes(bytes: number) {
     this.#newestBytes = bytes;
   }
 
-  /** Called each tick. Begins a snapshot if enough log has gathered since the last one. */
+  /** Starts a snapshot if the log has grown enough since the last one. Called on every tick. */
   takeIfDue(): void {
     for (const [learner, attempt] of this.#learners) {
       if (!this.#options.isSynchronising(learner, attempt)) this.#learners.delete(learner);
@@ -114,8 +117,8 @@ export class Snapshots {
   }
 
   /**
-   * Takes one that is not due, after the one that is being saved. `onCut` is called while the state
-   * is the one that it holds. Resolves without a snapshot when the disk has no room.
+   * Takes a snapshot even if none is due, after any that is in progress. `onCut` is called at the
+   * moment whose state the snapshot captures. Resolves without a snapshot if the disk is full.
    */
   async takeNow(onCut: () => void): Promise<void> {
     while (this.#saving !== undefined && !this.#abandon) await this.#saving;
@@ -125,12 +128,14 @@ export class Snapshots {
   }
 
   #isPausing(): boolean {
-    return this.#noRoomAtMs !== undefined && this.#options.clock.monotonicMs() < this.#noRoomAtMs + NO_ROOM_PAUSE_MS;
+    return (
+      this.#diskFullAtMs !== undefined && this.#options.clock.monotonicMs() < this.#diskFullAtMs + DISK_FULL_PAUSE_MS
+    );
   }
 
-  #setRoom(noRoomAtMs: number | undefined): void {
+  #setDiskFullAt(diskFullAtMs: number | undefined): void {
     const before = this.isWithoutRoom;
-    this.#noRoomAtMs = noRoomAtMs;
+    this.#diskFullAtMs = diskFullAtMs;
     if (before !== this.isWithoutRoom) this.#options.onRoom();
   }
 
@@ -146,17 +151,17 @@ export class Snapshots {
   }
 
   /**
-   * No snapshot takes the place of one that a learner is sent, until it has the log behind that
-   * too: else that would go, and all begin anew.
+   * Whether a new snapshot must wait for a learner that is catching up from the current one.
+   * Publishing it would purge the log that the learner needs next, and force another transfer.
    */
   #mustWait(): boolean {
     if (this.#learners.size === 0 || this.#newest === undefined) return false;
-    return this.#options.logStore.bytesSinceSnapshot < this.#dueBytesMax() * HELD_BACK_FACTOR;
+    return this.#options.logStore.bytesSinceSnapshot < this.#dueBytesMax() * DELAY_FACTOR_MAX;
   }
 
   /**
-   * Ends a snapshot that is being saved, and resolves when it has ended: the state is about to be
-   * replaced.
+   * Cancels the snapshot that is being saved, before the state is replaced. Resolves once it has
+   * ended.
    */
   async abandon(): Promise<void> {
     this.#abandon = true;
@@ -171,14 +176,14 @@ export class Snapshots {
     this.#learners.set(to, attempt);
     const sending = this.#send(to, attempt, abort.signal).then(
       (zxid) => this.#options.onSent(to, attempt, zxid),
-      // The learner is told by the core, and asks again.
+      // The transfer failed. The core drops the learner, which then asks to follow again.
       () => this.#options.onSent(to, attempt, undefined),
     );
     this.#sending.set(abort, sending);
     void sending.finally(() => this.#sending.delete(abort));
   }
 
-  /** The role ended: transfers under way are of no use. */
+  /** Aborts all outgoing snapshot transfers, because this server has stopped leading. */
   abortSending(): void {
     for (const abort of this.#sending.keys()) abort.abort();
     this.#options.pacer.wake();
@@ -203,19 +208,20 @@ export class Snapshots {
     const memberList = this.#options.memberList();
     const chunks = this.#options.stateMachine.snapshot();
     let savedBytes = 0;
-    const told = (bytes: number): void => {
+    const onChunk = (bytes: number): void => {
       savedBytes += bytes;
     };
     try {
-      await this.#options.logStore.saveSnapshot(zxid, this.#untilDurable(zxid, memberList, chunks, told));
+      await this.#options.logStore.saveSnapshot(zxid, this.#untilDurable(zxid, memberList, chunks, onChunk));
       this.#newest = zxid;
       this.#newestBytes = savedBytes;
-      this.#setRoom(undefined);
+      this.#setDiskFullAt(undefined);
     } catch (error) {
-      // Without room there is no snapshot, and the log stays: another is tried later. One that
-      // began while a leader's was coming in is overtaken by it (simulation of nodes, seed 3456).
-      if (isDiskFull(error)) return this.#setRoom(this.#options.clock.monotonicMs());
-      if (error instanceof Abandoned || isOvertaken(error)) return;
+      // Neither a full disk nor a superseded snapshot is fatal. On a full disk the log is kept, and
+      // the snapshot is retried later. A snapshot is superseded if one from the leader was
+      // installed meanwhile (node simulation, seed 3456).
+      if (isDiskFull(error)) return this.#setDiskFullAt(this.#options.clock.monotonicMs());
+      if (error instanceof Abandoned || isSuperseded(error)) return;
       this.#options.onFatal(asError(error));
     } finally {
       this.#isFinishing = false;
@@ -224,16 +230,16 @@ export class Snapshots {
   }
 
   /**
-   * What a quorum has committed may be applied before it is on this disk, while an old tail there
-   * is still to be cut off: the cut would then lie below the snapshot (simulation, seed 1127). So
-   * the last step waits for the disk; not the first, or a server whose disk always lags behind what
-   * it applies would never take a snapshot, and keep its whole log.
+   * Yields the snapshot's chunks, but ends only once the log is durable up to its zxid. Committed
+   * blocks may be applied while the disk still has a divergent tail, and truncating that tail would
+   * then cut below the snapshot (simulation, seed 1127). Only the end waits: otherwise a server
+   * whose disk always lags would never start a snapshot, and would never purge its log.
    */
   async *#untilDurable(
     zxid: Zxid,
     memberList: LoggedMemberList | undefined,
     chunks: IterableIterator<Uint8Array>,
-    tell: (bytes: number) => void,
+    onChunk: (bytes: number) => void,
   ): AsyncIterable<Uint8Array> {
     const { clock, pacer } = this.#options;
     if (memberList !== undefined) yield encodeSnapshotPrefix(memberList);
@@ -244,7 +250,7 @@ export class Snapshots {
       if (next.done === true) break;
       const workMs = clock.monotonicMs() - beganMs;
       const { byteLength } = next.value;
-      tell(byteLength);
+      onChunk(byteLength);
       yield next.value;
       await pacer.pay(byteLength, workMs);
     }
@@ -275,11 +281,11 @@ export class Snapshots {
   }
 
   #withProgress(reader: SnapshotReader, to: ServerId, attempt: number): SnapshotReader {
-    const tell = (): void => this.#options.onProgress(to, attempt);
+    const onProgress = (): void => this.#options.onProgress(to, attempt);
     return {
       zxid: reader.zxid,
       sizeBytes: reader.sizeBytes,
-      chunks: telling(this.#paced(reader.chunks), tell),
+      chunks: reportingProgress(this.#paced(reader.chunks), onProgress),
       close: () => reader.close(),
     };
   }
@@ -295,15 +301,18 @@ export class Snapshots {
 
 class Abandoned extends Error {}
 
-function isOvertaken(error: unknown): boolean {
+function isSuperseded(error: unknown): boolean {
   return typeof error === 'object' && error !== null && 'code' in error && error.code === 'SNAPSHOT_OVERTAKEN';
 }
 
-/** Passes chunks through, and tells of every fourth. */
-export async function* telling(chunks: AsyncIterable<Uint8Array>, tell: () => void): AsyncIterable<Uint8Array> {
+/** Passes the chunks through, and calls `onProgress` for every fourth one. */
+export async function* reportingProgress(
+  chunks: AsyncIterable<Uint8Array>,
+  onProgress: () => void,
+): AsyncIterable<Uint8Array> {
   let count = 0;
   for await (const chunk of chunks) {
-    if (count++ % PROGRESS_EVERY === 0) tell();
+    if (count++ % PROGRESS_EVERY === 0) onProgress();
     yield chunk;
   }
 }

@@ -6,7 +6,7 @@ interface Alarm {
   readonly callback: () => void;
 }
 
-/** A clock that only the test moves. */
+/** A fake clock that advances only when the test calls `pass`. */
 export class TestClock implements Pick<Clock, 'monotonicMs' | 'every'> {
   nowMs = 1_000;
   readonly #alarms = new Set<Alarm>();
@@ -22,7 +22,8 @@ export class TestClock implements Pick<Clock, 'monotonicMs' | 'every'> {
   }
 
   /**
-   * Lets so much time pass, millisecond by millisecond; after each, what follows from it happens.
+   * Advances the clock one millisecond at a time, and runs due timers and their promises after
+   * each.
    */
   async pass(ms: number): Promise<void> {
     for (let i = 0; i < ms; i++) {

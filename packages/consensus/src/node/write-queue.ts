@@ -1,15 +1,15 @@
 import { joinOperations } from './payload.js';
 import type { Done } from './pending-writes.js';
 
-/** Writes for one block. */
+/** The writes that are proposed together as one block. */
 export interface WriteBatch<R> {
   readonly dones: Done<R>[];
   readonly payload: Uint8Array;
-  /** Of the writes themselves. */
+  /** The total size of the writes, without their length prefixes. */
   readonly bytes: number;
 }
 
-/** Writes that wait for the turn. */
+/** The writes that are waiting to be proposed on the next run of the core. */
 export class WriteQueue<R> {
   #operations: Uint8Array[] = [];
   #dones: Done<R>[] = [];
@@ -30,7 +30,7 @@ export class WriteQueue<R> {
   }
 
   /**
-   * Everything that waits, in batches of at most `maxBytes`; a larger write is a batch of its own.
+   * Removes all queued writes, in batches of at most `maxBytes`. A larger write gets its own batch.
    */
   take(maxBytes: number): WriteBatch<R>[] {
     const batches: WriteBatch<R>[] = [];
@@ -50,7 +50,7 @@ export class WriteQueue<R> {
     return batches;
   }
 
-  /** The node stops before these were proposed: certainly not applied. */
+  /** Rejects all queued writes because the node is stopping. They are certainly not applied. */
   refuseAll(): void {
     const dones = this.#dones;
     this.#clear();

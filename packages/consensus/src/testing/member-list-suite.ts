@@ -4,77 +4,80 @@ import type { LoggedMemberList } from '../core/member-list.js';
 import { ZXID_ZERO } from '../core/zxid.js';
 import { encodeSnapshotPrefix } from '../node/snapshot-prefix.js';
 import { comparableBlock, digest, pattern, sampleMemberList } from './log-samples.js';
-import { joinBytes, type Bench } from './log-store-bench.js';
+import { joinBytes, type StoreFixture } from './log-store-fixture.js';
 
 /** The part of the log store suite for stores that set `storesMemberLists`. Others skip it. */
-export function memberListTests(startAny: () => Promise<Bench>): void {
-  const start = async (context: TestContext): Promise<Bench> => {
-    const bench = await startAny();
-    if (bench.store.storesMemberLists !== true) context.skip();
-    return bench;
+export function memberListTests(startAny: () => Promise<StoreFixture>): void {
+  const start = async (context: TestContext): Promise<StoreFixture> => {
+    const fixture = await startAny();
+    if (fixture.store.storesMemberLists !== true) context.skip();
+    return fixture;
   };
   logTests(start);
   snapshotTests(start);
 }
 
-type Start = (context: TestContext) => Promise<Bench>;
+type Start = (context: TestContext) => Promise<StoreFixture>;
 
 function logTests(start: Start): void {
   it('returns a members block with its list and an empty payload', async (context) => {
-    const bench = await start(context);
-    const blocks = [bench.maker.next(), bench.maker.nextMembers(sampleMemberList(3)), bench.maker.next()];
-    await bench.append(...blocks);
-    expect(await bench.readAll()).toEqual(blocks.map(comparableBlock));
-    await bench.reopen();
-    expect(await bench.readAll()).toEqual(blocks.map(comparableBlock));
+    const fixture = await start(context);
+    const blocks = [fixture.maker.next(), fixture.maker.nextMembers(sampleMemberList(3)), fixture.maker.next()];
+    await fixture.append(...blocks);
+    expect(await fixture.readAll()).toEqual(blocks.map(comparableBlock));
+    await fixture.reopen();
+    expect(await fixture.readAll()).toEqual(blocks.map(comparableBlock));
   });
 
   it('recovers the last committed list and all later ones', async (context) => {
-    const bench = await start(context);
+    const fixture = await start(context);
     // Each of these blocks records its predecessor as committed.
-    const blocks = [3, 4, 5].map((size) => bench.maker.nextMembers(sampleMemberList(size)));
-    await bench.append(blocks[0]!);
-    expect((await bench.reopen()).memberLists).toEqual([loggedIn(blocks[0]!)]);
-    await bench.append(...blocks.slice(1));
-    expect((await bench.reopen()).memberLists).toEqual(blocks.slice(1).map(loggedIn));
+    const blocks = [3, 4, 5].map((size) => fixture.maker.nextMembers(sampleMemberList(size)));
+    await fixture.append(blocks[0]!);
+    expect((await fixture.reopen()).memberLists).toEqual([loggedIn(blocks[0]!)]);
+    await fixture.append(...blocks.slice(1));
+    expect((await fixture.reopen()).memberLists).toEqual(blocks.slice(1).map(loggedIn));
   });
 
   it('forgets a list whose block is truncated', async (context) => {
-    const bench = await start(context);
+    const fixture = await start(context);
     const uncommitted = { committedEpoch: 0, committedCounter: 0 };
-    const blocks = [3, 4].map((size) => ({ ...bench.maker.nextMembers(sampleMemberList(size)), ...uncommitted }));
-    await bench.append(...blocks);
-    await bench.store.write({ truncateTo: endOf(blocks[0]!), blocks: [] });
-    expect((await bench.reopen()).memberLists).toEqual([loggedIn(blocks[0]!)]);
-    await bench.store.write({ truncateTo: ZXID_ZERO, blocks: [] });
-    expect((await bench.reopen()).memberLists).toBeUndefined();
+    const blocks = [3, 4].map((size) => ({ ...fixture.maker.nextMembers(sampleMemberList(size)), ...uncommitted }));
+    await fixture.append(...blocks);
+    await fixture.store.write({ truncateTo: endOf(blocks[0]!), blocks: [] });
+    expect((await fixture.reopen()).memberLists).toEqual([loggedIn(blocks[0]!)]);
+    await fixture.store.write({ truncateTo: ZXID_ZERO, blocks: [] });
+    expect((await fixture.reopen()).memberLists).toBeUndefined();
   });
 }
 
 function snapshotTests(start: Start): void {
   it('recovers the list of a snapshot, however much of the log was purged', async (context) => {
-    const bench = await start(context);
-    const block = bench.maker.nextMembers(sampleMemberList(3));
-    await bench.append(block);
+    const fixture = await start(context);
+    const block = fixture.maker.nextMembers(sampleMemberList(3));
+    await fixture.append(block);
     for (let round = 0; round < 4; round++) {
-      await bench.append(...bench.maker.several(4, { payloadBytes: 3_000 }));
-      await bench.store.saveSnapshot(bench.maker.last, [encodeSnapshotPrefix(loggedIn(block)), pattern(100, round)]);
+      await fixture.append(...fixture.maker.several(4, { payloadBytes: 3_000 }));
+      await fixture.store.saveSnapshot(fixture.maker.last, [
+        encodeSnapshotPrefix(loggedIn(block)),
+        pattern(100, round),
+      ]);
     }
-    const later = bench.maker.nextMembers(sampleMemberList(4));
-    await bench.append(later);
-    expect((await bench.reopen()).memberLists).toEqual([block, later].map(loggedIn));
+    const later = fixture.maker.nextMembers(sampleMemberList(4));
+    await fixture.append(later);
+    expect((await fixture.reopen()).memberLists).toEqual([block, later].map(loggedIn));
   });
 
   it('replaces all lists with that of an installed snapshot, and keeps its bytes', async (context) => {
-    const bench = await start(context);
-    await bench.append(bench.maker.nextMembers(sampleMemberList(3)));
+    const fixture = await start(context);
+    await fixture.append(fixture.maker.nextMembers(sampleMemberList(3)));
     const installed = { zxid: { epoch: 2, counter: 0 }, list: sampleMemberList(5) };
     const bytes = joinBytes([encodeSnapshotPrefix(installed), pattern(100, 1)]);
-    await bench.store.installSnapshot({ epoch: 2, counter: 9 }, inPieces(bytes));
-    expect((await bench.reopen()).memberLists).toEqual([installed]);
-    expect((await bench.readSnapshot())?.state).toBe(digest(bytes));
-    await bench.store.installSnapshot({ epoch: 3, counter: 1 }, inPieces(pattern(100, 2)));
-    expect((await bench.reopen()).memberLists).toBeUndefined();
+    await fixture.store.installSnapshot({ epoch: 2, counter: 9 }, inPieces(bytes));
+    expect((await fixture.reopen()).memberLists).toEqual([installed]);
+    expect((await fixture.readSnapshot())?.state).toBe(digest(bytes));
+    await fixture.store.installSnapshot({ epoch: 3, counter: 1 }, inPieces(pattern(100, 2)));
+    expect((await fixture.reopen()).memberLists).toBeUndefined();
   });
 }
 

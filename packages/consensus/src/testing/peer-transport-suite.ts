@@ -59,7 +59,7 @@ export function peerTransportSuite(
 type StartAll = (...ids: ServerId[]) => Promise<Started>;
 
 function messageTests(startAll: StartAll): void {
-  it('connects every pair, and says so once on each side', async () => {
+  it('connects every pair of servers, and calls onPeerUp once on each side', async () => {
     const servers = await startAll(1, 2, 3);
     for (const id of [1, 2, 3]) {
       const others = [1, 2, 3].filter((other) => other !== id);
@@ -81,7 +81,7 @@ function messageTests(startAll: StartAll): void {
     expect(servers.events(2).messages).toEqual(messages.map((message) => ({ from: 1, message: comparable(message) })));
   });
 
-  it('keeps the order of each direction', async () => {
+  it('delivers messages in order in both directions', async () => {
     const servers = await startAll(1, 2);
     for (let request = 1; request <= 2_000; request++) {
       servers.transport(1).send(2, numbered(request));
@@ -94,7 +94,7 @@ function messageTests(startAll: StartAll): void {
     expect(servers.events(2).numbers()).toEqual(expected);
   });
 
-  it('drops what goes to a server that is not there', async () => {
+  it('drops messages to an unknown server', async () => {
     const servers = await startAll(1, 2);
     servers.transport(1).send(77, numbered(1));
     servers.transport(1).send(2, numbered(2));
@@ -104,7 +104,7 @@ function messageTests(startAll: StartAll): void {
 }
 
 function lossTests(startAll: StartAll): void {
-  it('tells both sides of a loss, and connects again', async () => {
+  it('reports a lost connection to both sides, and reconnects', async () => {
     const servers = await startAll(1, 2, 3);
     servers.cluster.disconnect(1, 2);
     const line = ['up 2', 'lost 2', 'up 2'];
@@ -120,7 +120,7 @@ function lossTests(startAll: StartAll): void {
     expect(servers.events(2).numbers()).toEqual([7]);
   });
 
-  it('never delivers twice or out of order, whatever is lost', async () => {
+  it('never delivers a message twice or out of order across reconnects', async () => {
     const servers = await startAll(1, 2);
     let sent = 0;
     for (let round = 0; round < 5; round++) {
@@ -139,7 +139,7 @@ function lossTests(startAll: StartAll): void {
     expect(numbers).toEqual([...new Set(numbers)].sort((a, b) => a - b));
   });
 
-  it('ends with stop: the others are told, and nothing is heard here any more', async () => {
+  it('delivers no events after stop(), and the peers see the connection as lost', async () => {
     const servers = await startAll(1, 2, 3);
     await servers.transport(2).stop();
     const heard = servers.events(2).log.length;
@@ -156,7 +156,7 @@ function lossTests(startAll: StartAll): void {
 const zxid = { epoch: 3, counter: 9 };
 
 function snapshotTests(startAll: StartAll): void {
-  it('carries a snapshot whole, and resolves when it is installed', async () => {
+  it('transfers a whole snapshot, and resolves once the receiver has installed it', async () => {
     const servers = await startAll(1, 2);
     const source = new SnapshotSource(zxid, 40, 30_000);
     let installed = false;
@@ -175,7 +175,7 @@ function snapshotTests(startAll: StartAll): void {
     expect(servers.events(2).snapshots).toEqual([{ from: 1, attempt: 5, zxid }]);
   });
 
-  it('rejects when the receiver refuses', async () => {
+  it('sendSnapshot rejects if the receiver refuses the snapshot', async () => {
     const servers = await startAll(1, 2);
     servers.events(2).install = () => Promise.reject(new Error('not wanted'));
     const sending = servers
@@ -184,7 +184,7 @@ function snapshotTests(startAll: StartAll): void {
     await expect(sending).rejects.toThrow('not wanted');
   });
 
-  it('rejects when the peer is not there', async () => {
+  it('sendSnapshot rejects if the peer is not connected', async () => {
     const servers = await startAll(1, 2);
     await servers.transport(2).stop();
     await until(() => servers.events(1).of(2).at(-1) === 'lost 2', 'the loss is noticed');
@@ -194,7 +194,7 @@ function snapshotTests(startAll: StartAll): void {
     await expect(sending).rejects.toThrow();
   });
 
-  it('reads no further ahead of a slow receiver than it must', async () => {
+  it('sendSnapshot applies backpressure when the receiver is slow', async () => {
     const servers = await startAll(1, 2);
     const source = new SnapshotSource(zxid, 100_000, 10_000);
     let begun = false;
@@ -209,7 +209,7 @@ function snapshotTests(startAll: StartAll): void {
     const sending = servers.transport(1).sendSnapshot(2, 5, source, new AbortController().signal);
     sending.catch(() => undefined);
     await until(() => begun, 'the transfer has begun');
-    await standstill(() => source.read);
+    await untilStable(() => source.read);
     expect(source.read * 10_000).toBeLessThan(64 * 1024 * 1024);
     goOn();
     await expect(sending).rejects.toThrow('enough');
@@ -217,7 +217,7 @@ function snapshotTests(startAll: StartAll): void {
 }
 
 function brokenSnapshotTests(startAll: StartAll): void {
-  it('breaks on both sides when it is aborted', async () => {
+  it('a snapshot transfer fails on both sides when it is aborted', async () => {
     const servers = await startAll(1, 2);
     const abort = new AbortController();
     const broken = breakingInstall(servers.events(2), () => abort.abort());
@@ -226,7 +226,7 @@ function brokenSnapshotTests(startAll: StartAll): void {
     await expect(broken).resolves.toBeInstanceOf(Error);
   });
 
-  it('breaks on both sides when the snapshot cannot be read on', async () => {
+  it('a snapshot transfer fails on both sides when reading the snapshot fails', async () => {
     const servers = await startAll(1, 2);
     const source = new SnapshotSource(zxid, 100_000, 10_000);
     const broken = breakingInstall(servers.events(2), () => (source.failing = true));
@@ -234,7 +234,7 @@ function brokenSnapshotTests(startAll: StartAll): void {
     await expect(broken).resolves.toBeInstanceOf(Error);
   });
 
-  it('breaks on both sides when the connection is lost', async () => {
+  it('a snapshot transfer fails on both sides when the connection is lost', async () => {
     const servers = await startAll(1, 2);
     const broken = breakingInstall(servers.events(2), () => void servers.transport(1).stop());
     const source = new SnapshotSource(zxid, 100_000, 10_000);
@@ -243,9 +243,9 @@ function brokenSnapshotTests(startAll: StartAll): void {
   });
 }
 
-/** What one server was told. */
+/** Records the events that a transport delivers to one server. */
 class PeerEventRecorder implements PeerEvents {
-  /** `up 2`, `lost 2`, `message 2`, `snapshot 2`. */
+  /** One line per event, with the peer's id: `up 2`, `lost 2`, `message 2` or `snapshot 2`. */
   readonly log: string[] = [];
   readonly up = new Set<ServerId>();
   readonly messages: { from: ServerId; message: unknown }[] = [];
@@ -273,7 +273,7 @@ class PeerEventRecorder implements PeerEvents {
     return this.install(chunks);
   }
 
-  /** What was said of the connection to one peer, in order. */
+  /** Returns the `up` and `lost` events for one peer, in order. */
   of(peer: ServerId): string[] {
     return this.log.filter((line) => line === `up ${peer}` || line === `lost ${peer}`);
   }
@@ -301,12 +301,12 @@ class Started {
   }
 }
 
-/** A snapshot made up as it is read. */
+/** A snapshot whose chunks are generated on demand. */
 class SnapshotSource implements SnapshotReader {
   readonly zxid: Zxid;
   readonly sizeBytes: number;
   readonly chunks: AsyncIterable<Uint8Array>;
-  /** Chunks that were asked for. */
+  /** The number of chunks that have been read. */
   read = 0;
   sum = 0;
   failing = false;
@@ -330,8 +330,8 @@ class SnapshotSource implements SnapshotReader {
 }
 
 /**
- * Installs until `trouble`, made after the first chunk, shows; resolves with the error that the
- * stream threw.
+ * Makes the receiver call `trouble` after a snapshot's first chunk. Resolves with the error that
+ * the stream then throws.
  */
 function breakingInstall(events: PeerEventRecorder, trouble: () => void): Promise<unknown> {
   return new Promise((resolve) => {
@@ -365,8 +365,8 @@ function numbered(request: number): Message {
   return { kind: 'readRequest', attempt: 1, request };
 }
 
-/** Resolves when a number has not changed for a hundred turns. */
-async function standstill(read: () => number): Promise<void> {
+/** Resolves once `read()` has returned the same value for 100 event loop iterations. */
+async function untilStable(read: () => number): Promise<void> {
   let before = read();
   for (let quiet = 0; quiet < 100; quiet++) {
     await nextTurn();

@@ -2,7 +2,7 @@ import type { Block } from '../core/block.js';
 import type { Message } from '../core/messages.js';
 import { sampleMemberList } from './log-samples.js';
 
-/** One of each kind, with the extremes of its numbers. */
+/** Returns one message of each kind, with the extreme values of its numeric fields. */
 export function sampleMessages(): Message[] {
   const last = { epoch: 0xffff_ffff, counter: 0xffff_ffff };
   const attempt = Number.MAX_SAFE_INTEGER;
@@ -80,8 +80,8 @@ function sampleBlock(firstCounter: number, payloadBytes: number): Block {
 }
 
 /**
- * Without what may differ: a block's record is made when it is first needed. Bytes are compared as
- * plain arrays.
+ * Normalizes a message for comparison: drops each block's cached record, which is created lazily,
+ * and converts bytes to plain arrays.
  */
 export function comparable(message: Message): unknown {
   if (message.kind !== 'append') return message;

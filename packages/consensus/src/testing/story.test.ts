@@ -6,17 +6,17 @@ const folder = new URL('../../testdata/', import.meta.url);
 const files = readdirSync(folder).filter((name) => name.endsWith('.txt'));
 
 /**
- * With `ZKL_STORIES=rewrite` the files are given the outcome that they have now: read the
- * difference before you keep it.
+ * With `ZKL_STORIES=rewrite`, each file's expected output is replaced with the actual output.
+ * Review the diff before you commit it.
  */
 const isRewriting = process.env['ZKL_STORIES'] === 'rewrite';
 
-describe('stories', () => {
-  it('there are some', () => {
+describe('the scripted protocol scenarios', () => {
+  it('are found in testdata', () => {
     expect(files.length).toBeGreaterThan(10);
   });
 
-  it.each(files)('%s', (name) => {
+  it.each(files)('%s produces its expected output', (name) => {
     const url = new URL(name, folder);
     const text = readFileSync(url, 'utf8');
     const played = runStory(text);
@@ -24,7 +24,7 @@ describe('stories', () => {
     else expect(played).toBe(text);
   });
 
-  it('a rule that a story switches off changes its outcome', () => {
+  it('that disable a protocol rule have a different outcome with the rule enabled', () => {
     const texts = files.map((name) => readFileSync(new URL(name, folder), 'utf8'));
     const withRules = texts.map((text) => text.replace(/^(cluster \d+) without .*$/m, '$1'));
     const changed = withRules.filter((text, index) => text !== texts[index]);
@@ -32,7 +32,7 @@ describe('stories', () => {
     expect(changed.filter((text) => runStory(text) === text)).toEqual([]);
   });
 
-  it('an outcome that differs shows', () => {
+  it('detect an output that differs from the expected one', () => {
     const text = 'cluster 1\nsettle\n----\nnothing\n';
     expect(runStory(text)).not.toBe(text);
   });

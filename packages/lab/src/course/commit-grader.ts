@@ -13,7 +13,7 @@ export function gradeCommit(seeds: number): Stage[] {
       trials: [goesOn('#seed=4&do=2100:kill.1,2100:kill.2'), goesOn('#seed=4&do=2100:freeze.1,2100:freeze.2')],
     },
     { claim: 'a follower that is not synced does not count', trials: [ignores('voter', 'is not synced')] },
-    { claim: 'a recovering member does not count', trials: [ignores('fresh', 'is recovering (learner.guest)')] },
+    { claim: 'a recovering member does not count', trials: [ignores('fresh', 'is recovering (learner.recovering)')] },
     { claim: `all invariants hold in ${seeds} runs with faults`, trials: storms(seeds) },
   ];
 }

@@ -2,7 +2,8 @@ import { Buffer } from 'node:buffer';
 import { plant } from './plant.mjs';
 
 /**
- * Plants bugs in the sources that Node.js loads, before a later hook makes JavaScript of them.
+ * A module load hook that injects the planted bugs into TypeScript sources before they are
+ * compiled.
  *
  * @type {import('node:module').LoadHook}
  */

@@ -3,7 +3,10 @@ import { PLANTED_BUGS } from './planted-bugs.mjs';
 
 const SOURCES = 'packages/consensus/src/';
 
-/** Asks the switches of this process. They are set while it runs: see `switchPlantedBugs`. */
+/**
+ * The function appended to each patched file. It checks whether a planted bug is enabled in this
+ * process (see `switchPlantedBugs`).
+ */
 const PLANTED = `
 function planted(bug: string): boolean {
   return (globalThis as { plantedBugs?: ReadonlySet<string> }).plantedBugs?.has(bug) === true;
@@ -11,13 +14,12 @@ function planted(bug: string): boolean {
 `;
 
 /**
- * The text of a source with its bugs planted; undefined when it has none.
+ * Returns a source file's text with its planted bugs injected, or undefined if it has none.
  *
- * @param {string} path - With slashes, as in a URL.
+ * @param {string} path - With forward slashes, as in a URL.
  * @param {string} source
  * @returns {string | undefined}
- * @throws {Error} When a text to be replaced does not stand in it exactly once: the table is to
- *   follow the source.
+ * @throws {Error} If a text to replace does not occur exactly once. Update planted-bugs.mjs then.
  */
 export function plant(path, source) {
   const bugs = PLANTED_BUGS.filter(({ file }) => path.endsWith(posix.join(SOURCES, file)));

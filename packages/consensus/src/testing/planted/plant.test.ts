@@ -8,7 +8,7 @@ import { PLANTED_BUGS } from './planted-bugs.mjs';
 const root = fileURLToPath(new URL('../../../../../', import.meta.url));
 const files = [...new Set(PLANTED_BUGS.map(({ file }) => `${root}packages/consensus/src/${file}`))];
 
-it('the sources with their planted bugs hold what the type checker asks', () => {
+it('the sources still type-check with the planted bugs injected', () => {
   const { options } = ts.getParsedCommandLineOfConfigFile(
     `${root}tsconfig.json`,
     {},
@@ -28,7 +28,7 @@ it('the sources with their planted bugs hold what the type checker asks', () => 
   expect(wrong.map((diagnostic) => ts.flattenDiagnosticMessageText(diagnostic.messageText, '\n'))).toEqual([]);
 });
 
-it('a text that the sources have no more is an error that names it', () => {
+it('planting a bug fails, and quotes its text, unless the source has that text exactly once', () => {
   const [file] = files;
   const source = readFileSync(file!, 'utf8');
   const { text } = PLANTED_BUGS[0]!;

@@ -1,4 +1,6 @@
-/** For `node --import`, ahead of `tsx`: see node-hook.mjs. */
+/**
+ * Registers the hook that injects planted bugs. Pass this file to `node --import`, before `tsx`.
+ */
 import { register } from 'node:module';
 
 register('./node-hook.mjs', import.meta.url);

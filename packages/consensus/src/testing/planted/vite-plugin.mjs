@@ -1,6 +1,6 @@
 import { plant } from './plant.mjs';
 
-/** Plants bugs in the sources that tests run. */
+/** A Vite plugin that injects the planted bugs into the sources that Vitest loads. */
 export const plantedBugs = {
   name: 'zkl-planted-bugs',
   enforce: /** @type {const} */ ('pre'),

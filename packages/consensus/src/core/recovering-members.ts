@@ -3,12 +3,12 @@ import type { LearnerProgress } from './learner-progress.js';
 import { compareZxid, maxZxid, sameZxid, type Zxid } from './zxid.js';
 
 /**
- * Admits recovering members ("guests"): damaged servers, and fresh servers in an existing cluster.
- * They are synchronized and serve clients, but do not count toward quorums. A second NEWLEADER
- * admits one after the other servers alone have committed a block that was proposed after it
- * joined.
+ * Admits recovering members: damaged servers, and fresh servers in an existing cluster. They are
+ * synchronized and serve clients, but do not count toward quorums. A second NEWLEADER admits one
+ * after the other servers alone have committed a block that was proposed after it joined.
  *
- * The delay prevents this (simulation, seed 10239; testdata/guest-does-not-help-an-old-leader.txt):
+ * The delay prevents this (simulation, seed 10239;
+ * testdata/recovering-member-does-not-help-an-old-leader.txt):
  *
  * 1. Server 2 promises epoch 2, and then loses its disk.
  * 2. It returns, and joins the leader of epoch 1, which is still running.
@@ -19,7 +19,7 @@ import { compareZxid, maxZxid, sameZxid, type Zxid } from './zxid.js';
  * that is asked to do so afterwards has a more up-to-date log than the would-be leader, which then
  * steps down.
  */
-export class Guests {
+export class RecoveringMembers {
   readonly #ctx: CoreContext;
 
   constructor(ctx: CoreContext) {
@@ -27,12 +27,12 @@ export class Guests {
   }
 
   receive(learner: LearnerProgress): void {
-    learner.guest = true;
-    learner.guestSince = this.#ctx.last;
+    learner.recovering = true;
+    learner.recoveringSince = this.#ctx.last;
   }
 
   onAckNewLeader(learner: LearnerProgress, zxid: Zxid): void {
-    if (learner.admission !== undefined && sameZxid(zxid, learner.admission)) learner.guest = false;
+    if (learner.admission !== undefined && sameZxid(zxid, learner.admission)) learner.recovering = false;
   }
 
   /**
@@ -43,10 +43,10 @@ export class Guests {
     const { last } = this.#ctx;
     let needsBlock = false;
     for (const learner of learners) {
-      if (!learner.guest || !learner.synced || learner.admission !== undefined) continue;
+      if (!learner.recovering || !learner.synced || learner.admission !== undefined) continue;
       // The admission must also have a later zxid than the first NEWLEADER, so that the leader can
       // distinguish the two acks.
-      const since = maxZxid(learner.guestSince, learner.syncTarget!);
+      const since = maxZxid(learner.recoveringSince, learner.syncTarget!);
       if (last.epoch !== epoch || compareZxid(last, since) <= 0) needsBlock = true;
       else this.#admitIfCommitted(learner, epoch, since);
     }

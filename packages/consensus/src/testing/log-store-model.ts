@@ -4,14 +4,14 @@ import { endOf } from '../core/block.js';
 import { compareZxid, sameZxid, type Zxid, ZXID_ZERO } from '../core/zxid.js';
 import type { HardState, LogRead } from '../node/ports.js';
 import { type ComparableBlock, comparableBlock, digest, pattern } from './log-samples.js';
-import type { Bench } from './log-store-bench.js';
+import type { StoreFixture } from './log-store-fixture.js';
 
 type ComparableRead =
   Exclude<LogRead, { kind: 'blocks' }> | { readonly kind: 'blocks'; readonly blocks: readonly ComparableBlock[] };
 
-/** What a log store must look like after what was done to it. */
+/** A reference model of the contents that a log store must have after each operation. */
 class Model {
-  /** The whole history since the last installed snapshot; a store may have purged its beginning. */
+  /** All blocks since the last installed snapshot. A real store may have purged the oldest ones. */
   blocks: Block[] = [];
   base: Zxid = ZXID_ZERO;
   hardState: HardState = { acceptedEpoch: 0, currentEpoch: 0 };
@@ -41,57 +41,62 @@ class Model {
   }
 }
 
-/** Sixty random steps, each compared with the model. The same seed makes the same steps. */
-export async function walkAtRandom(seed: number, bench: Bench): Promise<void> {
+/** Runs 60 seeded random operations on a log store, and compares it with the model after each. */
+export async function runRandomOperations(seed: number, fixture: StoreFixture): Promise<void> {
   const model = new Model();
   const random = generator(seed);
   for (let step = 0; step < 60; step += 1) {
-    await oneStep(bench, model, random, step);
-    await compare(bench, model, random);
+    await oneStep(fixture, model, random, step);
+    await compare(fixture, model, random);
   }
 }
 
-async function oneStep(bench: Bench, model: Model, random: (below: number) => number, step: number): Promise<void> {
+async function oneStep(
+  fixture: StoreFixture,
+  model: Model,
+  random: (below: number) => number,
+  step: number,
+): Promise<void> {
   const dice = random(100);
-  bench.maker.goOnFrom(model.last);
-  if (dice < 50) await append(bench, model, random, undefined);
-  else if (dice < 62) await append(bench, model, random, truncationTarget(model, random));
+  fixture.maker.goOnFrom(model.last);
+  if (dice < 50) await append(fixture, model, random, undefined);
+  else if (dice < 62) await append(fixture, model, random, truncationTarget(model, random));
   else if (dice < 70) {
     model.hardState = { acceptedEpoch: step + 1, currentEpoch: random(step + 1) };
-    await bench.store.write({ blocks: [], hardState: model.hardState });
-  } else if (dice < 80) await save(bench, model, random, step);
+    await fixture.store.write({ blocks: [], hardState: model.hardState });
+  } else if (dice < 80) await save(fixture, model, random, step);
   else if (dice < 84) {
     const zxid = { epoch: model.last.epoch + random(2), counter: model.last.counter + 1 + random(50) };
     const bytes = pattern(random(150_000), step);
-    await bench.store.installSnapshot(zxid, chunksOf(bytes));
+    await fixture.store.installSnapshot(zxid, chunksOf(bytes));
     Object.assign(model, { blocks: [], base: zxid, snapshots: [{ zxid, state: digest(bytes) }] });
-  } else await reopen(bench, model);
+  } else await reopen(fixture, model);
 }
 
 async function append(
-  bench: Bench,
+  fixture: StoreFixture,
   model: Model,
   random: (below: number) => number,
   truncateTo: Zxid | undefined,
 ): Promise<void> {
   if (truncateTo !== undefined) {
     model.truncate(truncateTo);
-    bench.maker.goOnFrom(truncateTo);
+    fixture.maker.goOnFrom(truncateTo);
   }
   const epoch = Math.max(1, model.last.epoch) + (random(5) === 0 ? 1 : 0);
   const howMany = random(truncateTo === undefined ? 8 : 3);
-  const blocks = bench.maker.several(howMany, {
+  const blocks = fixture.maker.several(howMany, {
     epoch,
     count: 1 + random(20),
     payloadBytes: 20 + random(random(10) === 0 ? 20_000 : 500),
   });
-  await bench.store.write({ truncateTo, blocks });
+  await fixture.store.write({ truncateTo, blocks });
   model.blocks.push(...blocks);
 }
 
 /**
- * Never before the newest snapshot: a store need not keep the ones before it, so the state there
- * might be gone.
+ * Picks a zxid to truncate to. It is never before the newest snapshot, because a store need not
+ * keep older snapshots, so the state at that zxid might be lost.
  */
 function truncationTarget(model: Model, random: (below: number) => number): Zxid {
   const floor = model.snapshots.at(-1)?.zxid ?? model.base;
@@ -99,30 +104,35 @@ function truncationTarget(model: Model, random: (below: number) => number): Zxid
   return targets[random(targets.length)] ?? model.last;
 }
 
-async function save(bench: Bench, model: Model, random: (below: number) => number, step: number): Promise<void> {
+async function save(
+  fixture: StoreFixture,
+  model: Model,
+  random: (below: number) => number,
+  step: number,
+): Promise<void> {
   const newest = model.snapshots.at(-1)?.zxid ?? model.base;
   const later = model.blocks.map(endOf).filter((end) => compareZxid(end, newest) > 0);
   const zxid = later[random(later.length)];
   if (zxid === undefined) return;
   const bytes = pattern(random(150_000), step);
-  await bench.store.saveSnapshot(zxid, chunksOf(bytes));
+  await fixture.store.saveSnapshot(zxid, chunksOf(bytes));
   model.snapshots.push({ zxid, state: digest(bytes) });
 }
 
-async function reopen(bench: Bench, model: Model): Promise<void> {
-  const recovered = await bench.reopen();
+async function reopen(fixture: StoreFixture, model: Model): Promise<void> {
+  const recovered = await fixture.reopen();
   expect(recovered).toMatchObject({ hardState: model.hardState, lastZxid: model.last, damage: undefined });
   expect(recovered.snapshotZxid).toEqual(model.snapshots.at(-1)?.zxid);
   expect(compareZxid(recovered.committedZxid, recovered.lastZxid)).toBeLessThanOrEqual(0);
 }
 
-async function compare(bench: Bench, model: Model, random: (below: number) => number): Promise<void> {
-  expect(await bench.readSnapshot()).toEqual(model.snapshots.at(-1));
+async function compare(fixture: StoreFixture, model: Model, random: (below: number) => number): Promise<void> {
+  expect(await fixture.readSnapshot()).toEqual(model.snapshots.at(-1));
   const from = model.snapshots.at(-1)?.zxid ?? model.base;
-  expect(await bench.readAll(from, 1 + random(5_000))).toEqual(model.after(from));
+  expect(await fixture.readAll(from, 1 + random(5_000))).toEqual(model.after(from));
   const anywhere = { epoch: random(model.last.epoch + 2), counter: random(model.last.counter + 10) };
-  const read = await bench.store.read(anywhere, 100_000_000);
-  // Purging is the store's own business: `gone` is right for anything before the snapshot.
+  const read = await fixture.store.read(anywhere, 100_000_000);
+  // A store decides for itself when to purge, so `gone` is valid for any zxid before the snapshot.
   if (read.kind === 'gone') expect(compareZxid(anywhere, from)).toBeLessThan(0);
   else if (read.kind === 'diverged' || compareZxid(anywhere, from) >= 0)
     expect(normal(read)).toEqual(model.read(anywhere));
@@ -139,7 +149,7 @@ async function* chunksOf(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
   }
 }
 
-/** mulberry32: small, good enough, the same everywhere. */
+/** Returns a seeded random number generator (mulberry32), which is the same on every platform. */
 export function generator(seed: number): (below: number) => number {
   let state = seed >>> 0;
   return (below) => {

@@ -14,8 +14,8 @@ export interface LogStoreData {
   dispose(): Promise<void>;
 }
 
-/** One test's data, with the store that is open on it. */
-export class Bench {
+/** The storage of one test, and the log store that is currently open on it. */
+export class StoreFixture {
   readonly maker = new BlockMaker();
   readonly #data: LogStoreData;
   #store: LogStore | undefined;
@@ -30,7 +30,7 @@ export class Bench {
     return this.#store;
   }
 
-  /** What the store said when it was opened last. */
+  /** The result of the most recent `open` call. */
   get recovered(): RecoveredLog {
     if (this.#recovered === undefined) throw new Error('no store is open');
     return this.#recovered;
@@ -48,7 +48,7 @@ export class Bench {
     return this.store.write({ blocks });
   }
 
-  /** Reads to the end, in pieces of about `maxBytes`. */
+  /** Reads all blocks after the zxid `after`, in reads of about `maxBytes` each. */
   async readAll(after: Zxid = ZXID_ZERO, maxBytes = 1_000_000): Promise<ComparableBlock[]> {
     const all: Block[] = [];
     for (let from = after; ;) {
