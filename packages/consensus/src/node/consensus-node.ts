@@ -1,21 +1,11 @@
-// The consensus core is a pure function that does no I/O. This driver turns it into a running
-// server: it feeds the core with messages, ticks and writes, and performs the resulting disk
-// writes, sends and state machine calls in an order that is safe.
-//
-// This file is over 400 lines because it is the one place where the core, the log, the state
-// machine and the transport meet. Queues, persisting, applying and snapshots have their own files.
 import { ConsensusCore } from '../core/consensus-core.js';
-import type { Input, MemberChange, PersistBatch, Ready, RefusalReason } from '../core/core-io.js';
-import type { LoggedMemberList } from '../core/member-list.js';
+import type { MemberChange, RefusalReason } from '../core/core-io.js';
 import type { Remembered } from '../core/remembered.js';
 import type { ServerId } from '../core/server-id.js';
-import { compareZxid, maxZxid, ZXID_ZERO, type Zxid } from '../core/zxid.js';
-import { AppliedWaiters } from './applied-waiters.js';
-import { Applier } from './applier.js';
+import { maxZxid, ZXID_ZERO, type Zxid } from '../core/zxid.js';
 import { copySourceOf, type CopySource } from './copy-source.js';
-import { InputQueue } from './input-queue.js';
 import { MembershipError, type MembershipErrorCode } from './membership-error.js';
-import { MembershipRequests } from './membership-requests.js';
+import type { NodeStatus } from './node-status.js';
 import {
   DEFAULT_LIMITS,
   DEFAULT_TIMING,
@@ -24,25 +14,15 @@ import {
   type NodeOptions,
   type TimingOptions,
 } from './options.js';
-import { joinOperations } from './payload.js';
-import { Pacer } from './pacer.js';
-import { PendingWrites, type Done } from './pending-writes.js';
-import { Persister, releasedBy } from './persister.js';
-import { isSameAnnouncement, isSameList, membersStatusOf, type Announcement, type NodeStatus } from './node-status.js';
-import type { LogRead, PeerEvents, RecoveredLog } from './ports.js';
-import { ReadQueue, type ReadDone } from './read-queue.js';
-import { SnapshotReceiver } from './snapshot-receiver.js';
-import { Snapshots } from './snapshots.js';
-import { WriteQueue } from './write-queue.js';
-import { asError } from './as-error.js';
+import type { Done } from './pending-writes.js';
+import type { ReadDone } from './read-queue.js';
+import { TurnLoop } from './turn-loop.js';
 
 type Lifecycle = 'new' | 'running' | 'stopping' | 'stopped' | 'failed';
 
 /**
  * One member of a consensus cluster: connects the core to a log store, a transport, a state machine
- * and a clock. Inputs are queued and processed together in one turn, which runs at most once per
- * event loop iteration. All writes that are waiting at that moment are proposed as one batch, so
- * batching needs no timer and adds no delay.
+ * and a clock. This class is the API and the lifecycle; `TurnLoop` runs the core.
  *
  * Callbacks run inside a turn and must not throw.
  */
@@ -50,100 +30,18 @@ export class ConsensusNode<R> {
   readonly #options: NodeOptions<R>;
   readonly #timing: TimingOptions;
   readonly #limits: NodeLimits;
-  readonly #persister: Persister;
-  readonly #applier: Applier<R>;
-  readonly #pacer: Pacer;
-  readonly #snapshots: Snapshots;
-  readonly #receiver: SnapshotReceiver;
-  readonly #pending = new PendingWrites<R>();
-  readonly #waiters = new AppliedWaiters();
-  readonly #listeners = new Set<(status: NodeStatus) => void>();
-  readonly #writes = new WriteQueue<R>();
-  readonly #reads = new ReadQueue();
-  readonly #requests = new MembershipRequests((zxid, done) => this.whenApplied(zxid, done));
-  #core: ConsensusCore | undefined;
-  #recovered: RecoveredLog | undefined;
+  readonly #loop: TurnLoop<R>;
   #lifecycle: Lifecycle = 'new';
-  readonly #inputs = new InputQueue();
-  #tickDue = false;
-  #turnDue = false;
-  #frozen = false;
-  /**
-   * Set when a disk write finishes or a tick passes: committed blocks must be applied in the next
-   * turn.
-   */
-  #applyDue = false;
-  #diskFull = false;
   #stopTicking: () => void = () => undefined;
   #onRetired: () => void = () => undefined;
-  #announced: Announcement | undefined;
-  /**
-   * The commit point when this server started serving. It is caught up once it has applied this.
-   */
-  #servesFrom: Zxid = ZXID_ZERO;
 
   constructor(options: NodeOptions<R>) {
     this.#options = options;
     this.#timing = { ...DEFAULT_TIMING, ...options.timing };
     this.#limits = { ...DEFAULT_LIMITS, ...options.limits };
-    const onFatal = (error: Error): void => this.#fail(error);
-    const { logStore, stateMachine, clock, transport } = options;
-    this.#persister = new Persister(logStore, {
-      onPersisted: (batches) => this.#onPersisted(batches),
-      onDiskFull: (full) => {
-        this.#diskFull = full;
-        this.#announce();
-      },
-      onFatal,
-    });
-    this.#applier = new Applier<R>({
-      stateMachine,
-      logStore,
-      clock,
-      fromMemory: (after, maxBytes) => this.#core!.blocksAfter(after, maxBytes),
-      memoryStart: () => this.#core!.memoryStart,
-      resultsWanted: (block) => this.#pending.awaits(block),
-      onResults: (block, results) => this.#pending.settle(block, results),
-      onApplied: (applied) => this.#onApplied(applied),
-      onRestored: (sizeBytes) => {
-        this.#snapshots.newestBytes = sizeBytes;
-      },
-      onFatal,
-    });
-    const bytesPerSecond = this.#limits.snapshotBytesPerSecond;
-    this.#pacer = new Pacer({ clock, bytesPerSecond, logBytes: () => logStore.bytesSinceSnapshot });
-    this.#snapshots = new Snapshots({
-      stateMachine,
-      logStore,
-      transport,
-      clock,
-      random: options.random,
-      everyBytes: this.#limits.snapshotEveryBytes,
-      pacer: this.#pacer,
-      applied: () => this.#applier.applied,
-      memberList: () => this.#applier.memberList,
-      durable: () => this.#core?.durable ?? ZXID_ZERO,
-      isSynchronising: (learner, attempt) => this.#core?.isSynchronising(learner, attempt) === true,
-      onProgress: (peer, attempt) => this.#input({ kind: 'snapshotProgress', peer, attempt }),
-      onSent: (to, attempt, zxid) => this.#input({ kind: 'snapshotSent', to, attempt, zxid }),
-      onRoom: () => this.#announce(),
-      onFatal,
-    });
-    this.#receiver = new SnapshotReceiver({
-      logStore,
-      wanted: (from, attempt) => this.#core?.awaitsSnapshot(from, attempt) === true,
-      holdWrites: async () => {
-        await this.#snapshots.abandon();
-        await this.#persister.hold();
-      },
-      resumeWrites: () => this.#persister.resume(),
-      freeze: () => {
-        this.#frozen = true;
-      },
-      onProgress: (peer, attempt) => this.#input({ kind: 'snapshotProgress', peer, attempt }),
-      onMemberList: () => this.#requireMemberListSupport(),
-      onInstalled: (attempt, zxid, memberList) => this.#onInstalled(attempt, zxid, memberList),
-      onFailed: (error) => this.#onInstallFailed(error),
+    this.#loop = new TurnLoop(options, this.#timing, this.#limits, {
+      onRetired: () => this.#onRetired(),
+      onFatal: (error) => this.#fail(error),
     });
   }
 
@@ -154,13 +52,14 @@ export class ConsensusNode<R> {
   async start(): Promise<void> {
     if (this.#lifecycle !== 'new') throw new Error('a consensus node can be started only once');
     this.#lifecycle = 'running';
+    this.#loop.isAlive = true;
     const { logStore, transport, clock } = this.#options;
-    const recovered = (this.#recovered = await logStore.open());
-    this.#snapshots.newest = recovered.snapshotZxid;
-    await this.#applier.restore();
+    const recovered = (this.#loop.status.recovered = await logStore.open());
+    this.#loop.snapshots.newest = recovered.snapshotZxid;
+    await this.#loop.applier.restore();
     const forgotten = await this.#options.beforeVoting?.(recovered);
-    if (forgotten !== undefined) this.#recovered = { ...recovered, damage: recovered.damage ?? forgotten };
-    this.#core = new ConsensusCore(
+    if (forgotten !== undefined) this.#loop.status.recovered = { ...recovered, damage: recovered.damage ?? forgotten };
+    this.#loop.core = new ConsensusCore(
       {
         id: this.#options.id,
         voters: this.#options.voters,
@@ -177,13 +76,13 @@ export class ConsensusNode<R> {
         ...recovered.hardState,
         lastZxid: recovered.lastZxid,
         committed: maxZxid(recovered.snapshotZxid ?? ZXID_ZERO, recovered.committedZxid),
-        damaged: this.#recovered.damage !== undefined,
+        damaged: this.#loop.status.recovered.damage !== undefined,
         memberLists: recovered.memberLists,
       },
     );
-    await transport.start(this.#peerEvents());
-    this.#stopTicking = clock.every(this.#timing.tickMs, () => this.#onTick());
-    this.#schedule();
+    await transport.start(this.#loop.peerEvents());
+    this.#stopTicking = clock.every(this.#timing.tickMs, () => this.#loop.onTick());
+    this.#loop.schedule();
   }
 
   /**
@@ -198,12 +97,12 @@ export class ConsensusNode<R> {
     }
     if (this.#lifecycle === 'running') {
       this.#lifecycle = 'stopping';
-      if (options.graceful !== false && this.#core !== undefined) await this.#retire(options.timeoutMs ?? 2_000);
+      if (options.graceful !== false && this.#loop.core !== undefined) await this.#retire(options.timeoutMs ?? 2_000);
     }
     this.#halt('stopped');
-    await this.#snapshots.stop();
+    await this.#loop.snapshots.stop();
     await this.#options.transport.stop();
-    await this.#persister.drain();
+    await this.#loop.persister.drain();
     await this.#options.logStore.close();
   }
 
@@ -219,8 +118,8 @@ export class ConsensusNode<R> {
       done({ kind: 'refused', reason: refusal });
       return;
     }
-    this.#writes.push(operation, done);
-    this.#schedule();
+    this.#loop.writes.push(operation, done);
+    this.#loop.schedule();
   }
 
   /**
@@ -233,8 +132,8 @@ export class ConsensusNode<R> {
       done('leaving');
       return;
     }
-    this.#reads.push(done);
-    this.#schedule();
+    this.#loop.reads.push(done);
+    this.#loop.schedule();
   }
 
   /**
@@ -248,10 +147,10 @@ export class ConsensusNode<R> {
    */
   async changeMembers(change: MemberChange): Promise<Zxid> {
     const unsupported = this.#options.logStore.storesMemberLists === true ? undefined : 'unsupportedStore';
-    const refusal = unsupported ?? this.#requestRefusal() ?? (this.#diskFull ? 'diskFull' : undefined);
+    const refusal = unsupported ?? this.#requestRefusal() ?? (this.#loop.isDiskFull ? 'diskFull' : undefined);
     if (refusal !== undefined) throw new MembershipError('membership change', refusal);
-    this.#schedule();
-    return this.#requests.change(change);
+    this.#loop.schedule();
+    return this.#loop.requests.change(change);
   }
 
   /**
@@ -265,8 +164,8 @@ export class ConsensusNode<R> {
   async transferLeadership(to?: ServerId): Promise<ServerId> {
     const refusal = this.#requestRefusal();
     if (refusal !== undefined) throw new MembershipError('leadership transfer', refusal);
-    this.#schedule();
-    return this.#requests.transfer(to);
+    this.#loop.schedule();
+    return this.#loop.requests.transfer(to);
   }
 
   /**
@@ -274,7 +173,7 @@ export class ConsensusNode<R> {
    * it was elected. Undefined in other roles.
    */
   silentMs(peer: ServerId): number | undefined {
-    const ticks = this.#core?.silentTicks(peer);
+    const ticks = this.#loop.core?.silentTicks(peer);
     return ticks === undefined ? undefined : ticks * this.#timing.tickMs;
   }
 
@@ -283,13 +182,7 @@ export class ConsensusNode<R> {
    * function that cancels the wait.
    */
   whenApplied(zxid: Zxid, done: () => void): () => void {
-    if (compareZxid(zxid, this.#applier.applied) <= 0) {
-      done();
-      return () => undefined;
-    }
-    // Applying committed blocks may have been deferred because nothing was waiting for them.
-    if (this.#applier.isBehind) this.#schedule();
-    return this.#waiters.add(zxid, done);
+    return this.#loop.whenApplied(zxid, done);
   }
 
   /**
@@ -297,22 +190,22 @@ export class ConsensusNode<R> {
    * so that the peer can detect that it has lost data.
    */
   remembered(server: ServerId): Remembered | undefined {
-    return this.#core?.remembered(server);
+    return this.#loop.core?.remembered(server);
   }
 
   /** Discards what is remembered about a peer, because its data directory has been replaced. */
   forget(server: ServerId): void {
-    this.#core?.forget(server);
+    this.#loop.core?.forget(server);
   }
 
   /** Records that a peer has durably stored the log of `epoch` up to the zxid `durable`. */
   onDurable(server: ServerId, epoch: number, durable: Zxid): void {
-    this.#core?.onDurable(server, epoch, durable);
+    this.#loop.core?.onDurable(server, epoch, durable);
   }
 
   /** The total size of the writes that were accepted but are not applied yet. */
   get pendingBytes(): number {
-    return this.#pending.bytes + this.#writes.bytes;
+    return this.#loop.pending.bytes + this.#loop.writes.bytes;
   }
 
   /**
@@ -321,13 +214,13 @@ export class ConsensusNode<R> {
    * new write would start another. `none`: no writes are pending.
    */
   get round(): 'due' | 'underWay' | 'none' {
-    if (this.#writes.count > 0) return 'due';
-    return this.#pending.count > 0 ? 'underWay' : 'none';
+    if (this.#loop.writes.count > 0) return 'due';
+    return this.#loop.pending.count > 0 ? 'underWay' : 'none';
   }
 
   /** True once the log has been recovered and this server takes part in the protocol. */
   get isTakingPart(): boolean {
-    return this.#core !== undefined;
+    return this.#loop.core !== undefined;
   }
 
   /**
@@ -335,49 +228,16 @@ export class ConsensusNode<R> {
    * true.
    */
   get copySource(): CopySource {
-    return copySourceOf(this.#core!, this.#options.logStore, this.#snapshots, this.#pacer);
+    return copySourceOf(this.#loop.core!, this.#options.logStore, this.#loop.snapshots, this.#loop.pacer);
   }
 
   /** The last zxid in the log when it was opened. */
   get recoveredEnd(): Zxid {
-    return this.#recovered?.lastZxid ?? ZXID_ZERO;
+    return this.#loop.status.recovered?.lastZxid ?? ZXID_ZERO;
   }
 
   get status(): NodeStatus {
-    const core = this.#core;
-    return {
-      ...this.#announcement(),
-      lastLogged: core?.last ?? ZXID_ZERO,
-      durable: core?.durable ?? ZXID_ZERO,
-      committed: core?.committed ?? ZXID_ZERO,
-      applied: this.#applier.applied,
-      damage: core?.standing === 'damaged' ? this.#recovered?.damage : undefined,
-      peers: core?.peers ?? [],
-      snapshotZxid: this.#snapshots.newest,
-      logBytes: this.#options.logStore.sizeBytes,
-      lookingBecause: core?.lookingBecause ?? 'starting',
-    };
-  }
-
-  #announcement(): Announcement {
-    const core = this.#core;
-    const status = core?.status ?? { role: 'looking' as const, serving: false, epoch: 0, leader: undefined };
-    const serving = this.#isAlive() && status.serving;
-    return {
-      role: status.role,
-      serving,
-      caughtUp: serving && compareZxid(this.#applier.applied, this.#servesFrom) >= 0,
-      epoch: status.epoch,
-      leader: this.#isAlive() ? status.leader : undefined,
-      standing: core?.standing ?? 'fresh',
-      writesRefused: this.#diskFull ? 'the disk is full' : undefined,
-      snapshotsRefused: this.#snapshots.isWithoutRoom ? 'the disk is full' : undefined,
-      members: membersStatusOf(
-        core === undefined ? this.#recovered?.memberLists?.at(-1) : core.memberList,
-        core?.committed ?? this.#recovered?.committedZxid ?? ZXID_ZERO,
-      ),
-      appliedMembers: this.#applier.memberList,
-    };
+    return this.#loop.status.current;
   }
 
   /**
@@ -385,234 +245,20 @@ export class ConsensusNode<R> {
    * state, `members` or `appliedMembers` changes. Returns a function that removes the listener.
    */
   onStatus(listener: (status: NodeStatus) => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
+    return this.#loop.status.subscribe(listener);
   }
 
   #refusal(bytes: number): RefusalReason | undefined {
     if (this.#lifecycle !== 'running') return 'leaving';
-    if (this.#diskFull) return 'diskFull';
+    if (this.#loop.isDiskFull) return 'diskFull';
     const { pendingBytesMax, pendingWritesMax } = this.#limits;
-    if (this.#pending.bytes + this.#writes.bytes + bytes > pendingBytesMax) return 'overloaded';
-    return this.#pending.count + this.#writes.count >= pendingWritesMax ? 'overloaded' : undefined;
+    if (this.#loop.pending.bytes + this.#loop.writes.bytes + bytes > pendingBytesMax) return 'overloaded';
+    return this.#loop.pending.count + this.#loop.writes.count >= pendingWritesMax ? 'overloaded' : undefined;
   }
 
   #requestRefusal(): MembershipErrorCode | undefined {
     if (this.#lifecycle !== 'running' && this.#lifecycle !== 'new') return 'leaving';
-    return this.#core === undefined ? 'noQuorum' : undefined;
-  }
-
-  /** A server that forgot its member list at a restart would count quorums by the wrong voters. */
-  #requireMemberListSupport(): void {
-    if (this.#options.logStore.storesMemberLists === true) return;
-    const error = new Error(
-      "The cluster's members have changed, but this server's log store cannot store member lists: use one that sets storesMemberLists.",
-    );
-    this.#fail(error);
-    throw error;
-  }
-
-  #peerEvents(): PeerEvents {
-    return {
-      onMessage: (from, message) => this.#input({ kind: 'message', from, message }),
-      onPeerUp: (peer) => this.#input({ kind: 'peerUp', peer }),
-      onPeerLost: (peer) => this.#input({ kind: 'peerLost', peer }),
-      onSnapshot: (from, attempt, zxid, chunks) => this.#receiver.receive(from, attempt, zxid, chunks),
-    };
-  }
-
-  #input(input: Input): void {
-    this.#inputs.push(input);
-    this.#schedule();
-  }
-
-  #onTick(): void {
-    // The application also writes to the store. An idle leader would not notice that such a write
-    // has failed, and would keep leading although it cannot send a snapshot.
-    const { failure } = this.#options.logStore;
-    if (failure !== undefined) return this.#fail(failure);
-    this.#tickDue = true;
-    this.#applyDue = true;
-    this.#persister.retry();
-    this.#schedule();
-  }
-
-  #schedule(): void {
-    if (this.#turnDue || this.#core === undefined || !this.#isAlive()) return;
-    this.#turnDue = true;
-    this.#options.clock.nextTurn(() => this.#turn());
-  }
-
-  #isAlive(): boolean {
-    return this.#lifecycle === 'running' || this.#lifecycle === 'stopping';
-  }
-
-  #turn(): void {
-    this.#turnDue = false;
-    if (!this.#isAlive() || this.#frozen) return;
-    const isTick = this.#tickDue;
-    try {
-      this.#stepAll(this.#core!);
-      this.#handOut(this.#core!.takeReady());
-      if (isTick) this.#snapshots.takeIfDue();
-    } catch (error) {
-      this.#fail(asError(error));
-    }
-  }
-
-  /**
-   * Processes messages before the tick. After a stall of the event loop, heartbeats that waited in
-   * the sockets are then seen before any peer is timed out.
-   */
-  #stepAll(core: ConsensusCore): void {
-    for (const input of this.#inputs.take()) core.step(input);
-    if (this.#tickDue) {
-      this.#tickDue = false;
-      core.step({ kind: 'tick' });
-    }
-    this.#proposeAll(core);
-    for (let input = this.#requests.next(); input !== undefined; input = this.#requests.next()) core.step(input);
-    const ticket = this.#reads.takeTicket();
-    if (ticket !== undefined) core.step({ kind: 'read', ticket });
-  }
-
-  #proposeAll(core: ConsensusCore): void {
-    const timeMs = this.#options.clock.wallMs();
-    if (core.beginsHistory) this.#proposeFirst(core, timeMs);
-    for (const { dones, payload, bytes } of this.#writes.take(this.#limits.blockBytesMax)) {
-      const ticket = this.#pending.add(dones, bytes);
-      core.step({ kind: 'propose', ticket, count: dones.length, payload, timeMs });
-    }
-  }
-
-  /**
-   * Proposes `options.firstWrite` ahead of the queued writes, so that it is the first entry in the
-   * log of a new cluster.
-   */
-  #proposeFirst(core: ConsensusCore, timeMs: number): void {
-    const operation = this.#options.firstWrite?.();
-    if (operation === undefined) return;
-    const ticket = this.#pending.add([() => undefined], operation.byteLength);
-    const payload = joinOperations([operation], operation.byteLength);
-    core.step({ kind: 'propose', ticket, count: 1, payload, timeMs });
-  }
-
-  #handOut(ready: Ready): void {
-    if (this.#core!.memberList !== undefined) this.#requireMemberListSupport();
-    if (ready.status?.serving === true) this.#servesFrom = this.#core!.committed;
-    for (const { to, message } of ready.send) this.#options.transport.send(to, message);
-    if (ready.persist !== undefined) this.#persister.add(ready.persist);
-    for (const { ticket, block } of ready.assigned) this.#pending.assign(ticket, block);
-    for (const { ticket, reason } of ready.refused) this.#refuse(ticket, reason);
-    this.#apply(ready);
-    // Handle a role change after this turn's commits, so that committed writes get their results
-    // instead of the outcome `unknown`.
-    if (ready.status !== undefined) this.#onRoleChanged();
-    this.#requests.settle(ready);
-    for (const { ticket, zxid } of ready.reads) this.#serveRead(ticket, zxid);
-    for (const request of ready.readHistory) this.#readHistory(request);
-    for (const { to, attempt } of ready.sendSnapshot) this.#snapshots.send(to, attempt);
-    this.#receiver.check();
-    if (ready.retired) this.#onRetired();
-    this.#announce();
-  }
-
-  /**
-   * Decides when to apply committed blocks. Applying costs as much as the rest of a turn, so work
-   * that other servers are waiting for goes first.
-   *
-   * - A leader with new blocks applies in the next turn, after the blocks have been sent to its
-   *   followers.
-   * - A follower applies after its pending disk write has finished, because the leader is waiting
-   *   for that ack. It applies sooner if a local caller is waiting, and at the next tick at the
-   *   latest.
-   */
-  #apply({ committed, persist, status }: Ready): void {
-    if (committed !== undefined) this.#applier.commitTo(committed);
-    const mayWait = !this.#applyDue && this.#waiters.size === 0 && this.#persister.isBusy;
-    this.#applyDue = false;
-    if (status !== undefined) this.#applier.run();
-    else if (mayWait && this.#core!.status.role === 'following') return;
-    else if (persist !== undefined) this.#applier.runInNextTurn();
-    else this.#applier.run();
-  }
-
-  #release(batches: readonly PersistBatch[]): void {
-    for (const { to, message } of releasedBy(batches)) this.#options.transport.send(to, message);
-  }
-
-  #serveRead(ticket: number, zxid: Zxid): void {
-    this.whenApplied(zxid, () => this.#reads.end(ticket, undefined));
-  }
-
-  #onRoleChanged(): void {
-    if (this.#core!.status.role === 'leading' && this.#core!.status.serving) return;
-    this.#pending.abandon(this.#core!.committed);
-    this.#snapshots.abortSending();
-  }
-
-  #refuse(ticket: number, reason: RefusalReason): void {
-    if (ticket < 0) this.#reads.end(ticket, reason);
-    else this.#pending.refuse(ticket, reason);
-  }
-
-  #readHistory({ to, attempt, after, maxBytes }: Ready['readHistory'][number]): void {
-    this.#readAtAPace(after, maxBytes).then(
-      (result) => this.#input({ kind: 'history', to, attempt, result }),
-      (error: unknown) => this.#fail(asError(error)),
-    );
-  }
-
-  /**
-   * Reads the log for a learner that is catching up, at the same limited rate as snapshots, so that
-   * client writes are not slowed down. The limit is lifted while this server is not serving: there
-   * are no writes then, and the quorum may be waiting for this learner.
-   */
-  async #readAtAPace(after: Zxid, maxBytes: number): Promise<LogRead> {
-    const read = await this.#options.logStore.read(after, maxBytes);
-    if (read.kind !== 'blocks' || this.#core?.status.serving !== true) return read;
-    const bytes = read.blocks.reduce((sum, block) => sum + block.payload.byteLength, 0);
-    // Learners share the rate. If they timed out waiting for it, their retries would use all of it.
-    await this.#pacer.pay(bytes, 0, this.#timing.syncTimeoutMs / 2);
-    return read;
-  }
-
-  #onPersisted(batches: readonly PersistBatch[]): void {
-    if (!this.#isAlive()) return;
-    this.#release(batches);
-    this.#applyDue = true;
-    this.#input({ kind: 'persisted', batch: batches[batches.length - 1]!.batch });
-  }
-
-  #onApplied(applied: Zxid): void {
-    this.#core?.step({ kind: 'applied', zxid: applied });
-    this.#waiters.onApplied(applied);
-    // Schedule a turn, because status changes such as `caughtUp` are announced only at the end of
-    // one.
-    const announced = this.#announced;
-    if (announced === undefined) return;
-    const isCatchingUp = announced.serving && !announced.caughtUp;
-    if (isCatchingUp || !isSameList(announced.appliedMembers, this.#applier.memberList)) this.#schedule();
-  }
-
-  #onInstalled(attempt: number, zxid: Zxid, memberList: LoggedMemberList | undefined): void {
-    this.#frozen = false;
-    // The snapshot replaces the blocks whose results these writes are waiting for.
-    this.#pending.abandon();
-    this.#snapshots.newest = zxid;
-    this.#inputs.push({ kind: 'snapshotInstalled', attempt, zxid, memberList });
-    this.#turn();
-  }
-
-  /**
-   * A disk failure during the installation of a snapshot is fatal. After any other error, such as a
-   * corrupt snapshot, nothing was replaced and the node continues.
-   */
-  #onInstallFailed(error: unknown): void {
-    this.#frozen = false;
-    const code = typeof error === 'object' && error !== null && 'code' in error ? error.code : undefined;
-    if (code === 'DISK_FAILED') this.#fail(error as Error);
-    else this.#schedule();
+    return this.#loop.core === undefined ? 'noQuorum' : undefined;
   }
 
   async #retire(timeoutMs: number): Promise<void> {
@@ -620,20 +266,20 @@ export class ConsensusNode<R> {
     await new Promise<void>((resolve) => {
       const until = clock.monotonicMs() + timeoutMs;
       const stopWaiting = clock.every(this.#timing.tickMs, () => {
-        if (clock.monotonicMs() >= until || !this.#isAlive()) this.#onRetired();
+        if (clock.monotonicMs() >= until || !this.#loop.isAlive) this.#onRetired();
       });
       this.#onRetired = () => {
         stopWaiting();
         resolve();
       };
-      this.#input({ kind: 'retire' });
+      this.#loop.input({ kind: 'retire' });
     });
     // Wait one more event loop iteration, so that the sockets can send the last turn's messages.
     await new Promise<void>((resolve) => clock.nextTurn(resolve));
   }
 
   #fail(error: Error): void {
-    if (!this.#isAlive()) return;
+    if (!this.#loop.isAlive) return;
     this.#halt('failed');
     this.#options.onFatal(error);
   }
@@ -641,20 +287,6 @@ export class ConsensusNode<R> {
   #halt(lifecycle: 'stopped' | 'failed'): void {
     this.#lifecycle = lifecycle;
     this.#stopTicking();
-    this.#applier.stop();
-    this.#pending.abandon();
-    this.#writes.refuseAll();
-    this.#reads.endAll('leaving');
-    this.#requests.endAll();
-    this.#announce();
-  }
-
-  #announce(): void {
-    if (this.#listeners.size === 0) return;
-    const announcement = this.#announcement();
-    if (this.#announced !== undefined && isSameAnnouncement(announcement, this.#announced)) return;
-    this.#announced = announcement;
-    const { status } = this;
-    for (const listener of this.#listeners) listener(status);
+    this.#loop.halt();
   }
 }

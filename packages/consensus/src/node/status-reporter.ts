@@ -1,0 +1,93 @@
+import type { ConsensusCore } from '../core/consensus-core.js';
+import { compareZxid, ZXID_ZERO, type Zxid } from '../core/zxid.js';
+import type { Applier } from './applier.js';
+import { isSameAnnouncement, isSameList, membersStatusOf, type Announcement, type NodeStatus } from './node-status.js';
+import type { LogStore, RecoveredLog } from './ports.js';
+import type { Snapshots } from './snapshots.js';
+
+/** The parts of a node that its status is computed from. */
+export interface StatusSource {
+  readonly core: ConsensusCore | undefined;
+  readonly isAlive: boolean;
+  readonly isDiskFull: boolean;
+  readonly applier: Pick<Applier<unknown>, 'applied' | 'memberList'>;
+  readonly snapshots: Pick<Snapshots, 'newest' | 'isWithoutRoom'>;
+}
+
+/** Computes a node's status, and notifies listeners of its changes. */
+export class StatusReporter {
+  /** The log as it was found at startup. */
+  recovered: RecoveredLog | undefined;
+  /** The commit point when this server started serving. Once that is applied, it is caught up. */
+  servesFrom: Zxid = ZXID_ZERO;
+  readonly #source: StatusSource;
+  readonly #logStore: Pick<LogStore, 'sizeBytes'>;
+  readonly #listeners = new Set<(status: NodeStatus) => void>();
+  #announced: Announcement | undefined;
+
+  constructor(source: StatusSource, logStore: Pick<LogStore, 'sizeBytes'>) {
+    this.#source = source;
+    this.#logStore = logStore;
+  }
+
+  /** Returns a function that removes the listener. */
+  subscribe(listener: (status: NodeStatus) => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  /** Whether the blocks that were applied since the last announcement may need another one. */
+  get isOutdatedByApply(): boolean {
+    const announced = this.#announced;
+    if (announced === undefined) return false;
+    const isCatchingUp = announced.serving && !announced.caughtUp;
+    return isCatchingUp || !isSameList(announced.appliedMembers, this.#source.applier.memberList);
+  }
+
+  get current(): NodeStatus {
+    const core = this.#source.core;
+    return {
+      ...this.#announcement(),
+      lastLogged: core?.last ?? ZXID_ZERO,
+      durable: core?.durable ?? ZXID_ZERO,
+      committed: core?.committed ?? ZXID_ZERO,
+      applied: this.#source.applier.applied,
+      damage: core?.standing === 'damaged' ? this.recovered?.damage : undefined,
+      peers: core?.peers ?? [],
+      snapshotZxid: this.#source.snapshots.newest,
+      logBytes: this.#logStore.sizeBytes,
+      lookingBecause: core?.lookingBecause ?? 'starting',
+    };
+  }
+
+  #announcement(): Announcement {
+    const core = this.#source.core;
+    const status = core?.status ?? { role: 'looking' as const, serving: false, epoch: 0, leader: undefined };
+    const serving = this.#source.isAlive && status.serving;
+    return {
+      role: status.role,
+      serving,
+      caughtUp: serving && compareZxid(this.#source.applier.applied, this.servesFrom) >= 0,
+      epoch: status.epoch,
+      leader: this.#source.isAlive ? status.leader : undefined,
+      standing: core?.standing ?? 'fresh',
+      writesRefused: this.#source.isDiskFull ? 'the disk is full' : undefined,
+      snapshotsRefused: this.#source.snapshots.isWithoutRoom ? 'the disk is full' : undefined,
+      members: membersStatusOf(
+        core === undefined ? this.recovered?.memberLists?.at(-1) : core.memberList,
+        core?.committed ?? this.recovered?.committedZxid ?? ZXID_ZERO,
+      ),
+      appliedMembers: this.#source.applier.memberList,
+    };
+  }
+
+  /** Calls the listeners if anything that they are notified of has changed. */
+  announce(): void {
+    if (this.#listeners.size === 0) return;
+    const announcement = this.#announcement();
+    if (this.#announced !== undefined && isSameAnnouncement(announcement, this.#announced)) return;
+    this.#announced = announcement;
+    const status = this.current;
+    for (const listener of this.#listeners) listener(status);
+  }
+}
