@@ -1,0 +1,45 @@
+import type { SessionStreamDependencies } from './stream-dependencies.js';
+import type { StreamOutput } from './stream-output.js';
+
+type View = SessionStreamDependencies['view'];
+
+/** Notifies a stream's client of changes of the leader, the members and the cluster UUID. */
+export class LeaderUpdates {
+  readonly #view: View;
+  readonly #output: StreamOutput;
+  /** What was last sent to the client, or is queued for the next message. */
+  #sentLeaderId: number;
+  #sentEpoch: number;
+  #sentMembersZxid: bigint;
+  #sentClusterUuid: boolean;
+
+  /** Create it when the welcome is sent, which has the current values. */
+  constructor(view: View, output: StreamOutput) {
+    this.#view = view;
+    this.#output = output;
+    this.#sentLeaderId = view.leaderId;
+    this.#sentEpoch = view.epoch;
+    this.#sentMembersZxid = view.membersZxid;
+    this.#sentClusterUuid = view.history().id !== undefined;
+  }
+
+  /** A new cluster gets its UUID before its first client write, so the reply must carry it. */
+  beforeReplies(): void {
+    if (!this.#sentClusterUuid) this.send();
+  }
+
+  /** Queues an update for the client if the leader, the members or the cluster UUID changed. */
+  send(): void {
+    const view = this.#view;
+    const { leaderId, epoch, membersZxid } = view;
+    const history = this.#sentClusterUuid ? undefined : view.history().id;
+    const isSameLeader = leaderId === this.#sentLeaderId && epoch === this.#sentEpoch;
+    const hasNewMembers = membersZxid !== this.#sentMembersZxid;
+    if (isSameLeader && !hasNewMembers && history === undefined) return;
+    this.#sentMembersZxid = membersZxid;
+    this.#sentLeaderId = leaderId;
+    this.#sentEpoch = epoch;
+    this.#sentClusterUuid ||= history !== undefined;
+    this.#output.leader({ leaderId, epoch, membersZxid, ...(history && { history }) }, hasNewMembers);
+  }
+}

@@ -1,0 +1,125 @@
+import {
+  CLASS_READ,
+  CLASS_SYNC,
+  CLASS_WRITE,
+  createsParents,
+  HAS_WRITE_ID,
+  IS_ORDERED,
+  KIND_MASK,
+  OperationReader,
+} from '@zkl/wire';
+import { rejected } from '../../base/failure.js';
+import { CallerStamper } from '../../security/auth/caller-stamper.js';
+import { CLASS_NEEDS } from '../../security/auth/needs.js';
+import type { Permit } from '../../security/auth/permit.js';
+import { admitWrite, type PrepareWrite, type WriteRules } from '../request/admit-write.js';
+import { commandFailure, withGrantedTimeout } from './check-write.js';
+import { countedKind } from './operation-counts.js';
+import type { OperationQueue } from './operation-queue.js';
+import type { StreamAttachment } from './stream-attachment.js';
+import type { StreamBarriers } from './stream-barriers.js';
+import type { SessionStreamDependencies } from './stream-dependencies.js';
+import type { StreamOperation } from './stream-operation.js';
+import type { StreamPort } from './stream-output.js';
+import { StreamWrite, type OperationsTicket } from './stream-write.js';
+import type { WritePipeline } from './write-pipeline.js';
+
+/** What an `OperationParser` needs of the stream that owns it. */
+export interface ParserStream {
+  readonly port: StreamPort;
+  readonly attachment: StreamAttachment;
+  readonly queue: OperationQueue;
+  readonly pipeline: WritePipeline;
+  readonly barriers: StreamBarriers;
+}
+
+/** Shared by all streams: each use of the reader finishes within one synchronous call. */
+const operationReader = new OperationReader();
+
+/**
+ * Splits a client's messages into operations, authorizes them and queues them. Writes and the read
+ * barrier start immediately.
+ */
+export class OperationParser {
+  readonly #dependencies: SessionStreamDependencies;
+  readonly #stream: ParserStream;
+  readonly #permit: Permit | undefined;
+  readonly #stamper: CallerStamper | undefined;
+  readonly #writeRules: WriteRules;
+
+  constructor(dependencies: SessionStreamDependencies, permit: Permit | undefined, stream: ParserStream) {
+    this.#dependencies = dependencies;
+    this.#stream = stream;
+    this.#permit = permit;
+    this.#stamper = permit && new CallerStamper(permit);
+    const { state, levelGate, limits } = dependencies;
+    this.#writeRules = { state, levelGate, writeBytesMax: limits.writeBytesMax };
+  }
+
+  /** True if the client's name is no longer the one that its writes are stamped with. */
+  get hasCallerChanged(): boolean {
+    return this.#stamper?.isOutdated === true;
+  }
+
+  /** Queues the operations of an admitted message. Returns false if a part of it is malformed. */
+  enqueue(bytes: Uint8Array): boolean {
+    const { queue, barriers } = this.#stream;
+    const reader = operationReader;
+    const ticket = queue.beginMessage(bytes.byteLength);
+    let requested = 0;
+    reader.reset(bytes);
+    for (let start = 0; reader.next(); start = reader.bodyEnd) {
+      const counted = countedKind(reader);
+      if (reader.operationClass === CLASS_WRITE) {
+        queue.push(this.#write(reader, counted, ticket));
+        continue;
+      }
+      const { operationClass } = reader;
+      const refusal = this.#permit?.check(CLASS_NEEDS.get(operationClass));
+      if (refusal !== undefined) {
+        queue.push({ kind: 'refused', code: refusal.code, counted, ticket });
+        continue;
+      }
+      const linearizable = operationClass === CLASS_SYNC || (operationClass === CLASS_READ && reader.linearizable);
+      if (linearizable && requested === 0) requested = barriers.request();
+      const barrier = linearizable ? requested : 0;
+      queue.push({
+        kind: 'other',
+        operationClass,
+        bytes: bytes.subarray(start, reader.bodyEnd),
+        barrier,
+        counted,
+        ticket,
+      });
+    }
+    queue.endMessage(ticket);
+    return !reader.failed;
+  }
+
+  #write({ bytes, bodyStart, bodyEnd }: OperationReader, counted: number, ticket: OperationsTicket): StreamOperation {
+    const command = bytes.subarray(bodyStart, bodyEnd);
+    const admitted = admitWrite(this.#writeRules, command, this.#permit, this.#stamper, this.#prepareWrite);
+    if ('code' in admitted) return { kind: 'refused', code: admitted.code, path: admitted.path, counted, ticket };
+    const tag = command[0]!;
+    const write = new StreamWrite(admitted, (tag & HAS_WRITE_ID) !== 0, (tag & IS_ORDERED) !== 0, ticket);
+    write.counted = counted;
+    if (createsParents(tag & KIND_MASK)) {
+      write.parentsRequest = command;
+      if (admitted !== command) ticket.queuedBytes += admitted.length;
+    }
+    if (this.#permit?.auditsWrites === true) write.auditedFor = this.#permit;
+    this.#stream.pipeline.submit(write);
+    return write;
+  }
+
+  /**
+   * Extra validation for writes on a stream. Stream clients encode log commands themselves, so they
+   * could forge commands that only a server may create. For unary calls, the server encodes them.
+   */
+  readonly #prepareWrite: PrepareWrite = (reader, command) => {
+    const code = commandFailure(reader, this.#stream.attachment.session, this.#stream.port.acceptsGuardedWrites);
+    return code === undefined
+      ? withGrantedTimeout(reader, command, this.#dependencies.limits, this.#permit)
+      : rejected(code);
+  };
+}

@@ -1,0 +1,140 @@
+import { compareZxid, type Zxid } from '@zkl/consensus';
+import {
+  appendEncodedResult,
+  appendReply,
+  CLASS_CANCEL_WATCH,
+  CLASS_PROGRESS,
+  CLASS_READ,
+  CLASS_SYNC,
+  CLASS_WATCH,
+  errorCodeIn,
+  OperationReader,
+  type ErrorCode,
+  type Reply,
+} from '@zkl/wire';
+import type { Permit } from '../../security/auth/permit.js';
+import { answerQuery, refusedReply } from '../request/answer-query.js';
+import type { StreamBarriers } from './stream-barriers.js';
+import type { SessionStreamDependencies } from './stream-dependencies.js';
+import type { StreamOperation } from './stream-operation.js';
+import type { StreamOutput } from './stream-output.js';
+import type { StreamWatches } from './stream-watches.js';
+import type { StreamWrite } from './stream-write.js';
+
+/** What an `OperationReplier` needs of the stream that owns it. */
+export interface ReplierStream {
+  readonly permit: Permit | undefined;
+  readonly output: StreamOutput;
+  readonly barriers: StreamBarriers;
+  readonly watches: StreamWatches;
+  /** This server has applied the zxid that an operation was waiting for. */
+  readonly onReady: () => void;
+  /** The stream must be closed, because its client now has a different name. */
+  readonly onCallerChanged: () => void;
+}
+
+/** Shared by all streams: each use of the reader finishes within one synchronous call. */
+const operationReader = new OperationReader();
+
+/** Produces the reply to the oldest operation of a stream. Reads and watch requests run here. */
+export class OperationReplier {
+  /** The version of the error code list that the client understands, from its hello. */
+  errorCodesVersion = 0;
+  /** The error code of the most recent reply, for metrics. Undefined if it was a success. */
+  repliedCode: ErrorCode | undefined;
+  readonly #dependencies: SessionStreamDependencies;
+  readonly #stream: ReplierStream;
+  #stopWaiting: (() => void) | undefined;
+
+  constructor(dependencies: SessionStreamDependencies, stream: ReplierStream) {
+    this.#dependencies = dependencies;
+    this.#stream = stream;
+  }
+
+  end(): void {
+    this.#stopWaiting?.();
+  }
+
+  /**
+   * Appends the reply to `operation` to the output. Returns false if the operation must still wait.
+   */
+  tryReply(operation: StreamOperation): boolean {
+    const { state, view } = this.#dependencies;
+    if (operation.kind === 'refused') {
+      this.#reply(refusedReply(operation.code, state.appliedZxid, view.leaderId, operation.path));
+      return true;
+    }
+    if (operation.kind === 'other') return this.#execute(operation.bytes, operation.barrier);
+    if (operation.state !== 'done') return false;
+    if (operation.hasLostWriteId) {
+      // The retry was rejected because the write id belongs to a different caller name, but an
+      // earlier attempt may have been applied. Close the stream instead of reporting a rejection:
+      // the client then resends the write on a new stream, and knows that its outcome is uncertain.
+      this.#stream.onCallerChanged();
+      return false;
+    }
+    const result = operation.resultFor(this.#stream.permit);
+    if (result === undefined) {
+      this.#refuse(operation);
+      return true;
+    }
+    if (!this.#hasApplied(operation.zxid!)) return false;
+    this.repliedCode = operation.resultCode;
+    if (ArrayBuffer.isView(result)) appendEncodedResult(result, this.#stream.output.replies);
+    else appendReply(result, this.#stream.output.replies);
+    return true;
+  }
+
+  /** Replies to a failed write. An older client gets the closest error code that it understands. */
+  #refuse(write: StreamWrite): void {
+    const { state, view } = this.#dependencies;
+    const code = errorCodeIn(this.errorCodesVersion, write.failure!);
+    this.#reply(refusedReply(code, state.appliedZxid, view.leaderId, undefined, write));
+  }
+
+  /**
+   * Runs an operation other than a write. Returns false if it must wait for a barrier or a zxid.
+   */
+  #execute(bytes: Uint8Array, barrier: number): boolean {
+    if (!this.#stream.barriers.hasPassed(barrier)) return false;
+    const { state, view, rollbacks } = this.#dependencies;
+    const reader = operationReader;
+    reader.reset(bytes);
+    reader.next();
+    switch (reader.operationClass) {
+      case CLASS_READ: {
+        if (reader.atLeastCounter > 0) {
+          const atLeast = { epoch: reader.atLeastEpoch, counter: reader.atLeastCounter };
+          if (!rollbacks.isLost(atLeast) && !this.#hasApplied(atLeast)) return false;
+        }
+        this.#reply(answerQuery(state, reader, view.leaderId, this.#stream.permit));
+        return true;
+      }
+      case CLASS_WATCH:
+        this.#reply(this.#stream.watches.open(reader));
+        return true;
+      case CLASS_CANCEL_WATCH:
+      case CLASS_PROGRESS:
+        this.#reply(this.#stream.watches.control(reader));
+        return true;
+      case CLASS_SYNC:
+      default:
+        this.#reply({ kind: 'done', zxid: state.appliedZxid });
+        return true;
+    }
+  }
+
+  #reply(reply: Reply): void {
+    this.repliedCode = reply.kind === 'refused' ? reply.code : undefined;
+    appendReply(reply, this.#stream.output.replies);
+  }
+
+  /** Returns whether this server has applied `zxid`. If not, the stream resumes when it has. */
+  #hasApplied(zxid: Zxid): boolean {
+    const { state, whenApplied } = this.#dependencies;
+    if (compareZxid(zxid, state.appliedZxid) <= 0) return true;
+    this.#stopWaiting?.();
+    this.#stopWaiting = whenApplied(zxid, this.#stream.onReady);
+    return false;
+  }
+}

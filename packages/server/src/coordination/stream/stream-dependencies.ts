@@ -1,0 +1,48 @@
+import type { RefusalReason, Zxid } from '@zkl/consensus';
+import type { ZnodeStateMachine } from '@zkl/state-machine';
+import type { SessionTouch } from '../../peer/touch-codec.js';
+import type { LevelGate } from '../../replica/levels/level-gate.js';
+import type { Admission } from '../request/admission.js';
+import type { SessionTimeouts } from '../session/granted-timeout.js';
+import type { WatchHub } from '../watch/watch-hub.js';
+import type { Attachments } from './attachments.js';
+import type { OperationCounts } from './operation-counts.js';
+import type { AttachmentDependencies } from './stream-attachment.js';
+import type { StreamLimits } from './stream-limits.js';
+import type { WritePipelineDependencies } from './write-pipeline.js';
+
+/** The server components and settings that all client streams share. */
+export interface SessionStreamDependencies extends AttachmentDependencies, WritePipelineDependencies {
+  readonly state: ZnodeStateMachine;
+  readonly hub: WatchHub;
+  readonly attachments: Attachments;
+  readonly admission: Admission;
+  readonly levelGate: Pick<LevelGate, 'refusal'>;
+  readonly readBarrier: (done: (refusal: RefusalReason | undefined) => void) => void;
+  readonly whenApplied: (zxid: Zxid, done: () => void) => () => void;
+  readonly quorumReachable: () => boolean;
+  readonly leaderGraceMs: number;
+  /**
+   * Called when the connection of a session with `endsWithConnection` closes, to expire the
+   * session.
+   */
+  readonly onConnectionEnded: (stream: SessionTouch) => void;
+  /**
+   * How long the client of an `endsWithConnection` session may still consider the session alive
+   * after it has lost its stream. Sent in the welcome.
+   */
+  readonly endsWithConnectionMs: number;
+  readonly limits: SessionTimeouts & { readonly watchesPerStreamMax: number; readonly writeBytesMax: number };
+  readonly streamLimits: StreamLimits;
+  readonly counts: StreamCounts;
+}
+
+/**
+ * Statistics of all client streams: how many are open, and the operations received since startup.
+ */
+export interface StreamCounts {
+  streams: number;
+  operations: number;
+  /** Counts completed operations by kind and result code. Undefined when metrics are off. */
+  readonly ended: OperationCounts | undefined;
+}

@@ -1,0 +1,103 @@
+import { CLASS_PROGRESS, type OperationReader, type Reply } from '@zkl/wire';
+import { rejected } from '../../base/failure.js';
+import type { Permit } from '../../security/auth/permit.js';
+import { refusedReply } from '../request/answer-query.js';
+import { openWatch } from '../watch/open-watch.js';
+import type { Watcher } from '../watch/watcher.js';
+import type { SessionStreamDependencies } from './stream-dependencies.js';
+import type { StreamOutput } from './stream-output.js';
+import { watchStartOf } from './watch-operation.js';
+
+type Dependencies = Pick<SessionStreamDependencies, 'hub' | 'state' | 'view' | 'limits'>;
+
+/** The watches of one stream. A watch that lags holds back the stream's replies. */
+export class StreamWatches {
+  readonly #dependencies: Dependencies;
+  readonly #output: StreamOutput;
+  readonly #permit: Permit | undefined;
+  readonly #watchers = new Map<number, Watcher>();
+  /** Watches that lag behind the applied state, or have a progress notification pending. */
+  readonly #behind = new Set<Watcher>();
+  /** Caches, until the next `pump` or `open`, that no lagging watch holds back the replies. */
+  #watchesCaughtUp = false;
+
+  constructor(dependencies: Dependencies, output: StreamOutput, permit: Permit | undefined) {
+    this.#dependencies = dependencies;
+    this.#output = output;
+    this.#permit = permit;
+  }
+
+  /** Whether every watch has queued the events of all changes that `pump` has seen. */
+  get areCaughtUp(): boolean {
+    if (this.#watchesCaughtUp) return true;
+    for (const watcher of this.#behind) if (!watcher.upToDate) return false;
+    this.#watchesCaughtUp = true;
+    return true;
+  }
+
+  /** Delivers the events of all applied changes, so that no reply overtakes its event. */
+  pump(): void {
+    this.#dependencies.hub.pump();
+    this.#watchesCaughtUp = false;
+  }
+
+  onAdvanced(watcher: Watcher): void {
+    if (watcher.state === 'synced' || watcher.state === 'ended') this.#behind.delete(watcher);
+  }
+
+  onFellBehind(watcher: Watcher): void {
+    this.#behind.add(watcher);
+  }
+
+  /** Resumes lagging watches after backpressure. */
+  onWritable(): void {
+    const behind = [...this.#behind];
+    for (const watcher of behind) {
+      if (watcher.state === 'synced') this.#behind.delete(watcher);
+      this.#dependencies.hub.onWritable(watcher);
+    }
+  }
+
+  /** Runs a watch operation. */
+  open(reader: OperationReader): Reply {
+    const { hub, state, view, limits } = this.#dependencies;
+    const start = watchStartOf(reader);
+    const known = this.#watchers.get(reader.watchId);
+    if (known?.state === 'ended') this.#watchers.delete(reader.watchId);
+    const isAtLimit = this.#watchers.size >= limits.watchesPerStreamMax;
+    const watcher =
+      start === undefined || this.#watchers.has(reader.watchId)
+        ? rejected('BAD_ARGUMENTS')
+        : openWatch(hub, { ...start, sink: this.#output }, this.#permit, this.#onWatchRevoked, isAtLimit);
+    if ('code' in watcher) return refusedReply(watcher.code, state.appliedZxid, view.leaderId, watcher.path);
+    this.#watchers.set(watcher.id, watcher);
+    if (watcher.state !== 'synced') this.#behind.add(watcher);
+    this.#watchesCaughtUp = false;
+    return { kind: 'watching', zxid: state.appliedZxid };
+  }
+
+  /** Runs a cancel or progress operation. */
+  control({ operationClass, watchId }: OperationReader): Reply {
+    const { hub, state, view } = this.#dependencies;
+    const watcher = this.#watchers.get(watchId);
+    if (watcher === undefined) return refusedReply('NO_WATCHER', state.appliedZxid, view.leaderId);
+    if (operationClass === CLASS_PROGRESS) hub.requestProgress(watcher);
+    else this.#cancel(watcher);
+    return { kind: 'done', zxid: state.appliedZxid };
+  }
+
+  end(): void {
+    for (const watcher of this.#watchers.values()) this.#dependencies.hub.remove(watcher);
+  }
+
+  readonly #onWatchRevoked = (watcher: Watcher): void => {
+    this.#cancel(watcher);
+    this.#output.fail(watcher, 'NO_AUTH');
+  };
+
+  #cancel(watcher: Watcher): void {
+    this.#dependencies.hub.remove(watcher);
+    this.#watchers.delete(watcher.id);
+    this.#behind.delete(watcher);
+  }
+}
