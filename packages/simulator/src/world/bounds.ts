@@ -2,21 +2,24 @@ import type { ClientBounds } from '@zkl/client-sdk/channels';
 import type { ServerBounds } from '@zkl/server/testing';
 import { Random } from '../shared/random.js';
 
-/** What may wait anywhere between clients and servers, and between servers: whoever finds one of these full has to be woken. */
+/**
+ * The limits of all queues and buffers between clients and servers, and among servers. Small limits
+ * test that a producer that finds a queue full is resumed later.
+ */
 export interface WorldBounds {
   readonly server: ServerBounds;
   readonly client: ClientBounds;
-  /** Calls that a client sends before it has answers. */
+  /** The most calls that a client sends without waiting for responses. */
   readonly writesInFlightMax: number;
   readonly readsInFlightMax: number;
-  /** Bytes that a client has written on a stream and the server has not taken. */
+  /** The most bytes that a client writes to a stream before the server has read them. */
   readonly channelBytesMax: number;
-  /** Bytes that a server has written to another one, and those that its system takes for it before it reads. */
+  /** The sizes of the send buffer and the receive buffer of a socket between servers. */
   readonly socketBytesMax: number;
   readonly receivedBytesMax: number;
 }
 
-/** As they are elsewhere: little data meets none of them. */
+/** Limits of production size, which the small workload of a simulation never reaches. */
 export const USUAL_BOUNDS: WorldBounds = {
   server: {
     stream: { operationsMax: 8_192, operationBytesMax: 1 << 22, replyBytesMax: 1 << 20, eventBytesMax: 1 << 18 },
@@ -33,7 +36,8 @@ export const USUAL_BOUNDS: WorldBounds = {
 };
 
 /**
- * Draws them all, from a few bytes, where every second message meets a bound, to what they are elsewhere. By a chance of their own: all else of a seed stays as it is.
+ * Draws each limit, from a few bytes, which most messages exceed, up to its production size. It
+ * uses its own random stream, so the seed's other settings do not change.
  */
 export function drawWorldBounds(seed: number): WorldBounds {
   const random = new Random(seed, 23);
@@ -54,7 +58,7 @@ export function drawWorldBounds(seed: number): WorldBounds {
       peers: {
         forwardsMax: random.pick([1, 3, undefined]),
         forwardBytesMax: random.pick([1, 300, undefined]),
-        // Each waits for the way there and back: many of them would take longer than anybody waits.
+        // Each snapshot frame costs a round trip, so tiny frames would make transfers time out.
         snapshotFrameBytes: random.pick([1_000, undefined]),
         snapshotReadAheadBytes: random.pick([1, 2_000, undefined]),
       },

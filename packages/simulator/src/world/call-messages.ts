@@ -1,6 +1,6 @@
 import type { StreamEnd, UnaryResult } from '@zkl/client-sdk/channels';
 
-/** What a client says on its connection: whole messages of calls and streams, each with the number of what it belongs to. */
+/** What a client sends on a simulated connection. `id` identifies the call or the stream. */
 export type ClientMessage =
   | {
       readonly kind: 'call';
@@ -11,13 +11,13 @@ export type ClientMessage =
     }
   | { readonly kind: 'open'; readonly id: number; readonly path: string }
   | { readonly kind: 'message'; readonly id: number; readonly bytes: Uint8Array }
-  /** The caller of a call or a stream is gone. */
+  /** The client has cancelled a call or a stream. */
   | { readonly kind: 'cancel'; readonly id: number }
-  /** Bytes of the stream's messages were taken. */
+  /** Flow control: the client has consumed this many bytes of the stream. */
   | { readonly kind: 'taken'; readonly id: number; readonly bytes: number }
   | { readonly kind: 'ping' };
 
-/** What a server says. */
+/** What a server sends on a simulated client connection. */
 export type ServerMessage =
   | { readonly kind: 'settings' }
   | { readonly kind: 'answer'; readonly id: number; readonly bytes: Uint8Array }

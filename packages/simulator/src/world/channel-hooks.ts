@@ -1,7 +1,7 @@
 import type { ClientMessage, ServerMessage } from './call-messages.js';
 import type { Party } from './network.js';
 
-/** What stands between a channel and its messages. */
+/** Intercepts the messages of a client's channel, and may change them. */
 export interface ChannelHooks {
   readonly onMessage: (server: Party, message: ServerMessage) => ServerMessage;
   readonly onSend: (server: Party, message: ClientMessage) => ClientMessage;

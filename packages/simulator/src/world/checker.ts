@@ -8,51 +8,51 @@ import type { MemberLists } from './members/member-lists.js';
 import type { WorldServer } from './server.js';
 import type { ZooKeeperChecker } from './zookeeper/records.js';
 
-/** What checkers see of the run that they watch. */
+/** The state of a simulation run that checkers can read. */
 export interface WorldView {
   readonly committed: CommittedLog;
   readonly history: WorldHistory;
   readonly servers: readonly WorldServer[];
-  /** Undefined if the members never change. */
+  /** The member lists of the run. Undefined if the members never change. */
   readonly lists: MemberLists | undefined;
   readonly sessions: ReadonlyMap<number, SessionRecord>;
-  /** Sessions that an operator ended: their clients could not know before. */
+  /** Sessions that an operator expired immediately, so that their clients had no warning. */
   readonly forced: ReadonlySet<number>;
   /** Sessions that an operator has asked to end at their deadline. */
   readonly ending: ReadonlySet<number>;
-  /** Notes, for the report of the level, that it happened once more. */
+  /** Increments a counter in the report of the run. */
   count(what: string): void;
-  /** A property does not hold: the run ends. */
+  /** Reports that a property is violated, which ends the run. */
   violate(property: string, message: string): void;
-  /** After what happens now, before anything else of this moment. */
+  /** Calls back after the current event, without advancing virtual time. */
   soon(callback: () => void): void;
 }
 
-/** Watches one property, at every event that it is told of. */
+/** Checks one property. Its hooks are called for the events of a run. */
 export interface WorldChecker extends ZooKeeperChecker {
   /** A server has opened its data directory. */
   onOpened?(server: WorldServer): void;
   onWritten?(server: WorldServer, write: LogWrite): void;
-  /** A server has applied a block. `isNew`: nobody had before. */
+  /** A server has applied a block. `isNew` is true if it is the first server to do so. */
   onApplied?(server: WorldServer, block: Block, state: ZnodeStateMachine, isNew: boolean): void;
   onRestored?(server: WorldServer, state: ZnodeStateMachine): void;
-  /** A session is over, for a server. */
+  /** The end of a session has been committed. */
   onSessionEnded?(session: SessionLifetime): void;
   onCall?(call: CallRecord): void;
   onStep?(watch: WatchRecord, step: WatchStep): void;
   onHeld?(hold: HoldRecord): void;
   onWorker?(worker: WorkerRecord): void;
-  /** What has yet to happen after the faults have ended, or undefined if nothing has. */
+  /** Describes what must still happen after the faults have ended. Undefined if nothing must. */
   pending?(): string | undefined;
-  /** The whole of a mirror, after one of its steps. */
+  /** A client's mirror has changed. `znodes` is its whole content at `zxid`. */
   onMirror?(client: RecordedClient, path: string, zxid: number, znodes: ReadonlyMap<string, string | null>): void;
-  /** All faults have ended, and everything has settled. */
+  /** All faults have ended, and the cluster has converged. */
   onHealed?(watches: readonly WatchRecord[]): void;
 }
 
 export type WorldCheckerFactory = (world: WorldView) => WorldChecker;
 
-/** A zxid as people read it. */
+/** Formats a zxid in hexadecimal. */
 export function showZxid(zxid: number): string {
   return `0x${zxid.toString(16)}`;
 }

@@ -9,7 +9,10 @@ import type { WorldSettings } from './settings.js';
 /** With storage limits below this sum, a few dozen writes purge the log. */
 const PURGED_SOON_BYTES = 20_000;
 
-/** The last act that these settings ask for and allow. Release 0.1 notices none of them. */
+/**
+ * Picks the final scenario that the settings ask for and allow. Runs with upgrades get none,
+ * because release 0.1 does not detect these errors.
+ */
 export function chooseFinalScenario(settings: WorldSettings): ((scenario: ScenarioContext) => Events) | undefined {
   const { reusesEpoch, finalScenario, logRetainedBytes, segmentBytes, snapshotEveryBytes, levels, upgrades } = settings;
   if (upgrades || settings.members !== undefined) return undefined;

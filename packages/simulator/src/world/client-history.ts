@@ -4,16 +4,19 @@ import type { CommittedLog } from '../shared/committed-log.js';
 import { textOf } from '../shared/committed-log.js';
 import type { WatchRecord } from './records.js';
 
-/** Where clients make their ephemerals. */
+/** The parent of the ephemeral znodes that simulated clients create. */
 const EPHEMERALS = '/e/';
 
-/** What the clients of a world saw, as records of a history. */
+/** Records what all clients saw during a run, as input for the history checker. */
 export class WorldHistory {
   readonly #records: HistoryRecord[] = [];
-  /** Writes that are under way: those of a client that dies stay so. */
+  /** Writes without a response yet. Those of a client that dies stay here. */
   readonly #open = new Set<object>();
 
-  /** A call is made. The answer is given to the returned function; a read without one is left out. */
+  /**
+   * Records the start of a call. Pass its response to the returned function. A read that gets no
+   * response is left out of the history.
+   */
   begin(asked: object, isWrite: boolean): (answer: object) => void {
     if (isWrite) this.#open.add(asked);
     return (answer) => {
@@ -61,7 +64,7 @@ export class WorldHistory {
     });
   }
 
-  /** All of it, with what the world knows of the ends of sessions. */
+  /** All records, including the ends of sessions, which come from the committed log. */
   records(committed: CommittedLog): readonly HistoryRecord[] {
     const ends = [...committed.sessions.values()].flatMap(({ id, endedAt }): HistoryRecord[] => {
       if (endedAt === undefined) return [];
@@ -72,8 +75,8 @@ export class WorldHistory {
 }
 
 /**
- * Ephemerals that the leader has removed before their session ended, because it owned many. Those
- * of recipes are in no history.
+ * Records for the ephemeral znodes that the leader deleted in batches before it ended a session
+ * that owned many. The znodes of recipes are not part of the history.
  */
 function stepsOf({ changes }: CommittedLog): HistoryRecord[] {
   return changes.flatMap(({ type, owner, path, zxid, isByLeader }): HistoryRecord[] => {

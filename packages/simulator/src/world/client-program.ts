@@ -6,14 +6,14 @@ export interface ClientProgram {
   readonly name: string;
   readonly party: Party;
   readonly process: VirtualProcess;
-  /** Its program has ended, or its process has. */
+  /** True once the client's workload has finished, or its process has died. */
   readonly isIdle: boolean;
   /** The names of the actors that still run. */
   readonly busyWith: readonly string[];
   start(): void;
-  /** Asks the program to finish its work. */
+  /** Asks the client to finish its workload. */
   stop(): void;
-  /** Makes a last write, which must succeed because everything has settled. */
+  /** Makes a last write, which must succeed because all faults have ended. */
   lastCalls(): void;
   kill(): void;
   /** Adds a line to the trace. */

@@ -17,14 +17,14 @@ import type { WorldSettings } from './settings.js';
 import { plantInChannel } from './planted-channel.js';
 import { WithoutClusterUuid } from './planted-identity.js';
 
-/** What a client's program does. */
+/** The workload of a simulated client. */
 interface Program {
   startActors(client: WorldClient): void;
-  /** When everything has settled. */
+  /** Makes the calls that must succeed after all faults have ended. */
   lastCalls(client: WorldClient): void;
 }
 
-/** What a client needs of the world, and tells it. */
+/** The parts of the simulation that a client uses, and the events that it reports. */
 export interface WorldClientContext {
   readonly program: Program;
   readonly settings: WorldSettings;
@@ -51,21 +51,21 @@ export interface WorldClientContext {
   violate(property: string, message: string): void;
 }
 
-/** One run of a client's process: the production SDK, whole, and a program that uses it. */
+/** One simulated client process: the production SDK, and a workload that uses it. */
 export class WorldClient {
   readonly name: string;
   readonly party: Party;
   readonly process: VirtualProcess;
   readonly context: WorldClientContext;
   readonly client: Client;
-  /** Another client of the program, by which it only watches: nothing that it waits for tells of a dead connection. */
+  /** A second SDK client that only watches, so no failing call reveals a dead connection to it. */
   readonly listener: Client;
-  /** Whether its calls are requests of their own. */
+  /** Whether the client sends unary requests instead of using a stream. */
   readonly isUnary: boolean;
-  /** Aborted when the program is to come to an end. */
+  /** Aborted when the client is asked to finish its workload. */
   readonly stopping = new AbortController();
   readonly watches: WatchRecord[] = [];
-  /** A server has answered a write of it: from then on it knows whose data it works with. */
+  /** True once a write has succeeded, so that the client knows the cluster UUID. */
   hasWritten = false;
   readonly #actors = new Set<string>();
   readonly #numbers = new Map<string, number>();
@@ -130,17 +130,17 @@ export class WorldClient {
     return this.context.machine.queue.now;
   }
 
-  /** Its program has come to an end, or its process has. */
+  /** True once the client's workload has finished, or its process has died. */
   get isIdle(): boolean {
     return !this.process.isAlive || this.#actors.size === 0;
   }
 
-  /** Whether it could still reach the cluster if only these addresses were left. */
+  /** Whether the client could still reach the cluster if only these addresses were left. */
   knowsAnyOf(addresses: readonly string[]): boolean {
     return !this.process.isAlive || this.#known.every((known) => known.hasAnyOf(addresses));
   }
 
-  /** What it still does. */
+  /** The names of the actors that still run. */
   get busyWith(): readonly string[] {
     return [...this.#actors];
   }
@@ -155,12 +155,12 @@ export class WorldClient {
     this.process.soon(() => this.context.program.startActors(this));
   }
 
-  /** The program is to end in good order. */
+  /** Asks the client to finish its workload. */
   stop(): void {
     this.process.soon(() => this.stopping.abort(new Error('the program ends')));
   }
 
-  /** When everything has settled: each client is served once more. */
+  /** Makes the calls that must succeed after all faults have ended. */
   lastCalls(): void {
     this.process.soon(() => this.context.program.lastCalls(this));
   }
@@ -172,7 +172,7 @@ export class WorldClient {
     for (const watch of this.watches) watch.isOver = true;
   }
 
-  /** Something that the program does beside other things, until it ends. Whatever it throws is a violation. */
+  /** Starts an actor, which the run waits for. Any error that it throws is a violation. */
   act(name: string, work: () => Promise<void>): void {
     this.#actors.add(name);
     this.background(name, async () => {
@@ -181,7 +181,7 @@ export class WorldClient {
     });
   }
 
-  /** The same, that does not come to an end. */
+  /** Starts a task that the run does not wait for. Any error that it throws is a violation. */
   background(name: string, work: () => Promise<void>): void {
     work().catch((error: unknown) => {
       const description = error instanceof Error ? (error.stack ?? error.message) : String(error);
@@ -189,12 +189,12 @@ export class WorldClient {
     });
   }
 
-  /** What nobody else ever writes. */
+  /** Returns a value that nothing else in the run writes. */
   newValue(): string {
     return `${this.name}:${++this.#values}`;
   }
 
-  /** The number of the next call of a lane. */
+  /** Returns the sequence number of the next call on a stream. */
   nextNumber(stream: string): number {
     const number = (this.#numbers.get(stream) ?? 0) + 1;
     this.#numbers.set(stream, number);
@@ -205,12 +205,12 @@ export class WorldClient {
     return new Promise((resolve) => setTimeout(resolve, ms));
   }
 
-  /** A session whose client is not told that it is over, but would see it when it looks. */
+  /** Registers a session with the checkers, which can then ask whether it has expired. */
   recordSession(session: Session): void {
     this.context.onSession({ client: this, id: Number(session.id), isOver: () => this.isSessionOver(session) });
   }
 
-  /** Whether it is over, or would be found to be by whoever looks. */
+  /** Whether the client would find the session expired if it checked its clock now. */
   isSessionOver(session: Session): boolean {
     const { process } = this;
     const { machine } = this.context;

@@ -34,7 +34,7 @@ import { addressOf } from './shared-options.js';
 import { OperatorErrors } from './operator-errors.js';
 import { ZooKeeperClient } from './zookeeper/client.js';
 
-/** How long a client waits that may not start yet. */
+/** The polling interval while a run waits, for example until a client may start. */
 const STEP_MS = 100;
 /** How long a client may take to fetch a member list after it is notified of it. */
 const DISCOVERY_MS = 600;
@@ -44,16 +44,16 @@ const NOTICE_SILENCE_MS = 17_000;
 const OPERATOR_SLOT = 50;
 const SESSION_OPERATOR_SLOT = 51;
 
-/** One run of whole servers and whole clients, faults, and checkers. */
+/** One run at the world level: complete servers and SDK clients, with faults and checkers. */
 export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> implements WorldView {
   readonly committed: CommittedLog;
   readonly calls: CallRecord[] = [];
   /** What the clients saw, for the checkers of histories. */
   readonly history = new WorldHistory();
   readonly servers: readonly WorldServer[];
-  /** The present native client of each slot. */
+  /** The current native client of each slot. */
   readonly clients: WorldClient[] = [];
-  /** The same, followed by the slots of ZooKeeper clients. */
+  /** The current client of every slot: first the native clients, then the ZooKeeper clients. */
   readonly #programs: ClientProgram[] = [];
   readonly sessions = new Map<number, SessionRecord>();
   readonly forced = new Set<number>();
@@ -247,7 +247,7 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
     if (scenario !== undefined) yield* this.#runFinalScenario(scenario);
   }
 
-  /** A restore reads the clock, so it needs a process. */
+  /** Creates a virtual process for the restore of a backup, which reads the clock. */
   *#prepareMembers(members: WorldMembers): Events {
     this.#machine.running = new VirtualProcess('restore', this.#machine, 1, 1);
     yield members.prepare();
@@ -255,9 +255,9 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
 
   *#runFinalScenario(run: (scenario: ScenarioContext) => Events): Events {
     for (const client of this.#programs) client.kill();
-    // A restart that a fault has scheduled must not bring back a server that the act stops.
+    // Let pending restarts happen first, so that none revives a server that the scenario stops.
     if (this.settings.faultEvery > 0) yield* this.runFor(2 * this.settings.faultLasts);
-    // One server is always down.
+    // No client is pinned to one server, because a final scenario keeps one server down.
     const context = { ...this.#clientContext, settings: { ...this.settings, pinnedShare: 0 } };
     yield* run({
       servers: this.servers,
@@ -338,7 +338,7 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
     });
   }
 
-  /** Those are gone that nobody keeps alive. */
+  /** Whether every session that no client keeps alive has ended. */
   #sessionsAreOver(): boolean {
     return [...this.committed.sessions.values()].every(
       ({ id, endedAt }) => endedAt !== undefined || this.sessions.get(id)?.isOver() === false,

@@ -8,10 +8,10 @@ const SNAPSHOT_AFTER_MS = [200, 1_000] as const;
 const COMPARED_AFTER_MS = [4_000, 6_000] as const;
 
 /**
- * A last act in which a wrong state and its copy must not outvote the right one.
+ * A final scenario in which a wrong state and its copy must not outvote the right state.
  *
  * 1. One server is down, and another applies one write wrongly.
- * 2. That one takes a snapshot and purges its log. A restart drops the log from its memory too.
+ * 2. The wrong server takes a snapshot and purges its log. A restart clears its log cache too.
  * 3. The third server returns, with its data directory or an empty one, and gets that snapshot.
  * 4. Some servers restart. The follower with the right state must keep its data throughout.
  */
@@ -35,7 +35,7 @@ export function* copyWrongState(scenario: ScenarioContext): Events {
   away.start();
   yield* scenario.runFor(random.between(...COMPARED_AFTER_MS));
   const [wrong, copied] = [leader, away].map(({ run }) => run?.state?.digest);
-  // The right server may have been elected, or the log may have sufficed.
+  // The wrong state is not copied if the right server was elected, or no snapshot was needed.
   if (copied !== wrong && right.damagedInRun === undefined) return;
   scenario.count('wrong state copied');
   for (let restarts = random.below(3); restarts > 0 && right.damagedInRun === undefined; restarts--) {

@@ -16,18 +16,18 @@ interface WorldFaultContext extends ProcessFaultContext<FaultKind, WorldServer> 
   readonly clients: readonly ClientProgram[];
   readonly sessions: ReadonlyMap<number, SessionRecord>;
   readonly forced: Set<number>;
-  /** Undefined if the members never change. */
+  /** The machines that can run servers. Undefined if the members never change. */
   readonly machines: Machines | undefined;
   startClient(slot: number): void;
 }
 
 const MILD_NETWORK = { latencyMin: 1, latencySpread: 4, noticeMax: 40, splitRate: 0 };
 
-/** What goes wrong at the level of worlds, where clients are struck too. */
+/** Injects the faults of the world level, which affect clients as well as servers. */
 export class WorldFaults extends ProcessFaults<FaultKind, WorldServer, WorldFaultContext> {
   protected readonly slowDisk = { readUnits: 10, writeUnits: 80, spreadUnits: 150, stallRate: 0.03 };
   protected readonly mildDisk = { readUnits: 1, writeUnits: 1, spreadUnits: 4, stallRate: 0 };
-  /** While true nothing strikes servers or what is between them. */
+  /** While true, no fault is injected into servers or the network between them. */
   isHeld = false;
   #hasFirstWrite = false;
 
@@ -48,8 +48,8 @@ export class WorldFaults extends ProcessFaults<FaultKind, WorldServer, WorldFaul
   }
 
   /**
-   * The founder of the cluster loses power before anybody else has its first write: the others name
-   * the history anew.
+   * Cuts the power of the first leader before any other server has its first write, so that the
+   * others must assign a new cluster UUID.
    */
   onLogged(server: WorldServer): void {
     if (this.#hasFirstWrite) return;
@@ -57,7 +57,7 @@ export class WorldFaults extends ProcessFaults<FaultKind, WorldServer, WorldFaul
     const { settings, network } = this.context;
     if (!settings.firstLeaderFails || this.isOver) return;
     this.context.after(0, () => {
-      // The switch is on the same power: what is on its way is lost.
+      // The network switch loses power too, so the messages in flight are lost.
       for (const wire of network.wires) if (wire.from === server.id || wire.to === server.id) wire.break();
       if (this.end(server, () => server.losePower())) this.context.count('founder lost');
     });
@@ -82,7 +82,7 @@ export class WorldFaults extends ProcessFaults<FaultKind, WorldServer, WorldFaul
     if (this.#inject(kind)) this.context.count(kind);
   }
 
-  /** False when it cannot strike there and now. */
+  /** Injects a fault. Returns false if it is not possible at the moment. */
   #inject(kind: FaultKind): boolean {
     return kind.startsWith('client') || kind === 'expire'
       ? this.#injectClientFault(kind, this.context.random.pick(this.context.clients))
@@ -177,7 +177,7 @@ export class WorldFaults extends ProcessFaults<FaultKind, WorldServer, WorldFaul
     return true;
   }
 
-  /** A connection breaks: what is on its way is lost. */
+  /** Breaks a random matching connection, which loses the messages in flight. */
   #break(isOne: (a: Party, b: Party) => boolean): boolean {
     return this.#faultConnection(isOne, 'breaks', (wire) => wire.break());
   }

@@ -7,8 +7,8 @@ import type { WorldServer } from './server.js';
 import type { WorldSettings } from './settings.js';
 
 /**
- * What a last act needs of the world. A last act is a scenario for three servers that runs after
- * all other checks, because it loses writes or leaves a wrong state behind.
+ * The parts of the simulation that a final scenario uses. A final scenario runs after all other
+ * checks, because it loses writes or leaves a wrong state behind.
  */
 export interface ScenarioContext {
   readonly servers: readonly WorldServer[];

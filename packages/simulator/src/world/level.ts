@@ -13,7 +13,7 @@ import { WorldCluster } from './cluster.js';
 
 interface WorldOutcome extends Outcome {
   readonly calls: readonly CallRecord[];
-  /** What the clients saw. */
+  /** The calls, responses and watch events that the clients saw. */
   readonly history: readonly HistoryRecord[];
 }
 
@@ -21,11 +21,11 @@ export type RunWorldOptions = RunOptions<WorldSettings>;
 export type WorldRunResult = RunResult<WorldSettings, WorldOutcome>;
 export type RunManyWorldsOptions = RunManyOptions<WorldSettings, WorldOutcome>;
 export type WorldTotals = Totals<WorldSettings, WorldOutcome> & {
-  /** The same as `operations`. */
+  /** The number of client calls; an alias of `operations`. */
   readonly calls: number;
 };
 
-/** Whole servers and whole clients. */
+/** The world level of the simulator, which runs complete servers and SDK clients. */
 export const WORLD_LEVEL: Level<WorldSettings, WorldCluster, WorldOutcome> = {
   name: 'world',
   hasPromises: true,
@@ -45,14 +45,14 @@ export const WORLD_LEVEL: Level<WorldSettings, WorldCluster, WorldOutcome> = {
 };
 
 /**
- * Runs one seed at the level of the world, to its end or to the first property that does not hold.
- * One at a time.
+ * Runs one seed at the world level, until it ends or a property is violated. Only one seed can run
+ * at a time.
  */
 export function runWorldSeed(seed: number, options?: RunWorldOptions): Promise<WorldRunResult> {
   return runSeed(WORLD_LEVEL, seed, options);
 }
 
-/** Runs seeds of worlds one after the other. */
+/** Runs several seeds at the world level, one after the other. */
 export async function runManyWorlds(options: RunManyWorldsOptions): Promise<WorldTotals> {
   const totals = await runMany(WORLD_LEVEL, options);
   return { ...totals, calls: totals.operations };

@@ -2,7 +2,7 @@ import type { Random } from '../shared/random.js';
 import type { Link } from '../shared/faults.js';
 import type { Machine, VirtualProcess } from './virtual-process.js';
 
-/** Who has an end of a connection: servers from 1 on, clients from `CLIENTS_FROM` on. */
+/** Identifies a network endpoint. Servers start at 1, and clients at `CLIENTS_FROM`. */
 export type Party = number;
 
 export const CLIENTS_FROM = 100;
@@ -10,13 +10,13 @@ export const CLIENTS_FROM = 100;
 export interface WorldNetworkSettings {
   readonly latencyMin: number;
   readonly latencySpread: number;
-  /** How long an end takes to notice that the other one is gone. */
+  /** The longest time until one end of a connection notices that the other is gone. */
   readonly noticeMax: number;
-  /** How often what is written at once arrives in pieces. */
+  /** The probability that the bytes of one socket write arrive in several pieces. */
   readonly splitRate: number;
 }
 
-/** Who accepts connections at a party. */
+/** A process that accepts connections. */
 export interface Listener {
   readonly process: VirtualProcess;
   /** A server or a ZooKeeper client has connected; runs in the listener's process. */
@@ -28,19 +28,22 @@ interface Path {
   held: (() => void)[];
 }
 
-/** What one end of a connection is told of it. */
+/** One end of a connection. */
 export interface WireEnd {
   readonly process: VirtualProcess;
-  /** The other end is gone, or the way to it. Told once. */
+  /** Called once when the connection is lost. */
   onLost(): void;
 }
 
-/** One direction of a connection: what is sent on it arrives in order. */
+/** One direction of a connection. Its messages arrive in order. */
 interface Direction {
   lastArrival: number;
 }
 
-/** A connection between two processes. What is sent arrives in order, unless it ends: then what was on its way is lost. */
+/**
+ * A connection between two processes. Messages arrive in order, and those in flight are lost if the
+ * connection breaks.
+ */
 export class Wire {
   readonly from: Party;
   readonly to: Party;
@@ -49,7 +52,7 @@ export class Wire {
   readonly #network: WorldNetwork;
   readonly #ends = new Map<Party, WireEnd>();
   readonly #directions = new Map<Party, Direction>();
-  /** The ends that still take it for open. */
+  /** The ends that still consider the connection open. */
   readonly #open = new Set<Party>();
   #isCut = false;
   #isSilent = false;
@@ -64,7 +67,7 @@ export class Wire {
     }
   }
 
-  /** The process at an end is known. */
+  /** Registers the process at one end of the connection. */
   join(party: Party, end: WireEnd): void {
     this.#ends.set(party, end);
   }
@@ -73,7 +76,7 @@ export class Wire {
     return this.#open.has(party);
   }
 
-  /** Whether it has died silently, and this end has not noticed yet. */
+  /** Whether the connection has died silently, and this end has not noticed yet. */
   isSilentAt(party: Party): boolean {
     return this.#isSilent && this.#open.has(party);
   }
@@ -86,7 +89,10 @@ export class Wire {
     return party === this.from ? this.to : this.from;
   }
 
-  /** Asks the other party to accept: `onAccepted` runs in its process, `onRefused` in that of the end that dialled when nobody listens there. */
+  /**
+   * Connects to the other party. `onAccepted` runs in the listener's process. If nobody listens,
+   * `onRefused` runs in the caller's process.
+   */
   dial(onAccepted: (listener: Listener) => void, onRefused: () => void): void {
     const { from, to } = this;
     this.#network.transmit(from, to, this.#directions.get(from)!, () => {
@@ -100,7 +106,7 @@ export class Wire {
     });
   }
 
-  /** Sends from an end: `arrive` runs at the other one, in its process, if all goes well. */
+  /** Sends a message: `arrive` runs in the process at the other end, unless the message is lost. */
   send(from: Party, arrive: () => void): void {
     const to = this.other(from);
     if (this.#isCut || !this.#open.has(from)) return;
@@ -112,7 +118,7 @@ export class Wire {
     });
   }
 
-  /** One end closes it: it hears nothing more, and the other end hears of it after all that was sent before. */
+  /** Closes one end. The other end notices that after it has received all earlier messages. */
   close(party: Party): void {
     if (!this.#open.has(party)) return;
     const to = this.other(party);
@@ -121,19 +127,22 @@ export class Wire {
     this.#settle();
   }
 
-  /** It breaks: what is on its way is lost, and each end notices in its own time. */
+  /** Breaks the connection. Messages in flight are lost, and each end notices after a delay. */
   break(): void {
     if (this.#isCut) return;
     this.#isCut = true;
     for (const party of [...this.#open]) this.#network.later(() => this.#lose(party));
   }
 
-  /** It dies without a word, as when a gateway forgets it: both ends take it for open, and nothing arrives any more. */
+  /**
+   * Kills the connection silently, as when a NAT gateway drops it: both ends consider it open, but
+   * nothing arrives any more.
+   */
   fallSilent(): void {
     this.#isCut = this.#isSilent = true;
   }
 
-  /** The process of an end is gone. */
+  /** Closes the end of a process that has died. The other end notices after a delay. */
   abandon(party: Party): void {
     if (!this.#open.delete(party)) return;
     const to = this.other(party);
@@ -159,7 +168,10 @@ export class Wire {
   }
 }
 
-/** The network between all processes: latency, ways that are cut in one direction or both, connections that break. */
+/**
+ * The simulated network between all processes, with latency, one-way and two-way partitions, and
+ * broken connections.
+ */
 export class WorldNetwork {
   settings: WorldNetworkSettings;
   readonly #machine: Machine;
@@ -174,12 +186,12 @@ export class WorldNetwork {
     this.settings = settings;
   }
 
-  /** The connections that there are. */
+  /** All open connections. */
   get wires(): readonly Wire[] {
     return [...this.#wires];
   }
 
-  /** Whether a way between two servers is cut. */
+  /** Whether any link between two servers is blocked. */
   get isCut(): boolean {
     return [...this.#paths].some(
       ([key, { isBlocked }]) => isBlocked && key < CLIENTS_FROM * 1_000 && key % 1_000 < CLIENTS_FROM,
@@ -192,7 +204,7 @@ export class WorldNetwork {
     return wire;
   }
 
-  /** Accepts connections from now on, or, undefined, no more. */
+  /** Registers the listener of a party. Undefined stops it from accepting connections. */
   listen(party: Party, listener: Listener | undefined): void {
     if (listener === undefined) this.#listeners.delete(party);
     else this.#listeners.set(party, listener);
@@ -206,12 +218,12 @@ export class WorldNetwork {
     this.#wires.delete(wire);
   }
 
-  /** The process of a party is gone, and its ends of connections with it. */
+  /** Closes all connections of a process that has died. */
   abandonAll(party: Party): void {
     for (const wire of this.wires) if (wire.from === party || wire.to === party) wire.abandon(party);
   }
 
-  /** From now on nothing goes these ways. `isNoticed`: connections end too. */
+  /** Blocks these links. If `isNoticed` is true, their connections break too. */
   cut(links: readonly Link[], isNoticed: boolean): void {
     for (const [from, to] of links) this.block(from, to);
     if (!isNoticed) return;
@@ -227,7 +239,7 @@ export class WorldNetwork {
     this.#path(from, to).isBlocked = true;
   }
 
-  /** What was held comes now: connections outlive a cut that nobody noticed. */
+  /** Unblocks a link and sends its held messages: connections survive an unnoticed partition. */
   unblock(from: Party, to: Party): void {
     const path = this.#path(from, to);
     path.isBlocked = false;

@@ -5,11 +5,11 @@ import { plantInBlock } from './planted-state.js';
 export interface StateEvents {
   onApplied(block: Block): void;
   onRestored(): void;
-  /** Whether a bug, that no other server has, makes another state of what is applied now. */
+  /** Whether this server must apply the current block wrongly, so that its state diverges. */
   isDiverging(): boolean;
 }
 
-/** Passes everything on to a server's state machine, and tells what was applied. */
+/** Wraps a server's state machine, and reports each applied block and restored snapshot. */
 export class ObservedState implements StateMachine<Result> {
   readonly #machine: StateMachine<Result>;
   readonly #events: StateEvents;
@@ -23,7 +23,7 @@ export class ObservedState implements StateMachine<Result> {
 
   apply(block: Block, resultsWanted: boolean): readonly Result[] {
     const planted = plantInBlock(this.#plantedBugs, block);
-    // No client asks for the time at which a znode was made; the digest has it.
+    // Diverge by changing the block's time, which affects the digest but which no client reads.
     const own = this.#events.isDiverging() ? { ...planted, timeMs: planted.timeMs + 1 } : planted;
     const results = this.#machine.apply(own, resultsWanted);
     this.#events.onApplied(block);

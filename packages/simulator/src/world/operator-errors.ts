@@ -37,24 +37,24 @@ interface Copy {
 }
 
 const POLL_MS = 20;
-/** How long a server that came back with an older copy has to count again, before other faults go on. */
+/** How long a server with an older copy of its data gets to recover before other faults resume. */
 const REPAIR_MS_MAX = 10_000;
-/** How long a state that parted may stand beside right ones: it takes a write to part, and two comparisons. */
+/** How long a diverged state may go unrepaired. Detection takes one write and two comparisons. */
 const DIVERGED_MS_MAX = 20_000;
-/** How long a server runs with what is wrong, before somebody corrects it. */
+/** The range of times for which a server runs misconfigured, before the operator corrects it. */
 const NOTICED_AFTER_MS = [200, 1_500] as const;
 
 /**
- * What operators do wrong with the folder and the options of one server. A slip strikes while all servers are
- * well, and no other fault strikes before it is over: an older copy of a folder is found by what the others
- * remember, so one that remembers must run and be reached.
+ * Injects operator errors into the data directory or the options of one server. That happens only
+ * while all servers are healthy, and no other fault is injected meanwhile: an old copy of a data
+ * directory can be detected only if a peer that knows the later state is reachable.
  */
 export class OperatorErrors {
   readonly #context: OperatorErrorContext;
-  /** Its own: seeds without slips stay what they are. */
+  /** A separate random stream, so that seeds without operator errors are not affected. */
   readonly #random: Random;
   readonly #copies = new Map<WorldServer, Copy>();
-  /** Whose state has parted once. */
+  /** The servers whose state has already diverged once in this run. */
   readonly #diverged = new Set<WorldServer>();
   #otherDirectory: MemoryDisk | undefined;
   #isAlone = false;
@@ -65,7 +65,7 @@ export class OperatorErrors {
     this.#random = new Random(context.settings.seed, 24);
   }
 
-  /** Before virtual time begins. */
+  /** Creates the foreign data directory. This must happen before virtual time starts. */
   async prepare(): Promise<void> {
     if (this.#context.settings.operatorErrors.includes('otherDirectory'))
       this.#otherDirectory = await makeOtherDirectory(this.#random);
@@ -76,12 +76,15 @@ export class OperatorErrors {
     if (operatorErrors.length > 0 && operatorErrorEvery > 0) this.#nextLater();
   }
 
-  /** A server serves other data than the cluster: a client that knows neither could not tell which are right. */
+  /**
+   * Whether a server runs standalone with its own data. A new client could not tell it from the
+   * real cluster, so none starts meanwhile.
+   */
   get isAlone(): boolean {
     return this.#isAlone;
   }
 
-  /** Somebody has corrected everything. */
+  /** Corrects all operator errors, and injects no more. */
   end(): void {
     this.#isOver = true;
     this.#isAlone = false;
@@ -104,7 +107,10 @@ export class OperatorErrors {
     return this.#context.servers.filter(({ isAbsent }) => !isAbsent);
   }
 
-  /** All servers serve and count, and nothing between them is cut. Release 0.1 notices no slip, but for bugs that make all others like it. */
+  /**
+   * Whether all servers are healthy and connected. It is false while release 0.1 takes part in an
+   * upgrade, because that release detects no operator errors.
+   */
   #isStable(): boolean {
     const { network, settings, members } = this.#context;
     const servers = this.#present;
@@ -140,27 +146,27 @@ export class OperatorErrors {
       case 'divergedState':
         return this.#diverge(victim);
       case 'otherLimits':
-        // From level 1 on these options decide nothing any more.
+        // From feature level 1 on, the limits are replicated, so these options have no effect.
         if (this.#context.releases.isPrepared) return false;
         return this.#restartWith(victim, { what: operatorError, valueBytesMax: this.#random.pick([1_024, 2_097_152]) });
     }
   }
 
-  /** The history has an id, all clients have heard it, and none of them knows that one address alone. */
+  /** Whether all clients know the cluster UUID, and none is pinned to one server. */
   #isKnownToClients(): boolean {
     const { settings, clients, committed } = this.#context;
     return settings.pinnedShare === 0 && committed.hasClusterUuid && clients.every(({ hasWritten }) => hasWritten);
   }
 
-  /** Of five servers or more, two part at a time: more than half still agree. */
+  /** Makes one server's state diverge, or two of five or more, so that a majority still agrees. */
   #diverge(victim: WorldServer): boolean {
     const { faults, members } = this.#context;
     const servers = this.#present;
     const voters = members?.lists.committed.voters[0]!.length ?? servers.length;
     const diverging = [victim, ...servers.filter((server) => server !== victim)].slice(0, voters < 5 ? 1 : 2);
-    // One that differs again soon after is left to people.
+    // A server that diverges again soon after a resync is not repaired automatically.
     if (diverging.some((server) => this.#diverged.has(server))) return false;
-    // A copy that no leader has confirmed yet cannot outvote anybody.
+    // A state copied from a snapshot cannot outvote another until a leader has confirmed it.
     if (!servers.every(({ run }) => run?.witness?.isWitness === true)) return false;
     faults.isHeld = true;
     for (const server of diverging) {
@@ -181,14 +187,14 @@ export class OperatorErrors {
     return true;
   }
 
-  /** Nothing else strikes meanwhile: all others must be there for the one that is brought up. */
+  /** Checks that only one server resyncs at a time, because it needs all others to recover. */
   onResync(server: WorldServer): void {
     const other = this.#present.find((one) => one !== server && one.damagedInRun !== undefined);
     if (other === undefined || !this.#context.faults.isHeld) return;
     this.#context.violate('one-resync-at-a-time', `server ${server.id} does while server ${other.id} is brought up`);
   }
 
-  /** A copy is made the first time, and put back the next time. */
+  /** The first call copies the server's data directory, and the next one restores that copy. */
   #putCopyBack(victim: WorldServer): boolean {
     const copy = this.#copies.get(victim);
     const ids = { serverId: victim.storedId, initialId: victim.placement?.initialId };
@@ -197,7 +203,7 @@ export class OperatorErrors {
       this.#copies.set(victim, { disk: victim.disk.device.fork(), hardState: victim.durable.hardState, ...ids });
       return false;
     }
-    // Of a leader the others know the promise at once, and how far its log is durable a moment later.
+    // Followers know only their leader's epoch reliably, so they may miss a copy from that epoch.
     if (victim.isLeading && copy.hardState.acceptedEpoch === victim.durable.hardState.acceptedEpoch) return false;
     const known = this.#remembered(victim);
     if (known === undefined || this.#context.members?.operator.machines.canLose(victim) === false) return false;
@@ -218,7 +224,7 @@ export class OperatorErrors {
     return true;
   }
 
-  /** What the others know of it, at the least: a leader has the acks of the others, and they have its promise. */
+  /** The least that peers know about this server: the leader's epoch, and its last ack. */
   #remembered(victim: WorldServer): Remembered | undefined {
     const leader = this.#context.servers.find(({ isLeading }) => isLeading)?.status;
     if (leader === undefined) return undefined;
@@ -257,7 +263,7 @@ export class OperatorErrors {
     return true;
   }
 
-  /** Looks now and again until it is over, or for so long; then other faults go on. */
+  /** Polls until `isOver` returns true or the time is up, and then lets other faults resume. */
   #watch(forMs: number, isOver: () => boolean): void {
     const { machine, faults, servers } = this.#context;
     const until = machine.queue.now + forMs * UNITS_PER_MS;
@@ -271,7 +277,7 @@ export class OperatorErrors {
     machine.after(POLL_MS * UNITS_PER_MS, look);
   }
 
-  /** Somebody reads what the server says, and corrects it. */
+  /** Restarts a misconfigured server with the right options, as its operator would. */
   #correct(server: WorldServer): void {
     const { operatorError } = server;
     if (operatorError === undefined) return;
@@ -285,7 +291,10 @@ export class OperatorErrors {
 
 const WALL_MS = 1_650_000_000_000;
 
-/** The data folder of a server of another cluster: of release 0.1, which gives no name to its history, or of a later one. */
+/**
+ * Creates a data directory of another cluster: without a cluster UUID as in release 0.1, or with
+ * one.
+ */
 async function makeOtherDirectory(random: Random): Promise<MemoryDisk> {
   const disk = new MemoryDisk();
   const store = new FileLogStore({ folder: 'data', disk: disk.attach(), random: () => random.below(0x1_0000_0000) });

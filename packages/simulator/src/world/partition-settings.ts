@@ -1,9 +1,9 @@
 import { Random } from '../shared/random.js';
 
-/** The path that the workers share. */
+/** The path under which the simulated workers share partitions. */
 export const PARTITIONS_PATH = '/shared';
 
-/** The settings of a world whose native clients run workers of the recipe `partitions`. */
+/** The settings of a run whose native clients run workers of the recipe `partitions`. */
 export interface PartitionSettings {
   readonly count: number;
   /** The number of workers on each client. */
@@ -20,10 +20,13 @@ export interface PartitionSettings {
   readonly retryDelayMs: number;
 }
 
-/** The share of seeds that have such workers, unless the caller decides. */
+/** The share of seeds that have partition workers, unless the caller decides. */
 const PARTITIONS_RATE = 0.15;
 
-/** Uses its own random stream, so that seeds without workers are not affected. */
+/**
+ * Draws the settings for partition workers from their own random stream, so that seeds without
+ * workers are not affected.
+ */
 export function drawPartitions(
   seed: number,
   options: { readonly partitions?: boolean | undefined; readonly mixed?: boolean | undefined },

@@ -4,11 +4,11 @@ import { FIRST_RELEASE } from './releases.js';
 import { WORLD_WEIGHTS_MAX, type WorldFaultWeights, type WorldSettings } from './settings.js';
 import type { ZooKeeperSettings } from './zookeeper/settings.js';
 
-/** A bug around sessions, watches, retries, transactions and recipes. */
+/** A deliberate bug in sessions, watches, retries, transactions or recipes. */
 export interface PlantedWorldBug extends PlantedBug {
-  /** Settings that lead to where the bug is. */
+  /** Settings that make a run likely to hit the bug. */
   readonly override: Partial<WorldSettings>;
-  /** The property that it breaks, of those that may notice it. */
+  /** The properties whose violation counts as detecting the bug. */
   readonly by: readonly string[];
 }
 
@@ -39,7 +39,7 @@ function zookeeperBug(
   return { ...bug(name, 20, by, world, from), zookeeper: true };
 }
 
-/** Faults of these kinds only. */
+/** Fault weights that enable only these kinds of faults. */
 function only(...kinds: (keyof WorldFaultWeights)[]): WorldFaultWeights {
   const weights = Object.keys(WORLD_WEIGHTS_MAX).map((kind) => [
     kind,
@@ -48,7 +48,7 @@ function only(...kinds: (keyof WorldFaultWeights)[]): WorldFaultWeights {
   return Object.fromEntries(weights) as WorldFaultWeights;
 }
 
-/** So that a run is short. */
+/** Settings that keep a run short. */
 const SMALL: Partial<WorldSettings> = {
   servers: 1,
   clients: 2,
@@ -79,11 +79,11 @@ const ZOOKEEPER_WORKLOAD: ZooKeeperSettings = {
   moveRate: 0,
   locks: false,
 };
-/** Little happens before the last act. */
+/** Settings with little activity before the final scenario. */
 const QUIET: Partial<WorldSettings> = { servers: 3, clients: 1, safetyMs: 500, faultEvery: 0 };
-/** One operator's mistake after the other, and few other faults. */
+/** Settings with frequent operator errors, and few other faults. */
 const WITH_OPERATOR_ERRORS: Partial<WorldSettings> = { servers: 3, operatorErrorEvery: 1_000, faultEvery: 4_000 };
-/** Clusters of release 0.1 that get an id while servers come and go, with logs that are purged soon. */
+/** Clusters of release 0.1 that get their UUID while servers restart and logs are purged early. */
 const UPGRADED: Partial<WorldSettings> = {
   servers: 3,
   upgrades: true,
@@ -100,7 +100,7 @@ const UPGRADED: Partial<WorldSettings> = {
   snapshotEveryBytes: 2_000,
   logRetainedBytes: 0,
 };
-/** The first leader writes before the others hear of it, and is gone for long. */
+/** The first leader stores a write that no other server receives, and then stays down for long. */
 const FIRST_LEADER_LOST: Partial<WorldSettings> = {
   servers: 3,
   clients: 1,
@@ -127,7 +127,7 @@ const HOLDING: Partial<WorldSettings> = {
  */
 export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
   bug('watch-resume-skips', 20, ['watches-are-slices'], { ...WATCHING, faults: only('clientBreaks'), faultEvery: 800 }),
-  // With small bounds the events that it keeps back hold up everything, and that is noticed first.
+  // With small buffers, the delayed events would block the stream and fail another check first.
   bug('watch-tells-after-the-reply', 10, ['events-come-first'], {
     ...WATCHING,
     streamBytesMax: 1 << 18,
@@ -146,7 +146,7 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
       clients: 4,
       actors: 4,
       thinkMs: 5,
-      // Else other queues have so much to say that they wake it too.
+      // With small buffers, other queues would resume the stalled producer, and hide the bug.
       streamBytesMax: 1 << 18,
       bounds: USUAL_BOUNDS,
     },
@@ -221,7 +221,7 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
       faultLasts: 2_000,
       sessionTimeoutMs: 2_000,
       thinkMs: 100,
-      // With small ones few locks change hands.
+      // With small buffers, the lock would change hands too seldom.
       bounds: USUAL_BOUNDS,
     },
     263,

@@ -25,7 +25,10 @@ const SWITCHES = [
   'session-confirmed-by-nobody',
 ];
 
-/** For each channel of a client: what bugs of watches and signs of life, planted in the messages of its streams, make of them. */
+/**
+ * Returns the hooks for a client's channels, which plant bugs in watches and heartbeats by changing
+ * the messages of its streams.
+ */
 export function plantInChannel(bugs: ReadonlySet<string>, random: Random): (server: Party) => ChannelHooks {
   if (bugs.has('client-follows-any-address')) return () => new WithoutClusterUuid();
   if (bugs.has('rollback-is-not-checked')) return () => new WithoutFields({ lastSeenZxid: 0n });
@@ -37,7 +40,7 @@ export function plantInChannel(bugs: ReadonlySet<string>, random: Random): (serv
   });
 }
 
-/** What is known of one stream. */
+/** The state that the planted bugs keep for one stream. */
 interface StreamState {
   readonly isFirst: boolean;
   hasSkipped: boolean;
@@ -87,7 +90,7 @@ class PlantedStreams {
     if (bugs.has('slow-reader-loses-events') && firstBatch >= 0 && this.#random.chance(0.05))
       response.events.splice(firstBatch, 1);
     if (bugs.has('watch-tells-after-the-reply')) {
-      // Replies overtake the events that stand before and beside them: those come with the next message.
+      // Planted bug: events are held back until a later message, so that responses overtake them.
       const waiting = [...state.late, ...response.events];
       const isReply = response.replies.byteLength > 0;
       response.events = isReply ? [] : state.overdue;
@@ -95,7 +98,7 @@ class PlantedStreams {
       state.late = isReply ? [] : waiting;
     }
     for (const batch of response.events) this.#corruptBatch(batch);
-    // Every message is a sign that the server lives, and is taken for one that the leader has counted.
+    // Planted bug: any message from the server counts as the leader's confirmation of a heartbeat.
     if (bugs.has('session-confirmed-by-nobody')) response.pong = state.ping;
   }
 

@@ -1,12 +1,9 @@
 import type { RpcCalls, RpcStream, RpcStreamEvents } from '@zkl/server/testing';
 
-/** What a planted stream takes before it says that it is full, in bytes. */
+/** The number of buffered bytes at which a `ForgetfulStream` applies backpressure. */
 const BYTES_MAX = 100;
 
-/**
- * What a bug of queues makes of a server's RPC endpoint. `full-queue-wakes-nobody`: see
- * `ForgetfulStream`.
- */
+/** Plants the bug `full-queue-wakes-nobody` in a server's RPC endpoint. See `ForgetfulStream`. */
 export function plantInEndpoint(bugs: ReadonlySet<string>, rpcCalls: RpcCalls): RpcCalls {
   if (!bugs.has('full-queue-wakes-nobody')) return rpcCalls;
   return {
@@ -16,8 +13,8 @@ export function plantInEndpoint(bugs: ReadonlySet<string>, rpcCalls: RpcCalls): 
 }
 
 /**
- * Gathers what is sent in one turn, up to a bound of its own. When that has left there is room
- * again, and whoever found that there was none is not told.
+ * A deliberately faulty stream. It buffers the frames of one event loop iteration up to a limit,
+ * but does not resume a blocked producer once it has flushed them.
  */
 class ForgetfulStream implements RpcStream {
   readonly detectsClientGone = false;

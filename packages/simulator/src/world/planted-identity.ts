@@ -10,9 +10,11 @@ const SILENT_SWITCHES = ['promises-not-compared', 'ids-not-compared', 'limits-no
 const STORE_SWITCHES = ['id-told-before-it-is-committed', 'snapshot-without-its-id', 'marks-without-time'];
 
 /**
- * Bugs around the id of the history, planted in a server's store. `id-told-before-it-is-committed`: it is noted as the id when it is written.
- * `snapshot-without-its-id`: nothing is noted of the history that a snapshot is of. `marks-without-time`: epochs are told apart by their leaders
- * alone.
+ * Plants bugs in how a server's store records the cluster's identity.
+ *
+ * - `id-told-before-it-is-committed`: the UUID is adopted when logged, not when committed.
+ * - `snapshot-without-its-id`: the cluster UUID of a snapshot is not recorded.
+ * - `marks-without-time`: an epoch is identified only by its leader, without its start time.
  */
 export function plantInStore(bugs: ReadonlySet<string>, store: Required<LogStore>): Required<LogStore> {
   if (!STORE_SWITCHES.some((name) => bugs.has(name))) return store;
@@ -51,7 +53,7 @@ function idIn({ blocks }: LogWrite): string | undefined {
   return undefined;
 }
 
-/** `id-drawn-while-one-is-away`: a leader asks no other server before it names the history. */
+/** Plants `id-drawn-while-one-is-away`: a leader assigns the cluster UUID without asking peers. */
 export function plantInUuidAssigner(bugs: ReadonlySet<string>): Pick<ServerDependencies, 'aroundUuidAssigner'> {
   if (!bugs.has('id-drawn-while-one-is-away')) return {};
   return { aroundUuidAssigner: (known) => ({ ...known, membership: { peers: [] }, allSpeak: () => true }) };
@@ -59,7 +61,7 @@ export function plantInUuidAssigner(bugs: ReadonlySet<string>): Pick<ServerDepen
 
 type Witness = Parameters<NonNullable<ServerDependencies['aroundWitness']>>[0];
 
-/** `copy-is-a-witness`: a server that receives a snapshot stays a witness. */
+/** Plants `copy-is-a-witness`: a state copied from a snapshot counts as independent evidence. */
 export function plantInWitness(bugs: ReadonlySet<string>, witness: Witness): Witness {
   return bugs.has('copy-is-a-witness')
     ? { isWitness: true, confirm: () => undefined, revoke: async () => {} }
@@ -103,7 +105,7 @@ export class WithoutFields implements ChannelHooks {
   };
 }
 
-/** `client-follows-any-address`: a client neither sends nor receives the cluster UUID. */
+/** A client that neither sends nor receives the cluster UUID (bug `client-follows-any-address`). */
 export class WithoutClusterUuid extends WithoutFields {
   constructor() {
     super({ history: new Uint8Array(0), parentHistory: new Uint8Array(0) });
@@ -121,7 +123,7 @@ function cleared<M extends Message>(message: M, defaults: Defaults): M {
   return message;
 }
 
-/** Planted: servers compare nothing before there is a link between them. */
+/** Whether a planted bug turns off the checks in the handshake between servers. */
 export function comparesNothing(bugs: ReadonlySet<string>): boolean {
   return SILENT_SWITCHES.some((name) => bugs.has(name));
 }

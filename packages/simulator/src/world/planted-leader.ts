@@ -6,8 +6,11 @@ import type { WorldServer } from './server.js';
 const POLL_MS = 20;
 
 /**
- * Bugs of the leader's part of sessions, planted beside it: it ends sessions by its own door for operators. `session-timeout-never-renewed`: what was touched
- * expires as if it had not been. `new-leader-grants-no-timeout`: a leader counts what it never heard against sessions that the one before it kept.
+ * Plants bugs in the leader's session tracking, by expiring sessions through the operator's API.
+ *
+ * - `session-timeout-never-renewed`: a session expires although its client sends heartbeats.
+ * - `new-leader-grants-no-timeout`: a new leader expires sessions instead of restarting their
+ *   timeouts.
  */
 export function plantInLeader(
   bugs: ReadonlySet<string>,

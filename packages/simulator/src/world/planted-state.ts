@@ -4,9 +4,8 @@ import { decodeCommand, encodeCommand, type Command } from '@zkl/state-machine';
 const SWITCHES = ['reply-cache-lost', 'expiry-lost', 'transaction-in-part', 'ttl-cut-short'];
 
 /**
- * What bugs of the replicated state machine, planted before it, make of a block. The committed log
- * and every server are given the same: so what shows is not that replicas differ, but what clients
- * see.
+ * Plants bugs in the state machine by changing a block before it is applied. The committed log and
+ * all servers get the same change, so the replicas stay equal and only clients can notice.
  */
 export function plantInBlock(bugs: ReadonlySet<string>, block: Block): Block {
   if (!SWITCHES.some((name) => bugs.has(name))) return block;
@@ -15,7 +14,7 @@ export function plantInBlock(bugs: ReadonlySet<string>, block: Block): Block {
     if (decoded === undefined) return operation;
     const { writeId } = decoded;
     if (writeId === undefined) return encodeCommand(corrupt(bugs, decoded.command));
-    // The table of replies begins anew with every leader.
+    // Planted bug: the exactly-once table is cleared at every leader change.
     const clientId = bugs.has('reply-cache-lost') ? `${writeId.clientId}~${block.epoch}` : writeId.clientId;
     const answeredThrough = bugs.has('reply-cache-lost') ? 0 : writeId.answeredThrough;
     return encodeCommand(corrupt(bugs, decoded.command), {
@@ -33,7 +32,7 @@ function corrupt(bugs: ReadonlySet<string>, command: Command): Command {
     return { ...command, ttlMs: Math.ceil(command.ttlMs / 1_000) };
   }
   if (command.kind !== 'transaction' || !bugs.has('transaction-in-part')) return command;
-  // The first of several steps takes no effect, and answers as if it had.
+  // Planted bug: the first operation of a transaction loses its value, but reports success.
   const [first, ...others] = command.then;
   if (first?.kind !== 'set' || others.length === 0) return command;
   return { ...command, then: [{ ...first, data: Buffer.from('lost') }, ...others] };

@@ -1,51 +1,51 @@
 import type { ChangeType, WatchScope } from '@zkl/wire';
 
-/** One run of a client's process, as records name it. */
+/** A client process, as the records for the checkers refer to it. */
 export interface RecordedClient {
   readonly name: string;
-  /** Whether its calls are requests of their own. */
+  /** Whether the client sends unary requests instead of using a stream. */
   readonly isUnary: boolean;
-  /** A server has answered a write of it: from then on it knows whose data it works with. */
+  /** True once a write has succeeded, so that the client knows the cluster UUID. */
   hasWritten: boolean;
 }
 
-/** One call of a client, from its making to its end. */
+/** One client call and its outcome. */
 export interface CallRecord {
   readonly client: RecordedClient;
-  /** What it went over: calls of one lane keep their order. */
+  /** The stream that carried the call. The calls of one stream keep their order. */
   readonly stream: string;
-  /** Its number among the calls of its lane, in the order in which they were made. */
+  /** The call's sequence number on its stream. */
   readonly number: number;
-  /** In words. */
+  /** Describes the call in traces and violations. */
   readonly what: string;
-  /** On the one clock of the world, in units. */
+  /** When the call began, in units of virtual time. */
   readonly start: number;
   readonly end: number;
   readonly consistency: 'write' | 'linearizable' | 'local' | 'atLeast';
-  /** What it writes that nobody else ever writes. */
+  /** The values that the call writes. Each is unique in the run. */
   readonly values: readonly string[];
   readonly outcome: 'done' | 'rejected' | 'unknown';
-  /** Where the cluster's order has it: of a write its place, of a read the state that it saw. */
+  /** The zxid of a write, or of the state that a read saw. */
   readonly zxid?: number | undefined;
   readonly code?: string | undefined;
-  /** What it saw of the state at its zxid. */
+  /** The state that the call saw at its zxid. */
   readonly seen: readonly Seen[];
-  /** What it changed, as it was told. */
+  /** The changes that the response reports. */
   readonly effects: readonly Effect[];
 }
 
-/** Something a client was told of the state at a zxid. */
+/** A part of the state at some zxid, as a response showed it. */
 export type Seen =
   | { readonly kind: 'znode'; readonly path: string; readonly znode: SeenZnode | undefined }
   | { readonly kind: 'children'; readonly path: string; readonly names: readonly string[] };
 
 interface SeenZnode {
-  /** Undefined: not told. */
+  /** Undefined if the response did not include the data. */
   readonly data?: string | null | undefined;
   readonly version: number;
 }
 
-/** Something a client was told that its write did. */
+/** A change that a write has made, according to its response. */
 export interface Effect {
   readonly type: ChangeType;
   readonly path: string;
@@ -60,39 +60,39 @@ export interface WatchRecord {
   readonly path: string;
   readonly scope: WatchScope;
   readonly types: readonly ChangeType[];
-  /** What its calls go over too: events come before their replies. */
+  /** The stream that carries the watch. Its events must precede that stream's responses. */
   readonly stream: string;
   readonly withSnapshot: boolean;
-  /** Everything up to here was told; undefined until it stands. */
+  /** All changes up to this zxid have been delivered. Undefined until the watch is established. */
   deliveredZxid: number | undefined;
   isOver: boolean;
 }
 
-/** Somebody's hold of a lock or a leadership. */
+/** A period in which a client holds a lock or is an elected leader. */
 export interface HoldRecord {
   readonly client: RecordedClient;
   readonly path: string;
   readonly token: number;
   readonly sessionId: number;
-  /** Whether the holder, should it look, would find its signal aborted. */
+  /** Whether the holder would find its signal aborted if it checked now. */
   readonly isOver: () => boolean;
 }
 
 /** One call of `withPartitions`. */
 export interface WorkerRecord {
   readonly name: string;
-  /** The partitions that it lists. */
+  /** The partitions that the worker is willing to own. */
   readonly accepts: readonly number[];
-  /** False once it was asked to stop, or its process has died. */
+  /** False once the worker was asked to stop, or its process has died. */
   readonly isRunning: () => boolean;
   /** The partitions whose handlers were called, and whose signals are not aborted. */
   readonly owned: ReadonlySet<number>;
 }
 
-/** A session as its client has it. */
+/** A session, from its client's point of view. */
 export interface SessionRecord {
   readonly client: RecordedClient;
   readonly id: number;
-  /** Whether it is over, should its client look. */
+  /** Whether the client would find the session expired if it checked now. */
   readonly isOver: () => boolean;
 }

@@ -12,7 +12,7 @@ export const RELEASES: readonly Pick<
   ServerDependencies,
   'peerVersions' | 'levelMax' | 'aroundUuidAssigner' | 'zookeeper'
 >[] = [
-  // It gives no history an id, not even a server that is alone.
+  // Release 0.1 never assigns a cluster UUID, not even on a single server.
   {
     peerVersions: { min: 1, max: 1 },
     levelMax: 0,
@@ -28,8 +28,8 @@ export const PRESENT_RELEASE = 2;
 export const LAST_RELEASE = RELEASES.length - 1;
 
 /**
- * A data folder as release 0.1 has it: it leaves alone what later releases note beside the log, writes no
- * notes of its own, and refuses a folder that is prepared for a level.
+ * A data directory as release 0.1 uses it: it neither reads nor writes notes, and refuses a
+ * directory that is prepared for a feature level.
  */
 export class FirstReleaseStore extends WatchedLogStore implements LogStore {
   override async open(): Promise<RecoveredLog> {
@@ -67,7 +67,7 @@ export function firstReleaseFor(format: number): number {
   return RELEASES.findIndex(({ levelMax = 0 }) => levelMax + 1 >= format);
 }
 
-/** Whether a server ended because its release cannot read the folder. */
+/** Whether a server exited because its release cannot read the data directory. */
 export function isFormatUnknown({ cause }: Error): boolean {
   return cause instanceof LogStoreError && cause.code === 'FOLDER_FORMAT_UNKNOWN';
 }

@@ -9,7 +9,7 @@ const WEEK_MS = 7 * 86_400_000;
 /** The time between two restores. The shortest is the default wait of the first one. */
 const BETWEEN_MS = [120_000, 600_000, 3_600_000, 86_400_000] as const;
 
-/** What is left of a server that was stopped. */
+/** The data that a stopped server leaves behind. */
 interface Survivor {
   readonly server: WorldServer;
   readonly state: ZnodeStateMachine;
@@ -17,9 +17,9 @@ interface Survivor {
 }
 
 /**
- * A last act in which fencing tokens must keep increasing across two restores.
+ * A final scenario in which fencing tokens must keep increasing across two restores.
  *
- * 1. One server stops, the others write on, and then they stop too.
+ * 1. One server stops, the others keep writing, and then they stop too.
  * 2. The cluster is restored from the first server. It serves, and elects a few leaders.
  * 3. It is restored again from a server with the later writes, which knows nothing of step 2.
  *
@@ -61,7 +61,7 @@ function stop(server: WorldServer): Survivor {
   return { server, state, epoch: server.durable.hardState.acceptedEpoch };
 }
 
-/** Restores a survivor in place, and starts it together with an empty server. */
+/** Restores a stopped server from its own data, and starts it together with an empty server. */
 function* restore(
   scenario: ScenarioContext,
   { server, state, epoch: knownEpoch }: Survivor,

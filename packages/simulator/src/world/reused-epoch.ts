@@ -6,13 +6,13 @@ const POLL_MS = 20;
 const POLLS_MAX = 150;
 
 /**
- * The last act of a world of three servers, since writes are lost in it: an older copy of a
- * folder is put back while nobody runs who remembers more, and one server begins an epoch twice.
+ * A final scenario in which one server leads the same epoch twice. Its data directory is replaced
+ * by an older copy while no running server knows the later state.
  *
- * 1. Server 3 leads an epoch with server 2 alone.
- * 2. Both stop, and server 3 gets a copy from before that.
- * 3. It leads that epoch again, with server 1.
- * 4. Server 2 comes back. It has other writes at the same zxids, and must not join.
+ * 1. Server 3 leads an epoch with only server 2.
+ * 2. Both stop, and server 3 gets a copy of its data from before that epoch.
+ * 3. It leads the same epoch again, with server 1.
+ * 4. Server 2 returns. It has different writes at the same zxids, and must not join.
  */
 export function* reuseEpoch(scenario: ScenarioContext): Events {
   const [away, witness, leader] = scenario.servers as [WorldServer, WorldServer, WorldServer];
@@ -36,7 +36,9 @@ export function* reuseEpoch(scenario: ScenarioContext): Events {
   }
 }
 
-/** Writes while these are up. Answers the epoch, when the first of them leads it. */
+/**
+ * Starts these servers and writes to them. Returns the epoch if the first of them is the leader.
+ */
 function* lead(
   scenario: ScenarioContext,
   servers: readonly WorldServer[],

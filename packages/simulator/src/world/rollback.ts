@@ -9,7 +9,7 @@ import type { RollbackSettings } from './settings.js';
 const OLDER_SDK = { handlesRollback: false, rolledBack: false, 'zkl.v1.SessionRef.lastSeenZxid': 0n };
 const PATH = '/rollback';
 const LOCK = '/rollback-lock';
-/** Long enough for the session to survive the act, unless a server rejects it. */
+/** Long enough for the session to survive the scenario, unless a server rejects it. */
 const SESSION_MS = 40_000;
 /** More writes than follow the rollback, so that an epoch that is used twice stays shorter. */
 const LOST_WRITES = 20;

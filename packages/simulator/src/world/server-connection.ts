@@ -4,25 +4,22 @@ import type { ClientMessage, ServerMessage } from './call-messages.js';
 import type { VirtualProcess } from './virtual-process.js';
 import type { Party, Wire } from './network.js';
 
-/** A server as its clients' connections see it. */
+/** A server, as its client connections see it. */
 export interface CallServer {
-  /** Undefined while it starts. */
+  /** Undefined while the server starts. */
   readonly rpcCalls: RpcCalls | undefined;
-  /**
-   * What may wait for a client's reading on one stream, in bytes, before the stream is not writable
-   * any more.
-   */
+  /** The number of unread bytes at which a stream to a client stops being writable. */
   readonly bufferedBytesMax: number;
-  /** False of release 0.1: it skips what clients say of histories, and says nothing of its own. */
+  /** False for release 0.1, which neither checks nor sends the cluster UUID. */
   readonly knowsClusterUuid: boolean;
 }
 
-/** A gRPC message's prefix, which the lane's frames have: 1 byte of flags, and a length. */
+/** The size of a gRPC message's prefix: one byte of flags, and four for the length. */
 const PREFIX_BYTES = 5;
 
 /**
- * The server's end of a client's connection: calls and streams for the server's RPC endpoint, as
- * HTTP/2 would bring them.
+ * The server's end of a client connection. It passes calls and streams to the server's RPC
+ * endpoint, as HTTP/2 would.
  */
 export class ServerConnection {
   readonly #wire: Wire;
@@ -32,7 +29,7 @@ export class ServerConnection {
   readonly #calls = new Map<number, () => void>();
   readonly #streams = new Map<number, EndpointStream>();
 
-  /** `arrive`: hands a message to the client's end, when it has come there. */
+  /** `arrive` is called in the client's process for each message that reaches it. */
   constructor(
     process: VirtualProcess,
     wire: Wire,
@@ -112,7 +109,7 @@ export class ServerConnection {
   }
 }
 
-/** As HTTP status 503 of a server that recovers its data. */
+/** The result of a call to a server that is still recovering its data: HTTP status 503. */
 const STARTING = {
   kind: 'lost',
   sent: true,
@@ -126,16 +123,16 @@ function toMessage(id: number, answer: CallAnswer): ServerMessage {
   return { kind: 'failure', id, result: { kind: 'refused', code: 'unimplemented', message: '', detail: undefined } };
 }
 
-/** What a stream does to its connection. */
+/** The operations that a stream performs on its connection. */
 interface EndpointStreamHooks {
   readonly send: (bytes: Uint8Array) => void;
   readonly taken: (bytes: number) => void;
   readonly end: (error: ConnectError | undefined) => void;
 }
 
-/** A stream of the lane that messages come to from the virtual network. */
+/** The server's end of an RPC stream over the simulated network. */
 class EndpointStream implements RpcStream {
-  /** No session of a world ends with its connection. */
+  /** In the simulation, no session ends because its connection does. */
   readonly detectsClientGone = false;
   readonly #bufferedBytesMax: number;
   readonly #hooks: EndpointStreamHooks;
@@ -163,7 +160,7 @@ class EndpointStream implements RpcStream {
 
   send(frame: Uint8Array): void {
     if (this.#isOver) return;
-    // The bytes may be shared between streams, and are the client's own where they arrive.
+    // Copy the frame, because the server may share it between streams.
     const bytes = frame.slice(PREFIX_BYTES);
     this.#buffered += bytes.byteLength;
     this.#hooks.send(bytes);

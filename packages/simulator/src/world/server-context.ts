@@ -5,24 +5,24 @@ import type { Machine } from './virtual-process.js';
 import type { WorldNetwork } from './network.js';
 import type { WorldSettings } from './settings.js';
 
-/** What a server tells the world. */
+/** The events that a server reports to the simulation. */
 export interface WorldServerEvents<Server> {
-  /** Blocks are on its disk. */
+  /** The server has written blocks to its disk. */
   onLogged(server: Server, write: LogWrite): void;
-  /** It has recovered its log. */
+  /** The server has recovered its log. */
   onOpened(server: Server): void;
   onApplied(server: Server, block: Block, state: ZnodeStateMachine): void;
   onRestored(server: Server, state: ZnodeStateMachine): void;
-  /** The run ended by itself: the process exits, and is started again. */
+  /** The server's process has exited by itself, and must be restarted. */
   onExit(server: Server): void;
   /** A data directory is prepared for a feature level, so earlier releases cannot read it. */
   onPrepared(format: number): void;
-  /** Its state has parted from that of the others, and it puts it aside. */
+  /** The server's state has diverged, and it sets its data aside to resync. */
   onResync(server: Server): void;
   fail(error: Error): void;
 }
 
-/** What a server needs of the world, and tells it. */
+/** The parts of the simulation that a server uses, and the events that it reports. */
 export interface WorldServerContext<Server> extends WorldServerEvents<Server> {
   readonly settings: WorldSettings;
   readonly machine: Machine;

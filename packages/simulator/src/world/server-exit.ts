@@ -17,7 +17,7 @@ interface ExitedServer {
   installed: number;
 }
 
-/** A server may exit by itself only because of its disk or its operator. Anything else is a bug. */
+/** A server may exit only because of a disk fault or an operator error. Anything else is a bug. */
 export function checkExit(server: ExitedServer, error: Error): void {
   const { context, disk, operatorError, release } = server;
   const code = 'code' in error ? String(error.code) : '';

@@ -14,7 +14,10 @@ export interface NetworkNode {
   readonly bounds: WorldBounds;
 }
 
-/** How a server listens to others and reaches them. `onClosed`: it listens no more. */
+/**
+ * A server's `listen` and `connect` on the simulated network. `onClosed` is called when it stops
+ * listening.
+ */
 export function networkOf(
   node: NetworkNode,
   onClosed: () => void,

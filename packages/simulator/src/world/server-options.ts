@@ -40,7 +40,7 @@ export function optionsOf(server: ConfiguredServer): CreateServerOptions {
   };
 }
 
-/** What a server logs becomes part of the story, so that a seed tells why a server does nothing. */
+/** Writes a server's log to the trace, so that the trace explains why a server does nothing. */
 function traceLogger(trace: Trace, id: ServerId): Logger | false {
   if (!trace.isPrinted) return false;
   const line = ({ event, ...facts }: LogFields, message?: string): void =>

@@ -5,7 +5,7 @@ import type { CallServer } from './server-connection.js';
 import type { VirtualProcess } from './virtual-process.js';
 import type { WorldSettings } from './settings.js';
 
-/** One run of a server's process: the production server, whole. */
+/** One process of the production server, from its start to its exit. */
 export class ServerProcess implements CallServer {
   readonly process: VirtualProcess;
   readonly bufferedBytesMax: number;
@@ -13,9 +13,9 @@ export class ServerProcess implements CallServer {
   server: ZklServer | undefined;
   state: ZnodeStateMachine | undefined;
   witness: { readonly isWitness: boolean | undefined } | undefined;
-  /** Whether its id has been in a committed member list while it ran. */
+  /** Whether the server's id has been in a committed member list while this process ran. */
   wasListed = false;
-  /** Whether it was removed or has asked to leave. It does not announce itself after that. */
+  /** Whether the server was removed or has asked to leave. It then stops announcing itself. */
   hasLeft = false;
   readonly number: number;
   readonly knowsClusterUuid: boolean;
@@ -28,7 +28,7 @@ export class ServerProcess implements CallServer {
   }
 }
 
-/** Little data must reach what much data does elsewhere. */
+/** Lowers the server's limits, so that a small workload reaches them. */
 export function withSmallLimits(options: ServerOptions, settings: WorldSettings): ServerOptions {
   return {
     ...options,
@@ -38,10 +38,10 @@ export function withSmallLimits(options: ServerOptions, settings: WorldSettings)
       ...options.limits,
       blockBytesMax: settings.blockBytesMax,
       snapshotEveryBytes: settings.snapshotEveryBytes,
-      // Where they are frequent they take long: the more comes between their pieces.
+      // Frequent snapshots are also slow, so that more writes happen while one is taken.
       snapshotBytesPerSecond: settings.snapshotEveryBytes * 100,
       historyChangesMax: settings.historyChanges,
-      // Room for the largest value that the cluster takes: a server without it ends.
+      // The change history must fit the largest allowed value, or the server exits.
       historyBytesMax: 1 << 22,
       requestsInFlightMax: settings.requestsInFlightMax,
       ephemeralsTogetherMax: settings.ephemeralsTogether,

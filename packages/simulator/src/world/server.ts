@@ -19,9 +19,9 @@ import { comparesNothing, plantInUuidAssigner, plantInWitness } from './planted-
 import { VirtualProcess } from './virtual-process.js';
 import type { WorldServerContext } from './server-context.js';
 
-/** One server: a disk that stays, and a process that comes and goes. */
+/** One simulated server. Its disk persists, while its process can be killed and restarted. */
 export class WorldServer {
-  /** The number of its machine, which decides its address. It is the id of an initial member. */
+  /** The machine's number, which determines the address. It is also an initial member's id. */
   readonly id: ServerId;
   readonly context: WorldServerContext<WorldServer>;
   readonly disk: SimulatedDisk;
@@ -29,27 +29,27 @@ export class WorldServer {
   durable = new DurableLog();
   run: ServerProcess | undefined;
   wallOffsetMs = 0;
-  /** What runs, and what is started next: an index of `RELEASES`. */
+  /** The running release, and the one that starts next, as indexes into `RELEASES`. */
   release: number;
   installed: number;
-  /** The last run before its disk was lost. It counts again once it serves as a voter. */
+  /** The last run before the disk was lost. Cleared once the server serves as a voter again. */
   damagedInRun: number | undefined;
   operatorError: Misconfiguration | undefined;
-  /** Undefined in a world whose members never change. */
+  /** The server's member options. Undefined if the members never change. */
   placement: Placement | undefined;
   /** While true, nothing starts a server on this machine. */
   isAbsent = false;
-  /** The server id in its data directory. */
+  /** The server id in the data directory. */
   storedId: ServerId | undefined;
-  /** The log store of its last run on the current disk. */
+  /** The log store of the last run on the current disk. */
   #store: WatchedLogStore | undefined;
-  /** What the present run started from. */
+  /** The log that the current run recovered when it started. */
   found: RecoveredLog | undefined;
-  /** How often a leader has repaired it. */
+  /** How often a leader has repaired this server's log. */
   repairs = 0;
-  /** Its state is another one than that of the others, until it has begun anew. */
+  /** True from when the server's state diverges until it has resynced. */
   differs = false;
-  /** The run that makes another state of what it applies. */
+  /** The run that applies writes wrongly, so that its state diverges. */
   #divergingRun: ServerProcess | undefined;
   #powerLossIn = 0;
   #runs = 0;
@@ -58,7 +58,7 @@ export class WorldServer {
     this.id = id;
     this.context = context;
     const { settings, machine } = context;
-    // The first release notices no slip: its servers do not introduce themselves.
+    // These planted bugs use release 0.1, whose peer handshake detects no operator errors.
     const isSilent = comparesNothing(settings.plantedBugs);
     this.installed = this.release = isSilent
       ? FIRST_RELEASE
@@ -83,7 +83,7 @@ export class WorldServer {
     return this.run !== undefined;
   }
 
-  /** The id that its data directory or its options give it. */
+  /** The id that the server has from its data directory or its options. */
   get claimedId(): ServerId | undefined {
     return this.storedId ?? this.placement?.initialId;
   }
@@ -92,7 +92,7 @@ export class WorldServer {
     return this.run?.process.isPaused === true;
   }
 
-  /** What it says of itself; undefined while it is down or starts. */
+  /** The server's status. Undefined while it is down or starting. */
   get status(): ReturnType<ZklServer['status']> | undefined {
     const { run } = this;
     if (run?.server === undefined) return undefined;
@@ -108,17 +108,17 @@ export class WorldServer {
     return this.damagedInRun === undefined && this.durable.hardState.currentEpoch > 0;
   }
 
-  /** Whether its data directory names its cluster. Otherwise the others treat it as empty. */
+  /** Whether the data directory has a cluster UUID. Without one, peers treat it as empty. */
   get hasClusterUuid(): boolean {
     return this.#store?.notes.has('history') === true;
   }
 
-  /** It has the data of another cluster: a state of its own, which it must serve to nobody. */
+  /** Whether the server has another cluster's data, which it must not serve. */
   get isForeign(): boolean {
     return this.operatorError?.isEmptied === true;
   }
 
-  /** It serves, counts, and nothing is about to happen to it. */
+  /** Whether the server is a serving voter with intact data and no pending fault. */
   get isHealthy(): boolean {
     const { run, status, disk } = this;
     if (run === undefined || run.process.isPaused || this.#powerLossIn > 0 || !this.counts) return false;
@@ -146,7 +146,7 @@ export class WorldServer {
     this.log(`is release ${this.release} now`);
   }
 
-  /** The process dies; what it wrote is kept, though not synced. */
+  /** Kills the process. Its writes survive, even those that are not synced. */
   kill(): void {
     if (this.run === undefined) return;
     this.log('is killed');
@@ -154,7 +154,7 @@ export class WorldServer {
     this.disk.device.kill(this.context.machine.random.fraction);
   }
 
-  /** The machine loses power: what was not synced may be lost, whole or in part. */
+  /** Cuts the power. Writes that are not synced may be lost, completely or in part. */
   losePower(): void {
     if (this.run === undefined) return;
     this.log('loses power');
@@ -162,7 +162,7 @@ export class WorldServer {
     this.disk.device.crash(this.context.machine.random.fraction);
   }
 
-  /** Its disk is lost, and with it the power. */
+  /** Cuts the power, and replaces the disk with an empty one. */
   loseDisk(): void {
     this.losePower();
     this.log('its disk is lost');
@@ -184,7 +184,7 @@ export class WorldServer {
     this.#powerLossIn = 0;
   }
 
-  /** Stops in good order. */
+  /** Stops the server gracefully. */
   stop(): void {
     const { run } = this;
     if (run?.server === undefined) return;
@@ -209,7 +209,7 @@ export class WorldServer {
     this.run.process.resume();
   }
 
-  /** An operator ends a session, if this server leads. */
+  /** Expires a session immediately, as an operator can. Only works on the leader. */
   expireSession(id: bigint): void {
     const server = this.run?.server;
     if (server !== undefined) this.run!.process.soon(() => void server.expireSession(id));
@@ -225,7 +225,7 @@ export class WorldServer {
     return this.#divergingRun !== undefined && this.#divergingRun === this.run;
   }
 
-  /** Whether it serves again as a voter, after its disk was lost. */
+  /** Marks a server that lost its disk as recovered, once it serves as a voter again. */
   checkHealth(): void {
     const { status, run } = this;
     if (this.damagedInRun === undefined || run === undefined || run.number <= this.damagedInRun) return;
@@ -333,7 +333,7 @@ export class WorldServer {
     );
   }
 
-  /** Its disk counts for lost until it has begun anew, in this process or in the next. */
+  /** Treats the disk as lost until the server has resynced, in this process or the next. */
   #onSetAside(): void {
     this.log('sets its data aside');
     this.context.count('set aside');
@@ -355,7 +355,7 @@ export class WorldServer {
     this.context.onOpened(this);
   }
 
-  /** The process ended by itself: stopped, or failed. */
+  /** Called when the process has exited by itself, after a stop or a failure. */
   #onEnded(run: ServerProcess, error: Error | undefined): void {
     if (this.run !== run) return;
     this.log(error === undefined ? 'has stopped' : `ends: ${error.message}`);
@@ -382,7 +382,7 @@ export class WorldServer {
     }
   }
 
-  /** The world looks into the process: its clocks are asked for. */
+  /** Runs an action as part of the server's process, so that it reads that process's clocks. */
   #within<T>(run: ServerProcess, action: () => T): T {
     const { machine } = this.context;
     const before = machine.running;

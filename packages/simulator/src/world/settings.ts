@@ -9,9 +9,9 @@ import { drawPartitions, type PartitionSettings } from './partition-settings.js'
 import { FIRST_RELEASE, SECOND_RELEASE } from './releases.js';
 import { drawZooKeeper, type ZooKeeperSettings } from './zookeeper/settings.js';
 
-/** Kinds of faults at the level of the world, with the weight that each has when one is drawn. */
+/** The relative probability of each kind of fault at the world level. */
 export interface WorldFaultWeights {
-  // Of servers, as at the level of nodes.
+  // Faults of server processes and disks, the same as at the node level.
   readonly kill: number;
   readonly powerLoss: number;
   readonly powerLossAll: number;
@@ -23,33 +23,37 @@ export interface WorldFaultWeights {
   readonly writeError: number;
   readonly diskFull: number;
   readonly wipe: number;
-  // Of the network between servers.
+  // Faults of the network between servers.
   readonly breakLink: number;
-  /** A connection dies without a word: both ends take it for open. */
+  /** A connection dies silently: both ends consider it open. */
   readonly silentLink: number;
   readonly partition: number;
   readonly isolate: number;
   readonly oneWay: number;
-  // Of clients, and between them and servers.
+  // Faults of clients, and of the network between clients and servers.
   readonly clientDies: number;
   readonly clientPauses: number;
-  /** Long enough for its sessions to expire. */
+  /** A client is suspended for long enough that its sessions expire. */
   readonly clientSleeps: number;
   readonly clientBreaks: number;
-  /** As `silentLink`. */
+  /** A client's connection dies silently. */
   readonly clientSilence: number;
   readonly clientCutOff: number;
-  /** One way only: requests or replies. */
+  /** A client is cut off in one direction: either its requests or its responses are blocked. */
   readonly clientOneWay: number;
   /** An operator ends a session. */
   readonly expire: number;
 }
 
 /**
- * What operators do wrong: an older copy of a folder is put back, or the folder of another cluster; a
- * server starts with another list of members, with none, or with other limits. And what a machine or a
- * bug does wrong: `partedState`, one server makes another state of the same writes. `alone`: a server that
- * has lost its disk starts without a list of members, and serves data of its own.
+ * The operator errors that a run can inject.
+ *
+ * - `oldCopy`, `otherDirectory`: a data directory is replaced by an older copy, or by that of
+ *   another cluster.
+ * - `otherList`, `noList`, `otherLimits`: a server starts with a wrong member list, without one, or
+ *   with other limits.
+ * - `divergedState`: a bug or a hardware fault makes one server apply writes differently.
+ * - `alone`: a server that lost its disk starts without a member list, and serves its own data.
  */
 export type OperatorError =
   'oldCopy' | 'otherDirectory' | 'otherList' | 'noList' | 'otherLimits' | 'divergedState' | 'alone';
@@ -71,16 +75,16 @@ export interface RollbackSettings {
   /** The lock's holder imitates the SDK of release 0.2. */
   readonly isOlderSdk: boolean;
   readonly downMs: number;
-  /** How long the cluster is idle before a second client wants the lock. */
+  /** How long the cluster is idle before a second client asks for the lock. */
   readonly idleMs: number;
 }
 
-/** Everything about a run but its chance. Times are in units unless the name says otherwise. */
+/** All settings of a world-level run. Times are in units unless the name says otherwise. */
 export interface WorldSettings {
   readonly seed: number;
   /** The number of initial members. */
   readonly servers: number;
-  /** Undefined if the members never change. */
+  /** The settings for membership changes. Undefined if the members never change. */
   readonly members: WorldMemberSettings | undefined;
   /** Undefined if there are no ZooKeeper clients. */
   readonly zookeeper: ZooKeeperSettings | undefined;
@@ -90,9 +94,9 @@ export interface WorldSettings {
   readonly clients: number;
   readonly heartbeatMs: number;
   readonly electionTimeoutMs: number;
-  /** The clocks' rates differ by up to this share: less than what sessions are promised to bear. */
+  /** The largest relative clock drift. It is below the drift that sessions must tolerate. */
   readonly skew: number;
-  /** How late timers and turns come, up to. */
+  /** The longest delay of timers and event loop iterations. */
   readonly lateMax: number;
   readonly network: WorldNetworkSettings;
   readonly disk: DiskTimes;
@@ -100,37 +104,37 @@ export interface WorldSettings {
   readonly faultEvery: number;
   readonly faultLasts: number;
   readonly aimAtLeader: number;
-  /** See `WorldSlips`. */
+  /** The operator errors that the run injects. See `OperatorErrors`. */
   readonly operatorErrors: readonly OperatorError[];
   readonly operatorErrorEvery: number;
   readonly sessionTimeoutMs: number;
   readonly callTimeoutMs: number;
   readonly attemptTimeoutMs: number;
-  /** A client does nothing for up to this long between two calls of one of its actors, in ms. */
+  /** The mean pause between two calls of an actor. */
   readonly thinkMs: number;
-  /** Calls that one client has under way at a time. */
+  /** The number of concurrent calls that each client makes. */
   readonly actors: number;
   readonly watches: number;
   readonly keys: number;
-  /** Whether clients contend for a lock, and for a leadership; and whether they keep a mirror. */
+  /** Whether clients contend for a lock, run a leader election, and keep a mirror. */
   readonly locks: boolean;
   readonly elections: boolean;
   readonly mirrors: boolean;
   /** The mean time between two sessions that an operator ends; 0 for never. */
   readonly sessionEndEveryMs: number;
-  /** The client option. Above 0, clients stay on followers for a while, as they do with TLS. */
+  /** The SDK option of this name. Above 0, clients stay on followers for a while, as with TLS. */
   readonly leaderAfterCalls: number;
-  /** Whether clients make znodes with a time to live. */
+  /** Whether clients create znodes with a TTL. */
   readonly ttls: boolean;
   /** Whether clients call `put`, and `create` with `parents`. */
   readonly parents: boolean;
-  /** Ephemerals that go together with their session: those above it go in steps before. */
+  /** The most ephemeral znodes that are deleted with their session. Others go in batches before. */
   readonly ephemeralsTogether: number;
-  /** How many clients talk to one server only, whatever it is. */
+  /** The share of clients that are pinned to one server. */
   readonly pinnedShare: number;
-  /** Calls are requests of their own, on no stream. */
+  /** The share of clients that send unary requests instead of using a stream. */
   readonly unaryShare: number;
-  /** Changes that a server keeps for watches that were cut off. */
+  /** The number of changes that a server keeps, so that watches can resume after a reconnect. */
   readonly historyChanges: number;
   readonly streamBytesMax: number;
   readonly bounds: WorldBounds;
@@ -141,19 +145,19 @@ export interface WorldSettings {
   readonly snapshotEveryBytes: number;
   readonly blockBytesMax: number;
   readonly safetyMs: number;
-  /** See `WorldReleases`: servers of several releases side by side. */
+  /** Whether servers are upgraded and downgraded during the run. See `WorldReleases`. */
   readonly upgrades: boolean;
-  /** The release with which all servers start then: an index of `RELEASES`. */
+  /** The release on which a run with upgrades starts, as an index into `RELEASES`. */
   readonly upgradesFrom: number;
   readonly releaseEvery: number;
   readonly upgradeDelayMs: number;
-  /** Whether the cluster rises to levels. */
+  /** Whether the cluster may raise its feature level. */
   readonly levels: boolean;
   /** Whether the first leader loses power when its first write is on no other disk yet. */
   readonly firstLeaderFails: boolean;
-  /** Whether one of three servers begins an epoch twice in the end: see `beginEpochTwice`. */
+  /** Whether the run ends with the final scenario `reuseEpoch`. */
   readonly reusesEpoch: boolean;
-  /** The last act otherwise: see `copyWrongState` and `restoreTwice`. */
+  /** The final scenario if `reusesEpoch` does not apply: `copyWrongState` or `restoreTwice`. */
   readonly finalScenario: 'copiedState' | 'restoredTwice' | undefined;
   /** How all data directories are replaced by older copies in the end, if at all. */
   readonly rollback: RollbackSettings | undefined;
@@ -167,7 +171,7 @@ const SIZES = [1, 2, 3, 3, 3, 3, 3, 4, 5, 5, 7];
 /** Draws the settings of a seed. */
 export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}): WorldSettings {
   const random = new Random(seed, 21);
-  // Drawn apart: all else stays what it was for a seed.
+  // Settings that were added later have their own random stream, so old seeds do not change.
   const later = new Random(seed, 22);
   const servers = random.pick(SIZES);
   const electionTimeoutMs = random.pick([200, 300, 500]);
@@ -274,7 +278,7 @@ function drawRollback(seed: number): RollbackSettings | undefined {
   };
 }
 
-/** What takes no time away from servers that come and go. */
+/** Settings for runs with mixed releases: a light workload leaves the CPU time to the upgrades. */
 function drawMixed(seed: number, servers: number | undefined): Partial<WorldSettings> {
   const random = new Random(seed, 25);
   return {
@@ -332,7 +336,7 @@ export const WORLD_WEIGHTS_MAX: WorldFaultWeights = {
   expire: 2,
 };
 
-/** Half of the runs are all about one to three kinds. */
+/** Draws the fault weights. Half of the runs concentrate on one to three kinds of faults. */
 function drawFaults(random: Random): WorldFaultWeights {
   const kinds = random.shuffled(Object.keys(WORLD_WEIGHTS_MAX) as (keyof WorldFaultWeights)[]);
   const chosen = new Set(kinds.slice(0, random.chance(0.5) ? random.between(1, 3) : random.between(4, kinds.length)));

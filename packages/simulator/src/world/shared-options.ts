@@ -2,7 +2,7 @@ import type { ServerId } from '@zkl/consensus';
 
 export const PORT = 7_001;
 
-/** Where a server is found. */
+/** The IP address of a simulated server. */
 export function hostOf(id: ServerId): string {
   return `10.0.0.${id}`;
 }
@@ -12,15 +12,15 @@ export function addressOf(machine: number): string {
   return `${hostOf(machine)}:${PORT}`;
 }
 
-/** What is wrong with how a server is started. */
+/** A mistake in the options or the data with which a server is started. */
 export interface Misconfiguration {
   readonly what: string;
-  /** How many members its list has; 0 for no list. */
+  /** The size of the server's member list; 0 for no list. */
   readonly members?: number;
   readonly valueBytesMax?: number;
-  /** It is corrected with an empty folder. */
+  /** Whether correcting the mistake requires an empty data directory. */
   readonly isEmptied?: boolean;
-  /** It serves nevertheless, other data than the cluster: nothing tells it that it is not alone. */
+  /** Whether the server cannot detect the mistake, and serves its own data as a single server. */
   readonly servesOthers?: boolean;
 }
 
@@ -29,7 +29,7 @@ interface SharedOptions {
   readonly limits?: { readonly valueBytesMax: number };
 }
 
-/** The options that must be the same on all servers, but for a slip. */
+/** The options that must be the same on all servers, unless an operator error changes them. */
 export function sharedOptions(servers: number, operatorError: Misconfiguration | undefined): SharedOptions {
   const ids = Array.from({ length: operatorError?.members ?? servers }, (_, index) => index + 1);
   const members = Object.fromEntries(ids.map((id) => [id, addressOf(id)]));

@@ -19,19 +19,19 @@ import { ServerConnection, type CallServer } from './server-connection.js';
 import type { VirtualProcess } from './virtual-process.js';
 import type { Party, Wire, WorldNetwork } from './network.js';
 
-/** As the SDK's own channel has it. */
+/** The same connect timeout as in the SDK's real channel. */
 const CONNECT_TIMEOUT_MS = 5_000;
 
-/** What a channel needs of the world. */
+/** The parts of the simulation that a client's channel uses. */
 export interface ChannelContext {
   readonly process: VirtualProcess;
   readonly network: WorldNetwork;
   readonly party: Party;
-  /** What is written on a stream and has not been taken, in bytes, before the writer is asked to wait. */
+  /** The number of unread bytes on a stream at which its writer must wait. */
   readonly bufferedBytesMax: number;
-  /** Who listens there. */
+  /** Returns the server that listens at a party, if any. */
   readonly serverAt: (party: Party) => CallServer | undefined;
-  /** Every message, as it is looked at: it may be changed, which is what planted bugs do. */
+  /** Called for every message. Planted bugs use these hooks to change messages. */
   readonly onMessage: (server: Party, message: ServerMessage) => ServerMessage;
   readonly onSend: (server: Party, message: ClientMessage) => ClientMessage;
 }
@@ -40,16 +40,19 @@ type UnaryCall = (
   result: Exclude<UnaryResult<never>, { kind: 'answer' }> | { kind: 'answer'; bytes: Uint8Array },
 ) => void;
 
-/** A connection as the client sees it: nothing is sent before the server's first message has come. */
+/** A client's connection. Requests are held back until the server's first message arrives. */
 interface Connection {
   readonly wire: Wire;
-  /** The server's end, once it has accepted. */
+  /** The server's end, once it has accepted the connection. */
   there: ServerConnection | undefined;
   isReady: boolean;
   early: ClientMessage[];
 }
 
-/** A channel of the SDK over the virtual network: whole messages, in order, on a connection that breaks as one of HTTP/2 does. */
+/**
+ * An SDK channel over the simulated network. It delivers whole messages in order, and fails like an
+ * HTTP/2 connection.
+ */
 export class SimulatedChannel implements Channel {
   readonly #context: ChannelContext;
   readonly #server: Party;
@@ -108,7 +111,7 @@ export class SimulatedChannel implements Channel {
     this.#post(connection, { kind: 'ping' });
     const { process } = this.#context;
     process.afterMs(timeoutMs, () =>
-      // If this process stood still, the answer may wait.
+      // If this process was paused, the pong may already be waiting, so handle input first.
       process.nextTurn(() => {
         if (this.#isProbed && this.#connection === connection) this.#drop('The server does not answer pings');
       }),
@@ -136,7 +139,7 @@ export class SimulatedChannel implements Channel {
     connection.wire.send(this.#context.party, () => connection.there?.onMessage(sent));
   }
 
-  /** True when the request may have reached the server. */
+  /** Cancels a call or a stream. Returns true if the request may have reached the server. */
   #cancel(id: number): boolean {
     const connection = this.#connection;
     if (connection === undefined) return false;
@@ -208,7 +211,7 @@ export class SimulatedChannel implements Channel {
     }
   }
 
-  /** The connection is gone, and all that was under way on it. */
+  /** Closes the connection, and fails all calls and streams on it. */
   #drop(reason: string): void {
     const connection = this.#connection;
     if (connection === undefined) return;
@@ -231,7 +234,7 @@ export class SimulatedChannel implements Channel {
   }
 }
 
-/** What a stream does to its channel. */
+/** The operations that a stream performs on its channel. */
 interface StreamHooks {
   readonly send: (bytes: Uint8Array) => void;
   readonly defer: (callback: () => void) => void;

@@ -3,10 +3,10 @@ import type { VirtualProcess } from './virtual-process.js';
 import type { WorldBounds } from './bounds.js';
 import type { Party, Wire, WireEnd, WorldNetwork } from './network.js';
 
-/** What a writer may have on its way before it is asked to wait, and what the reading end's system takes for it. */
+/** The sizes of a socket's send buffer and receive buffer. */
 type SocketBounds = Pick<WorldBounds, 'socketBytesMax' | 'receivedBytesMax'>;
 
-/** Where a socket says it is. */
+/** The local and remote addresses that a socket reports. */
 export interface SocketAddresses {
   readonly localAddress: string;
   readonly localPort: number;
@@ -15,8 +15,9 @@ export interface SocketAddresses {
 }
 
 /**
- * A TCP socket in virtual time: what links between servers use of a net.Socket. Not a stream of Node.js: those use ticks of the real event loop, which
- * would run in whichever process comes next.
+ * A TCP socket in virtual time, with the part of `net.Socket` that peer connections use. It is not
+ * a Node.js stream, because those schedule callbacks on the real event loop, which would run as
+ * part of the wrong simulated process.
  */
 export class SimulatedSocket extends EventEmitter implements WireEnd {
   readonly process: VirtualProcess;
@@ -28,7 +29,7 @@ export class SimulatedSocket extends EventEmitter implements WireEnd {
   destroyed = false;
   closed = false;
   writableLength = 0;
-  /** When the other end wrote the newest bytes that were emitted, on the world's clock. */
+  /** When the other end wrote the newest bytes that were emitted, in virtual time. */
   inputSentAt = 0;
   readonly #party: Party;
   readonly #wire: Wire;
@@ -36,7 +37,7 @@ export class SimulatedSocket extends EventEmitter implements WireEnd {
   readonly #bounds: SocketBounds;
   #other: SimulatedSocket | undefined;
   #isFlowing: boolean | undefined;
-  /** `isTold`: the writer knows that it has arrived. */
+  /** The receive buffer. `isAcknowledged` is true if the sender knows that the bytes arrived. */
   #received: { readonly bytes: Buffer; readonly sentAt: number; readonly isAcknowledged: boolean }[] = [];
   #receivedBytes = 0;
   #hasEnded = false;
@@ -75,7 +76,7 @@ export class SimulatedSocket extends EventEmitter implements WireEnd {
     return this.#isEnding;
   }
 
-  /** Both ends know each other. */
+  /** Links this socket to the other end, which completes a pending connect. */
   join(other: SimulatedSocket): void {
     this.#other = other;
     if (!this.connecting || this.destroyed) return;
@@ -87,7 +88,7 @@ export class SimulatedSocket extends EventEmitter implements WireEnd {
     if (this.#isEnding) this.#sendEnd();
   }
 
-  /** The connection could not be made. */
+  /** Fails the connection attempt with this error code. */
   fail(code: string): void {
     this.destroy(Object.assign(new Error(code), { code }));
   }
@@ -152,7 +153,7 @@ export class SimulatedSocket extends EventEmitter implements WireEnd {
   }
 
   cork(): void {
-    // Every write is conveyed by itself, and what is written at once may arrive at once.
+    // Corking is not simulated: every write is sent separately.
   }
 
   uncork(): void {
@@ -189,7 +190,7 @@ export class SimulatedSocket extends EventEmitter implements WireEnd {
     this.process.soon(() => this.emit('finish'));
   }
 
-  /** Whole, or cut at any byte. */
+  /** Returns the bytes in one piece, or split at random positions. */
   #pieces(bytes: Buffer): readonly Buffer[] {
     const { random } = this.process.machine;
     if (bytes.byteLength < 2 || !random.chance(this.#network.settings.splitRate)) return [bytes];
@@ -224,11 +225,11 @@ export class SimulatedSocket extends EventEmitter implements WireEnd {
     }
     if (!this.#hasEnded || this.#received.length > 0 || this.#isFlowing !== true || this.destroyed) return;
     this.emit('end');
-    // Half a connection is of no use.
+    // Half-open connections are not supported.
     this.destroy();
   }
 
-  /** The writer's system learns that there is room again. */
+  /** Acknowledges received bytes, which frees space in the sender's buffer. */
   #acknowledge(bytes: number): void {
     this.#wire.send(this.#party, () => this.#other!.#onTaken(bytes));
   }

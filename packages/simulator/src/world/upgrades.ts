@@ -18,14 +18,14 @@ const TRIES_ANYWAY = 0.1;
 const DELAY_WORTH_WAITING_MS = 5_000;
 
 /**
- * Upgrades, and returns to the release before: an operator installs another release on one server after the
- * other, in any order. It runs from the next start on, which he brings about himself, or a fault does. Two
- * releases at most are side by side, and from when a data folder is prepared for a level there is no way
- * back to a release without that level.
+ * Simulates upgrades and downgrades. An operator installs another release on one server after the
+ * other, in any order. It runs from the next restart, whether the operator or a fault causes that.
+ * At most two releases run side by side. Once a data directory is prepared for a feature level,
+ * releases without that level can no longer open it.
  */
 export class WorldReleases {
   readonly #context: WorldReleasesContext;
-  /** Its own: worlds without upgrades stay what they are. */
+  /** A separate random stream, so that seeds without upgrades are not affected. */
   readonly #random: Random;
   /** The earliest release that can open all data directories. */
   #earliest = FIRST_RELEASE;
@@ -37,7 +37,7 @@ export class WorldReleases {
     this.#random = new Random(context.settings.seed, 26);
   }
 
-  /** Whether a data folder is prepared for a level. */
+  /** Whether any data directory is prepared for a feature level. */
   get isPrepared(): boolean {
     return this.#earliest > FIRST_RELEASE;
   }
@@ -47,8 +47,8 @@ export class WorldReleases {
   }
 
   /**
-   * From now on servers keep their release, but for those that the others cannot talk to. Or somebody
-   * finishes the upgrade: then the cluster must rise by itself.
+   * Stops changing releases, and upgrades the servers that the others would refuse. In some runs it
+   * finishes the upgrade instead, and the cluster must then raise its feature level by itself.
    */
   end(): void {
     this.#isOver = true;
@@ -56,7 +56,7 @@ export class WorldReleases {
     this.#upgradeStragglers();
   }
 
-  /** The level that the cluster must reach when nothing strikes it any more. */
+  /** The feature level that the cluster must reach after the faults have ended. */
   get levelToReach(): number {
     const { levels, upgrades, upgradeDelayMs, zookeeper } = this.#context.settings;
     if (!levels || upgradeDelayMs >= DELAY_WORTH_WAITING_MS) return 0;
@@ -73,7 +73,7 @@ export class WorldReleases {
     const { machine, settings, servers, faults } = this.#context;
     machine.after(1 + this.#random.below(2 * settings.releaseEvery), () => {
       if (this.#isOver) return;
-      // What a slip leads to is judged without anything else that happens.
+      // Install nothing during an operator error, so that its effects are checked in isolation.
       if (!faults.isHeld) this.#install(this.#random.pick(servers));
       this.#nextLater();
     });
@@ -93,7 +93,7 @@ export class WorldReleases {
     machine.after(1 + this.#random.below(settings.faultLasts), () => server.start());
   }
 
-  /** Prepared servers refuse earlier releases, so the operator continues the upgrade. */
+  /** Upgrades servers whose release is refused by peers that are prepared for a feature level. */
   #upgradeStragglers(): void {
     const earliest = this.#isFinishing ? PRESENT_RELEASE : this.#earliest;
     for (const server of this.#context.servers) {

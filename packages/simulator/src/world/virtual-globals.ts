@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import os from 'node:os';
 import type { Machine, VirtualProcess } from './virtual-process.js';
 
-/** Stands for what `setTimeout` and its like give out. */
+/** Replaces the handle that `setTimeout`, `setInterval` and `setImmediate` return. */
 class VirtualTimer {
   isActive = true;
 
@@ -22,8 +22,9 @@ class VirtualTimer {
 type Callback = (...values: unknown[]) => void;
 
 /**
- * Puts virtual time and seeded chance in the place of the globals that servers and clients use, until the returned function is called. A timer belongs to the
- * process that runs when it is set. All of it happens between two turns of the real event loop, so nobody else meets these globals.
+ * Replaces the global timers, clocks and random sources with virtual time and seeded randomness,
+ * until the returned function is called. A timer belongs to the simulated process that sets it. A
+ * run fits between two iterations of the real event loop, so no other code sees these globals.
  */
 export function installGlobals(machine: Machine): () => void {
   const running = (): VirtualProcess => {
@@ -43,7 +44,7 @@ export function installGlobals(machine: Machine): () => void {
   const interval = (callback: Callback, ms = 0, ...values: unknown[]): VirtualTimer => {
     const timer = new VirtualTimer();
     const owner = running();
-    // As Node.js: what falls into a pause comes once, after it.
+    // As in Node.js, all intervals that elapse during a pause cause one callback after it.
     const next = (): void =>
       owner.afterMs(ms, () => {
         if (!timer.isActive) return;
@@ -87,7 +88,10 @@ export function installGlobals(machine: Machine): () => void {
   };
 }
 
-/** Random bytes from the seed; and a digest that is made at once: elsewhere it comes from another thread, whenever that is ready. */
+/**
+ * A deterministic `crypto`: its random bytes come from the seed, and it computes digests
+ * synchronously, because the real one finishes on another thread at an unpredictable time.
+ */
 function seededCrypto(below: (bound: number) => number) {
   return {
     getRandomValues: <T extends Uint8Array>(bytes: T): T => {

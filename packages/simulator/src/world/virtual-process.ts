@@ -2,11 +2,14 @@ import type { EventQueue } from '../shared/event-queue.js';
 import type { Random } from '../shared/random.js';
 import { UNITS_PER_MS } from '../shared/event-queue.js';
 
-/** Who runs at the moment: the code between two events belongs to one process, and so do the timers that it sets. */
+/**
+ * Tracks which simulated process is running. The code of each event belongs to one process, and so
+ * do the timers that it sets.
+ */
 export class Machine {
   readonly queue: EventQueue;
   readonly random: Random;
-  /** Undefined between events, and in those of the world itself. */
+  /** The current process. Undefined between events, and in the simulator's own events. */
   running: VirtualProcess | undefined;
 
   constructor(queue: EventQueue, random: Random) {
@@ -14,7 +17,7 @@ export class Machine {
     this.random = random;
   }
 
-  /** An event of the world itself: nobody's process runs in it. */
+  /** Schedules an event of the simulator itself, which belongs to no simulated process. */
   after(units: number, callback: () => void): void {
     this.queue.after(units, () => {
       this.running = undefined;
@@ -23,35 +26,35 @@ export class Machine {
   }
 }
 
-/** What comes to a process: by its own clock, from outside, or from itself in a later turn. */
+/** The source of a callback: a timer, external input, or the process's next loop iteration. */
 type Kind = 'timer' | 'input' | 'turn';
 
 const WALL_START_MS = 1_700_000_000_000;
-/** No monotonic clock begins at zero. */
+/** A real monotonic clock does not start at zero, so the simulated one does not either. */
 const MONOTONIC_START_MS = 10_000;
 
-/** One process of the operating system, in virtual time: it has clocks of its own, can stand still, and dies. What it asked for dies with it. */
+/**
+ * An operating system process in virtual time. It has its own clocks, and can be paused or killed.
+ * Its pending callbacks are dropped when it dies.
+ */
 export class VirtualProcess {
   readonly name: string;
   readonly machine: Machine;
-  /** 1 for a clock that is right. */
+  /** The speed of the process's clock; 1 for no drift. */
   readonly clockRate: number;
   /** How far the wall clock is off. */
   wallOffsetMs = 0;
-  /** How late timers and turns may come, in units. */
+  /** The longest delay of timers and event loop iterations, in units. */
   lateMax: number;
   #isAlive = true;
   #isPaused = false;
   #held: { readonly kind: Kind; readonly callback: () => void }[] = [];
   #lastTurn = 0;
-  /** In which its machine slept, in units; and since when it does. */
+  /** The total time for which the machine was suspended, in units. */
   #slept = 0;
   #asleepSince: number | undefined;
   readonly #untilAwake: (() => void)[] = [];
-  /**
-   * Whether the time since the start of its machine counts the time in which that slept, as it
-   * should.
-   */
+  /** Whether the uptime includes the time in suspend. Only a planted bug makes this false. */
   countsSleep = true;
 
   constructor(name: string, machine: Machine, clockRate: number, lateMax: number) {
@@ -69,12 +72,12 @@ export class VirtualProcess {
     return this.#isPaused;
   }
 
-  /** Stands still while its machine sleeps. */
+  /** The monotonic clock, which stops while the machine is suspended. */
   monotonicMs(): number {
     return this.#msAt((this.#asleepSince ?? this.machine.queue.now) - this.#slept);
   }
 
-  /** Goes on while its machine sleeps. */
+  /** The uptime, which keeps running while the machine is suspended. */
   sinceBootMs(): number {
     return this.countsSleep ? this.#msAt(this.machine.queue.now) : this.monotonicMs();
   }
@@ -87,13 +90,13 @@ export class VirtualProcess {
     return MONOTONIC_START_MS + (units / UNITS_PER_MS) * this.clockRate;
   }
 
-  /** Never comes before its time, on the clock of the process. */
+  /** Sets a timer. It may fire late, but never early by the process's clock. */
   afterMs(ms: number, callback: () => void): void {
     const units = Math.max(1, Math.ceil((Math.max(1, ms) * UNITS_PER_MS) / this.clockRate));
     this.#afterAwake(units + this.machine.random.below(this.lateMax), () => this.deliver('timer', callback));
   }
 
-  /** Timers do not count the time in which the machine slept. */
+  /** Calls back after a delay that excludes the time in which the machine is suspended. */
   #afterAwake(units: number, callback: () => void): void {
     const { queue } = this.machine;
     const before = this.#slept;
@@ -106,19 +109,19 @@ export class VirtualProcess {
     });
   }
 
-  /** In the order in which they were asked for. */
+  /** Calls back in a later event loop iteration. Callbacks keep their order. */
   nextTurn(callback: () => void): void {
     const { queue, random } = this.machine;
     this.#lastTurn = Math.max(this.#lastTurn, queue.now + random.below(this.lateMax));
     queue.after(this.#lastTurn - queue.now, () => this.deliver('turn', callback));
   }
 
-  /** From outside, in an event of its own: at once. */
+  /** Calls back as external input, in a separate event at the current virtual time. */
   soon(callback: () => void): void {
     this.machine.queue.after(0, () => this.deliver('input', callback));
   }
 
-  /** Lets it happen to the process, in the present event: later, if it stands still; never, once it is dead. */
+  /** Runs a callback in this process: now, after a pause has ended, or never if it is dead. */
   deliver(kind: Kind, callback: () => void): void {
     if (!this.#isAlive) return;
     if (this.#isPaused || this.#held.length > 0) this.#held.push({ kind, callback });
@@ -129,13 +132,16 @@ export class VirtualProcess {
     this.#isPaused = true;
   }
 
-  /** Its machine sleeps until the process is resumed. */
+  /** Suspends the machine until the process is resumed. */
   sleep(): void {
     this.pause();
     this.#asleepSince = this.machine.queue.now;
   }
 
-  /** Timers that are due come first, as in an event loop, and turns last; but what came from outside may be looked at before them. */
+  /**
+   * Resumes a paused process. As in an event loop, due timers usually run first, then input, then
+   * immediates. Sometimes input runs before the timers.
+   */
   resume(): void {
     if (!this.#isPaused) return;
     this.#isPaused = false;
@@ -155,7 +161,9 @@ export class VirtualProcess {
     for (const resume of this.#untilAwake.splice(0)) resume();
   }
 
-  /** What was held comes one by one, each in an event of its own; what comes meanwhile stands behind it. */
+  /**
+   * Runs the callbacks that were held during a pause, one per event. New ones queue behind them.
+   */
   #catchUp(): void {
     if (this.#held.length === 0) return;
     this.machine.queue.after(0, () => {

@@ -2,27 +2,27 @@ import { isZklError } from '@zkl/client-sdk';
 import type { CallRecord, Effect, Seen } from '../records.js';
 import type { WorldClient } from '../client.js';
 
-/** What a call came to, when it went well. */
+/** The result of a successful client call. */
 export interface CallResult {
   readonly zxid: bigint;
   readonly seen?: readonly Seen[];
   readonly effects?: readonly Effect[];
-  /** For the history: what the answer said, in the fields of a `HistoryRecord`. */
+  /** The response, as the fields of a `HistoryRecord`, for the history checker. */
   readonly answer?: object;
 }
 
-/** What a call is. */
+/** A client call that an actor is about to make. */
 export interface Plan {
   readonly what: string;
   readonly stream: string;
   readonly consistency: CallRecord['consistency'];
   readonly values?: readonly string[];
-  /** For the history: what was asked, in the fields of a `HistoryRecord`. */
+  /** The request, as the fields of a `HistoryRecord`, for the history checker. */
   readonly request: object;
   readonly run: () => Promise<CallResult>;
 }
 
-/** Codes that may come of a call that was rightly made. */
+/** The error codes that a valid call may get while faults are injected. */
 const EXPECTED = new Set([
   'NO_NODE',
   'NODE_EXISTS',
@@ -47,16 +47,16 @@ const EXPECTED = new Set([
   'CLIENT_CLOSED',
 ]);
 
-/** A client that reaches only the server whose data are of another cluster. */
+/** Whether `OTHER_HISTORY` is expected, because an operator error gave a server foreign data. */
 function reachesOtherCluster(client: WorldClient, code: string): boolean {
   const { operatorErrors } = client.context.settings;
   return code === 'OTHER_HISTORY' && (operatorErrors.includes('otherDirectory') || operatorErrors.includes('alone'));
 }
 
-/** Refusals of writes that the cluster has ordered. */
+/** The errors of writes that were committed to the log, and then rejected when applied. */
 const ORDERED = new Set(['NO_NODE', 'NODE_EXISTS', 'BAD_VERSION', 'NOT_EMPTY']);
 
-/** Makes a call, and notes what came of it. Resolves with whether it went well. */
+/** Makes a client call and records its outcome for the checkers. Resolves to true on success. */
 export async function makeCall(client: WorldClient, plan: Plan): Promise<boolean> {
   const start = client.now;
   const { what, stream, consistency, values = [], request, run } = plan;

@@ -4,10 +4,10 @@ import type { CallRecord, Effect, Seen } from '../records.js';
 import type { WorldClient } from '../client.js';
 import { makeCall, type Plan, type CallResult } from './call.js';
 
-/** Calls that one actor makes at most, so that a run stays short. */
+/** The most calls that one actor makes, so that a run stays short. */
 const CALLS_MAX = 60;
 
-/** Makes calls of all kinds, one after the other. */
+/** Simulates a client that makes random calls of all kinds, one at a time. */
 export async function callsActor(client: WorldClient, calls: Calls, stream: string): Promise<void> {
   const { settings } = client.context;
   for (let made = 0; made < CALLS_MAX && !client.stopping.signal.aborted; made++) {
@@ -16,7 +16,7 @@ export async function callsActor(client: WorldClient, calls: Calls, stream: stri
   }
 }
 
-/** Makes the folders that calls need, however long it takes. */
+/** Creates the parent znodes that the workload needs, and retries until that succeeds. */
 export async function prepare(client: WorldClient): Promise<void> {
   for (const path of [QUEUE, '/e']) {
     for (;;) {
@@ -31,7 +31,7 @@ export async function prepare(client: WorldClient): Promise<void> {
   }
 }
 
-/** A call as chance will have it. */
+/** Draws a random read or write. */
 export function drawCall(client: WorldClient, calls: Calls, stream: string): Plan {
   const { random } = client;
   const draw = random.below(20);
@@ -55,7 +55,7 @@ interface Arguments {
   readonly path: string;
 }
 
-/** The parent of what is created one after the other. */
+/** The parent of the sequential znodes. */
 const QUEUE = '/q';
 
 function createPlan({ client, calls, stream, path }: Arguments): Plan {
@@ -104,7 +104,7 @@ function deletePlan({ client, calls, stream, path }: Arguments): Plan {
   };
 }
 
-/** One more child of the queue. */
+/** Plans the creation of a sequential znode. */
 export function sequentialPlan({ client, calls, stream }: Arguments): Plan {
   const value = client.newValue();
   return {
@@ -120,7 +120,7 @@ export function sequentialPlan({ client, calls, stream }: Arguments): Plan {
   };
 }
 
-/** Sets or makes two znodes at once, or one on a condition. */
+/** Plans a transaction on two znodes, with or without a condition. */
 function transactionPlan({ client, calls, stream, path }: Arguments): Plan {
   const [first, second] = [client.newValue(), client.newValue()];
   const other = `/k${client.random.between(1, client.context.settings.keys)}b`;
@@ -147,12 +147,12 @@ function transactionPlan({ client, calls, stream, path }: Arguments): Plan {
   return { what, request, stream, consistency: 'write', values: [first, second], run };
 }
 
-/** What a stat tells of the writes that made the node what it is. */
+/** The version and the zxids of a stat, as a history record stores them. */
 function statFields({ version, czxid, mzxid }: Stat): { version: number; czxid: number; mzxid: number } {
   return { version, czxid: Number(czxid), mzxid: Number(mzxid) };
 }
 
-/** The transaction, as a history has it. */
+/** Describes the workload's transaction as the request of a history record. */
 function requestOf(path: string, other: string, first: string, second: string, isChoice: boolean): object {
   const set = { kind: 'set', path, value: first };
   const create = { kind: 'create', path: other, value: second };
@@ -192,7 +192,7 @@ function drawConsistency(client: WorldClient): Pick<CallRecord, 'consistency'> {
   return { consistency: client.random.pick(['linearizable', 'linearizable', 'local'] as const) };
 }
 
-/** How a read is asked for: a planted bug asks for less than it says. */
+/** The options of a read. The planted bug `reads-are-local` makes every read a local one. */
 function optionsOf(client: WorldClient, consistency: CallRecord['consistency']): ReadCallOptions {
   const isWeak = client.context.settings.plantedBugs.has('reads-are-local');
   return consistency === 'local' || isWeak ? { consistency: 'local' } : {};

@@ -2,7 +2,7 @@ import { isZklError } from '@zkl/client-sdk';
 import { textOf } from '../../shared/committed-log.js';
 import type { WorldClient } from '../client.js';
 
-/** Keeps a mirror of everything, and shows it after each of its steps. */
+/** Mirrors a subtree, and passes the mirror's content to the checkers after each change. */
 export async function mirrorActor(client: WorldClient): Promise<void> {
   const path = client.random.pick(['/', '/q', '/e']);
   try {

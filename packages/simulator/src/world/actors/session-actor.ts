@@ -13,7 +13,7 @@ const LOCK = '/locks/a';
 const SESSIONS_MAX = 6;
 const CALLS_MAX = 30;
 
-/** Opens sessions, one after the other, and does with each what sessions are for. */
+/** Opens one session after another, and uses each for ephemeral znodes, watches and locks. */
 export async function sessionActor(client: WorldClient): Promise<void> {
   const { settings } = client.context;
   for (let opened = 0; opened < SESSIONS_MAX && !client.stopping.signal.aborted; opened++) {
@@ -39,7 +39,7 @@ async function open(client: WorldClient): Promise<Session | undefined> {
   }
 }
 
-/** Until it is over, or the program ends. */
+/** Runs the session's workload until it is finished, the session ends, or the client stops. */
 async function useSession(client: WorldClient, session: Session): Promise<void> {
   const { settings } = client.context;
   const stream = `session ${session.id.toString(16)}`;
@@ -81,7 +81,7 @@ function ephemeralPlan(client: WorldClient, session: Session, stream: string, mi
   };
 }
 
-/** Deletes an own ephemeral, or looks whether it is there. */
+/** Plans to delete or read one of the session's ephemeral znodes. */
 function releasePlan(client: WorldClient, session: Session, stream: string, mine: string[]): Plan {
   if (client.random.chance(0.5)) {
     const path = mine.shift()!;
@@ -102,11 +102,11 @@ function releasePlan(client: WorldClient, session: Session, stream: string, mine
   return { what: `get ${path}`, request: { kind: 'get', path }, stream, consistency: 'linearizable', run };
 }
 
-/** Contends for the lock, holds it for a while, and gives it back. */
+/** Repeatedly acquires the lock, holds it for a while, and releases it. */
 async function lockActor(client: WorldClient, session: Session): Promise<void> {
   const options = { signal: client.stopping.signal };
   const lock = new Lock(session, LOCK);
-  // Both exclude each other.
+  // A write lock and a plain lock on the same path exclude each other.
   const writing = new ReadWriteLock(session, LOCK);
   await holdRepeatedly(client, session, LOCK, async () => {
     if (client.random.chance(0.25)) await removeLock(client);
@@ -115,8 +115,8 @@ async function lockActor(client: WorldClient, session: Session): Promise<void> {
 }
 
 /**
- * As an operator does with a lock that seems stuck: whoever holds it hears of that, and gives back
- * what is not there any more.
+ * Deletes the lock's znodes, as an operator does with a lock that seems stuck. The holder is
+ * notified, and then releases a queue entry that no longer exists.
  */
 async function removeLock(client: WorldClient): Promise<void> {
   try {
@@ -128,7 +128,7 @@ async function removeLock(client: WorldClient): Promise<void> {
   }
 }
 
-/** As if a release deleted whatever has the name of the place. */
+/** Planted bug: a release deletes whichever znode has the name of the holder's queue entry. */
 async function releaseByName(session: Session, path: string, token: bigint): Promise<() => Promise<unknown>> {
   const { children } = await session.listChildren(path, { withStat: true });
   const entry = children.find(({ stat }) => stat?.czxid === token);
@@ -149,7 +149,7 @@ async function holdRepeatedly(
   const { settings } = client.context;
   const { stopping, process } = client;
   const { plantedBugs } = settings;
-  // As if the holder were not told that its session is over.
+  // Planted bug: the lock holder is not notified that its session has ended.
   const outlives = plantedBugs.has('lock-outlives-its-session');
   for (let held = 0; held < 10 && !session.signal.aborted && !stopping.signal.aborted; held++) {
     try {
@@ -174,7 +174,8 @@ async function holdRepeatedly(
       await release();
       client.log(`has released ${path}`);
     } catch (error) {
-      // The program ends, or the session did. One that an operator ended may find its place gone before it hears of that.
+      // Errors are expected once the client stops or its session ends. If an operator expired the
+      // session, the client may find its queue entry deleted before it learns of the expiry.
       if (stopping.signal.aborted || session.signal.aborted || client.context.forced.has(Number(session.id))) return;
       if (!isZklError(error)) throw error;
     }

@@ -8,7 +8,7 @@ import { ttlActor } from './ttl-actor.js';
 import { watchActor } from './watch-actor.js';
 import { callsActor, prepare, sequentialPlan } from './calls-actor.js';
 
-/** What the program of a client does, all at the same time. */
+/** Starts the concurrent actors that make up a simulated client's workload. */
 export function startActors(client: WorldClient): void {
   const { settings } = client.context;
   client.act('begin', async () => {
@@ -23,7 +23,7 @@ export function startActors(client: WorldClient): void {
     if (settings.mirrors) client.act('mirror', () => mirrorActor(client));
     for (let n = 1; n <= (settings.partitions?.workers ?? 0); n++)
       client.act(`worker ${n}`, () => partitionsActor(client, settings.partitions!));
-    // They go on for as long as the client lives: in the end they must have caught up.
+    // Watches run for as long as the client lives, and must have caught up when the run ends.
     for (let n = 1; n <= settings.watches; n++) {
       const [calls, stream] = client.random.chance(0.3) ? [client.listener, 'listener'] : [client.client, 'client'];
       client.background(`watch ${n}`, () => watchActor(client, calls, stream));
@@ -31,7 +31,7 @@ export function startActors(client: WorldClient): void {
   });
 }
 
-/** What every client does when all faults have ended: it must be served. */
+/** Checks liveness: after all faults have ended, every client must be able to write. */
 export function lastCalls(client: WorldClient): void {
   stopWorkers(client);
   client.act('the last calls', async () => {

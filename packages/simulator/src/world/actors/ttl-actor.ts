@@ -4,12 +4,12 @@ import type { WorldClient } from '../client.js';
 
 const PARENT = '/ttl';
 const ROUNDS_MAX = 12;
-/** How much too early a clock that runs too fast may find a time to be over, beside its rate. */
+/** How much too early a TTL may expire, in addition to the effect of clock drift. */
 const GRAIN_MS = 5;
 
 /**
- * Makes znodes with a time to live, and looks whether they live it, whatever happens to the wall
- * clocks of the servers meanwhile.
+ * Creates znodes with a TTL, and checks that none expires early, even if the servers' wall clocks
+ * jump.
  */
 export async function ttlActor(client: WorldClient): Promise<void> {
   const { random, stopping } = client;
@@ -37,7 +37,7 @@ async function watchOne(client: WorldClient, path: string, ttlMs: number): Promi
   }
 }
 
-/** Undefined when the cluster did not answer as it should have: that is for other actors. */
+/** Runs a call, and returns undefined on an SDK error. Other actors check those errors. */
 async function attempt<T>(client: WorldClient, work: () => Promise<T>): Promise<T | undefined> {
   try {
     return await work();

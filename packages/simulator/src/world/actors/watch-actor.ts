@@ -9,10 +9,13 @@ import {
 import type { WorldClient } from '../client.js';
 import type { WatchRecord } from '../records.js';
 
-/** More than all that a run ever writes. */
+/** A watch buffer of this size never fills, because no run writes that much. */
 const WATCH_BYTES_ENOUGH = 1 << 20;
 
-/** Watches something, again and again: from now on, or from where it was; until the program is gone. */
+/**
+ * Opens one watch after another, each from the present or from where the last one stopped. The last
+ * watch stays open until the client's process ends.
+ */
 export async function watchActor(client: WorldClient, calls: Calls, stream: string): Promise<void> {
   const { random } = client;
   const path = random.pick(['/', '/', '/k1', '/q', '/e', '/k1b']);
@@ -33,10 +36,11 @@ export async function watchActor(client: WorldClient, calls: Calls, stream: stri
       bufferMax: random.pick([2, 10_000, 10_000]),
     };
     const spec = { client, path, scope, types, withSnapshot };
-    // What does not fit into its buffer a client hears of later, whatever else it sees.
+    // A watch whose buffer is full delivers its events late, possibly after responses that reflect
+    // them. It is therefore exempt from the check that events come first.
     const waits = client.context.settings.bounds.client.watchBytesMax < WATCH_BYTES_ENOUGH;
     const record = newRecord(spec, waits || options.bufferMax === 2 ? `${stream}, slow` : stream);
-    // Another one that wants the same: the two become one on the stream.
+    // A second watch with the same options, which the SDK merges with the first on the stream.
     const listening = new AbortController();
     const beside = newRecord(spec, waits ? `${stream}, slow` : stream);
     const listener = { ...options, bufferMax: 10_000, signal: listening.signal };
@@ -66,12 +70,12 @@ function newRecord(
   return record;
 }
 
-/** Whether this is a way for a watch to end. */
+/** Whether the error is a legitimate reason for a watch to end. */
 function endsWatches(client: WorldClient, { name }: WatchRecord, error: unknown): boolean {
   if (!isZklError(error)) return false;
   if (hasEndedSession(error)) return true;
   client.log(`${name} ends: ${error.message}`);
-  // Nobody watched in time: it is begun anew.
+  // After a retryable error, such as a timeout, the actor opens a new watch.
   return error.retryable;
 }
 
@@ -79,7 +83,7 @@ function hasEndedSession(error: unknown): boolean {
   return isZklError(error) && ['SESSION_EXPIRED', 'SESSION_MOVED', 'CLIENT_CLOSED'].includes(error.code);
 }
 
-/** Has a listener called with every event, until the signal. */
+/** Consumes a watch with `forEach` until the signal is aborted. */
 async function listen(
   client: WorldClient,
   calls: Calls,
@@ -90,11 +94,11 @@ async function listen(
   try {
     const watch = await begin(client, calls, record, options);
     await watch.forEach((event) => {
-      // Whoever ends a watch does not look at what it still tells.
+      // Events that arrive after the watch was cancelled are ignored.
       if (record.isOver || options.signal.aborted) return;
       if (event.type === 'reset') return onStep(client, record, { kind: 'reset', zxid: event.zxid, reset: event });
       events.push(event);
-      // Not before all of its write was handed out.
+      // Wait for all events of the write before they are reported as one batch.
       if (watch.zxid !== event.zxid) return;
       onStep(client, record, { kind: 'events', zxid: event.zxid, events });
       events = [];
@@ -107,7 +111,7 @@ async function listen(
   }
 }
 
-/** Tells of every step. Resolves with where it was when it was ended. */
+/** Consumes a watch with `steps`, and reports each step. Resolves to the zxid that it reached. */
 async function follow(
   client: WorldClient,
   calls: Calls,
@@ -127,7 +131,7 @@ async function follow(
   return watch.zxid;
 }
 
-/** A watch that stands, unless it begins with a snapshot. */
+/** Opens a watch, and waits until it is established, unless it starts with a snapshot. */
 async function begin(client: WorldClient, calls: Calls, record: WatchRecord, options: WatchOptions): Promise<Watch> {
   const { context } = client;
   const watch = calls.watch(record.path, options);

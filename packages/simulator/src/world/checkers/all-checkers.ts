@@ -20,7 +20,7 @@ import { zookeeperSessions } from './zookeeper-sessions.js';
 import { zookeeperWatches } from './zookeeper-watches.js';
 import { zookeeperWrites } from './zookeeper-writes.js';
 
-/** Every property that a world must have. */
+/** The checkers of every property that a world-level run must satisfy. */
 export const ALL_WORLD_CHECKERS: readonly WorldCheckerFactory[] = [
   equalReplicas,
   durableOnQuorum,

@@ -1,7 +1,10 @@
 import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
 import type { CallRecord, Seen } from '../records.js';
 
-/** What a client was told is what the one history says at that zxid: what its write did, and what its read saw. */
+/**
+ * Every response matches the committed log at its zxid: both the effects that a write reports and
+ * the state that a read returns.
+ */
 export function answersAreHistory(world: WorldView): WorldChecker {
   const { committed } = world;
   const fail = ({ client, what, zxid = 0 }: CallRecord, why: string): void =>

@@ -1,6 +1,8 @@
 import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
 
-/** When a session expires its client knows already, or will when it looks: it gave it up first, by its own clock. */
+/**
+ * A client considers its session expired, by its own clock, before the cluster expires the session.
+ */
 export function clientKnowsFirst(world: WorldView): WorldChecker {
   return {
     onSessionEnded: ({ id }) => {

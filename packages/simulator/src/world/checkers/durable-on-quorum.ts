@@ -7,7 +7,7 @@ import { describeList, isMajority } from '../members/member-lists.js';
 export function durableOnQuorum(world: WorldView): WorldChecker {
   const { lists, servers } = world;
   if (lists === undefined) return {};
-  /** Who has stored each block. A disk that is lost afterwards still counts for that block. */
+  /** The servers that have stored each block. A disk that is lost later still counts here. */
   const holders = new Map<number, (ServerId | undefined)[]>();
   return {
     onWritten: ({ storedId }, { blocks }) => {

@@ -1,6 +1,6 @@
 import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
 
-/** An ephemeral is made by an open session, and goes with it, in the same zxid: none outlives it, and none goes of itself. */
+/** An ephemeral znode is created only by an open session, and none outlives its session. */
 export function ephemeralsLiveWithSessions(world: WorldView): WorldChecker {
   const { committed } = world;
   const owners = new Map<string, number>();

@@ -4,8 +4,8 @@ import type { WorldChecker, WorldView } from '../checker.js';
 import type { WorldServer } from '../server.js';
 
 /**
- * Every server's state, after each block and after each snapshot that it took over, is that of the one history. One whose state has parted
- * is left out until it is the same again.
+ * After each block and each restored snapshot, a server's state has the same digest as the
+ * committed log. A server that was made to diverge is exempt until it has been repaired.
  */
 export function equalReplicas(world: WorldView): WorldChecker {
   const compare = (server: WorldServer, state: ZnodeStateMachine): void => {

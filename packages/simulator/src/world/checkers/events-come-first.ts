@@ -1,7 +1,10 @@
 import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
 import type { WatchRecord } from '../records.js';
 
-/** On one stream nobody sees new data before its event: when a call is answered at a zxid, every change up to it has been told by the watches beside it. */
+/**
+ * On one stream, a client never sees new data before the watch event for it. When a response has
+ * some zxid, the stream's watches have delivered every change up to that zxid.
+ */
 export function eventsComeFirst(world: WorldView): WorldChecker {
   const byStream = new Map<string, WatchRecord[]>();
   return {
@@ -15,7 +18,7 @@ export function eventsComeFirst(world: WorldView): WorldChecker {
       const { zxid = 0, client, what } = call;
       const active = (byStream.get(`${client.name} ${call.stream}`) ?? []).filter(({ isOver }) => !isOver);
       if (active.length === 0) return;
-      // Whoever consumes a watch does so in a callback of the same event.
+      // Check a moment later, because consumers get their events in pending promise callbacks.
       world.soon(() => {
         for (const watch of active) {
           if (watch.isOver || watch.deliveredZxid === undefined) continue;

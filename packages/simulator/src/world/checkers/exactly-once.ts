@@ -3,7 +3,10 @@ import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
 import { PARTITIONS_PATH } from '../partition-settings.js';
 import type { CallRecord } from '../records.js';
 
-/** A call's write is in the history once, where its answer says; at most once when no answer came; never when it was rejected. */
+/**
+ * A successful write is in the committed log exactly once, at the zxid of its response. A write
+ * without a response is there at most once, and a rejected one never.
+ */
 export function exactlyOnce(world: WorldView): WorldChecker {
   const calls: CallRecord[] = [];
   const fail = ({ client, what, outcome }: CallRecord, why: string): void =>
@@ -35,7 +38,7 @@ export function exactlyOnce(world: WorldView): WorldChecker {
         if (elsewhere !== undefined)
           fail(call, `it is at ${showZxid(elsewhere.zxid)}, not ${showZxid(call.zxid ?? 0)}`);
       }
-      // Values of calls whose client died before the answer: at most once too.
+      // A write whose client died before the response must not be applied twice either.
       for (const [value, changes] of writes) {
         if (changes.length > 1) world.violate('exactly-once', `${value} was written ${changes.length} times`);
       }

@@ -1,16 +1,20 @@
 import { checkHistory } from '../../history/check-history.js';
 import type { WorldChecker, WorldView } from '../checker.js';
 
-/** What the search for an order may cost: the other checkers know the one history, and need no search. */
+/** A low limit for the linearizability search, because other checkers use the committed log. */
 const SEARCH_WORK_MAX = 200_000;
 
 /**
- * What clients knew of their sessions is not in these histories, and so the ends of ephemerals are not explained by them: `client-knows-first` and
- * `watches-are-slices` hold both against the one history, as `answers-are-history` holds the order of the zxids.
+ * Properties that the history checker cannot judge here. These histories lack the clients' session
+ * events, so they do not explain why ephemeral znodes disappear. `client-knows-first` and
+ * `watches-are-slices` check both properties against the committed log instead.
  */
 const KNOWN_BETTER: ReadonlySet<string> = new Set(['session', 'watch-slice']);
 
-/** What all clients saw fits into one order: judged without a look at what the world knows, but for the ends of sessions. */
+/**
+ * The history of all clients is linearizable. This check uses only what the clients saw, and the
+ * zxids at which sessions ended.
+ */
 export function historyHolds(world: WorldView): WorldChecker {
   return {
     onHealed: () => {

@@ -1,6 +1,6 @@
 import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
 
-/** A mirror is the whole state of its subtree at its zxid, after each of its steps. */
+/** After each change, a mirror equals the committed state of its subtree at the mirror's zxid. */
 export function mirrorIsState(world: WorldView): WorldChecker {
   return {
     onMirror: (client, path, zxid, znodes) => {

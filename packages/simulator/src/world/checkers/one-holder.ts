@@ -2,20 +2,23 @@ import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
 import type { HoldRecord } from '../records.js';
 
 /**
- * Whether an operator has removed the place of a holder, with its folder: that is told to the
- * holder afterwards only. A release takes the place alone.
+ * Whether an operator deleted the holder's queue entry together with the lock's znode. The holder
+ * learns of that only afterwards. A normal release deletes only the queue entry.
  */
 function isRemoved({ committed }: WorldView, { path, token }: HoldRecord): boolean {
   const end = committed.changes.find(({ type, czxid, owner }) => type === 'deleted' && czxid === token && owner > 0);
   return end !== undefined && committed.changesAt(end.zxid).some((change) => change.path === path);
 }
 
-/** A lock has at most one holder whose signal has not fired, or would when it looks; and each holder's token is above all before it. */
+/**
+ * A lock has at most one holder that considers it held, and each holder's fencing token is higher
+ * than all earlier ones.
+ */
 export function oneHolder(world: WorldView): WorldChecker {
   const holds = new Map<string, HoldRecord[]>();
   return {
     onHeld: (hold) => {
-      // It was taken, and over before its taker could look or be told: no hold at all.
+      // Ignore a lock that was lost before its holder could use it.
       if (hold.isOver() || world.forced.has(hold.sessionId) || isRemoved(world, hold)) return;
       const before = holds.get(hold.path) ?? [];
       for (const other of before) {

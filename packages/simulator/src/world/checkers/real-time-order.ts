@@ -2,11 +2,12 @@ import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
 import type { CallRecord } from '../records.js';
 
 /**
- * Linearizability, across all keys: the order of the history respects real time. A write, and what a linearizable read saw, is not before anything that was
- * answered before the call was made. (That answers agree with the history is another checker's.)
+ * Linearizability across all keys: the zxid of a write or a linearizable read is not lower than
+ * that of any call that completed before it began. `answersAreHistory` checks the contents of the
+ * responses.
  */
 export function realTimeOrder(world: WorldView): WorldChecker {
-  /** For times in order: the highest zxid that was answered by then. */
+  /** The highest zxid that any response has carried so far, sorted by time. */
   const ends: { readonly time: number; readonly zxid: number; readonly call: CallRecord }[] = [];
 
   const before = (time: number): { readonly zxid: number; readonly call: CallRecord } | undefined => {
@@ -37,7 +38,7 @@ export function realTimeOrder(world: WorldView): WorldChecker {
         );
       }
       const last = ends.at(-1);
-      // A local read tells of what is committed, and so of what is to be seen from then on.
+      // Local reads count too: they return committed state, which later calls must see.
       if (last === undefined || zxid > last.zxid) ends.push({ time: end, zxid, call });
     },
   };

@@ -1,6 +1,6 @@
 import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
 
-/** When all has settled: a session whose client is gone is gone, one whose client takes it for open is open. */
+/** Once the cluster has converged, a session is open exactly if its client considers it open. */
 export function sessionsEndInTime(world: WorldView): WorldChecker {
   const { committed } = world;
   return {
@@ -8,7 +8,7 @@ export function sessionsEndInTime(world: WorldView): WorldChecker {
       for (const session of committed.sessions.values()) {
         const own = world.sessions.get(session.id);
         const isOpen = session.endedAt === undefined;
-        // Nobody knows of it: the answer to its opening was lost, or its client died.
+        // No client has the session: it was given up, or the response that opened it was lost.
         if (own === undefined || own.isOver()) {
           if (isOpen)
             world.violate('sessions-end-in-time', `session ${showZxid(session.id)} lives on without its client`);

@@ -4,8 +4,9 @@ import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
 import type { WatchRecord } from '../records.js';
 
 /**
- * What a watch tells is a slice of the history: every change of its scope once, in order, none missing, with what was before it, and all that one write did at
- * once; a reset is the whole state at its zxid.
+ * A watch delivers a contiguous slice of the committed log: every change in its scope, once, in
+ * order and with the right previous value. The changes of one write arrive together. A reset
+ * contains the whole state of the scope at its zxid.
  */
 export function watchesAreSlices(world: WorldView): WorldChecker {
   const { committed } = world;

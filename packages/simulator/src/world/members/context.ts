@@ -6,7 +6,7 @@ import type { WorldSettings } from '../settings.js';
 import type { MemberLists } from './member-lists.js';
 import type { WorldMemberSettings } from './settings.js';
 
-/** What the parts of a world that change the members share. */
+/** The state shared by the components that simulate membership changes. */
 export interface MemberContext {
   readonly settings: WorldSettings;
   readonly members: WorldMemberSettings;

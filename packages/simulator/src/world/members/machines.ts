@@ -51,7 +51,9 @@ export class Machines {
     for (const server of this.#context.servers) server.placement = { ...server.placement!, isExisting: true };
   }
 
-  /** The time of a paused leader's trial does not run out. */
+  /**
+   * Counts down the time in which a leader may still append a voter set, unless a server is paused.
+   */
   passTime(units: number): void {
     if (!this.present.some(({ isPaused }) => isPaused)) this.#trialUnits -= units;
   }
@@ -130,7 +132,7 @@ export class Machines {
     return { initialId: undefined, isObserver: false, isExisting: true, join: this.#addressesFor(server) };
   }
 
-  /** Most of these addresses have no server, or a removed one. */
+  /** Addresses for the option `join`. Most of them have no server, or a removed one. */
   #addressesFor(server: WorldServer): string[] {
     const { servers, random } = this.#context;
     return random.shuffled(servers.filter((other) => other !== server)).map(({ id }) => addressOf(id));

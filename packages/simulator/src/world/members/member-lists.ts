@@ -58,7 +58,9 @@ export class MemberLists {
     return list.members.find(({ id, address }) => id === server.storedId && address === addressOf(server.id));
   }
 
-  /** Whether the other servers that count are a majority of every voter set that may be needed. */
+  /**
+   * Whether the other servers with intact data are a majority of every voter set that may apply.
+   */
   hasQuorumWithout(victim: WorldServer): boolean {
     const others = this.#servers.filter((server) => server !== victim && !server.isAbsent && server.counts);
     return this.possible.every((list) => {

@@ -32,7 +32,7 @@ export class Operator {
     this.#pollLater();
   }
 
-  /** Makes no more decisions, but completes those that were made. */
+  /** Stops deciding on new membership changes, but completes those that were decided. */
   end(): void {
     this.#isEnding = true;
   }
@@ -187,7 +187,7 @@ export class Operator {
     const isDue = (): boolean => this.#isEnding || random.chance(POLL_UNITS / members.cleanUpAfter);
     const surplus = lists.committed.members.filter((member) => !this.#isWanted(member));
     const isRunning = ({ id }: Member): boolean => machines.present.some(({ storedId }) => storedId === id);
-    // In the end, the cluster must replace lost voters by itself before they are removed.
+    // At the end of a run, the cluster must replace lost voters before the operator removes them.
     const waits = this.#isEnding && this.#isPromotionDue;
     if (surplus.length > 0 && mayChange() && !waits && (surplus.some(isRunning) || isDue()))
       this.#requests.remove(surplus.map(({ id }) => id));
@@ -206,7 +206,7 @@ export class Operator {
     );
   }
 
-  /** Restarts a wanted server that cannot become a member as it runs. */
+  /** Restarts a server that should be a member, but cannot become one without a restart. */
   #bringBack(server: WorldServer): void {
     const { settings, lists, isScaled } = this.#context;
     // An initial member connects only to the ids that its options expect at the initial addresses.

@@ -2,10 +2,10 @@ import { UNITS_PER_MS, UNITS_PER_TICK } from '../../shared/event-queue.js';
 import { Random } from '../../shared/random.js';
 import type { WorldBounds } from '../bounds.js';
 
-/** What the operator can do. `scale` resizes a StatefulSet, and is never mixed with most others. */
+/** The simulated operator's actions. `scale` resizes a StatefulSet, and excludes most others. */
 export type MemberAction = 'join' | 'remove' | 'leave' | 'transfer' | 'move' | 'loseMachine' | 'loseDisk' | 'scale';
 
-/** The settings of a world in which the members change. */
+/** The settings of a run in which the members change. */
 export interface WorldMemberSettings {
   /** The number of machines on which servers may join, in addition to the initial members. */
   readonly spareMachines: number;
@@ -24,7 +24,7 @@ export interface WorldMemberSettings {
   readonly isRestored: boolean;
 }
 
-/** The settings of a world that are drawn differently if its members change. */
+/** The settings of a run that are drawn differently if its members change. */
 interface ChangedSettings {
   readonly servers: number;
   readonly members: WorldMemberSettings;

@@ -104,7 +104,7 @@ export class ZooKeeperClient implements ClientProcess {
 
   async #useSession(session: ZooKeeperSession): Promise<void> {
     const { random, settings } = this;
-    // It has seen no zxid yet, so the next server may not even know the session.
+    // The client has seen no zxid yet, so the next server may not even know the session.
     if ((await session.connected()) && random.chance(settings.moveRate)) session.move();
     for (const path of [ROOT, GROUP, LOCK]) {
       if (this.context.committed.at(path, Infinity) === undefined)
@@ -136,7 +136,7 @@ export class ZooKeeperClient implements ClientProcess {
       return session.move();
     }
     if (random.chance(0.7)) await last;
-    // Only an idle client pings.
+    // Sometimes pause for long, because only an idle client sends pings.
     await this.sleep(random.below(random.chance(0.05) ? settings.sessionTimeoutMs : 2 * settings.thinkMs));
   }
 

@@ -54,7 +54,7 @@ export class ZooKeeperConnection {
     });
   }
 
-  /** When the server wrote the newest bytes that have arrived, on the world's clock. */
+  /** When the server wrote the newest bytes that have arrived, in virtual time. */
   get inputSentAt(): number {
     return this.#socket.inputSentAt;
   }

@@ -5,7 +5,7 @@ import type { NetworkNode } from '../server-network.js';
 import type { ZooKeeperChecker } from './records.js';
 import type { ZooKeeperSettings } from './settings.js';
 
-/** What ZooKeeper clients need of the world, and report to it. */
+/** The parts of the simulation that ZooKeeper clients use, and the events that they report. */
 export interface ZooKeeperContext extends WorldClientContext {
   /** The number of machines, whether or not a server runs on them. */
   readonly machines: number;
@@ -18,7 +18,7 @@ export interface ClientProcess extends RecordedClient {
   readonly settings: ZooKeeperSettings;
   readonly node: NetworkNode;
   readonly random: Random;
-  /** The user name of its digest. All processes of a slot have the same. */
+  /** The user name for digest authentication. All processes of a client slot have the same. */
   readonly user: string;
   /** True once the faults have ended. */
   readonly isStopping: boolean;

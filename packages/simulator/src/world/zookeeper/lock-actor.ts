@@ -78,7 +78,7 @@ async function acquire(
     const { value: names } = await session.send(getChildren(LOCK));
     const queue = names?.toSorted((a, b) => Number(a.slice(-SEQUENCE_DIGITS)) - Number(b.slice(-SEQUENCE_DIGITS)));
     const position = queue?.indexOf(name);
-    // The session is being ended, and has lost its ephemeral znodes first.
+    // The queue entry is gone, because the session is ending and has lost its ephemeral znodes.
     if (position === -1) return undefined;
     let isTriggered = false;
     const onTriggered = (): void => {

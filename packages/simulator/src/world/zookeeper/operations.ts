@@ -17,7 +17,7 @@ const [NATIVE_KEY, NATIVE_PARENT] = ['/k1', '/e'];
 /** Followed by a user name, a znode whose ACL admits only that user. */
 const PRIVATE = `${ROOT}/private-`;
 const CREATOR_ONLY: Acl = [{ scheme: 'auth', id: '', permissions: PERMISSION_ALL }];
-/** Admits the same clients, because none has this address. */
+/** An ACL that admits the same clients as `CREATOR_ONLY`, because none has this address. */
 const CREATOR_AND_NETWORK: Acl = [...CREATOR_ONLY, { scheme: 'ip', id: '192.0.2.0/24', permissions: PERMISSION_READ }];
 
 const { ok, noNode, noAuth, nodeExists, badVersion, invalidAcl } = ERROR;

@@ -5,15 +5,15 @@ import type { WatchKind } from './watch-set.js';
 /** A request, and what the checkers must know about it. */
 export interface Operation<T = unknown> {
   readonly kind: 'read' | 'write' | 'sync' | 'setWatches' | 'auth' | 'ping' | 'close';
-  /** Describes it in traces and violations. */
+  /** Describes the request in traces and violations. */
   readonly what: string;
   readonly request: RawRequest<T>;
   readonly path?: string;
-  /** The error numbers that it may get, including 0. A server that is at a limit may fail any. */
+  /** The error numbers that the request may get, including 0. A server at a limit may fail any. */
   readonly errors: readonly number[];
-  /** The watch that it sets on `path`, unless it fails. */
+  /** The watch that the request sets on `path`, unless it fails. */
   readonly watch?: WatchKind | undefined;
-  /** What it changes if it succeeds. Each value is unique in the run. */
+  /** What the request changes if it succeeds. Each value is unique in the run. */
   readonly effects?: readonly Effect[];
   /** What a successful response shows of the state. */
   seen?(value: T): readonly Seen[];
@@ -31,7 +31,7 @@ export interface ZooKeeperSessionRecord extends SessionRecord {
 export interface ConnectionRecord {
   readonly name: string;
   readonly session: ZooKeeperSessionRecord;
-  /** The last zxid in its connect request. */
+  /** The last zxid in the client's connect request. */
   readonly lastSeen: number;
   /** The requests without a response, oldest first. */
   readonly pending: readonly RequestRecord[];
@@ -40,10 +40,10 @@ export interface ConnectionRecord {
 /** A request that was sent. */
 export interface RequestRecord {
   readonly connection: ConnectionRecord;
-  /** Counts the requests of the session. */
+  /** The request's sequence number in its session. */
   readonly number: number;
   readonly operation: Operation;
-  /** The last committed zxid when it was sent. */
+  /** The last committed zxid when the request was sent. */
   readonly committedBefore: number;
 }
 

@@ -42,7 +42,7 @@ const LOST: Response<never> = { error: CONNECTION_LOSS, zxid: 0, value: undefine
 export class ZooKeeperSession {
   /** Undefined until the first connect response. */
   record: ZooKeeperSessionRecord | undefined;
-  /** True once it has expired, or the client has closed or abandoned it. */
+  /** True once the session has expired, or the client has closed or abandoned it. */
   isEnded = false;
   readonly #client: ClientProcess;
   readonly #servers: readonly number[];
@@ -54,7 +54,7 @@ export class ZooKeeperSession {
   #established: ConnectionRecord | undefined;
   readonly #waiters: (() => void)[] = [];
   #lastZxid: Zxid = ZXID_ZERO;
-  /** When a server wrote the last frame that has arrived, on the world's clock. */
+  /** When a server wrote the last frame that has arrived, in virtual time. */
   #inputSentAt = 0;
   #attempts = 0;
   #requests = 0;

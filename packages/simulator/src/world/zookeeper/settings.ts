@@ -4,7 +4,7 @@ import { Random } from '../../shared/random.js';
 import { SECOND_RELEASE } from '../releases.js';
 import type { WorldBounds } from '../bounds.js';
 
-/** The settings of a world that has ZooKeeper clients. */
+/** The settings of a run that has ZooKeeper clients. */
 export interface ZooKeeperSettings {
   readonly clients: number;
   readonly sessionTimeoutMs: number;
@@ -23,7 +23,7 @@ export interface ZooKeeperSettings {
   readonly locks: boolean;
 }
 
-/** The settings of a world that are drawn differently if it has ZooKeeper clients. */
+/** The settings of a run that are drawn differently if it has ZooKeeper clients. */
 interface ChangedSettings {
   readonly zookeeper: ZooKeeperSettings | undefined;
   readonly servers: number;
@@ -102,11 +102,11 @@ export function drawZooKeeper<S extends ChangedSettings & { readonly seed: numbe
     watches: random.between(0, 1),
     elections: false,
     mirrors: false,
-    // A block with more changes than the history holds leaves a gap, as a snapshot does.
+    // A block with more changes than the change history holds leaves a gap, as a snapshot does.
     historyChanges: random.chance(0.2) ? random.pick([2, 5]) : drawn.historyChanges,
     safetyMs: random.pick([1_500, 2_000, 3_000]),
   };
-  // A last act takes long, and has only native clients.
+  // Most runs skip the final scenario, which takes long and has only native clients.
   return { ...drawn, ...changed, ...(random.chance(0.1) ? {} : NO_FINAL_SCENARIO) };
 }
 
