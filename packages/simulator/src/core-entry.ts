@@ -1,4 +1,4 @@
-/** The level of the core alone. It needs nothing of Node.js, so it runs in a browser too. */
+/** The entry point for the core level. It uses no Node.js API, so it also runs in a browser. */
 export type { Checker, CoreView } from './core/checker.js';
 export { ALL_CHECKERS } from './core/checkers/all-checkers.js';
 export { CoreCluster, type CheckerFactory } from './core/cluster.js';

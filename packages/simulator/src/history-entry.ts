@@ -1,4 +1,4 @@
-/** Histories alone: for who records and checks them without simulating anything. */
+/** The entry point for recording and checking histories without the simulator. */
 export { checkHistory, type CheckOptions, type HistoryReport } from './history/check-history.js';
 export { describeRecord } from './history/describe.js';
 export { parseHistory } from './history/json-lines.js';

@@ -14,14 +14,14 @@ const ROWS = [2845, 3911, 4643, 4685, 4394, 4925, 3104, 4712, 2355, 4882, 4846, 
   (number) => `ZOOKEEPER-${number}`,
 );
 
-describe('every mistake that was made before', () => {
-  it('has a row', () => {
+describe('the list of known ZooKeeper bugs', () => {
+  it('includes every bug that guided the design', () => {
     const first = KNOWN_MISTAKES.map(({ knownAs }) => knownAs[0]);
     expect(first).toEqual(expect.arrayContaining([...ROWS, 'TLA+ issue 1', 'TLA+ issue 2', 'fuzzy snapshots']));
   });
 
   it.each(KNOWN_MISTAKES)(
-    '$knownAs: has a story or a switch that show it, or a reason',
+    'covers $knownAs with a planted bug, or gives a reason why there is none',
     ({ knownAs, stories: names, switches, noSwitch }) => {
       expect(names.length + switches.length > 0 || noSwitch !== undefined).toBe(true);
       expect(switches.length > 0 || noSwitch !== undefined).toBe(true);

@@ -1,7 +1,7 @@
 /**
- * Runs simulations: `npm run vopr -- --seeds 1000`, `-- --seconds 60`,
- * `-- --level node --seed 42 --trace`, `-- --planted`. Exit code 1 when a property did not hold.
- * The name is that of TigerBeetle's simulator, which showed how far one can go with it.
+ * The simulator's command line: `npm run vopr -- --seeds 1000`, `-- --seconds 60`, `-- --level node
+ * --seed 42 --trace`, `-- --planted`. It exits with code 1 if a property is violated. The name
+ * comes from TigerBeetle's simulator.
  */
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { CORE_LEVEL } from '../core/level.js';
@@ -42,11 +42,11 @@ async function main(): Promise<void> {
     .option('--no-zookeeper', 'worlds: never add ZooKeeper clients')
     .option('--partitions', 'worlds: add workers that share partitions to every seed (by default, to a share of them)')
     .option('--no-partitions', 'worlds: never add workers that share partitions')
-    .option('--trace', 'tell the story of the seed', false)
-    .option('--minimise', 'find milder settings with which the seed still fails, and tell that story', false)
+    .option('--trace', 'print the trace of the seed', false)
+    .option('--minimise', 'find milder settings with which the seed still fails, and print that trace', false)
     .option('--history <file>', 'write what the clients of the seed (of nodes or a world) saw, as JSON lines')
-    .option('--bugs <names>', 'rules to switch off, joined by +')
-    .option('--planted', 'count how many seeds it takes to notice each planted bug', false)
+    .option('--bugs <names>', 'planted bugs to switch on, joined by +')
+    .option('--planted', 'count how many seeds it takes to detect each planted bug', false)
     .parse();
   const flags = program.opts<Flags>();
   const commands = {

@@ -1,7 +1,7 @@
 import { endOf, type Block, type Zxid } from '@zkl/consensus';
 import { keyOf } from '../shared/zxid-key.js';
 
-/** The one history, as it came to be known: every block that any server has applied, in order. What the checkers compare with. */
+/** The reference that checkers compare with: every block that any server has applied, in order. */
 export class CommittedLog {
   readonly blocks: Block[] = [];
   readonly #positions = new Map<number, number>();
@@ -19,12 +19,15 @@ export class CommittedLog {
     this.#positions.set(keyOf(endOf(block)), this.blocks.length);
   }
 
-  /** How many blocks the history has up to the one that ends at `zxid`; 0 for zero, undefined when none ends there. */
+  /**
+   * The number of committed blocks up to the one that ends at `zxid`. Undefined if no block ends
+   * there.
+   */
   positionOf(zxid: Zxid): number | undefined {
     return zxid.counter === 0 ? 0 : this.#positions.get(keyOf(zxid));
   }
 
-  /** True when this very block is part of the history. */
+  /** Whether this block object is in the committed log. */
   has(block: Block): boolean {
     const position = this.#positions.get(keyOf(endOf(block)));
     return position !== undefined && this.blocks[position - 1] === block;

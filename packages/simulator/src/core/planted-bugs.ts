@@ -24,7 +24,7 @@ function only(weights: Partial<FaultWeights>): FaultWeights {
   return { ...NO_FAULTS, ...weights };
 }
 
-/** Leaders that lose their disk, stand still and are cut off, one after the other. */
+/** Settings in which one leader after another loses its disk, pauses or is cut off. */
 const LOST_DISKS: Partial<Settings> = {
   servers: 3,
   faults: only({ wipe: 4, isolate: 2, pause: 2 }),
@@ -43,7 +43,7 @@ const LOST_DISKS: Partial<Settings> = {
   },
 };
 
-/** Attempts that end and begin anew while half of all messages come twice, or late. */
+/** Settings with frequent elections, in which half of all messages are duplicated or reordered. */
 const LATE_COPIES: Partial<Settings> = {
   servers: 3,
   faults: only({ isolate: 2, breakLink: 3, pause: 2, crash: 1 }),
@@ -61,7 +61,7 @@ const LATE_COPIES: Partial<Settings> = {
   },
 };
 
-/** Disks that lag behind, and servers that crash meanwhile, one of them mostly the leader. */
+/** Settings with slow disks and frequent crashes, often of the leader. */
 const SLOW_PROMISES: Partial<Settings> = {
   servers: 5,
   disk: { flushMin: 100, flushSpread: 300, stallRate: 0.1, stallFactor: 5 },
@@ -81,7 +81,10 @@ const SLOW_PROMISES: Partial<Settings> = {
   },
 };
 
-/** Connections that break, and servers that crash, where every second message comes once more, much later; and nothing is overtaken. */
+/**
+ * Settings with broken connections and crashes, in which half of all messages are duplicated much
+ * later, but none is reordered.
+ */
 const SECOND_COPIES: Partial<Settings> = {
   servers: 3,
   faults: only({ breakLink: 3, crash: 2 }),
@@ -100,7 +103,10 @@ const SECOND_COPIES: Partial<Settings> = {
   },
 };
 
-/** Servers that stand still with a snapshot half in place, while the leader's log goes on without them and the next snapshot is on its way. */
+/**
+ * Settings in which a server pauses while it installs a snapshot, and meanwhile falls so far behind
+ * that it needs the next one.
+ */
 const SNAPSHOTS_IN_A_ROW: Partial<Settings> = {
   servers: 3,
   turnDelayMax: 400,
@@ -137,7 +143,7 @@ const RANDOM_CHANGES = {
   isRestored: false,
 };
 
-/** A single server grows into a cluster, and disks are lost. */
+/** Settings in which a single server grows into a cluster, and disks are lost. */
 const GROWN_FROM_ONE: Partial<Settings> = {
   ...LOST_DISKS,
   servers: 1,
@@ -146,7 +152,7 @@ const GROWN_FROM_ONE: Partial<Settings> = {
   members: RANDOM_CHANGES,
 };
 
-/** Disks are lost before any member list is logged. */
+/** Settings in which disks are lost before any member list is logged. */
 const NO_MEMBER_LIST: Partial<Settings> = { ...LOST_DISKS, members: { ...RANDOM_CHANGES, changeEvery: 1_000_000 } };
 
 /**

@@ -27,7 +27,7 @@ export const CORE_RUNNER: SeedRunner<Settings, CoreCluster, CoreOutcome> = {
   }),
 };
 
-/** Runs one seed of the core to its end, or to the first property that does not hold. */
+/** Runs one seed at the core level, until it ends or a property is violated. */
 export function runSeed(seed: number, options?: RunOptions): RunResult {
   return runSeedAtOnce(CORE_RUNNER, seed, options);
 }

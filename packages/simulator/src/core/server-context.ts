@@ -5,10 +5,10 @@ import type { Settings } from './settings.js';
 import type { Trace } from '../shared/trace.js';
 import type { VirtualNetwork } from '../shared/virtual-network.js';
 
-/** What a server tells the world of. */
+/** The events that a server reports to the simulation. */
 interface ServerEvents<S> {
   onStart(server: S): void;
-  /** Before anything of it is carried out. */
+  /** Called with the core's output before any of it is sent or persisted. */
   onProposed(server: S, ready: Ready): void;
   onReady(server: S, ready: Ready): void;
   onTurn(server: S): void;
@@ -18,9 +18,9 @@ interface ServerEvents<S> {
   onRead(server: S, ticket: number, zxid: Zxid): void;
   onSendSnapshot(server: S, to: ServerId, attempt: number): void;
   onRetired(server: S): void;
-  /** Its disk is about to be lost, or part of it. */
+  /** The server's disk is about to be wiped or damaged. */
   onDamaged(server: S): void;
-  /** Its disk was replaced with an empty one. */
+  /** The server's disk was replaced with an empty one. */
   onWiped(server: S): void;
 }
 
@@ -33,7 +33,7 @@ export interface ServerConfig {
   isAbsent: boolean;
 }
 
-/** `S`: the server. */
+/** The parts of the simulation that a server uses. `S` is the type of the server. */
 export interface ServerContext<S> {
   readonly queue: EventQueue;
   readonly random: Random;

@@ -28,7 +28,10 @@ interface Transfer {
   steps: number;
 }
 
-/** Streams snapshots from leaders to learners, beside the messages, step by step: each step tells both sides that the other lives, and can fail. */
+/**
+ * Simulates snapshot transfers from leaders to learners, outside the normal message flow. A
+ * transfer has several steps. Each reports progress to both sides, and each can fail.
+ */
 export class SnapshotTransfers {
   readonly #context: TransferContext;
 
@@ -63,7 +66,7 @@ export class SnapshotTransfers {
       from.input({ kind: 'snapshotProgress', peer: to.id, attempt });
       transfer.steps--;
     }
-    // While a write is under way the store does not begin to install.
+    // The store does not install a snapshot while a write is in progress.
     if (transfer.steps > 0 || to.disk.busy || to.paused)
       return queue.after(this.#stepTime(), () => this.#step(transfer));
     to.install(attempt, transfer.state);
@@ -81,7 +84,7 @@ export class SnapshotTransfers {
     });
   }
 
-  /** One to three ticks. */
+  /** The duration of one step of a snapshot transfer: one to three ticks. */
   #stepTime(): number {
     return UNITS_PER_TICK + this.#context.random.below(2 * UNITS_PER_TICK);
   }

@@ -16,7 +16,10 @@ const PAYLOADS = [0, 16, 64, 256].map((size) => new Uint8Array(size));
 
 const WAITING_MAX = 150;
 
-/** Virtual clients: they write to whoever says that it leads, also if it does no longer, and read anywhere. */
+/**
+ * Simulated clients. They write to any server that claims to lead, even a deposed one, and read
+ * from any server.
+ */
 export class Workload {
   readonly #context: WorkloadContext;
   readonly #reads = new Map<number, PendingRead>();
@@ -41,7 +44,7 @@ export class Workload {
     this.#over = true;
   }
 
-  /** Whatever is committed anywhere, or was read, every later read must see. */
+  /** Records a zxid that was committed or read somewhere, which every later read must see. */
   raiseFloor(zxid: Zxid): void {
     if (compareZxid(zxid, this.#floor) > 0) this.#floor = maxZxid(this.#floor, zxid);
   }
@@ -52,7 +55,7 @@ export class Workload {
     for (const { ticket } of ready.refused) this.#reads.delete(ticket);
   }
 
-  /** The read that was asked for under this ticket, once. */
+  /** Removes and returns the pending read with this ticket. */
   takeRead(ticket: number): PendingRead | undefined {
     const read = this.#reads.get(ticket);
     this.#reads.delete(ticket);
@@ -83,7 +86,7 @@ export class Workload {
     if (!isOverloaded(server)) this.proposeAt(server);
   }
 
-  /** Half of them at one that leads, or believes so. */
+  /** Starts a read. Half of the reads go to a server that considers itself the leader. */
   #read(): void {
     const { random, servers } = this.#context;
     const leading = servers.filter((each) => each.core?.status.role === 'leading');

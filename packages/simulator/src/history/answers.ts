@@ -14,15 +14,15 @@ import {
 } from './record.js';
 import { byBytes, childPath, REGISTER, type ModelNode, type TreeModel } from './tree-model.js';
 
-/** What is expected of an answer beyond values and versions. */
+/** What to compare in a response besides values and versions. */
 export interface AnswerOptions {
-  /** Places are the cluster's word: a search without trust in them leaves them out. */
+  /** Whether to compare zxids. The linearizability search does not trust them, and omits them. */
   readonly withZxids: boolean;
 }
 
 /**
- * Does a call on a model, and holds its answer against what the model says. Undefined when they agree; else what the model has, in words; the model is
- * then in the state after the call all the same.
+ * Performs a call on the model, and compares the recorded response with the model's. Returns
+ * undefined if they match, and otherwise describes the model's. The call takes effect either way.
  */
 export function performAndCompare(model: TreeModel, call: Call, options: AnswerOptions): string | undefined {
   if (!isWrite(call)) return compareRead(model, call, options);
@@ -30,7 +30,10 @@ export function performAndCompare(model: TreeModel, call: Call, options: AnswerO
   return call.end === undefined ? undefined : compareWrite(call, outcome);
 }
 
-/** Does a call whose caller was not told, in the place where others saw it: so it must have had an effect, and the name that was seen. */
+/**
+ * Performs a write that got no response, but whose effect another client saw. It must therefore
+ * succeed, and create the name that was seen.
+ */
 export function performSeen(model: TreeModel, call: WriteCall): string | undefined {
   const outcome = perform(model, call, call.zxid);
   if (outcome.kind === 'failed') return `it is refused: ${outcome.code}`;
@@ -38,13 +41,13 @@ export function performSeen(model: TreeModel, call: WriteCall): string | undefin
   return call.kind === 'create' && outcome.kind === 'created' ? differ(call.name, outcome.name, 'name') : undefined;
 }
 
-/** Holds what a stat shows of a znode, or of the register, against the model. */
+/** Compares the stat that a client saw for a znode or the register with the model. */
 export function compareShown(model: TreeModel, path: string, seen: Seen): string | undefined {
   const node = model.get(path);
   return node === undefined ? 'no node' : compareNode(seen, undefined, node, { withZxids: true });
 }
 
-/** Holds the state of a scope, at one zxid, against the model, as far as these keys go. */
+/** Compares a watch's snapshot of its scope with the model, for the paths in `keys`. */
 export function compareSnapshot(
   model: TreeModel,
   keys: ReadonlySet<string>,
@@ -55,7 +58,7 @@ export function compareSnapshot(
   for (const key of keys) {
     if (!key.startsWith('/') || !isInScope(key)) continue;
     const [own, seen] = [model.get(key), reported.get(key)];
-    // What no call creates was there before.
+    // A znode that no call creates is assumed to have existed before the history.
     if (own === undefined && seen !== undefined && !model.isParent(key)) return `no node ${key}`;
     if (own !== undefined && seen === undefined) return `${key}: ${shown(own)}`;
     const problem = seen === undefined ? undefined : compareNode(seen, seen.value, own, { withZxids: true });
@@ -86,7 +89,7 @@ function compareWrite(call: WriteCall, outcome: Outcome): string | undefined {
   }
 }
 
-/** A transaction that failed at a step is told by its results, or by that step's code. */
+/** The error code of a write. A failed transaction may be recorded with its failing step's code. */
 function refusalOf(outcome: Outcome, call: WriteCall): string | undefined {
   if (outcome.kind === 'failed') return outcome.code;
   if (outcome.kind !== 'transaction' || call.refused === undefined) return undefined;
@@ -141,7 +144,7 @@ function compareCreated(
   return differ(reported.name, own.name, 'name') ?? differ(reported.existed ?? false, own.existed, 'having existed');
 }
 
-/** What was not told is not compared; what the model does not know neither. */
+/** Describes a mismatch. A field that the response or the model lacks is not compared. */
 function differ<T>(reported: T | undefined, own: T | undefined, what: string): string | undefined {
   if (reported === undefined || own === undefined || reported === own) return undefined;
   return `${what} ${JSON.stringify(own)}`;
@@ -177,7 +180,7 @@ function compareItem(model: TreeModel, item: ReadItem, options: AnswerOptions): 
       if ((item.version === undefined) !== (node === undefined)) return node === undefined ? 'no node' : shown(node);
       return compareNode(item, undefined, node, options);
     case 'count': {
-      // Of what no call creates nobody knows whether it was there.
+      // If no call creates the znode, the model cannot know whether it existed.
       if (item.count === undefined) return node === undefined ? undefined : shown(node);
       if (!model.isParent(item.path)) return 'no node';
       return differ(item.count, model.below(item.path).length, 'count');
@@ -201,7 +204,9 @@ function compareNode(
   return isOther === undefined ? undefined : shown(node);
 }
 
-/** A place that was shown is some write's, and that write is in the model with its place: one without is another. */
+/**
+ * Whether a stat shows a different zxid than the model. An unknown zxid in the model differs too.
+ */
 function isElsewhere(seen: number | undefined, own: number | undefined): boolean {
   return seen !== undefined && seen !== own;
 }

@@ -22,7 +22,7 @@ function verdictOf(history: readonly Call[], workMax?: number): string {
   return searchOrder(onlyComponent(history), workMax).kind;
 }
 
-describe('histories that are linearizable', () => {
+describe('the linearizability search accepts', () => {
   const cases: Record<string, Call[]> = {
     'no operations at all': [],
     'a read that overlaps a write, and sees the old value': [
@@ -73,7 +73,7 @@ describe('histories that are linearizable', () => {
   it.each(Object.entries(cases))('%s', (_, history) => expect(verdictOf(history)).toBe('linearizable'));
 });
 
-describe('histories that are not', () => {
+describe('the linearizability search rejects', () => {
   const cases: Record<string, Call[]> = {
     'a read of what was overwritten before it began': [
       { ...a, start: 0, end: 1, kind: 'create', value: 'x' },
@@ -121,8 +121,8 @@ describe('histories that are not', () => {
   it.each(Object.entries(cases))('%s', (_, history) => expect(verdictOf(history)).toBe('violation'));
 });
 
-describe('the search', () => {
-  it('agrees with trying every order, on small histories of every kind', () => {
+describe('the linearizability search', () => {
+  it('agrees with a brute-force search on small random histories', () => {
     const seen = { linearizable: 0, violation: 0, undecided: 0 };
     fc.assert(
       fc.property(fc.array(anyCall(), { minLength: 1, maxLength: 5 }), (history) => {
@@ -135,7 +135,7 @@ describe('the search', () => {
     expect(Math.min(seen.linearizable, seen.violation)).toBeGreaterThan(100);
   });
 
-  it('gives up within its bound', () => {
+  it('reports "undecided" when it reaches its work limit', () => {
     const many = Array.from({ length: 30 }, (_, i) => ({
       client: `c${i}`,
       path,
@@ -153,7 +153,7 @@ describe('the search', () => {
 describe('checkHistory', () => {
   const write = { ...a, kind: 'create', value: 'x' } as const;
 
-  it('judges keys by themselves, and leaves out reads that ask for less', () => {
+  it('checks independent keys separately, and exempts local reads from linearizability', () => {
     const report = checkHistory([
       { ...write, start: 0, end: 1, zxid: 1 },
       { ...write, path: '/other', start: 2, end: 3, zxid: 2 },
@@ -162,7 +162,7 @@ describe('checkHistory', () => {
     expect(report).toEqual({ faults: [], calls: 3, components: 2, searchUndecided: 0, replayUndecided: 0 });
   });
 
-  it('notices an order that contradicts the clock across keys', () => {
+  it('reports zxids that contradict real time across keys', () => {
     const { faults } = checkHistory([
       { ...write, start: 0, end: 1, zxid: 5 },
       { ...b, path: '/other', start: 2, end: 3, kind: 'get', consistency: 'linearizable', zxid: 4 },
@@ -170,7 +170,7 @@ describe('checkHistory', () => {
     expect(faults.map(({ property }) => property)).toEqual(['real-time']);
   });
 
-  it('lets calls that overlap have any order', () => {
+  it('accepts overlapping calls in any zxid order', () => {
     const { faults } = checkHistory([
       { ...write, start: 0, end: 3, zxid: 5 },
       { ...b, path: '/other', start: 2, end: 4, kind: 'get', consistency: 'linearizable', zxid: 4 },
@@ -178,7 +178,7 @@ describe('checkHistory', () => {
     expect(faults).toEqual([]);
   });
 
-  it('notices two writes in one place', () => {
+  it('reports two writes with the same zxid', () => {
     const { faults } = checkHistory([
       { ...write, start: 0, end: 3, zxid: 5 },
       { ...write, path: '/other', start: 0, end: 3, zxid: 5 },
@@ -186,7 +186,7 @@ describe('checkHistory', () => {
     expect(faults.map(({ property }) => property)).toEqual(['unique-zxid']);
   });
 
-  it('reads back what it wrote as JSON lines, and names the line that is none', () => {
+  it('parses the JSON lines that it formats, and names an invalid line', () => {
     const history: Call[] = [
       { ...write, start: 0, end: 1, zxid: 1 },
       { ...b, start: 4, kind: 'set', value: 'y', expected: 3 },
@@ -196,20 +196,22 @@ describe('checkHistory', () => {
   });
 });
 
-describe('writes that nobody was told of', () => {
+describe('checkHistory, with writes that got no response,', () => {
   const unseenDelete: Call = { ...b, start: 2, kind: 'delete', expected: -1 };
   const unseenCreate: Call = { ...b, start: 3, kind: 'create', value: 'unseen' };
   const create: Call = { ...a, start: 0, end: 1, kind: 'create', value: 'x', zxid: 1 };
   const set: Call = { ...a, start: 4, end: 5, kind: 'set', value: 'y', expected: 0, version: 1, zxid: 4 };
   const seen = { ...a, start: 6, end: 7, kind: 'get', consistency: 'local', value: 'y', version: 1, zxid: 4 } as const;
 
-  /** The faults of the order of the zxids, and what remains undecided. */
+  /**
+   * Returns the violated properties, and the number of components that the replay left undecided.
+   */
   const judge = (history: readonly Call[]): [string[], number] => {
     const { faults, replayUndecided } = checkHistory(history, { searchWorkMax: 0 });
     return [faults.map(({ property }) => property), replayUndecided];
   };
 
-  it('stand where a czxid shows one of them, though a set has covered it up (world, seed 110157)', () => {
+  it('places a create at the czxid that a read shows, though a set overwrote it (world seed 110157)', () => {
     const read = { ...seen, czxid: 3 };
     expect(judge([unseenDelete, unseenCreate, create, set, read])).toEqual([[], 0]);
     expect(judge([create, set, read])).toEqual([['zxid-order'], 0]);
@@ -217,20 +219,20 @@ describe('writes that nobody was told of', () => {
     expect(judge([unseenCreate, create, set, read])).toEqual([['zxid-order'], 0]);
   });
 
-  it('stand at no place that another write has', () => {
+  it('never places such a write at the zxid of another write', () => {
     expect(judge([unseenDelete, unseenCreate, create, set, { ...seen, czxid: 4 }])).toEqual([['zxid-order'], 0]);
     const elsewhere: Call = { client: 'c', path: '/other', start: 1, end: 4, kind: 'create', value: 'z', zxid: 3 };
     const read = { ...seen, czxid: 3 };
     expect(judge([unseenDelete, unseenCreate, create, set, elsewhere, read])).toEqual([['zxid-order'], 0]);
   });
 
-  it('stand at no place that was known to be passed when they began', () => {
+  it('never places such a write at a zxid that was already known when it began', () => {
     const read = { ...seen, czxid: 3, start: 8, end: 9 };
     const late = (call: Call): Call => ({ ...call, start: 6 });
     expect(judge([late(unseenDelete), late(unseenCreate), create, set, read])).toEqual([['zxid-order'], 0]);
   });
 
-  it('stand where a mzxid shows one of them', () => {
+  it('places a set at the mzxid that a read shows', () => {
     const unseenSet: Call = { ...b, start: 2, kind: 'set', value: null };
     const exists = (mzxid: number, version: number): Call => ({
       ...a,
@@ -241,7 +243,7 @@ describe('writes that nobody was told of', () => {
     expect(judge([create, unseenDelete, exists(3, 1)])).toEqual([['zxid-order'], 0]);
   });
 
-  it('stand before one that was seen, when its version counts them', () => {
+  it('places such a write before a visible one whose version includes it', () => {
     const write = (value: string): Call => ({ client: value, start: 0, kind: 'registerWrite', value });
     const read: Call = {
       client: 'r',
@@ -257,7 +259,7 @@ describe('writes that nobody was told of', () => {
     expect(judge([write('y'), read])).toEqual([['zxid-order'], 0]);
   });
 
-  it('have used a number, though the session of what they created is over', () => {
+  it('lets a sequential create use up a number although its session has ended', () => {
     const child = { client: 's', path: '/k/n-', kind: 'create', value: null, mode: 'ephemeralSequential' } as const;
     const number = (counter: number): string => `/k/n-000000000${counter}`;
     const history = (second: number): Call[] => [
@@ -269,7 +271,7 @@ describe('writes that nobody was told of', () => {
     ];
     expect(judge(history(1))).toEqual([[], 0]);
     expect(judge(history(2))).toEqual([[], 0]);
-    // Sequential creates that nobody saw leave much open.
+    // Sequential creates that nobody saw allow too many explanations, so this is undecided.
     expect(judge(history(3))).toEqual([[], 1]);
   });
 });
@@ -299,7 +301,7 @@ function anyCall(): fc.Arbitrary<Call> {
   }));
 }
 
-/** Every order of every choice of what took effect: the definition itself. */
+/** Checks linearizability by brute force: tries every order of every subset of the open calls. */
 function isLinearizableByTrial(history: readonly Call[]): boolean {
   const model = new TreeModel(new Set([path]));
   const goesOn = (left: readonly Call[]): boolean => {

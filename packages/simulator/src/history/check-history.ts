@@ -18,25 +18,29 @@ import { searchOrder } from './search.js';
 import { ancestorsOf, touchedBy } from './touched-keys.js';
 
 export interface CheckOptions {
-  /** What the search for an order may cost for each component, in characters of states: beyond it the component is `undecided`. Default 20,000,000: some seconds. */
+  /**
+   * The work limit of the linearizability search for each component, in characters of state
+   * fingerprints. Beyond it the component is `undecided`. Default 20,000,000, which takes seconds.
+   */
   readonly searchWorkMax?: number | undefined;
 }
 
 export interface HistoryReport {
   readonly faults: readonly HistoryFault[];
   readonly calls: number;
-  /** Groups of calls that have nothing to do with each other. */
+  /** The number of independent groups of calls. */
   readonly components: number;
-  /** Components for which the search without zxids was given up. */
+  /** The number of components for which the linearizability search gave up. */
   readonly searchUndecided: number;
-  /** Components for which the replay in the order of the zxids was given up. */
+  /** The number of components for which the replay in zxid order gave up. */
   readonly replayUndecided: number;
 }
 
 /**
- * Judges a history, in two ways that do not trust each other: a search for any order that explains the answers, with no regard to the places that the cluster gave; and those
- * places themselves, in whose order every answer must come out of a plain model. Beyond that: real time, exactly once, each client's order, watches, sessions,
- * locks and digests, each in a file of its own.
+ * Checks a history in two independent ways. A search looks for any order that explains the
+ * responses, and ignores their zxids. A replay performs the calls on a model in zxid order, and
+ * compares every response. Separate checkers cover real-time order, exactly-once writes, client
+ * order, watches, sessions, locks and digests.
  */
 export function checkHistory(history: readonly HistoryRecord[], options: CheckOptions = {}): HistoryReport {
   const calls = history.filter(isCall);
@@ -90,7 +94,10 @@ function snapshotsIn(history: readonly HistoryRecord[]): ScopeSnapshot[] {
   });
 }
 
-/** A path is wholly known when its component agrees, and no write of unknown outcome that nobody saw could have touched it. */
+/**
+ * Collects the changes that the replay found. A path's changes are fully known if its component
+ * passed, and no unobserved write of unknown outcome could have touched it.
+ */
 function knownChanges(
   components: readonly Component[],
   verdicts: readonly ReplayVerdict[],
@@ -101,7 +108,7 @@ function knownChanges(
     const verdict = verdicts[index]!;
     if (verdict.kind !== 'agrees') return [];
     const open = openKeys(component.calls, placement);
-    // Only what the history's calls may create is theirs alone; of the rest others may have been writers.
+    // Paths that the history's calls do not create may also have writers outside the history.
     for (const path of component.creatable) {
       if (!open.has(path) && !ancestorsOf(path).some((ancestor) => open.has(ancestor))) known.add(path);
     }
@@ -116,7 +123,7 @@ function openKeys(calls: readonly Call[], placement: Placement): Set<string> {
     const isOpen =
       isWrite(call) && isUnknown(call) && call.zxid === undefined && placement.sightingOf(call) === undefined;
     if (!isOpen) continue;
-    // The end of a session touches what it owns, wherever that is.
+    // Closing a session affects all of its ephemeral znodes.
     const touched =
       call.kind === 'sessionClose' ? calls.flatMap((other) => ownedBy(other, call.session)) : touchedBy(call).keys;
     for (const key of touched) open.add(key);

@@ -1,21 +1,22 @@
 import { isAnswered, isUnknown, isWrite, type Call, type HistoryRecord } from './record.js';
 import { ancestorsOf, sessionKey, touchedBy, type Touched } from './touched-keys.js';
 
-/** Calls that have nothing to do with any other calls of the history: they are judged by themselves. */
+/** A group of calls that is independent of all other calls, and can be checked separately. */
 export interface Component {
   readonly calls: readonly Call[];
-  /** Paths, `register`, `session:ID`. */
+  /** The keys that the calls touch: paths, `register` and `session:ID`. */
   readonly keys: ReadonlySet<string>;
-  /** Paths that these calls may create, or find missing: all others were there before. */
+  /** The paths that these calls may create, or find missing. All others existed before. */
   readonly creatable: ReadonlySet<string>;
 }
 
-/** What the cluster does by itself, as calls of nobody: it may end a session, and reap a container or a node whose time is over. */
+/** The client name for the cluster's own writes: expiring sessions, containers and TTL znodes. */
 const CLUSTER = 'cluster';
 
 /**
- * Divides a history's calls into components: those that share a key, directly or through others. A node belongs together with its parent only when that
- * matters: when the parent's children are looked at, counted or numbered, or when the parent itself may come and go.
+ * Divides a history's calls into components, which share no key. A znode is grouped with its parent
+ * only if that matters: if the parent's children are listed, counted or numbered, or the parent
+ * itself may be created or deleted.
  */
 export function divide(history: readonly HistoryRecord[], calls: readonly Call[]): Component[] {
   const all = [...calls, ...impliedCalls(history, calls)].filter(({ failed }) => failed === undefined);
@@ -50,7 +51,7 @@ interface TouchedCall {
 function relatingPaths(touches: readonly TouchedCall[]): Set<string> {
   const relating = new Set<string>();
   for (const { touched } of touches) for (const path of touched.relating) relating.add(path);
-  // A subtree that may go takes all that is below it.
+  // A parent that is created during the history affects all znodes below it.
   const creators = new Map<string, Call[]>();
   for (const { call, touched } of touches) {
     for (const path of touched.created) creators.set(path, [...(creators.get(path) ?? []), call]);
@@ -61,7 +62,7 @@ function relatingPaths(touches: readonly TouchedCall[]): Set<string> {
       if (creators.has(ancestor)) earliest.set(ancestor, Math.min(earliest.get(ancestor) ?? Infinity, call.start));
     }
   }
-  // A parent that was made, once and for all, before anything below it began, is as if it had always been there.
+  // A parent that was created once, before any call below it, counts as having always existed.
   for (const [path, start] of earliest) {
     const [only, ...others] = creators.get(path)!;
     const isMadeBefore = others.length === 0 && isAnswered(only!) && only!.refused === undefined && only!.end! < start;
@@ -70,7 +71,7 @@ function relatingPaths(touches: readonly TouchedCall[]): Set<string> {
   return relating;
 }
 
-/** The cluster's own doings that somebody may have seen. */
+/** The writes that the cluster may have made by itself, such as expiring a session. */
 function* impliedCalls(history: readonly HistoryRecord[], calls: readonly Call[]): Iterable<Call> {
   const ends = new Map<number, number>();
   for (const record of history) {
@@ -104,7 +105,7 @@ function* impliedCalls(history: readonly HistoryRecord[], calls: readonly Call[]
   }
 }
 
-/** Union and find. */
+/** A union-find structure over keys. */
 class Groups {
   readonly #parents = new Map<string, string>();
 

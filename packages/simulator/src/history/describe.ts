@@ -4,7 +4,7 @@ const ZXID_FIELDS: ReadonlySet<string> = new Set(['zxid', 'czxid', 'mzxid', 'ses
 
 const CHARS_MAX = 2_000;
 
-/** A record on one line, for people: its fields, with places as epoch:counter. */
+/** Formats a record as one readable line, with zxids as `epoch:counter`. */
 export function describeRecord(record: HistoryRecord): string {
   const text = JSON.stringify(record, (key, value: unknown) =>
     typeof value === 'number' && ZXID_FIELDS.has(key) ? formatZxidNumber(value) : value,

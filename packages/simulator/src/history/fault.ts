@@ -1,18 +1,18 @@
 /**
- * What may be found wrong with a history.
+ * The properties that a history can violate.
  *
- * - `linearizable`: no order explains the answers.
- * - `zxid-order`: an answer is not what the order of the zxids says.
- * - `real-time`: the order of the zxids contradicts the clock.
- * - `one-place`: two writes have one zxid.
- * - `exactly-once`: one write is seen in two places.
- * - `phantom`: what certainly had no effect is seen.
- * - `fifo`: a client's calls are not done in the order in which it made them, or it saw less than before.
- * - `reads-at-least`: a read shows less than it asked for.
- * - `watch-order`, `watch-slice`: a watch goes back; it tells something else than what happened.
- * - `session`: a session was over for the cluster before it was for its client, or it acted after its end.
- * - `holder`, `token`: more held a lock than may; a fencing token did not grow.
- * - `digest`: servers differ in their state at one zxid.
+ * - `linearizable`: no order of the calls explains the responses.
+ * - `zxid-order`: a response differs from a replay of the calls in zxid order.
+ * - `real-time`: the zxid order contradicts real time.
+ * - `unique-zxid`: two writes have the same zxid.
+ * - `exactly-once`: one write is seen at two zxids.
+ * - `phantom`: a write that was reported as failed is visible.
+ * - `fifo`: a client's calls took effect out of order, or it saw an older state than before.
+ * - `reads-at-least`: a read returned an older state than it asked for.
+ * - `watch-order`, `watch-slice`: a watch went backwards, or delivered wrong or missing events.
+ * - `session`: the cluster ended a session before its client did, or it wrote after its end.
+ * - `holder`, `token`: a lock had too many holders, or a fencing token did not increase.
+ * - `digest`: two servers have different states at the same zxid.
  */
 export type HistoryProperty =
   | 'linearizable'
@@ -30,7 +30,7 @@ export type HistoryProperty =
   | 'token'
   | 'digest';
 
-/** One thing that is wrong, in words, with the records that show it. */
+/** A violation of a property. The message includes the records that show it. */
 export interface HistoryFault {
   readonly property: HistoryProperty;
   readonly message: string;

@@ -1,19 +1,23 @@
 import { isRead, isWrite, type HistoryRecord } from './record.js';
 
-/** One record a line. */
+/** Formats a history as JSON lines, one record per line. */
 export function formatHistory(history: readonly HistoryRecord[]): string {
   return history.map((record) => `${JSON.stringify(record)}\n`).join('');
 }
 
-/** @throws SyntaxError naming the line that is no record. Fields beyond those of {@link HistoryRecord} are kept, and mean nothing. */
+/**
+ * Parses a history from JSON lines. Unknown fields are kept, but ignored.
+ *
+ * @throws SyntaxError with the number of the first line that is not a {@link HistoryRecord}.
+ */
 export function parseHistory(text: string): HistoryRecord[] {
   return text.split('\n').flatMap((line, at) => (line.trim() === '' ? [] : [parseRecord(line, at + 1)]));
 }
 
 /**
- * Reads one line: for histories that are too large for one string.
+ * Parses one line, for histories that are too large for one string.
  *
- * @throws SyntaxError naming the line that is no record.
+ * @throws SyntaxError with the line number, if the line is not a record.
  */
 export function parseRecord(line: string, number: number): HistoryRecord {
   const record = parse(line);
@@ -63,7 +67,7 @@ function isWholeWatch(fields: Fields): boolean {
   }
 }
 
-/** What a call is about. */
+/** Whether a call has the fields that its kind requires, such as a path. */
 function hasSubject(fields: Fields): boolean {
   switch (fields.kind) {
     case 'transaction':

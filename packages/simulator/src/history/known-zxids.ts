@@ -1,15 +1,17 @@
 import { isAnswered, isCall, type HistoryRecord } from './record.js';
 
-/** A place that somebody was told of, and when. */
+/** A zxid that a client received, and when it did. */
 export interface KnownZxid {
   readonly record: HistoryRecord;
   readonly zxid: number;
   readonly at: number;
 }
 
-/** Which places were known when: whatever begins after one was known has a later place itself. */
+/**
+ * Tracks the highest zxid that any client knew at each time. Later calls cannot have lower ones.
+ */
 export class KnownZxids {
-  /** In the order of time; each the latest place of all that were known at its moment. */
+  /** The zxids that were the highest when they became known, sorted by time. */
   readonly #latest: readonly KnownZxid[];
 
   constructor(history: readonly HistoryRecord[]) {
@@ -21,7 +23,7 @@ export class KnownZxids {
     this.#latest = latest;
   }
 
-  /** The latest place that was known before this moment. Of two events at one moment nobody knows which was first. */
+  /** The highest zxid known strictly before this time. Simultaneous events have no known order. */
   before(at: number): KnownZxid | undefined {
     let [low, high] = [0, this.#latest.length];
     while (low < high) {

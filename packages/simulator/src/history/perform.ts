@@ -2,7 +2,8 @@ import type { Compare, Step, StepResult, WriteCall } from './record.js';
 import { parentOf, REGISTER, type ModelNode, type TreeModel } from './tree-model.js';
 
 /**
- * Refusals that depend on what the model does not hold (limits, quotas, arguments). They are taken at their word: no effect.
+ * The errors that the model can predict. Others depend on limits, quotas or arguments, and are
+ * assumed to be right and to have no effect.
  */
 const MODELLED: ReadonlySet<string> = new Set([
   'NO_NODE',
@@ -13,7 +14,7 @@ const MODELLED: ReadonlySet<string> = new Set([
   'SESSION_EXPIRED',
 ]);
 
-/** What a write comes to on a model. */
+/** The result of a write on the model. */
 export type Outcome =
   | StepResult
   | { readonly kind: 'registerWritten'; readonly version: number }
@@ -25,9 +26,7 @@ export type Outcome =
       readonly results: readonly StepResult[];
     };
 
-/**
- * Does a write, on a model, and says what its caller must be told. `zxid`: its place, where it is known.
- */
+/** Performs a write on the model, and returns the response that its caller must get. */
 export function perform(model: TreeModel, call: WriteCall, zxid: number | undefined): Outcome {
   model.zxid = zxid;
   if (call.refused !== undefined && !MODELLED.has(call.refused)) return { kind: 'failed', code: call.refused };
@@ -53,7 +52,10 @@ export function perform(model: TreeModel, call: WriteCall, zxid: number | undefi
   }
 }
 
-/** `name`: the answer there is, which decides what the model cannot know (a sequential name below a parent that was there before). */
+/**
+ * Performs one operation. `name` is the recorded name of a sequential znode, which the model cannot
+ * predict if the parent existed before the history.
+ */
 function performStep(model: TreeModel, step: Step, session: number, name: string | undefined): StepResult {
   if (step.kind === 'create') return create(model, step, session, name);
   const node = model.get(step.path);
@@ -124,7 +126,7 @@ function transact(model: TreeModel, call: WriteCall & { kind: 'transaction' }): 
   const results: StepResult[] = [];
   for (const [index, step] of steps.entries()) {
     const reported = call.results?.[index];
-    // What depends on limits is taken at its word.
+    // Errors that depend on limits are not modelled, and are assumed to be right.
     const isForeign =
       reported?.kind === 'failed' && !MODELLED.has(reported.code) && reported.code !== 'RUNTIME_INCONSISTENCY';
     const name = reported?.kind === 'created' ? reported.name : undefined;
@@ -144,11 +146,11 @@ function transact(model: TreeModel, call: WriteCall & { kind: 'transaction' }): 
 function branchOf(model: TreeModel, call: WriteCall & { kind: 'transaction' }): 'then' | 'else' {
   const verdicts = (call.compares ?? []).map((compare) => holds(compare, model.get(compare.path)));
   if (verdicts.includes(false)) return 'else';
-  // A place that is not known: the answer may be either.
+  // If a condition compares an unknown zxid, either branch is accepted.
   return verdicts.includes(undefined) ? (call.branch ?? 'then') : 'then';
 }
 
-/** Undefined when it depends on the place of a write that is not known. */
+/** Evaluates a transaction's condition. Undefined if it depends on an unknown zxid. */
 function holds(compare: Compare, node: ModelNode | undefined): boolean | undefined {
   const relate = (difference: number): boolean =>
     ({ '=': difference === 0, '!=': difference !== 0, '<': difference < 0, '>': difference > 0 })[

@@ -12,16 +12,16 @@ import { describeRecord } from './describe.js';
 import type { HistoryFault } from './fault.js';
 import { childPath, REGISTER } from './tree-model.js';
 
-/** Where others saw a write whose caller was not told. */
+/** Where other clients saw the effect of a write that got no response. */
 export interface Sighting {
   readonly zxid: number;
-  /** The name of what a sequential create made. */
+  /** The path that a sequential create produced. */
   readonly name: string | undefined;
 }
 
 /**
- * Finds, for every value that only one write can have written, where it was seen: so writes of unknown outcome get their places, and one write that is seen in
- * two places shows. Told of every value that a read or a watch shows together with the zxid of its write.
+ * Finds the zxid at which reads and watches saw each value that only one write can have written.
+ * That gives writes of unknown outcome their zxids, and reveals a write that took effect twice.
  */
 export class Placement {
   readonly #writers = new Map<string, WriteCall | 'several'>();
@@ -99,7 +99,7 @@ export class Placement {
   }
 }
 
-/** The place of the write that is shown. */
+/** The zxid of the last write to a znode, if its stat shows that. */
 function zxidIn({ mzxid, czxid, version }: Seen): number | undefined {
   return mzxid ?? (version === undefined || version === 0 ? czxid : undefined);
 }

@@ -9,7 +9,7 @@ const FOUND_MIN = 3;
 
 const valid = Array.from({ length: SEEDS }, (_, index) => validHistory({ seed: index + 1 }));
 
-describe('the checkers notice that', () => {
+describe('the history checkers detect the planted anomaly', () => {
   it.each(PLANTED_ANOMALIES)('$name: $property', ({ property, bySearch, plant }) => {
     let planted = 0;
     for (let seed = 1; seed <= SEEDS && planted < FOUND_MIN; seed++) {

@@ -1,11 +1,11 @@
 /**
- * A history: what clients saw of a cluster, one record an event. It is what `checkHistory` judges, from a simulated run as well as from one of real processes.
- * As a file it is JSON lines, one record per line, in any order. docs/internals/simulator.md
- * describes each field.
+ * One event in a history of what clients saw. `checkHistory` checks histories from simulations and
+ * from real processes. A history file has JSON lines, one record per line, in any order.
+ * docs/internals/simulator.md describes each field.
  */
 export type HistoryRecord = Call | WatchRecord | SessionRecord | HoldRecord | DigestRecord;
 
-/** What one client asked of the cluster, and what it was told. */
+/** A client's request, and its response. */
 export type Call = WriteCall | ReadCall;
 
 export type WriteCall = CallBase &
@@ -16,7 +16,7 @@ export type WriteCall = CallBase &
     | (RemoveRequest & { readonly kind: 'deleteRecursive'; readonly deleted?: number | undefined })
     | TransactionCall
     | { readonly kind: 'setQuota'; readonly path: string }
-    /** Its zxid is the session's id. */
+    /** The zxid of this call is the session's id. */
     | { readonly kind: 'sessionOpen' }
     | { readonly kind: 'sessionClose'; readonly session: number }
     | { readonly kind: 'registerWrite'; readonly value: string; readonly version?: number | undefined }
@@ -24,23 +24,26 @@ export type WriteCall = CallBase &
         readonly kind: 'registerGuess';
         readonly value: string;
         readonly matched?: boolean | undefined;
-        /** Of the value that it was held against; 0 when there was none. */
+        /** The version of the value that the guess was compared with; 0 if there was none. */
         readonly version?: number | undefined;
       }
   );
 
 export type ReadCall = CallBase & {
-  /** Default `linearizable`. `local`: whatever the server had applied. `atLeast`: that, and a zxid that the client named. */
+  /**
+   * Default `linearizable`. `local` reads what the server has applied, and `atLeast` first waits
+   * for a zxid that the client names.
+   */
   readonly consistency?: Consistency | undefined;
-  /** The zxid that was named. */
+  /** The zxid that an `atLeast` read waits for. */
   readonly atLeast?: number | undefined;
 } & (
     | ReadItem
     /** Several reads of one state. */
     | { readonly kind: 'multiRead'; readonly reads: readonly ReadItem[] }
-    /** Sees nothing but its zxid. */
+    /** A sync returns only a zxid. */
     | { readonly kind: 'sync' }
-    /** Without a value: nothing was ever written. */
+    /** `value` is absent if the register was never written. */
     | {
         readonly kind: 'registerRead';
         readonly value?: string | undefined;
@@ -52,29 +55,38 @@ export type ReadCall = CallBase & {
 export type Consistency = 'linearizable' | 'local' | 'atLeast';
 
 interface CallBase {
-  /** Who called. One client may have several calls under way. */
+  /** The caller. One client may have several calls in flight. */
   readonly client: string;
-  /** The call's number in its client, in the order in which the calls were made: the cluster must do them in this order. Absent: no order is promised among calls that overlap. */
+  /**
+   * The call's sequence number in its client. The cluster must keep this order. If it is absent,
+   * overlapping calls may take effect in any order.
+   */
   readonly op?: number | undefined;
-  /** The session that the call was made under. */
+  /** The session in which the call was made. */
   readonly session?: number | undefined;
-  /** When the call began, on the one clock of all clients of the history; its unit does not matter. */
+  /** When the call began, in any unit, on a clock that all clients of the history share. */
   readonly start: number;
-  /** When its answer came. Absent when none came, or none that tells: the call may have taken effect at any time after its start, or never. */
+  /**
+   * When the response came. Absent if the outcome is unknown: the call may have taken effect at any
+   * time after its start, or never.
+   */
   readonly end?: number | undefined;
-  /** Where the cluster's order has it: of a write its own place, of a read the state that it saw. As `epoch * 2^32 + counter`. */
+  /** The zxid of a write, or of the state that a read saw, as `epoch * 2^32 + counter`. */
   readonly zxid?: number | undefined;
-  /** The code of a write that the cluster ordered and refused. */
+  /** The error code of a write that was committed to the log, and rejected when it was applied. */
   readonly refused?: string | undefined;
-  /** The code of a call that certainly had no effect, for a reason outside of the tree (no quorum, overload): nobody may ever see it. Reads that failed mean nothing. */
+  /**
+   * The error code of a call that certainly had no effect, for a reason such as no quorum or
+   * overload. No client may ever see such a write. Failed reads are ignored.
+   */
   readonly failed?: string | undefined;
-  /** Of a call without an end: what its caller was told. For people. */
+  /** The error that a call of unknown outcome got. It is informational, and not checked. */
   readonly error?: string | undefined;
-  /** The fencing token that a write carried to what it guards. */
+  /** The fencing token that the write carried. */
   readonly token?: number | undefined;
 }
 
-/** Data as text; null and empty are different. */
+/** A znode's data as text. Null differs from the empty string. */
 export type Value = string | null;
 
 export type CreateMode =
@@ -89,22 +101,22 @@ export interface CreateRequest {
 }
 
 export interface CreateAnswer {
-  /** The whole path that came out: of a sequential create. */
+  /** The full path that a sequential create produced. */
   readonly name?: string | undefined;
-  /** `ifAbsent` found a node there. */
+  /** True if a create with `ifAbsent` found an existing znode. */
   readonly existed?: boolean | undefined;
 }
 
 export interface SetRequest {
   readonly path: string;
   readonly value: Value;
-  /** Absent or -1: any. */
+  /** The expected version. Absent or -1 matches any version. */
   readonly expected?: number | undefined;
 }
 
 export interface RemoveRequest {
   readonly path: string;
-  /** Absent or -1: any. */
+  /** The expected version. Absent or -1 matches any version. */
   readonly expected?: number | undefined;
 }
 
@@ -129,7 +141,7 @@ export type StepResult =
   | { readonly kind: 'set'; readonly version?: number | undefined }
   | { readonly kind: 'deleted'; readonly deleted?: number | undefined }
   | { readonly kind: 'got'; readonly value?: Value | undefined; readonly version?: number | undefined }
-  /** Without a version: it does not. */
+  /** `version` is absent if the znode does not exist. */
   | { readonly kind: 'existed'; readonly version?: number | undefined }
   | { readonly kind: 'ok' }
   | { readonly kind: 'failed'; readonly code: string };
@@ -144,22 +156,25 @@ export interface TransactionCall {
   readonly results?: readonly StepResult[] | undefined;
 }
 
-/** What one read asked and saw: without its answer (`value`, `version`, `entries`, `count`) there was no such node. */
+/**
+ * One read and its result. If the result (`value`, `version`, `entries` or `count`) is absent, the
+ * znode did not exist.
+ */
 export type ReadItem =
   | ({ readonly kind: 'get'; readonly path: string; readonly value?: Value | undefined } & Seen)
   | ({ readonly kind: 'exists'; readonly path: string } & Seen)
   | ChildrenItem
-  /** Descendants, the node itself not counted. */
+  /** Counts the descendants, without the znode itself. */
   | { readonly kind: 'count'; readonly path: string; readonly count?: number | undefined };
 
 export interface ChildrenItem {
   readonly kind: 'children';
   readonly path: string;
-  /** Names, or what was seen with them: in the order of the names' bytes. */
+  /** The children, as names or with their data and stat, sorted by the bytes of their names. */
   readonly entries?: readonly (string | ChildEntry)[] | undefined;
-  /** Of a page: only names after this one. */
+  /** For a page of children: only names after this one are listed. */
   readonly startAfter?: string | undefined;
-  /** True: names after the last one of this page may remain. */
+  /** True if more children may follow this page. */
   readonly more?: boolean | undefined;
 }
 
@@ -168,20 +183,20 @@ export interface ChildEntry extends Seen {
   readonly value?: Value | undefined;
 }
 
-/** What of a node's stat was seen. */
+/** The fields of a znode's stat that a client saw. */
 export interface Seen {
   readonly version?: number | undefined;
   readonly czxid?: number | undefined;
   readonly mzxid?: number | undefined;
 }
 
-/** What a watch told. One record for each step, in the order in which the consumer had them. */
+/** One step of a watch. The records are in the order in which the consumer received the steps. */
 export type WatchRecord = {
   readonly kind: 'watch';
   readonly client: string;
-  /** Unique with the client. A watch that goes on elsewhere after a loss is the same one. */
+  /** Unique within the client. A watch keeps its name when it resumes on another server. */
   readonly watch: string | number;
-  /** When the consumer had it. */
+  /** When the consumer received the step. */
   readonly at: number;
 } & (
   | {
@@ -189,13 +204,13 @@ export type WatchRecord = {
       readonly path: string;
       readonly scope: 'node' | 'children' | 'subtree';
       readonly types?: readonly ChangeType[] | undefined;
-      /** It tells of every change after this zxid. */
+      /** The watch delivers every change after this zxid. */
       readonly since: number;
     }
   | { readonly event: 'batch'; readonly zxid: number; readonly events: readonly WatchedChange[] }
-  /** The state of the whole scope at this zxid, in place of what changed since the last step. */
+  /** The state of the whole scope at this zxid, which replaces the changes since the last step. */
   | { readonly event: 'reset'; readonly zxid: number; readonly nodes: readonly SnapshotNode[] }
-  /** Everything up to this zxid was told. */
+  /** All changes up to this zxid have been delivered. */
   | { readonly event: 'progress'; readonly zxid: number }
 );
 
@@ -204,11 +219,11 @@ export type ChangeType = 'created' | 'set' | 'deleted';
 export interface WatchedChange {
   readonly type: ChangeType;
   readonly path: string;
-  /** Where it was asked for; none of a deletion. */
+  /** The new data, if the watch asked for it. Absent for a deletion. */
   readonly value?: Value | undefined;
-  /** Of a deletion: what it was before. */
+  /** The znode's version. For a deletion, its last version. */
   readonly version?: number | undefined;
-  /** The data of before, where it was asked for; none of a creation. */
+  /** The previous data, if the watch asked for it. Absent for a creation. */
   readonly previous?: Value | undefined;
 }
 
@@ -218,14 +233,17 @@ export interface SnapshotNode extends Seen {
 }
 
 /**
- * What a client knew of its session, and when. `expired`: from here on the client says that it is over, for its own clock says so. `closed`: the client
- * began to close it. `gone`: the client's process ended, and claims nothing from here on. `ended`: not by the client: whoever knows it tells at
- * which zxid the cluster ended it.
+ * An event in a session's life.
+ *
+ * - `expired`: the client considers the session expired, by its own clock.
+ * - `closed`: the client has started to close it.
+ * - `gone`: the client's process has ended.
+ * - `ended`: the cluster ended the session at this zxid. An observer records this, not the client.
  */
 export type SessionRecord = {
   readonly kind: 'session';
   readonly client: string;
-  /** Its id: the zxid that opened it. */
+  /** The session id, which is the zxid that opened the session. */
   readonly session: number;
   readonly at: number;
 } & (
@@ -235,22 +253,25 @@ export type SessionRecord = {
   | { readonly event: 'ended'; readonly zxid: number }
 );
 
-/** A lock, a leadership or a permit that somebody held. */
+/** A period in which a client held a lock, a leadership or a semaphore permit. */
 export interface HoldRecord {
   readonly kind: 'hold';
   readonly client: string;
-  /** What was held: the name that all who want it use. */
+  /** The name of the lock, which all contenders share. */
   readonly lock: string;
-  /** How many may hold it at a time. Default 1. */
+  /** The number of clients that may hold the lock at the same time. Default 1. */
   readonly permits?: number | undefined;
   readonly token: number;
-  /** When the holder was told. */
+  /** When the holder learned that it had the lock. */
   readonly acquired: number;
-  /** The last moment at which the holder, had it been asked, said that it held: before its signal was aborted, or before the release began. Absent: it held to the end of the history. */
+  /**
+   * The last moment at which the holder considered the lock held: before its signal was aborted or
+   * its release began. Absent if it held the lock until the end of the history.
+   */
   readonly until?: number | undefined;
 }
 
-/** What a server said of its state. */
+/** The digest of a server's state at a zxid. */
 export interface DigestRecord {
   readonly kind: 'digest';
   readonly server: number;
@@ -293,22 +314,22 @@ export function isCall(record: HistoryRecord): record is Call {
   return isWrite(record) || isRead(record);
 }
 
-/** True for what must fit into one order with all that really came before it. */
+/** Whether a call must be linearizable: any write, and any read that asks for no less. */
 export function isLinearizable(call: Call): boolean {
   return isWrite(call) || call.consistency === undefined || call.consistency === 'linearizable';
 }
 
-/** True when its caller knows what came of it: it took effect, or the cluster refused it. */
+/** Whether the caller got a definite response: the call took effect, or was rejected in order. */
 export function isAnswered(call: Call): boolean {
   return call.end !== undefined && call.failed === undefined;
 }
 
-/** True for a write that may have taken effect, and whose caller was not told. */
+/** Whether a call's outcome is unknown: it got no response, and may have taken effect. */
 export function isUnknown(call: Call): boolean {
   return call.end === undefined && call.failed === undefined;
 }
 
-/** `epoch:counter`, as people read it. */
+/** Formats a zxid, given as a number, as `epoch:counter`. */
 export function formatZxidNumber(zxid: number): string {
   return `${Math.floor(zxid / 2 ** 32)}:${zxid % 2 ** 32}`;
 }

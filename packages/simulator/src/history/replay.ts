@@ -22,35 +22,35 @@ import { parentOf, TreeModel, type ModelChange } from './tree-model.js';
 export type ReplayVerdict =
   | {
       readonly kind: 'agrees';
-      /** With their places, where they are known. */
+      /** The changes that the writes made, with their zxids where those are known. */
       readonly changes: readonly ModelChange[];
-      /** Sessions that the cluster must have ended, though nobody knows where: before this call, which saw it. */
+      /** Sessions that must have ended at an unknown zxid, each with a call that saw the effect. */
       readonly endedBefore: readonly { readonly session: number; readonly witness: Item }[];
     }
   | { readonly kind: 'fault'; readonly message: string }
-  /** Too many ways to place writes of unknown outcome, or an answered write without a place. */
+  /** Writes of unknown outcome allow too many orders, or a successful write has no zxid. */
   | { readonly kind: 'undecided' };
 
-/** What is done in the order of the places. */
+/** One step of the replay in zxid order. */
 export type Item =
   | {
       readonly kind: 'call';
       readonly call: Call;
       readonly zxid: number;
       readonly isSeenOnly: boolean;
-      /** Of a write: what stats show of it. */
+      /** For a write: what the stats in other responses show of it. */
       readonly shown?: readonly ShownWrite[] | undefined;
     }
   | ({ readonly kind: 'snapshot'; readonly zxid: number } & ScopeSnapshot)
-  /** A write that nobody was told of, as a stat shows it. */
+  /** A write that got no response, but that a stat reveals. */
   | ({ readonly kind: 'revealed' } & ShownWrite);
 
-/** What is known of a history as a whole. */
+/** What the replay of one component needs to know about the whole history. */
 export interface ReplayContext {
   readonly placement: Placement;
   readonly known: KnownZxids;
   readonly snapshots: readonly ScopeSnapshot[];
-  /** The places of all writes whose places are known. */
+  /** The zxids that are known to belong to some write. */
   readonly taken: ReadonlySet<number>;
 }
 
@@ -61,23 +61,29 @@ interface Choice {
   inserted: readonly WriteCall[];
 }
 
-/** Ways that are tried, at most. */
+/** The most orders that the replay tries before it gives up. */
 const TRIES_MAX = 20_000;
-/** Writes of unknown outcome that are taken for the explanation of one answer in every order, at most. */
+/** The most writes of unknown outcome that are tried in every order to explain one response. */
 const INSERTED_MAX = 3;
 
 /**
- * Does a component's calls in the order of their zxids, reads right behind the last write at or before theirs, and holds every answer against the model: so every read, of
- * whatever consistency, is held against the state at its zxid. A write of unknown outcome whose value somebody saw stands where it was seen. Where a stat shows the czxid or mzxid
- * of a write that nobody was told of, one of those that fit is put in, at that place. One that nobody saw in any way is put in before the first answer that it explains; if
- * several ways explain something, they are tried one after the other, within a bound. None is put in before what was known when it began.
+ * Replays a component's calls on a model in zxid order, and compares every response with it. A read
+ * of any consistency is compared with the state at its zxid.
+ *
+ * Writes of unknown outcome are placed as follows, but never before a zxid that was already known
+ * when they began.
+ *
+ * - If a client saw the write's value, it goes to the zxid at which it was seen.
+ * - If a stat shows a czxid or mzxid that no known write has, a fitting write goes there.
+ * - Any other goes before the first response that it explains. If there are several explanations,
+ *   the replay backtracks through them, up to a limit.
  */
 export function replayComponent(component: Component, context: ReplayContext): ReplayVerdict {
   const items = itemsOf(component, context);
   return items === undefined ? { kind: 'undecided' } : new Replay(component, items, context).run();
 }
 
-/** Undefined when an answered write has no place. */
+/** The steps of the replay, in zxid order. Undefined if a write has a response but no zxid. */
 function itemsOf(component: Component, { placement, snapshots, taken }: ReplayContext): Item[] | undefined {
   const { calls, keys } = component;
   const items: Item[] = [];
@@ -102,7 +108,10 @@ function itemsOf(component: Component, { placement, snapshots, taken }: ReplayCo
   return items.sort((a, b) => a.zxid - b.zxid || rank(a) - rank(b));
 }
 
-/** A call with its place, where it has one; a write of unknown outcome: as it was seen, or as whoever recorded it knows. */
+/**
+ * Returns the call with its zxid, if that is known. For a write of unknown outcome, the zxid comes
+ * from the recorder or from a client that saw the write.
+ */
 function withZxid<C extends Call>(call: C, placement: Placement): C | undefined {
   if (call.zxid !== undefined) return isAnswered(call) || isWrite(call) ? call : undefined;
   const seen = isWrite(call) && isUnknown(call) ? placement.sightingOf(call) : undefined;
@@ -117,7 +126,9 @@ class Replay {
   readonly #items: readonly Item[];
   readonly #known: KnownZxids;
   readonly #model: TreeModel;
-  /** Writes of unknown outcome that nobody saw directly: real calls first, the cluster's own doings last. */
+  /**
+   * The writes of unknown outcome that nobody saw: clients' calls first, then the cluster's own.
+   */
   readonly #open: readonly WriteCall[];
   readonly #used = new Set<WriteCall>();
   readonly #choices: Choice[] = [];
@@ -177,7 +188,7 @@ class Replay {
     return `no write can have ${item.what} ${item.path} at ${formatZxidNumber(item.zxid)}, where this shows one${by}`;
   }
 
-  /** What stats show of a write, and is not so after it. */
+  /** Describes a stat that shows this write differently than the model does, if there is one. */
   #misses(shown: readonly ShownWrite[] | undefined): string | undefined {
     for (const { path, after, witness } of shown ?? []) {
       const problem = compareShown(this.#model, path, after);
@@ -187,7 +198,9 @@ class Replay {
     return undefined;
   }
 
-  /** The next way of the latest choice that has one. Returns where to go on. */
+  /**
+   * Backtracks to the latest choice that has another option. Returns the index at which to resume.
+   */
   #chooseAgain(): number | undefined {
     for (let choice = this.#choices.at(-1); choice !== undefined; choice = this.#choices.at(-1)) {
       this.#model.undo(choice.mark);
@@ -211,7 +224,7 @@ class Replay {
   #insert(calls: readonly WriteCall[], item: Item, mark: number): boolean {
     for (const call of calls) {
       const before = this.#model.mark();
-      // What comes before the one that was shown has some place before it.
+      // Only the last inserted write has the revealed zxid. Those before it have unknown ones.
       const isShown = item.kind === 'revealed' && call === calls.at(-1);
       const problem = this.#perform(call, isShown ? item.zxid : undefined);
       if (problem !== undefined || this.#model.mark() === before) {
@@ -224,7 +237,10 @@ class Replay {
     return false;
   }
 
-  /** An ephemeral of a session that is over may have come and gone before: what is left of it is its number. */
+  /**
+   * Performs an inserted write. If its session has ended, a sequential ephemeral znode may have
+   * been created and deleted earlier, which only uses up its number.
+   */
   #perform(call: WriteCall, zxid: number | undefined): string | undefined {
     const isOver = call.session !== undefined && this.#model.hasEnded(call.session);
     if (!isOver || call.kind !== 'create' || call.mode !== 'ephemeralSequential')
@@ -233,7 +249,11 @@ class Replay {
     return undefined;
   }
 
-  /** The shortest first; where there are more writes than are tried in every order, all of them as they began, and what does not fit then is undecided. */
+  /**
+   * Yields the sequences of writes that could be inserted before an item, shortest first. If there
+   * are too many to try every order, it also tries all of them by start time, and a failure then
+   * counts as undecided.
+   */
   *#insertionsBefore(item: Item): Generator<readonly WriteCall[], undefined> {
     const candidates = this.#candidatesFor(item);
     const fits = (insertion: readonly WriteCall[]): boolean =>
@@ -255,7 +275,7 @@ class Replay {
     yield candidates.sort((a, b) => a.start - b.start);
   }
 
-  /** What began before the answer came, and after nothing later was known, and has to do with it. */
+  /** The unused writes that concern the item's keys, and whose timing allows them to precede it. */
   #candidatesFor(item: Item): WriteCall[] {
     const keys = keysOf(item);
     const { at: latest } = witnessOf(item);
@@ -267,9 +287,11 @@ class Replay {
   }
 
   /**
-   * Where a name or number may come from a create that nobody saw, what is put in late may get another one than it had; and what changes several nodes at once is put in
-   * where one of them shows it, though what it did to another may have been undone before that. So is a znode that goes by itself: that it was made anew, as another kind, may be
-   * covered up by an answered write until it goes. Of all other covered writes the stats show the places.
+   * Whether a mismatch could be caused by inserting an unobserved write too late, and so proves
+   * nothing. That is possible for a sequential create, which may get another number; for a write to
+   * several znodes, some of whose effects may have been overwritten; and for a znode that expires,
+   * whose re-creation a later write may have hidden. Stats reveal the zxids of all other hidden
+   * writes.
    */
   #isAmbiguous(item: Item): boolean {
     const keys = keysOf(item);
@@ -312,7 +334,7 @@ function keysOf(item: Item): readonly string[] {
   return [item.kind === 'snapshot' ? item.opened.path : item.path];
 }
 
-/** Who was shown it, and when: what began later had no part in it. */
+/** The record that showed an item, and its time. Writes that began later cannot explain it. */
 export function witnessOf(item: Item): { readonly record: HistoryRecord; readonly at: number } {
   if (item.kind === 'call') return { record: item.call, at: item.call.end ?? Infinity };
   return item.kind === 'snapshot' ? { record: item.reset, at: item.reset.at } : { record: item.witness, at: item.at };

@@ -1,6 +1,6 @@
 import type { WatchRecord } from './record.js';
 
-/** A reset of a watch, with what it looks at: the state of a scope at a zxid. */
+/** The state of a watch's scope at a zxid: a reset, and the record that opened the watch. */
 export interface ScopeSnapshot {
   readonly reset: WatchRecord & { readonly event: 'reset' };
   readonly opened: WatchRecord & { readonly event: 'opened' };

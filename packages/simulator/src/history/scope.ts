@@ -3,7 +3,7 @@ import { parentOf } from './tree-model.js';
 
 type Opened = WatchRecord & { readonly event: 'opened' };
 
-/** Whether a watch looks at a path. */
+/** Whether a path is in a watch's scope. */
 export function isInScope({ path, scope }: Pick<Opened, 'path' | 'scope'>, other: string): boolean {
   if (!other.startsWith('/')) return false;
   if (other === path) return true;
@@ -12,7 +12,10 @@ export function isInScope({ path, scope }: Pick<Opened, 'path' | 'scope'>, other
   return path === '/' || other.startsWith(`${path}/`);
 }
 
-/** Whether a watch tells of a change of this type: one of children tells of the parent itself that it comes and goes, and not that it is set. */
+/**
+ * Whether a watch delivers a change. A watch of children reports the creation and deletion of the
+ * parent, but not changes of the parent's data.
+ */
 export function isDelivered(opened: Pick<Opened, 'path' | 'scope'>, path: string, type: ChangeType): boolean {
   const isOwnSet = opened.scope === 'children' && path === opened.path && type === 'set';
   return !isOwnSet && isInScope(opened, path);

@@ -5,29 +5,31 @@ import { TreeModel } from './tree-model.js';
 
 export type Verdict =
   | { readonly kind: 'linearizable' }
-  /** `longest`: the most calls that any order could explain before it got stuck; `stuck`: one that it could not. */
+  /** `longest` is the most calls that any order explains, and `stuck` a call that cannot follow. */
   | { readonly kind: 'violation'; readonly longest: number; readonly stuck: Call | undefined }
-  /** The search grew beyond its bound: nothing is known. */
+  /** The search reached its work limit without a result. */
   | { readonly kind: 'undecided' };
 
-/** A call, or its answer, in a doubly linked list in the order of time. */
+/** The start or the response of a call, in a doubly linked list that is sorted by time. */
 interface Entry {
   readonly call: Call;
   readonly index: number;
-  /** Of a call: its answer, unless there is none. */
+  /** For the start of a call: the entry of its response, if it has one. */
   answer: Entry | undefined;
   readonly isCall: boolean;
   before: Entry | undefined;
   after: Entry | undefined;
 }
 
-/** Characters of states and configurations that are made, at most: seconds, not minutes, and some tens of megabytes. */
+/** The default work limit, in characters of fingerprints: seconds, and tens of megabytes. */
 const WORK_MAX = 20_000_000;
 
 /**
- * Whether the calls of a component fit into one order that respects real time and the sequential specification, with no regard to the zxids that the cluster
- * told. The search is that of Wing and Gong (1993) with Lowe's memory of configurations ("Testing for linearizability", 2017): a set of calls with the
- * state that they lead to is tried once. A call without an answer may be placed anywhere after its start, or left out.
+ * Searches for an order of a component's calls that respects real time and the sequential
+ * specification, and ignores their zxids. This is the algorithm of Wing and Gong (1993) with Lowe's
+ * cache of configurations ("Testing for linearizability", 2017): each set of calls with its
+ * resulting state is tried only once. A call without a response may be placed anywhere after its
+ * start, or left out.
  */
 export function searchOrder(component: Component, workMax = WORK_MAX): Verdict {
   const calls = component.calls.filter(isLinearizable).sort((a, b) => a.start - b.start);
@@ -48,9 +50,9 @@ class Search {
     readonly last: number;
   }[] = [];
   #work: number;
-  /** All calls before this one are placed. */
+  /** All calls before this index are in the current order. */
   #firstOpen = 0;
-  /** No call after this one is placed. */
+  /** No call after this index is in the current order. */
   #last = -1;
   #answeredPlaced = 0;
   #longest = 0;
@@ -79,12 +81,12 @@ class Search {
     return { kind: 'undecided' };
   }
 
-  /** Places the call next, if its answer allows that and it was not tried before. */
+  /** Appends the call to the order, if its response allows that and the result is new. */
   #place(entry: Entry): boolean {
     const { call, index } = entry;
     const mark = this.#model.mark();
     const problem = performAndCompare(this.#model, call, { withZxids: false });
-    // One without an answer and without an effect explains nothing.
+    // A call with neither a response nor an effect explains nothing, so it is not placed here.
     const isIdle = !isAnswered(call) && this.#model.mark() === mark;
     if (problem !== undefined || isIdle) {
       this.#model.undo(mark);
@@ -109,7 +111,9 @@ class Search {
     return true;
   }
 
-  /** The state, and which calls led there: all before `next`, and some after it. */
+  /**
+   * Identifies the model's state and the set of placed calls: all before `next`, and some after.
+   */
   #configuration(last: number): { fingerprint: string; next: number } {
     let next = this.#firstOpen;
     while (this.#placed[next] === 1) next++;
@@ -122,7 +126,7 @@ class Search {
     return { fingerprint: `${text}|${this.#model.fingerprint()}`, next };
   }
 
-  /** An answer came before which nothing more can be placed. */
+  /** Records where the search got stuck, if no earlier attempt got further. */
   #note(entry: Entry | undefined): void {
     if (this.#stack.length < this.#longest) return;
     this.#longest = this.#stack.length;
@@ -144,7 +148,9 @@ class Search {
   }
 }
 
-/** Calls before answers at the same moment: they may have overlapped. */
+/**
+ * Builds the list of events. At equal times starts come first, since the calls may have overlapped.
+ */
 function listOf(calls: readonly Call[]): Entry {
   const entries: { at: number; entry: Entry }[] = [];
   const make = (call: Call, index: number, isCall: boolean): Entry => ({
@@ -178,7 +184,7 @@ function unlink({ before, after }: Entry): void {
   if (after !== undefined) after.before = before;
 }
 
-/** In the reverse order of `unlink`, each finds its place again. */
+/** Undoes `unlink`. Entries must be relinked in the reverse order of their removal. */
 function relink(entry: Entry): void {
   entry.before!.after = entry;
   if (entry.after !== undefined) entry.after.before = entry;

@@ -4,21 +4,21 @@ import { isAnswered, isUnknown, isWrite, type Call, type HistoryRecord, type See
 import type { ScopeSnapshot } from './scope-snapshot.js';
 import { childPath, REGISTER } from './tree-model.js';
 
-/** A write as a stat shows it: its place, what it did to one znode, and how that was then. Whose it was, the stat does not tell. */
+/** A write as a stat reveals it: its zxid and its effect on one znode, but not its caller. */
 export interface ShownWrite {
-  /** Of the znode, or `register`. */
+  /** The znode's path, or `register`. */
   readonly path: string;
   readonly zxid: number;
-  /** `created`: the stat's czxid tells of it. `written`: its mzxid, so it created the znode or set its data. */
+  /** `created` if the zxid is the stat's czxid. `written` if it is the mzxid: a create or a set. */
   readonly what: 'created' | 'written';
-  /** What is known of the stat right after it. */
+  /** The known fields of the stat right after the write. */
   readonly after: Seen;
-  /** Who was shown it first, and when. */
+  /** The first record that showed the write. `at` is its time. */
   readonly witness: HistoryRecord;
   readonly at: number;
 }
 
-/** The places of all writes of a history whose places are known: each place has one write. */
+/** The zxids that are known to belong to some write of the history. */
 export function takenZxids(history: readonly HistoryRecord[], placement: Placement): ReadonlySet<number> {
   const taken = new Set<number>();
   for (const record of history) {
@@ -30,7 +30,10 @@ export function takenZxids(history: readonly HistoryRecord[], placement: Placeme
   return taken;
 }
 
-/** All that the stats of a component show of writes to what calls of the history created: the rest was there before. Each once, by place. */
+/**
+ * The writes that a component's stats reveal, grouped by zxid. Znodes that existed before the
+ * history are skipped.
+ */
 export function shownWrites(
   { calls, keys, creatable }: Component,
   snapshots: readonly ScopeSnapshot[],
@@ -57,7 +60,7 @@ export function shownWrites(
   return byZxid;
 }
 
-/** Whether a write, if it took effect, can have done this to the znode. */
+/** Whether a write, if it took effect, could have created or changed this znode. */
 export function mayWrite(call: WriteCall, path: string, what: ShownWrite['what']): boolean {
   if (call.kind === 'registerWrite') return path === REGISTER;
   const steps = call.kind === 'transaction' ? [...call.then, ...(call.else ?? [])] : [call];
@@ -73,7 +76,7 @@ interface ShownStat extends Pick<ShownWrite, 'path' | 'witness' | 'at'> {
   readonly stat: Seen;
 }
 
-/** The znode's creation, and the last change of its data, which may be one and the same. */
+/** The writes that one stat reveals: the znode's creation, and the last change of its data. */
 function* writesOf({ stat, ...shown }: ShownStat): Iterable<ShownWrite> {
   const { version, czxid, mzxid = version === 0 ? czxid : undefined } = stat;
   if (czxid !== undefined && czxid !== mzxid) yield { ...shown, what: 'created', zxid: czxid, after: { czxid } };

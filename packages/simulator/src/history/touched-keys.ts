@@ -1,15 +1,18 @@
 import type { Call, ReadItem, Step } from './record.js';
 import { childPath, parentOf, REGISTER } from './tree-model.js';
 
-/** What a call has to do with a tree. */
+/** The parts of the tree that a call depends on or changes. */
 export interface Touched {
-  /** Paths, `register`, and `session:ID`. */
+  /** The keys that the call touches: paths, `register` and `session:ID`. */
   readonly keys: readonly string[];
-  /** Paths whose children the call looks at, counts, numbers or takes away: what is below them belongs together with them. */
+  /**
+   * The paths whose children the call lists, counts, numbers or deletes. Their descendants belong
+   * to the same component.
+   */
   readonly relating: readonly string[];
-  /** Paths that it may create. */
+  /** The paths that the call may create. */
   readonly created: readonly string[];
-  /** Paths that its answer says to be missing: parents of what it was to create. */
+  /** The parents that the response to a create reports as missing. */
   readonly missing: readonly string[];
 }
 
@@ -17,7 +20,10 @@ export function sessionKey(session: number): string {
   return `session:${session}`;
 }
 
-/** All that a call depends on or changes, but for the parents of what it creates: `groupByKeys` knows when these matter. */
+/**
+ * Everything that a call depends on or changes, except the parents of the znodes that it creates.
+ * `divide` decides when those matter.
+ */
 export function touchedBy(call: Call): Touched {
   const touched = { keys: [] as string[], relating: [] as string[], created: [] as string[], missing: [] as string[] };
   collect(call, touched);
@@ -83,7 +89,7 @@ function collect(call: Call, into: Collected): void {
   }
 }
 
-/** That the parent was not there, or may have no children, is an answer about the parent. */
+/** If a create fails because the parent is missing or ephemeral, the call depends on the parent. */
 function collectRefusal(step: Step | undefined, code: string | undefined, into: Collected): void {
   if (step?.kind !== 'create' || code === undefined || code === 'NODE_EXISTS') return;
   const parent = parentOf(step.path);
@@ -117,7 +123,7 @@ function collectItem(item: ReadItem, into: Collected): void {
   }
 }
 
-/** A path's ancestors, the nearest first, `/` the last. None of what is no path. */
+/** A path's ancestors, from its parent to `/`. Empty for a key that is not a path. */
 export function ancestorsOf(key: string): string[] {
   if (!key.startsWith('/') || key === '/') return [];
   const parent = parentOf(key);

@@ -1,26 +1,26 @@
 import type { CreateMode, Value } from './record.js';
 
-/** A znode at one moment. */
+/** A znode in the model. */
 export interface ModelNode {
   readonly value: Value;
   readonly version: number;
   readonly cversion: number;
-  /** Undefined where the place of the write is not known. */
+  /** Undefined if the zxid of the write is unknown. */
   readonly czxid: number | undefined;
   readonly mzxid: number | undefined;
-  /** The session that an ephemeral belongs to; 0 for any other. */
+  /** The session that owns an ephemeral znode; 0 for other znodes. */
   readonly owner: number;
   readonly kind: 'plain' | 'ephemeral' | 'container' | 'ttl';
-  /** Children that were ever created. */
+  /** The number of children that were ever created. */
   readonly creates: number;
 }
 
-/** What is known of a parent that no call of the history creates: it was there before. */
+/** What is known about a parent that existed before the history. */
 interface AssumedParent {
   readonly creates: number | undefined;
 }
 
-/** A change as a watch would tell of it. */
+/** A change in the model, as a watch would report it. */
 export interface ModelChange {
   readonly zxid: number | undefined;
   readonly type: 'created' | 'set' | 'deleted';
@@ -29,12 +29,13 @@ export interface ModelChange {
   readonly after: ModelNode | undefined;
 }
 
-/** The register's cell in the model: no path of a znode. */
+/** The register's key in the model. It cannot collide with a znode's path. */
 export const REGISTER = 'register';
 
 /**
- * The tree, as plainly as it can be kept: a map from paths to znodes. Every change can be taken back, so that a search may try an order and give it up
- * (`mark`, `undo`). Paths that no call of the history can create were there before the history and stay; all else is absent at first.
+ * A simple model of the tree: a map from paths to znodes. Every change can be undone (`mark`,
+ * `undo`), so that a search can backtrack. Paths that no call of the history can create are assumed
+ * to exist throughout. All others are absent at first.
  */
 export class TreeModel {
   readonly #nodes = new Map<string, ModelNode>();
@@ -43,9 +44,9 @@ export class TreeModel {
   readonly #ended = new Set<number>();
   readonly #journal: (() => void)[] = [];
   readonly #creatable: ReadonlySet<string>;
-  /** The place of what is done now; undefined where it is not known. */
+  /** The zxid of the current write; undefined if it is unknown. */
   zxid: number | undefined;
-  /** All changes that were not taken back. */
+  /** All changes that were not undone. */
   readonly changes: ModelChange[] = [];
 
   /** @param creatable - All paths that calls of the history may create. */
@@ -57,7 +58,7 @@ export class TreeModel {
     return this.#nodes.get(path);
   }
 
-  /** Whether it is there for what is created below it. */
+  /** Whether the path exists, or is assumed to, so that children can be created below it. */
   isParent(path: string): boolean {
     return this.#nodes.has(path) || !this.#creatable.has(path);
   }
@@ -68,7 +69,7 @@ export class TreeModel {
     return node === undefined ? this.#assumed.get(parent)?.creates : node.creates;
   }
 
-  /** In the order of their bytes. */
+  /** The names of a znode's children, sorted by their bytes. */
   childNames(path: string): string[] {
     return [...(this.#children.get(path) ?? [])].sort(byBytes);
   }
@@ -77,7 +78,7 @@ export class TreeModel {
     return (this.#children.get(path)?.size ?? 0) > 0;
   }
 
-  /** All paths below, the lowest first. */
+  /** The paths of all descendants, with children before their parents. */
   below(path: string): string[] {
     const found: string[] = [];
     for (const name of this.#children.get(path) ?? []) {
@@ -95,7 +96,7 @@ export class TreeModel {
     return this.#ended.has(session);
   }
 
-  /** `number`: of a sequential create, to set the parent's counter when it was not known. */
+  /** Creates a znode. `number` is that of a sequential create, and sets the parent's counter. */
   create(path: string, value: Value, mode: CreateMode, owner: number, number?: number): void {
     const { zxid } = this;
     const kind = kindOf(mode);
@@ -117,7 +118,7 @@ export class TreeModel {
     this.#touchParent(parent, this.nextNumber(parent));
   }
 
-  /** A sequential child came and went: its number is used. Does nothing where the next number is not known. */
+  /** Uses up a sequence number, as a child that was created and deleted does, if it is known. */
   skipNumber(parent: string): void {
     const number = this.nextNumber(parent);
     if (number === undefined) return;
@@ -125,14 +126,14 @@ export class TreeModel {
     this.#touchParent(parent, number + 1);
   }
 
-  /** The register is a cell beside the tree. */
+  /** Writes the register, which the model keeps outside the tree. */
   setRegister(value: string): void {
     const version = (this.#nodes.get(REGISTER)?.version ?? 0) + 1;
     const fields = { cversion: 0, czxid: undefined, owner: 0, kind: 'plain', creates: 0 } as const;
     this.#put(REGISTER, { ...fields, value, version, mzxid: this.zxid });
   }
 
-  /** The session ends, and what it owns goes with it. Returns how much that was. */
+  /** Ends a session, and deletes its ephemeral znodes. Returns their number. */
   endSession(session: number): number {
     const owned = this.ownedBy(session);
     for (const path of owned) this.remove(path);
@@ -143,7 +144,7 @@ export class TreeModel {
     return owned.length;
   }
 
-  /** Where to come back to. */
+  /** Returns a position to which `undo` can roll the model back. */
   mark(): number {
     return this.#journal.length;
   }
@@ -152,12 +153,12 @@ export class TreeModel {
     while (this.#journal.length > mark) this.#journal.pop()!();
   }
 
-  /** Nothing before this moment will be taken back. */
+  /** Discards the undo journal, so that earlier changes can no longer be undone. */
   forget(): void {
     this.#journal.length = 0;
   }
 
-  /** Two states with the same text are the same, places of writes apart. */
+  /** A string that is equal for two states exactly if they differ in nothing but zxids. */
   fingerprint(): string {
     const nodes = [...this.#nodes].map(
       ([path, { value, version, owner, creates, cversion }]) =>
@@ -224,7 +225,9 @@ export function childPath(parent: string, name: string): string {
   return parent === '/' ? `/${name}` : `${parent}/${name}`;
 }
 
-/** UTF-8's order is that of code points, which differs from JavaScript's only above U+FFFF. */
+/**
+ * Compares strings by their UTF-8 bytes, which differs from JavaScript's order only above U+FFFF.
+ */
 export function byBytes(a: string, b: string): number {
   if (a === b) return 0;
   const isPlain = !/[\ud800-\udfff]/.test(a + b);

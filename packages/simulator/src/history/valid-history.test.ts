@@ -4,7 +4,7 @@ import { formatHistory, parseHistory } from './json-lines.js';
 import { validHistory } from './testing/valid-history.js';
 
 it.each([0, 10])(
-  'finds nothing in histories of a perfect cluster, with %i percent of writes without an answer',
+  'checkHistory accepts the histories of a correct cluster, with %i percent of writes unanswered',
   (unknownPercent) => {
     let undecided = 0;
     for (let seed = 1; seed <= 25; seed++) {

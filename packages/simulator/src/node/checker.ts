@@ -4,33 +4,33 @@ import type { CommittedLog } from '../shared/committed-log.js';
 import type { NodeServer } from './server.js';
 import type { Call } from '../history/record.js';
 
-/** What checkers see of the run that they watch. */
+/** The state of a node-level run that checkers can read. */
 export interface NodeView {
   readonly servers: readonly NodeServer[];
   /** The voters until the log has a member list. */
   readonly initialVoters: readonly ServerId[];
   readonly committed: CommittedLog;
   readonly history: readonly Call[];
-  /** Notes, for the report of the level, that it happened once more. */
+  /** Increments a counter in the report of the run. */
   count(what: string): void;
-  /** A property does not hold: the run ends. */
+  /** Reports that a property is violated, which ends the run. */
   violate(property: string, message: string): void;
 }
 
-/** Watches one property, at every event that it is told of. */
+/** Checks one property. Its hooks are called for the events of a run. */
 export interface NodeChecker {
   onOpened?(server: NodeServer, recovered: RecoveredLog): void;
   /** A write to the server's log store begins. */
   onWrite?(server: NodeServer, write: LogWrite): void;
   onStatus?(server: NodeServer): void;
-  /** `isNew`: nobody had applied it before; it is in the committed log now. */
+  /** A server has applied a block. `isNew` is true if it is the first server to do so. */
   onApplied?(server: NodeServer, block: Block, results: readonly Result[], digest: string, isNew: boolean): void;
   onRestored?(server: NodeServer, zxid: Zxid, digest: string): void;
-  /** A client is told what came of its write. */
+  /** A server responds to a client's write. */
   onReply?(server: NodeServer, client: string, requestId: number, result: Result): void;
-  /** A client is told what it read, at this zxid. */
+  /** A client has received the result of a read, which was served at this zxid. */
   onRead?(server: NodeServer, operation: Call, served: Zxid): void;
-  /** All faults have ended, and everything has settled. */
+  /** All faults have ended, and the cluster has converged. */
   onHealed?(): void;
 }
 

@@ -28,14 +28,15 @@ const ATTEMPTS_MAX = 6;
 const LATENCY_MAX = 40;
 
 /**
- * A client with one call under way: a write has a name, and is sent again under it, to this server or that, until it is answered or the client loses patience. What it
- * sees is the history that the checkers judge.
+ * A node-level client that makes one call at a time. It retries a write under the same write id, on
+ * any server, until it gets a response or runs out of attempts. It records its calls in the history
+ * for the checkers.
  */
 export class NodeClient {
   readonly id: string;
   readonly #context: ClientContext;
   readonly #versions = new Map<string, number>();
-  /** Who it is for the exactly-once table: another, once the cluster has forgotten it. */
+  /** The client's id in the exactly-once table. It changes if the cluster forgets the client. */
   #name: string;
   #names = 1;
   #requestId = 0;
@@ -43,7 +44,7 @@ export class NodeClient {
   #seen: Zxid = ZXID_ZERO;
   #leader: ServerId | undefined;
   #isStopped = false;
-  /** Counts the calls and their attempts: an answer to an earlier one comes to nothing. */
+  /** Counts the calls and their attempts, so that responses to earlier ones are ignored. */
   #call = 0;
   #attempt = 0;
   #mayBeApplied = false;
@@ -60,12 +61,12 @@ export class NodeClient {
     if (this.isIdle) this.#think();
   }
 
-  /** Finishes the call under way, and makes no other. */
+  /** Finishes the current call, and makes no more. */
   stop(): void {
     this.#isStopped = true;
   }
 
-  /** Makes this very call now: for the end of a run. */
+  /** Makes this call immediately. Used at the end of a run. */
   callNow(plan: Plan): void {
     this.#begin(plan);
   }
@@ -118,7 +119,7 @@ export class NodeClient {
     );
   }
 
-  /** There and back again; either way may be lost with the process. */
+  /** Sends a request and receives its response. Either is lost if the server's process dies. */
   #exchange<A>(
     server: NodeServer,
     isCurrent: () => boolean,
@@ -138,7 +139,7 @@ export class NodeClient {
       }
       server.whenAwake(() =>
         ask(run, (answer) => {
-          // A process that ended in the middle of this very turn says nothing more.
+          // A process that died during this event sends no response.
           if (!run.isAlive) return;
           queue.after(latency(), () => {
             if (isCurrent()) onAnswer(answer);
@@ -178,8 +179,9 @@ export class NodeClient {
   }
 
   /**
-   * The cluster does not know this client, which says that it had answers before: its first writes were all refused before they got there. What may have been applied
-   * under the old name is not sent under another.
+   * Switches to a new client id. The cluster does not know the old one, because the client's first
+   * writes never reached the log. A write that may have been applied under the old id is not
+   * retried.
    */
   #retryWithNewId(plan: Plan, start: number): void {
     this.#name = `${this.id}-${++this.#names}`;
@@ -228,7 +230,7 @@ export class NodeClient {
     this.#done();
   }
 
-  /** What was refused each time did not happen, and is no part of the history. */
+  /** Gives up on a call. It is recorded only if it is a write that may have been applied. */
   #giveUp(plan: Plan, start: number): void {
     const { history } = this.#context;
     this.#context.count(this.#mayBeApplied ? 'client unknown' : 'client refused');

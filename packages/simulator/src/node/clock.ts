@@ -3,7 +3,7 @@ import type { EventQueue } from '../shared/event-queue.js';
 import type { Random } from '../shared/random.js';
 import { UNITS_PER_MS } from '../shared/event-queue.js';
 
-/** What a clock needs of the process that it belongs to. */
+/** What a simulated clock needs from its process. */
 export interface ClockHost {
   /** Calls back unless the process has ended; later, if it is paused. */
   whenAwake(callback: () => void): void;
@@ -14,7 +14,7 @@ export interface ClockHost {
 
 const WALL_START_MS = 1_700_000_000_000;
 
-/** The clocks and the event loop of one run of one server, in virtual time. */
+/** The clocks and the event loop of one server process, in virtual time. */
 export class SimulatedClock implements Clock {
   readonly #queue: EventQueue;
   readonly #random: Random;
@@ -23,7 +23,7 @@ export class SimulatedClock implements Clock {
   readonly #turnDelayMax: () => number;
   #lastTurn = 0;
 
-  /** `rate`: 1 for a clock that is right. */
+  /** `rate` is the speed of the clock; 1 for no drift. */
   constructor(queue: EventQueue, random: Random, host: ClockHost, rate: number, turnDelayMax: () => number) {
     this.#queue = queue;
     this.#random = random;
@@ -40,7 +40,7 @@ export class SimulatedClock implements Clock {
     return Math.floor(WALL_START_MS + this.monotonicMs() + this.#host.wallOffsetMs);
   }
 
-  /** As `setInterval`: what falls into a pause comes once, after it. */
+  /** Like `setInterval`: all periods that elapse during a pause cause one callback after it. */
   every(periodMs: number, callback: () => void): () => void {
     const period = Math.max(1, Math.round((periodMs * UNITS_PER_MS) / this.#rate));
     let isCancelled = false;
@@ -58,7 +58,7 @@ export class SimulatedClock implements Clock {
     };
   }
 
-  /** In the order in which they were asked for. */
+  /** Calls back in a later event loop iteration. Callbacks keep their order. */
   nextTurn(callback: () => void): void {
     const delay = this.#random.below(this.#turnDelayMax());
     this.#lastTurn = Math.max(this.#lastTurn, this.#queue.now + delay);

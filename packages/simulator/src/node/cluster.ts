@@ -20,7 +20,10 @@ import { SnapshotStream } from './snapshot-stream.js';
 
 const LAST_CALLS_MAX = 5;
 
-/** One run at the level of nodes: production nodes with their stores and state machines, clients, faults, and checkers. */
+/**
+ * One run at the node level: production consensus nodes with their log stores and state machines,
+ * and clients, faults and checkers.
+ */
 export class NodeCluster extends SimulatedCluster<NodeSettings, NodeChecker> implements NodeView {
   readonly committed = new CommittedLog();
   readonly history: Call[] = [];
@@ -80,7 +83,9 @@ export class NodeCluster extends SimulatedCluster<NodeSettings, NodeChecker> imp
     this.rethrow();
   }
 
-  /** New writes commit, and every key is read by each client: so that the history tells of what was there in the end. */
+  /**
+   * Makes every client write and then read every key, so that the history shows the final state.
+   */
   *#callAll(): Events {
     const { settings, clients } = this;
     const keys = ['register', ...Array.from({ length: settings.keys }, (_, n) => `/k${n + 1}`)];
@@ -95,7 +100,10 @@ export class NodeCluster extends SimulatedCluster<NodeSettings, NodeChecker> imp
     }
   }
 
-  /** A connection that broke before the healing may be noticed only now, and cost another election: so more than once, but not for ever. */
+  /**
+   * Retries a call a few times. A connection that broke before the faults ended may be noticed only
+   * now, and cause another election.
+   */
   *#callUntilServed(client: NodeClient, plan: Plan): Events {
     for (let round = 0; round < LAST_CALLS_MAX; round++) {
       const before = this.history.length;

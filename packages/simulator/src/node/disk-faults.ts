@@ -5,7 +5,7 @@ import type { NodeServer } from './server.js';
 const SLOT_BYTES = 64;
 const SECOND_SLOT_AT = 4_096;
 
-/** Flips bits somewhere in a file of the log, a snapshot or the hard state; where something was written rather than in the zeros after it. */
+/** Flips bits in the written part of a random log, snapshot or hard state file. */
 export function corruptSomeFile(server: NodeServer, random: Random): void {
   const { disk } = server;
   if (server.context.settings.plantedBugs.has('store-skips-checksums')) return corruptWithValidChecksum(server, random);
@@ -24,7 +24,7 @@ export function corruptSomeFile(server: NodeServer, random: Random): void {
   }
 }
 
-/** Both slots of the hard state become unreadable, or the file is gone: the promises are lost. */
+/** Destroys the stored epochs: corrupts both slots of the hard state file, or deletes it. */
 export function corruptHardState(server: NodeServer, random: Random): void {
   const { disk } = server;
   const [path] = disk.files('hard-state');
@@ -41,7 +41,7 @@ function usedBytes(contents: Uint8Array): number {
   return contents.findLastIndex((byte) => byte !== 0) + 1;
 }
 
-/** What a store that does not check would make of rot: another payload, in a record whose checksum is right. */
+/** Imitates a store without checksums: corrupts a record's payload, and repairs its checksum. */
 function corruptWithValidChecksum({ disk }: NodeServer, random: Random): void {
   for (const path of random.shuffled(disk.files('log'))) {
     const bytes = disk.device.contents(path);

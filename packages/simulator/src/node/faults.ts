@@ -15,7 +15,7 @@ interface NodeFaultContext extends ProcessFaultContext<FaultKind, NodeServer> {
   readonly operator: Operator;
 }
 
-/** What goes wrong at the level of nodes. */
+/** Injects the faults of the node level. */
 export class NodeFaults extends ProcessFaults<FaultKind, NodeServer, NodeFaultContext> {
   protected readonly slowDisk = { readUnits: 20, writeUnits: 150, spreadUnits: 300, stallRate: 0.05 };
   protected readonly mildDisk = { readUnits: 1, writeUnits: 1, spreadUnits: 10, stallRate: 0 };
@@ -57,7 +57,7 @@ export class NodeFaults extends ProcessFaults<FaultKind, NodeServer, NodeFaultCo
     if (this.#inject(kind, this.victim())) this.context.count(kind);
   }
 
-  /** False when it cannot strike there and now. */
+  /** Injects a fault. Returns false if it is not possible at the moment. */
   #inject(kind: FaultKind, victim: NodeServer): boolean {
     const { random } = this.context;
     const { disk } = victim;
@@ -98,7 +98,7 @@ export class NodeFaults extends ProcessFaults<FaultKind, NodeServer, NodeFaultCo
     }
   }
 
-  /** What it destroys is gone while the process is down. */
+  /** Stops the server's process, damages its disk, and restarts it later. */
   #damage(victim: NodeServer, destroy: () => void, what: string): boolean {
     if (!this.canLose(victim)) return false;
     if (this.context.random.chance(0.5)) victim.kill();
@@ -109,7 +109,10 @@ export class NodeFaults extends ProcessFaults<FaultKind, NodeServer, NodeFaultCo
     return true;
   }
 
-  /** Rot comes while the process is down, or beneath it while it runs: then the process is ended later, so that it looks at its disk again. */
+  /**
+   * Corrupts the disk of a stopped or a running server. A running one is restarted later, so that
+   * it reads the corrupted data.
+   */
   #rot(victim: NodeServer, corrupt: (server: NodeServer) => void): boolean {
     if (!victim.isRunning || this.context.random.chance(0.6)) {
       return this.#damage(victim, () => corrupt(victim), 'its disk rots');
@@ -133,9 +136,7 @@ export class NodeFaults extends ProcessFaults<FaultKind, NodeServer, NodeFaultCo
     return links.length > 0;
   }
 
-  /**
-   * Ways are clogged one after the other, and come free one after the other, each in its own time.
-   */
+  /** Blocks random links one after the other, and unblocks each after a delay of its own. */
   #swizzle(): boolean {
     const { network, random, trace } = this.context;
     for (const link of this.links(() => true)) {
@@ -149,7 +150,7 @@ export class NodeFaults extends ProcessFaults<FaultKind, NodeServer, NodeFaultCo
     return this.context.servers.length > 1;
   }
 
-  /** The next one is stopped when the one before it is most likely back. */
+  /** A rolling restart: each server is stopped when the previous one is probably back. */
   #restartAll(): boolean {
     const { random, servers, settings } = this.context;
     for (const [turn, server] of random.shuffled(servers).entries()) {

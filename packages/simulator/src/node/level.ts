@@ -10,7 +10,7 @@ import { runMany, type RunManyOptions, type Totals } from '../shared/run-many.js
 import { runSeed, type RunOptions, type RunResult } from '../shared/run-seed.js';
 
 interface NodeOutcome extends Outcome {
-  /** What the clients saw. */
+  /** The calls and responses that the clients saw. */
   readonly history: readonly Call[];
 }
 
@@ -19,7 +19,7 @@ export type NodeRunResult = RunResult<NodeSettings, NodeOutcome>;
 export type RunManyNodesOptions = RunManyOptions<NodeSettings, NodeOutcome>;
 export type NodeTotals = Totals<NodeSettings, NodeOutcome>;
 
-/** Production nodes, with their stores and state machines. */
+/** The node level of the simulator: production consensus nodes, log stores and state machines. */
 export const NODE_LEVEL: Level<NodeSettings, NodeCluster, NodeOutcome> = {
   name: 'node',
   hasPromises: true,
@@ -37,12 +37,15 @@ export const NODE_LEVEL: Level<NodeSettings, NodeCluster, NodeOutcome> = {
   }),
 };
 
-/** Runs one seed at the level of nodes, to its end or to the first property that does not hold. One at a time. */
+/**
+ * Runs one seed at the node level, until it ends or a property is violated. Only one seed can run
+ * at a time.
+ */
 export function runNodeSeed(seed: number, options?: RunNodeOptions): Promise<NodeRunResult> {
   return runSeed(NODE_LEVEL, seed, options);
 }
 
-/** Runs seeds of nodes one after the other. */
+/** Runs several seeds at the node level, one after the other. */
 export function runManyNodes(options: RunManyNodesOptions): Promise<NodeTotals> {
   return runMany(NODE_LEVEL, options);
 }

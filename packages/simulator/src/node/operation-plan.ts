@@ -10,14 +10,14 @@ interface Begun {
   readonly start: number;
 }
 
-/** A call that a client means to make. */
+/** A call that a client is about to make. */
 export interface Plan {
   readonly key: string;
-  /** Of a write. */
+  /** The command of a write. Undefined for a read. */
   readonly command: Command | undefined;
-  /** Of a read. */
+  /** The consistency of a read. Undefined for a write. */
   readonly consistency: Consistency | undefined;
-  /** The operation as it stands in a history when no answer told more. */
+  /** Returns the call's history record, without the fields of the response. */
   operation(call: Begun, end: number | undefined): Call;
 }
 
@@ -46,7 +46,7 @@ function writePlan(key: string, command: Command, operation: Plan['operation']):
   return { key, command, consistency: undefined, operation };
 }
 
-/** Draws the next call of a client. `versionOf`: what it last saw. */
+/** Draws a client's next call. `versionOf` returns the version that it last saw for a key. */
 export function drawOperation(
   random: Random,
   settings: NodeSettings,
@@ -73,7 +73,7 @@ export function drawOperation(
   return writePlan(key, command, (call, end) => ({ ...call, end, kind, path: key, value, expected }));
 }
 
-/** The operation of a write that was answered; in words what is wrong with an answer that it cannot have. */
+/** Adds a write's result to its history record, or describes why that result is impossible. */
 export function answeredWrite(operation: Call, result: Result): Call | string {
   const answered = { ...operation, zxid: keyOf(result.zxid) };
   switch (result.kind) {

@@ -22,13 +22,13 @@ export interface OperatorContext {
   readonly queue: EventQueue;
   /** The initial members, followed by the servers that may join. */
   readonly servers: readonly NodeServer[];
-  /** The server has lost its disk, so no message from before may reach it. */
+  /** Called when a server has lost its disk, so that no earlier message reaches it. */
   forget(id: ServerId): void;
   count(what: string): void;
   violate(property: string, message: string): void;
 }
 
-/** The member list that a leader has, as a change that changes nothing. */
+/** A leader's current member list, expressed as a change that changes nothing. */
 interface Current extends MemberChange {
   readonly leader: NodeServer;
 }
@@ -136,7 +136,7 @@ export class Operator {
       case 'join': {
         const [joiner] = random.shuffled(this.#context.servers.filter(({ id }) => !ids.includes(id)));
         if (joiner === undefined) return same;
-        // Otherwise it is started once it is a member.
+        // Half of the joining servers start now, and the others once they are members.
         if (random.chance(0.5)) this.#bringIn(joiner);
         return { ...same, members: [...same.members, memberOf(joiner.id)] };
       }

@@ -14,7 +14,7 @@ const bug = (
   override: { changeEvery: 0, ...override },
 });
 
-/** Faults of these kinds only. */
+/** Fault weights that enable only these kinds of faults. */
 function only(...kinds: (keyof NodeFaultWeights)[]): NodeFaultWeights {
   const weights = Object.keys(WEIGHTS_MAX).map((kind) => [
     kind,

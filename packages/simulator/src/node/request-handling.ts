@@ -3,7 +3,7 @@ import type { NodeAnswer, ReadError, RegisterAnswer, Result } from '@zkl/state-m
 import type { Consistency } from '../history/record.js';
 import type { ServerRun } from './server-run.js';
 
-/** What a server answers to a write. `refused` and `redirected`: certainly not applied. */
+/** A server's response to a write. With `refused` or `redirected`, it was not applied. */
 export type WriteAnswer =
   | { readonly kind: 'done'; readonly result: Result }
   | { readonly kind: 'refused'; readonly reason: RefusalReason }
@@ -15,13 +15,13 @@ export type ReadAnswer =
   | { readonly kind: 'refused' };
 
 export interface ReadRequest {
-  /** A path, or `register`. */
+  /** The key to read: a path, or `register`. */
   readonly key: string;
   readonly consistency: Consistency;
   readonly atLeast: Zxid;
 }
 
-/** What a server does with a client's write, as the server's write path does: the leader proposes it, another says who leads. */
+/** Models the server's write path: the leader proposes a write, and other servers redirect it. */
 export function submitWrite({ node }: ServerRun, operation: Uint8Array, done: (answer: WriteAnswer) => void): void {
   const { role, serving, leader } = node.status;
   if (role !== 'leading' || !serving) return done({ kind: 'redirected', leader });
@@ -31,7 +31,7 @@ export function submitWrite({ node }: ServerRun, operation: Uint8Array, done: (a
   });
 }
 
-/** What a server does with a client's read, as the server's read path does. The state is read in the very call that allows it. */
+/** Models the server's read path. The state is read in the same callback that permits the read. */
 export function submitRead(
   run: ServerRun,
   request: ReadRequest,

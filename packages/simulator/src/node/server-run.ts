@@ -22,7 +22,7 @@ import type { StreamEnd } from './snapshot-stream.js';
 import { WatchedLogStore } from '../shared/watched-log-store.js';
 import { WatchedStateMachine } from './watched-state-machine.js';
 
-/** What a run needs of the world. */
+/** The parts of the simulation that a server's process uses. */
 export interface RunContext {
   readonly settings: NodeSettings;
   readonly queue: EventQueue;
@@ -39,13 +39,13 @@ export interface RunContext {
   ): Promise<void>;
 }
 
-/** What a run needs of the server that outlives it, and tells it. */
+/** The simulated server as its process sees it, and the events that the process reports. */
 export interface RunServer {
   readonly id: ServerId;
   readonly context: RunContext;
   readonly disk: SimulatedDisk;
   readonly durable: DurableLog;
-  /** The present run: any other one is dead. */
+  /** The server's current process. All earlier ones are dead. */
   readonly run: ServerRun | undefined;
   readonly voters: readonly ServerId[];
   readonly joinsExisting: boolean;
@@ -66,7 +66,7 @@ export interface RunServer {
   onEnded(run: ServerRun, error: Error | undefined): void;
 }
 
-/** One run of a server's process: the production node over the production store and state machine. */
+/** One process of a server: the production consensus node, log store and state machine. */
 export class ServerRun implements StreamEnd {
   readonly number: number;
   readonly node: ConsensusNode<Result>;
@@ -125,7 +125,7 @@ export class ServerRun implements StreamEnd {
       limits: {
         blockBytesMax: settings.blockBytesMax,
         snapshotEveryBytes: settings.snapshotEveryBytes,
-        // Where they are frequent they take long: the more comes between their pieces.
+        // Frequent snapshots are also slow, so that more writes happen while one is taken.
         snapshotBytesPerSecond: settings.snapshotEveryBytes * 100,
         windowBytes: settings.windowBytes,
         recentBytes: settings.recentBytes,
@@ -163,7 +163,7 @@ export class ServerRun implements StreamEnd {
     return this.peerEvents?.onSnapshot(from, attempt, zxid, chunks);
   }
 
-  /** Opens the log and begins to take part. A failure ends the run. */
+  /** Starts the consensus node. A failure ends the process. */
   begin(): void {
     this.node.start().catch((error: unknown) => this.#server.onEnded(this, error as Error));
   }

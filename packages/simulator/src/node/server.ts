@@ -18,7 +18,7 @@ import { DurableLog } from '../shared/durable-log.js';
 import { ServerRun, type RunServer, type RunContext } from './server-run.js';
 import { SimulatedDisk } from '../shared/simulated-disk.js';
 
-/** What a server needs of the world, and tells it. */
+/** The parts of the simulation that a server uses, and the events that it reports. */
 export interface ServerContext extends RunContext {
   readonly trace: Trace;
   send(from: ServerId, to: ServerId, message: Message): void;
@@ -27,7 +27,7 @@ export interface ServerContext extends RunContext {
   onApplied(server: NodeServer, block: Block, results: readonly Result[], digest: string): void;
   onRestored(server: NodeServer, zxid: Zxid, digest: string): void;
   onStatus(server: NodeServer): void;
-  /** The run ended by itself: the process exits, and is started again. */
+  /** The server's process has exited by itself, and must be restarted. */
   onExit(server: NodeServer): void;
   count(what: string): void;
   fail(error: Error): void;
@@ -35,7 +35,7 @@ export interface ServerContext extends RunContext {
 
 const EXPECTED_OF_A_BAD_DISK = new Set(['DISK_FAILED', 'DISK_FULL', 'LOG_DAMAGED', 'SNAPSHOT_DAMAGED']);
 
-/** One server: a disk that stays, and a run of the process that comes and goes. */
+/** One simulated server. Its disk persists, while its process can be killed and restarted. */
 export class NodeServer implements RunServer {
   readonly id: ServerId;
   readonly context: ServerContext;
@@ -43,15 +43,18 @@ export class NodeServer implements RunServer {
   readonly clockRate: number;
   /** The configured voters. Empty for a server that joins. */
   voters: readonly ServerId[];
-  /** True before it has joined, and after it was removed and shut down. Nothing starts it then. */
+  /** True before the server has joined, and after it was removed. It cannot be started then. */
   isAbsent = false;
   durable = new DurableLog();
   run: ServerRun | undefined;
   wallOffsetMs = 0;
   turnDelayMax: number;
-  /** Something of its disk was destroyed: it counts as lost until it has been started after that, and serves as a voter. Holds the number of the last run that it may have fooled. */
+  /**
+   * The last run that may not have noticed damage to the disk. The disk counts as lost until a
+   * later run serves as a voter.
+   */
   damagedInRun: number | undefined;
-  /** The process dies, with all power, at so many operations from now. */
+  /** The number of disk operations and messages after which the power is cut; 0 for never. */
   #powerLossIn = 0;
   #isPaused = false;
   #held: (() => void)[] = [];
@@ -93,7 +96,7 @@ export class NodeServer implements RunServer {
     return this.run?.node.status.role === 'leading';
   }
 
-  /** Its disk holds, durably and whole, a history and its promises: it counts for a quorum, now or after its next start. */
+  /** Whether the disk has an intact log and epochs, so that the server counts towards quorums. */
   get counts(): boolean {
     return this.damagedInRun === undefined && this.durable.hardState.currentEpoch > 0;
   }
@@ -117,7 +120,7 @@ export class NodeServer implements RunServer {
     this.run.begin();
   }
 
-  /** The process dies; what it wrote is kept, though not synced. */
+  /** Kills the process. Its writes survive, even those that are not synced. */
   kill(): void {
     if (this.run === undefined) return;
     this.log('is killed');
@@ -125,7 +128,7 @@ export class NodeServer implements RunServer {
     this.disk.device.kill(this.context.random.fraction);
   }
 
-  /** The machine loses power: what was not synced may be lost, whole or in part. */
+  /** Cuts the power. Writes that are not synced may be lost, completely or in part. */
   losePower(): void {
     if (this.run === undefined) return;
     this.log('loses power');
@@ -133,10 +136,7 @@ export class NodeServer implements RunServer {
     this.disk.device.crash(this.context.random.fraction);
   }
 
-  /**
-   * Something is done to what its disk holds: it does not count until it has been started after
-   * that.
-   */
+  /** Damages the disk. The server does not count towards quorums until it has recovered. */
   damage(destroy: () => void, what: string): void {
     this.log(what);
     this.damagedInRun = this.runNumber;
@@ -155,7 +155,7 @@ export class NodeServer implements RunServer {
     this.#powerLossIn = 0;
   }
 
-  /** Stops in good order. */
+  /** Stops the server gracefully. */
   stop(): void {
     const { run } = this;
     if (run === undefined) return;
@@ -178,18 +178,20 @@ export class NodeServer implements RunServer {
     this.#isPaused = false;
     const held = this.#held;
     this.#held = [];
-    // Each in an event of its own, in order, as it would have come.
+    // Run the held callbacks in order, each in a separate event.
     for (const callback of held) this.context.queue.after(0, () => this.whenAwake(callback));
   }
 
-  /** Calls back while the process runs; what comes while it is paused, after that; what its next run would get is dropped. */
+  /**
+   * Calls back now if the process runs, after the pause if it is paused, and never if it is dead.
+   */
   whenAwake(callback: () => void): void {
     if (this.run === undefined) return;
     if (this.#isPaused) this.#held.push(callback);
     else callback();
   }
 
-  /** The process ended by itself: stopped, or failed. */
+  /** Called when the process has exited by itself, after a stop or a failure. */
   onEnded(run: ServerRun, error: Error | undefined): void {
     if (this.run !== run) return;
     this.log(error === undefined ? 'has stopped' : `ends: ${error.message}`);
@@ -258,7 +260,7 @@ export class NodeServer implements RunServer {
     this.context.onStatus(this);
   }
 
-  /** Called when it may have changed without a change of status. */
+  /** Checks whether a damaged server has recovered, which can happen without a status change. */
   checkHealth(): void {
     const status = this.run?.node.status;
     if (status?.serving === true && status.standing === 'voter' && this.damagedInRun !== undefined) {
@@ -275,12 +277,12 @@ export class NodeServer implements RunServer {
     this.context.trace.line(this.id, text);
   }
 
-  /** Only once what it has is durable: the promise that makes it a voter may still be on its way to the disk. */
+  /** Marks a damaged server as recovered, but only once its current epoch is durable. */
   #markRecovered(): void {
     if (this.durable.hardState.currentEpoch === 0) return;
     if (this.durable.hardState.currentEpoch !== this.run?.node.status.epoch) return;
     this.damagedInRun = undefined;
-    // What was to strike it and has not, would strike one that counts: perhaps while another does not.
+    // Cancel pending disk faults, which could otherwise damage a second server at the same time.
     this.disk.misreads = this.disk.misdirects = 0;
     this.log('counts again');
   }
@@ -310,7 +312,7 @@ export class NodeServer implements RunServer {
     this.log(`a write to ${path} goes elsewhere, or a read comes from there`);
   }
 
-  /** A process may end by itself only for a reason: a disk that failed or was tampered with. Anything else is a bug. */
+  /** A process may exit only because its disk failed or was corrupted. Anything else is a bug. */
   #judge(error: Error): void {
     const code = 'code' in error ? String(error.code) : '';
     const isDiskBad = this.disk.errorsGiven > 0 || this.damagedInRun !== undefined || this.disk.isFull;

@@ -4,12 +4,12 @@ import { Random } from '../shared/random.js';
 import type { DiskTimes } from '../shared/simulated-disk.js';
 import type { NetworkSettings } from '../shared/virtual-network.js';
 
-/** Kinds of faults at the level of nodes, with the weight each has when one is drawn. */
+/** The relative probability of each kind of fault at the node level. */
 export interface NodeFaultWeights {
   readonly kill: number;
   readonly powerLoss: number;
   readonly powerLossAll: number;
-  /** A loss of power in the middle of a turn, of a write or of a start: at one of the next operations. */
+  /** A power loss at one of the next operations, such as in the middle of a write or a start. */
   readonly powerLossSoon: number;
   readonly stop: number;
   readonly breakLink: number;
@@ -26,15 +26,15 @@ export interface NodeFaultWeights {
   readonly rot: number;
   readonly rotHardState: number;
   readonly misdirect: number;
-  /** A read of log, snapshot or hard state comes from another place of the file. */
+  /** A read of the log, a snapshot or the hard state returns data from another offset. */
   readonly misread: number;
-  /** Paths between servers are clogged one after the other, and come free one after the other, each in its own time (swizzle-clogging). */
+  /** Links between servers are blocked and unblocked one after the other (swizzle-clogging). */
   readonly swizzle: number;
-  /** One server after the other is stopped in good order and started again. */
+  /** One server after the other is stopped gracefully and restarted. */
   readonly rollingRestart: number;
 }
 
-/** Everything about a run but its chance. Times are in units unless the name says otherwise. */
+/** All settings of a node-level run. Times are in units unless the name says otherwise. */
 export interface NodeSettings {
   readonly seed: number;
   /** The number of initial members. */
@@ -48,9 +48,9 @@ export interface NodeSettings {
   readonly electionTimeoutMs: number;
   readonly syncTimeoutMs: number;
   readonly settleMs: number;
-  /** The clocks' rates differ by up to this share. */
+  /** The largest relative clock drift. */
   readonly skew: number;
-  /** How long a turn of an event loop takes to come: up to this. */
+  /** The longest delay of an event loop iteration. */
   readonly turnDelayMax: number;
   readonly network: NetworkSettings;
   readonly disk: DiskTimes;
@@ -58,7 +58,7 @@ export interface NodeSettings {
   readonly faultEvery: number;
   readonly faultLasts: number;
   readonly aimAtLeader: number;
-  /** How many servers start late, in the share of the time before the faults end. */
+  /** The number of servers that start late, at a random time before the faults end. */
   readonly lateServers: number;
   readonly thinkTime: number;
   readonly keys: number;
@@ -154,8 +154,9 @@ function drawDisk(random: Random): DiskTimes {
 }
 
 /**
- * Beyond what the transport's contract allows: the core must be safe all the same. (Drawn from numbers of their own, as are the kinds of faults that came later: so that older seeds
- * that have none of these are what they were.)
+ * Draws rates of dropped, duplicated and reordered messages. The transport's contract excludes
+ * these, but the core must be safe anyway. They come from a separate random stream, so that older
+ * seeds do not change.
  */
 function drawHarshness(random: Random): Partial<NetworkSettings> {
   if (!random.chance(0.1)) return {};
@@ -199,7 +200,7 @@ const FIRST_WEIGHTS_MAX: Omit<NodeFaultWeights, LaterFault> = {
 
 export const WEIGHTS_MAX: NodeFaultWeights = { ...FIRST_WEIGHTS_MAX, ...LATER_WEIGHTS_MAX };
 
-/** Half of the runs are all about one to three kinds, as in the simulation of the core. */
+/** Draws the fault weights. Half of the runs concentrate on one to three kinds of faults. */
 function drawNodeFaults(random: Random): Omit<NodeFaultWeights, LaterFault> {
   const kinds = random.shuffled(Object.keys(FIRST_WEIGHTS_MAX) as (keyof NodeFaultWeights)[]);
   const count = random.chance(0.5) ? random.between(1, 3) : random.between(4, kinds.length);

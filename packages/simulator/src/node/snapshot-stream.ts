@@ -1,12 +1,12 @@
 import type { ServerId, SnapshotReader, Zxid } from '@zkl/consensus';
 import { UNITS_PER_TICK, type EventQueue } from '../shared/event-queue.js';
 
-/** One end of a transfer: the run of a server's process. */
+/** A server's process at one end of a snapshot transfer. */
 export interface StreamEnd {
   readonly isAlive: boolean;
   /** Calls back unless the process has ended; later, if it is paused. */
   whenAwake(callback: () => void): void;
-  /** Undefined until the transport was started. */
+  /** Receives a snapshot. Returns undefined if the transport has not been started yet. */
   onSnapshot(from: ServerId, attempt: number, zxid: Zxid, chunks: AsyncIterable<Uint8Array>): Promise<void> | undefined;
 }
 
@@ -18,7 +18,7 @@ export interface StreamOptions {
   readonly signal: AbortSignal;
   readonly sender: StreamEnd;
   readonly receiver: StreamEnd;
-  /** Whether both directions are open. */
+  /** Whether the network between both servers is open in both directions. */
   readonly isOpen: () => boolean;
   readonly latency: () => number;
 }
@@ -27,17 +27,18 @@ class StreamCut extends Error {
   override readonly name = 'StreamCut';
 }
 
-/** Thrown at the sender when the other end does not want the snapshot. */
+/** Thrown at the sender when the receiver rejects the snapshot. */
 class StreamRefused extends Error {
   override readonly name = 'StreamRefused';
 }
 
-/** How long a transfer may hang on a connection that lets nothing through before both ends give it up. */
+/** How long a snapshot transfer may hang on a blocked connection before both ends abort it. */
 const TIMEOUT_TICKS = 20;
 
 /**
- * One snapshot on its way, on a connection of its own: chunk by chunk, each only when the one before was taken. When either process ends or the
- * connection does, the other end learns of it within a tick; what waits at an end whose process is gone waits for ever, like the process.
+ * One snapshot transfer on a connection of its own. Each chunk is sent after the previous one was
+ * read. If a process or the connection dies, the other end notices within a tick. The promises of a
+ * dead process never settle.
  */
 export class SnapshotStream {
   readonly #options: StreamOptions;
@@ -52,7 +53,7 @@ export class SnapshotStream {
     this.#options = options;
   }
 
-  /** Resolves when the receiver has taken all of it; rejects when it did not. */
+  /** Resolves when the receiver has accepted the whole snapshot, and rejects otherwise. */
   async send(): Promise<void> {
     const { snapshot } = this.#options;
     this.#watch();
@@ -145,7 +146,7 @@ export class SnapshotStream {
     wake?.();
   }
 
-  /** Looks now and then whether both ends still live and can be reached. */
+  /** Checks every tick that both ends are alive and can reach each other. */
   #watch(): void {
     const { queue, sender, receiver, isOpen, signal } = this.#options;
     queue.after(UNITS_PER_TICK, () => {

@@ -1,16 +1,16 @@
 import type { Message, PeerEvents, PeerTransport, ServerId, SnapshotReader } from '@zkl/consensus';
 
-/** What a transport needs of the run that it belongs to, and of the network. */
+/** What a simulated transport needs from its process and the network. */
 export interface TransportHost {
   isRunning(): boolean;
-  /** The transport is ready: the server is connected to the others. */
+  /** Connects the server to the others, once its transport has started. */
   attach(): void;
   detach(): void;
   send(to: ServerId, message: Message): void;
   sendSnapshot(to: ServerId, attempt: number, snapshot: SnapshotReader, signal: AbortSignal): Promise<void>;
 }
 
-/** The transport of one run of one server over the virtual network. */
+/** The peer transport of one server process, over the simulated network. */
 export class NodeTransport implements PeerTransport {
   readonly #host: TransportHost;
   events: PeerEvents | undefined;

@@ -7,7 +7,7 @@ export interface StateMachineEvents {
   onRestored(zxid: Zxid, digest: string): void;
 }
 
-/** Passes everything on to the state machine, and tells what was applied and what came of it. */
+/** Wraps the state machine, and reports each applied block with its results. */
 export class WatchedStateMachine implements StateMachine<Result> {
   readonly state: ZnodeStateMachine;
   readonly #events: StateMachineEvents;
@@ -20,7 +20,7 @@ export class WatchedStateMachine implements StateMachine<Result> {
     this.#plantedBugs = plantedBugs;
   }
 
-  /** Makes the results whether or not they are wanted: they are held against those of all other servers. */
+  /** Always computes the results, so that they can be compared with those of the other servers. */
   apply(block: Block): readonly Result[] {
     const results = this.state.apply(this.#forgetful(block));
     this.#events.onApplied(block, results, this.state.digest);
@@ -37,7 +37,9 @@ export class WatchedStateMachine implements StateMachine<Result> {
     this.#events.onRestored(this.state.appliedZxid, this.state.digest);
   }
 
-  /** As if the exactly-once table were not part of a snapshot: after one was restored, every client is somebody else. */
+  /**
+   * Planted bug: snapshots omit the exactly-once table, so all clients seem new after a restore.
+   */
   #forgetful(block: Block): Block {
     if (this.#restores === 0 || !this.#plantedBugs.has('snapshot-without-exactly-once')) return block;
     const operations = splitOperations(block.payload).map((operation) => {

@@ -4,23 +4,20 @@ import { Violation } from './violation.js';
 import type { Print, Run } from './level.js';
 import type { Events } from './run-events.js';
 
-/** After the faults have ended everything must be live within 30 simulated seconds. */
+/** After the faults have ended, the cluster must recover within 30 simulated seconds. */
 const SETTLE_MS_MAX = 30_000;
 const STEP_MS = 100;
 
-/**
- * One run of a seed: servers and clients in virtual time, faults, and checkers that watch all of
- * it.
- */
+/** The base class of a run: servers and clients in virtual time, faults, and checkers. */
 export abstract class SimulatedCluster<S, C> implements Run<S> {
   readonly settings: S;
   readonly queue = new EventQueue();
   readonly trace: Trace;
-  /** How often what happened: a run that reached nothing proves nothing. */
+  /** How often each kind of event happened, which shows what the run has actually tested. */
   readonly counts = new Map<string, number>();
   abstract readonly servers: readonly {
     readonly id: number;
-    /** Called when what it says of itself may have changed without a word. */
+    /** Checks whether a damaged server has recovered, which can happen without an event. */
     checkHealth?(): void;
   }[];
   protected checkers: readonly C[] = [];
@@ -37,22 +34,22 @@ export abstract class SimulatedCluster<S, C> implements Run<S> {
   }
 
   /**
-   * The whole run, event by event: faults strike, all is mended, and everything must settle. Throws
-   * a `Violation`, or what went wrong in the simulator itself.
+   * Steps through the run: it injects faults, heals them, and waits for the cluster to converge.
+   * Throws a `Violation`, or an error of the simulator itself.
    */
   abstract events(): Events;
 
-  /** Notes that it happened once more. */
+  /** Increments a counter in the report of the run. */
   count(what: string): void {
     this.counts.set(what, (this.counts.get(what) ?? 0) + 1);
   }
 
-  /** A property does not hold: the run ends. */
+  /** Reports that a property is violated, which ends the run. */
   violate(property: string, message: string): void {
     this.fail(new Violation(property, message));
   }
 
-  /** The first failure counts. */
+  /** Fails the run. Only the first failure is kept. */
   protected fail(error: Error): void {
     this.#failure ??= error;
   }
@@ -64,14 +61,14 @@ export abstract class SimulatedCluster<S, C> implements Run<S> {
 
   protected *runFor(units: number): Events {
     const until = this.queue.now + units;
-    // Time passes also when nothing happens.
+    // An empty event makes virtual time advance even if nothing else happens.
     this.queue.after(units, () => undefined);
     do yield;
     while (this.#failure === undefined && this.queue.runNext(until));
     this.rethrow();
   }
 
-  /** After the faults have ended: waits until it is so, and fails when that takes too long. */
+  /** Runs until `isDone` returns true, and reports a liveness violation if that takes too long. */
   protected *until(isDone: () => boolean, otherwise: string): Events {
     for (let waited = 0; waited < SETTLE_MS_MAX; waited += STEP_MS) {
       for (const server of this.servers) server.checkHealth?.();
@@ -82,7 +79,7 @@ export abstract class SimulatedCluster<S, C> implements Run<S> {
     this.rethrow();
   }
 
-  /** Where everybody is. */
+  /** Describes the state of all servers and clients, for the message of a liveness violation. */
   protected abstract describe(): string;
 
   protected rethrow(): void {

@@ -16,7 +16,7 @@ import { runSeed, type RunResult } from './run-seed.js';
 
 /** The options of the command `vopr`. */
 export interface Flags {
-  /** `both`: core and node. */
+  /** The level to run. `both` means core and node. */
   readonly level: LevelName | 'both' | 'all';
   readonly seed?: number;
   readonly from: number;
@@ -34,7 +34,7 @@ export interface Flags {
   readonly partitions?: boolean;
 }
 
-/** Does at one level what the command was asked for. Exit code 1 when a property did not hold. */
+/** Runs the `vopr` command for one level. Sets exit code 1 if a property is violated. */
 export class LevelCommand<S extends CommonSettings, R extends Run<S>, O extends Outcome> {
   readonly #level: Level<S, R, O>;
   readonly #flags: Flags;
@@ -121,7 +121,7 @@ export class LevelCommand<S extends CommonSettings, R extends Run<S>, O extends 
     if (failure === undefined) return;
     process.exitCode = 1;
     print(`${this.#level.name} seed ${seed}: ${failure.name}: ${failure.message}`);
-    print(`  again, with its story: ${describeAgain(this.#level.name, seed, this.#flags)}`);
+    print(`  to replay it with a trace: ${describeAgain(this.#level.name, seed, this.#flags)}`);
     if (this.#level.name === 'core')
       print(`  to watch, while npm run lab runs: ${LAB_URL}${stormFragment(seed, this.#flags)}`);
   }

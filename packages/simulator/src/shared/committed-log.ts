@@ -11,24 +11,24 @@ import {
 import { HAS_WRITE_ID, KIND_MASK, KIND_TRANSACTION, type ChangeType, type WatchScope } from '@zkl/wire';
 import { keyOf } from './zxid-key.js';
 
-/** A change of a znode, as the one history has it. Zxids are `epoch * 2^32 + counter`. */
+/** A change of a znode in the committed log. Zxids are `epoch * 2^32 + counter`. */
 export interface Change {
   readonly zxid: number;
   readonly type: ChangeType;
   readonly path: string;
-  /** After it; undefined of a deleted znode, null for null. */
+  /** The data after the change. Undefined for a deletion. */
   readonly data: string | null | undefined;
-  /** Before it; undefined of a created one. */
+  /** The data before the change. Undefined for a creation. */
   readonly previous: string | null | undefined;
   readonly version: number;
   readonly czxid: number;
-  /** The session that owns it, 0 for none. */
+  /** The session that owns the znode; 0 for none. */
   readonly owner: number;
-  /** A transaction of the leader's own made it: those of clients have names. */
+  /** Whether the leader made the change itself, in a transaction without a client's write id. */
   readonly isByLeader: boolean;
 }
 
-/** A znode at some time. */
+/** The state of a znode at some zxid. */
 export interface Znode {
   readonly data: string | null;
   readonly version: number;
@@ -37,14 +37,14 @@ export interface Znode {
   readonly owner: number;
 }
 
-/** What is watched. */
+/** The paths and the types of changes that a watch covers. */
 export interface Scope {
   readonly path: string;
   readonly scope: WatchScope;
   readonly types: readonly ChangeType[];
 }
 
-/** The beginning and the end of a session. */
+/** The zxids at which a session was opened and ended. */
 export interface SessionLifetime {
   readonly id: number;
   readonly timeoutMs: number;
@@ -52,7 +52,7 @@ export interface SessionLifetime {
   endedAt: number | undefined;
 }
 
-/** A block, and what came of it. */
+/** A committed block, with its results and the state digest after it. */
 export interface AppliedBlock {
   readonly block: Block;
   readonly results: readonly Result[];
@@ -60,8 +60,8 @@ export interface AppliedBlock {
 }
 
 /**
- * The one history, told by a state machine of the simulation's own that applies each block once, when the first server does: what the cluster's replicas and
- * all that clients are told is held against.
+ * The reference that replicas and client responses are compared with. It has its own state machine,
+ * which applies each block when the first server does.
  */
 export class CommittedLog {
   readonly changes: Change[] = [];
@@ -77,14 +77,14 @@ export class CommittedLog {
   #position = 0;
   #last: Zxid = ZXID_ZERO;
 
-  /** @param plant - What planted bugs of all state machines make of a block. */
+  /** @param plant - Changes a block in the same way as the planted bugs do on all servers. */
   constructor(plant: (block: Block) => Block = (block) => block) {
     this.#plant = plant;
     this.#reference = new ZnodeStateMachine({ history: this.#history });
     for (const path of ['/', REGISTER_PARENT_PATH, REGISTER_PATH]) this.#recordInitialZnode(path);
   }
 
-  /** How many blocks it has. */
+  /** The number of committed blocks. */
   get length(): number {
     return this.#blocks.size;
   }
@@ -122,7 +122,7 @@ export class CommittedLog {
     return keyOf(zxid) === this.#restored?.key ? this.#restored.digest : this.blockAt(zxid)?.digest;
   }
 
-  /** The block that ends there. */
+  /** The block that ends at this zxid. */
   blockAt(zxid: Zxid): AppliedBlock | undefined {
     return this.#blocks.get(keyOf(zxid));
   }
@@ -136,12 +136,14 @@ export class CommittedLog {
     return undefined;
   }
 
-  /** True for zero, and where a block ends. */
+  /** Whether the zxid is zero or the end of a committed block. */
   isEnd(zxid: Zxid): boolean {
     return zxid.counter === 0 || this.digestAt(zxid) !== undefined;
   }
 
-  /** Takes in a block that follows on the last one, and answers what came of it; undefined for one that does not follow. */
+  /**
+   * Applies the next block, and returns its results. Undefined if it does not follow the last one.
+   */
   apply(block: Block): { readonly results: readonly Result[]; readonly ended: readonly SessionLifetime[] } | undefined {
     if (!sameZxid(prevOf(block), this.#last)) return undefined;
     const results = this.#reference.apply(this.#plant(block));
@@ -151,7 +153,7 @@ export class CommittedLog {
     return { results, ended: this.#followSessions() };
   }
 
-  /** The znode after everything up to that zxid; undefined when there is none. */
+  /** The state of a znode at this zxid. Undefined if it does not exist then. */
   at(path: string, zxid: number): Znode | undefined {
     const changes = this.#byPath.get(path) ?? [];
     const change = changes[lastUpTo(changes, zxid)];
@@ -197,12 +199,12 @@ export class CommittedLog {
     return this.#zxidsByValue.get(value);
   }
 
-  /** What one write did. */
+  /** The changes that the write at this zxid made. */
   changesAt(zxid: number): readonly Change[] {
     return this.between({ path: '/', scope: 'subtree', types: [] }, zxid - 1, zxid);
   }
 
-  /** What is there before anything happened. */
+  /** Records a znode that exists before the first write. */
   #recordInitialZnode(path: string): void {
     const found = this.#reference.get(path);
     if (found.kind !== 'node') return;
@@ -274,7 +276,7 @@ function leaderTransactions({ epoch, firstCounter, payload }: Block): ReadonlySe
   return own;
 }
 
-/** Whether a watch tells of a change. One of children tells of the parent only that it comes and goes. */
+/** Whether a watch delivers a change. A watch of children ignores changes of the parent's data. */
 function isDelivered(scope: Scope, { type, path }: Change): boolean {
   if (scope.types.length > 0 && !scope.types.includes(type)) return false;
   if (scope.scope === 'children' && path === scope.path && type === 'set') return false;
@@ -305,12 +307,12 @@ export function textOf(data: Uint8Array | null): string | null {
   return data === null ? null : Buffer.from(data).toString('utf8');
 }
 
-/** A zxid of the SDK's as a number. */
+/** Converts a zxid of the SDK to a number. */
 export function zxidOf(zxid: bigint): number {
   return Number(zxid);
 }
 
-/** Byte for byte, since results are what clients are told. */
+/** Compares results by their encoded bytes, which is what clients receive. */
 export function sameResults(a: readonly Result[], b: readonly Result[]): boolean {
   return (
     a.length === b.length &&

@@ -1,6 +1,6 @@
 import { endOf, formatZxid, type Message } from '@zkl/consensus';
 
-/** A message in a line: what a reader of a trace wants to know of it. */
+/** Formats a peer message as one line of a trace. */
 export function describeMessage(message: Message): string {
   switch (message.kind) {
     case 'notification': {

@@ -1,18 +1,20 @@
 import { compareZxid, endOf, minZxid, ZXID_ZERO, type HardState, type LogWrite, type Zxid } from '@zkl/consensus';
 import { keyOf } from './zxid-key.js';
 
-/** What a log store has said to be durable, independently of how it keeps it: what must be found again after any crash. */
+/** Tracks what a log store has reported as durable, which it must recover after any crash. */
 export class DurableLog {
   last: Zxid = ZXID_ZERO;
   hardState: HardState = { acceptedEpoch: 0, currentEpoch: 0 };
-  /** The log may end here if the write or the installation that is under way is cut short. */
+  /** The log may end here if the current write or snapshot installation is interrupted. */
   floor: Zxid | undefined;
   readonly #ends = new Set<number>();
   #base: Zxid = ZXID_ZERO;
-  /** Found at a start beyond what was said to be durable: from after the first of each to the second. */
+  /**
+   * The zxid ranges that were recovered at a start although they were never reported as durable.
+   */
   #finds: { from: Zxid; to: Zxid }[] = [];
 
-  /** A write begins: until it ends, its cut may have happened or not. */
+  /** Called when a write begins. Until it ends, its truncation may or may not have happened. */
   begin(write: LogWrite): void {
     if (write.truncateTo !== undefined) this.floor = minZxid(write.truncateTo, this.last);
   }
@@ -37,7 +39,7 @@ export class DurableLog {
     this.#base = zxid;
   }
 
-  /** What was found at a start stands for itself from here on. */
+  /** Adopts what a starting server has recovered as the new durable state. */
   found(last: Zxid, hardState: HardState): void {
     this.floor = undefined;
     if (compareZxid(last, this.last) < 0) this.#cut(last);
@@ -46,7 +48,7 @@ export class DurableLog {
     this.hardState = hardState;
   }
 
-  /** Whether the block that ends at `zxid` was ever durable here, and not cut off since. */
+  /** Whether the block that ends at `zxid` became durable here, and was not truncated since. */
   holds(zxid: Zxid): boolean {
     if (compareZxid(zxid, this.#base) <= 0 || this.#ends.has(keyOf(zxid))) return true;
     return this.#finds.some(({ from, to }) => compareZxid(zxid, from) > 0 && compareZxid(zxid, to) <= 0);

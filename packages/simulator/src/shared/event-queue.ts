@@ -1,22 +1,25 @@
 interface Event {
   readonly time: number;
-  /** Events of the same time happen in the order in which they were asked for. */
+  /** Events with the same time run in the order in which they were scheduled. */
   readonly order: number;
   readonly run: () => void;
 }
 
-/** Virtual time: events in the order of their time. Time is counted in units of which a nominal tick has `UNITS_PER_TICK`. */
+/**
+ * The simulator's virtual time: a priority queue of events. Time is counted in units, of which a
+ * nominal tick has `UNITS_PER_TICK`.
+ */
 export class EventQueue {
   readonly #heap: Event[] = [];
   #now = 0;
   #order = 0;
 
-  /** The time of the event that happens now. */
+  /** The time of the current event. */
   get now(): number {
     return this.#now;
   }
 
-  /** The time of the next event; Infinity when none waits. */
+  /** The time of the next event; Infinity if there is none. */
   get nextAt(): number {
     return this.#heap[0]?.time ?? Infinity;
   }
@@ -28,7 +31,7 @@ export class EventQueue {
     this.#siftUp(heap.length - 1);
   }
 
-  /** Lets the next event happen; false when none happens at or before `until`. */
+  /** Runs the next event. Returns false if there is none at or before `until`. */
   runNext(until: number): boolean {
     const heap = this.#heap;
     const next = heap[0];
@@ -75,7 +78,7 @@ export class EventQueue {
 /** A nominal tick of a server's clock, in units of virtual time. */
 export const UNITS_PER_TICK = 100;
 
-/** Milliseconds of a nominal tick. */
+/** The duration of a nominal tick, in milliseconds. */
 export const TICK_MS = 25;
 export const UNITS_PER_MS = UNITS_PER_TICK / TICK_MS;
 

@@ -2,32 +2,32 @@ import type { ServerId } from '@zkl/consensus';
 import type { Random } from './random.js';
 import type { Trace } from './trace.js';
 
-/** One direction between two of those who talk to each other. */
+/** One direction of the network between two parties. */
 export type Link = readonly [from: number, to: number];
 
-/** What every level's servers can be asked and told. */
+/** What fault injection needs from the servers of every level. */
 export interface FaultyServer {
   readonly id: ServerId;
   readonly isRunning: boolean;
   readonly isLeading: boolean;
-  /** Its disk holds a history, whole: it counts for a quorum, now or after its next start. */
+  /** Whether the disk has an intact log, so that the server counts towards quorums. */
   readonly counts: boolean;
-  /** Does nothing when it runs. */
+  /** Starts the server, unless it is already running. */
   start(): void;
   pause(): void;
   resume(): void;
-  /** It was to lose its power soon, and is not any more. */
+  /** Cancels a power loss that was scheduled for one of the next operations. */
   cancelPowerLoss?(): void;
 }
 
-/** Faults of each kind are drawn as often as its weight says. */
+/** The settings of fault injection. Each kind of fault is drawn in proportion to its weight. */
 export interface FaultSettings<K extends string> {
   readonly faults: Readonly<Record<K, number>>;
-  /** Mean units between two faults; 0 for none. */
+  /** The mean time between two faults, in units; 0 for no faults. */
   readonly faultEvery: number;
-  /** Mean units that a fault lasts. */
+  /** The mean duration of a fault, in units. */
   readonly faultLasts: number;
-  /** Faults prefer the leader with this probability. */
+  /** The probability that a fault targets the leader. */
   readonly aimAtLeader: number;
 }
 
@@ -37,7 +37,7 @@ export interface FaultContext<K extends string, V extends FaultyServer> {
   readonly trace: Trace;
   readonly servers: readonly V[];
   readonly network: {
-    /** From now on nothing goes these ways. `isNoticed`: connections end too. */
+    /** Blocks these links. If `isNoticed` is true, their connections break too. */
     cut(links: readonly Link[], isNoticed: boolean): void;
     heal(links: readonly Link[]): void;
   };
@@ -46,12 +46,12 @@ export interface FaultContext<K extends string, V extends FaultyServer> {
 }
 
 /**
- * The schedule of faults: chance decides when something breaks, what, where, and when it is mended.
- * What breaks are plain methods of servers, disks and networks. So whoever steps a run can break
- * the same things by hand.
+ * Schedules random faults: when they happen, their kind, their victim, and when they are healed.
+ * The faults themselves are plain methods of servers, disks and networks, so code that steps
+ * through a run can inject them too.
  *
- * What destroys what a disk held durably strikes a server only while a quorum of the others counts:
- * no protocol could stand the loss of more copies. Power may be lost everywhere at once.
+ * A fault destroys a server's durable data only while the other servers with intact data are a
+ * quorum, because no protocol survives the loss of more copies. All servers may lose power at once.
  */
 export abstract class Faults<K extends string, V extends FaultyServer, A extends FaultContext<K, V>> {
   protected readonly context: A;
@@ -64,7 +64,7 @@ export abstract class Faults<K extends string, V extends FaultyServer, A extends
     this.#kinds = weights.flatMap(([kind, weight]) => Array<K>(weight).fill(kind));
   }
 
-  /** All that was broken is mended, and nothing breaks any more. */
+  /** True once all faults have been healed, and no more are injected. */
   get isOver(): boolean {
     return this.#isOver;
   }
@@ -73,12 +73,12 @@ export abstract class Faults<K extends string, V extends FaultyServer, A extends
     if (this.context.settings.faultEvery > 0 && this.#kinds.length > 0) this.#nextLater();
   }
 
-  /** Nothing breaks any more. A level mends what is broken, as far as an operator would. */
+  /** Stops injecting faults. Each level overrides this to repair what an operator would repair. */
   healAll(): void {
     this.#isOver = true;
   }
 
-  /** @param index - Goes into the trace. */
+  /** @param index - Identifies the kind of fault in the trace hash. */
   protected abstract inject(kind: K, index: number): void;
 
   #nextLater(): void {
@@ -105,14 +105,14 @@ export abstract class Faults<K extends string, V extends FaultyServer, A extends
     return leader !== undefined && random.chance(settings.aimAtLeader) ? leader : random.pick(servers);
   }
 
-  /** Whether a quorum of the other servers counts. */
+  /** Whether the other servers with intact data are a quorum. */
   protected canLose(victim: V): boolean {
     const { servers } = this.context;
     const quorum = Math.floor(servers.length / 2) + 1;
     return servers.filter((server) => server !== victim && server.counts).length >= quorum;
   }
 
-  /** Ends its process, and starts it again later. False when it does not run. */
+  /** Ends a server's process, and restarts it later. Returns false if it is not running. */
   protected end(victim: V, how: () => void): boolean {
     if (!victim.isRunning) return false;
     how();
@@ -127,7 +127,7 @@ export abstract class Faults<K extends string, V extends FaultyServer, A extends
     });
   }
 
-  /** Often long enough for the others to elect another leader meanwhile. */
+  /** Pauses a server, often for long enough that the others elect a new leader. */
   protected pause(victim: V): void {
     victim.pause();
     this.later(() => victim.resume(), this.context.random.pick([1, 4]));
@@ -143,7 +143,7 @@ export abstract class Faults<K extends string, V extends FaultyServer, A extends
     return [this.links((from, to) => from === id || to === id), `${id} is cut off`];
   }
 
-  /** All ways between servers that are to be cut. */
+  /** The links between servers for which `isCut` returns true. */
   protected links(isCut: (from: ServerId, to: ServerId) => boolean): readonly Link[] {
     const ids = this.context.servers.map(({ id }) => id);
     return ids.flatMap((from) => ids.filter((to) => from !== to && isCut(from, to)).map((to) => [from, to] as const));

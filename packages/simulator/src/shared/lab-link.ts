@@ -1,7 +1,7 @@
 /** Where `npm run lab` serves the page that shows runs of the core. */
 export const LAB_URL = 'http://127.0.0.1:7400/';
 
-/** The end of a link to the lab that shows a seed of the core, with these flags of `vopr`. */
+/** The URL fragment that makes the lab show a core-level seed, with these flags of `vopr`. */
 export function stormFragment(
   seed: number,
   { servers, bugs, members }: { readonly servers?: number; readonly bugs?: string; readonly members?: boolean },

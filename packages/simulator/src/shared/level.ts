@@ -5,7 +5,7 @@ import type { Trace } from './trace.js';
 
 export type LevelName = 'core' | 'node' | 'world';
 
-/** What the settings of every level have. */
+/** The settings that every level of the simulator has. */
 export interface CommonSettings {
   readonly seed: number;
   readonly plantedBugs: ReadonlySet<string>;
@@ -13,25 +13,23 @@ export interface CommonSettings {
 
 /** How the settings of a seed are drawn. */
 export interface DrawOptions<S> {
-  /** Rules to switch off, by name. */
+  /** The names of the planted bugs to switch on. */
   readonly plantedBugs?: ReadonlySet<string> | undefined;
-  /** Always this many servers. */
+  /** A fixed number of servers, instead of a drawn one. */
   readonly servers?: number | undefined;
-  /**
-   * Worlds: clusters of mixed releases alone, with little else to do. Many seeds in little time.
-   */
+  /** World level: run only clusters of mixed releases, with a light workload, for speed. */
   readonly mixed?: boolean | undefined;
   /** Whether the members change. By default they do in a share of the seeds. */
   readonly members?: boolean | undefined;
-  /** Worlds: whether there are ZooKeeper clients. By default there are in a share of the seeds. */
+  /** World level: whether there are ZooKeeper clients. By default a share of the seeds has them. */
   readonly zookeeper?: boolean | undefined;
-  /** Worlds: whether clients share partitions. By default they do in a share of the seeds. */
+  /** World level: whether clients share partitions. By default they do in a share of the seeds. */
   readonly partitions?: boolean | undefined;
-  /** Replaces what was drawn: for a bug that few runs would meet, and for the minimiser. */
+  /** Replaces drawn settings, for the minimiser and for bugs that few runs would hit. */
   readonly override?: Partial<S> | undefined;
 }
 
-/** Gets each line of the story of a run. */
+/** Receives each line of a run's trace. */
 export type Print = (line: string) => void;
 
 /** One run of a seed. */
@@ -39,44 +37,41 @@ export interface Run<S> {
   readonly settings: S;
   readonly trace: Trace;
   /**
-   * All of it, event by event. Throws what went wrong. If `isStepped` is false, a level without
-   * promises need not pause after each event, which is faster.
+   * Steps through the run event by event, and throws if it fails. If `isStepped` is false, a level
+   * without promises need not yield after each event, which is faster.
    */
   events(isStepped?: boolean): Events;
 }
 
-/** What a run came to, as all levels tell it. */
+/** The statistics of a run that all levels report. */
 export interface Outcome {
-  /** Blocks committed. */
+  /** The number of committed blocks. */
   readonly committed: number;
-  /** What clients asked for, was answered and was checked. */
+  /** The number of client operations that completed and were checked. */
   readonly operations: number;
   readonly simulatedSeconds: number;
-  /** How often what happened: a run that reached nothing proves nothing. */
+  /** How often each kind of event happened, which shows what the run has actually tested. */
   readonly counts: ReadonlyMap<string, number>;
-  /** What the clients saw, at a level that has whole ones. */
+  /** The calls and responses that the clients saw, at the node and world levels. */
   readonly history?: readonly HistoryRecord[];
 }
 
 /** The part of a level that is needed to run a seed. */
 export interface SeedRunner<S extends CommonSettings, R extends Run<S>, O extends Outcome> {
   drawSettings(seed: number, options: DrawOptions<S>): S;
-  /** Sets a run up. Nothing has happened in it yet. */
+  /** Sets up a run, without running any event. */
   prepare(settings: S, print?: Print): R;
   outcomeOf(run: R): O;
 }
 
-/**
- * One level of the simulation. The runner, the minimiser and the command line are the same for all
- * levels. This is all that they know of each.
- */
+/** One level of the simulator, as the shared runner, minimiser and command line see it. */
 export interface Level<S extends CommonSettings, R extends Run<S>, O extends Outcome> extends SeedRunner<S, R, O> {
   readonly name: LevelName;
-  /** Whether its runs make promises. Those that make none take less time. */
+  /** Whether the level's code uses promises. Runs without them are faster. */
   readonly hasPromises: boolean;
-  /** How many seeds are run when nobody says how many. */
+  /** The default number of seeds. */
   readonly seeds: number;
   readonly plantedBugs: readonly PlantedBug<S>[];
-  /** Settings that are milder in one respect each. What saves most time comes first. */
+  /** Variants of the settings that are each milder in one respect, the biggest saving first. */
   milderSettings(settings: S): Iterable<Partial<S>>;
 }

@@ -6,7 +6,7 @@ import { runSeed } from './run-seed.js';
 
 const options = { plantedBugs: new Set(['edge-reads-without-barrier']), members: false };
 
-it('makes the settings of a failing seed milder, and the same property still fails', async () => {
+it('minimise finds milder settings with which a failing seed still violates the same property', async () => {
   const seed = await firstFailing();
   const before = await runSeed(NODE_LEVEL, seed, options);
   const lines: string[] = [];
@@ -15,7 +15,7 @@ it('makes the settings of a failing seed milder, and the same property still fai
   expect(lines.length).toBeGreaterThan(3);
   const after = await runSeed(NODE_LEVEL, seed, { ...options, override });
   expect(after.failure?.message.split(':')[0]).toBe(before.failure?.message.split(':')[0]);
-  // Shorter, and with fewer kinds of faults.
+  // The minimised run is shorter, and has fewer kinds of faults.
   expect(after.events).toBeLessThan(before.events);
   const kinds = ({ faults }: { readonly faults: object }): number =>
     Object.values(faults).filter((weight) => weight > 0).length;
@@ -23,7 +23,7 @@ it('makes the settings of a failing seed milder, and the same property still fai
   expect(kinds({ ...drawn, ...override })).toBeLessThan(kinds(drawn));
 });
 
-it('says that a seed that holds does not fail', async () => {
+it('minimise returns undefined for a seed that does not fail', async () => {
   const override = { safetyTicks: 20, servers: 1 };
   expect(await minimise(NODE_LEVEL, 3, { override }, () => undefined)).toBeUndefined();
   expect(await minimise(CORE_LEVEL, 3, { override }, () => undefined)).toBeUndefined();

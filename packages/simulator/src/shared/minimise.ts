@@ -2,11 +2,10 @@ import type { CommonSettings, DrawOptions, Level, Outcome, Run } from './level.j
 import { runSeed } from './run-seed.js';
 
 /**
- * Makes a failing seed's settings milder, one at a time, for as long as the same property still
- * fails: fewer kinds of faults, fewer servers and clients, a shorter time, fewer limits that
- * matter. The seed's chance stays, but whatever it is asked for differs. So this is a search, not a
- * proof:
- * what comes out is small, not smallest. Undefined when the seed does not fail.
+ * Makes a failing seed's settings milder, one at a time, for as long as the same property is still
+ * violated: fewer kinds of faults, fewer servers and clients, a shorter run, fewer tight limits.
+ * Every change alters the random choices that follow, so the result is small, but not necessarily
+ * minimal. Returns undefined if the seed does not fail.
  */
 export async function minimise<S extends CommonSettings, R extends Run<S>, O extends Outcome>(
   level: Level<S, R, O>,
@@ -37,7 +36,7 @@ export async function minimise<S extends CommonSettings, R extends Run<S>, O ext
   return best;
 }
 
-/** The same weights with one kind of fault less each time. */
+/** Yields copies of the fault weights, each with one kind of fault disabled. */
 export function* withoutOneKind<W extends object>(weights: W): Iterable<W> {
   for (const [kind, weight] of Object.entries(weights)) {
     if (weight > 0) yield { ...weights, [kind]: 0 };

@@ -1,19 +1,19 @@
-/** A rule that is switched off, to prove that breaking it is noticed. */
+/** A deliberate bug, which proves that the simulator detects the violation of a rule. */
 export interface PlantedBug<S = object> {
-  /** Names of switches; several where one rule backs up another. */
+  /** The switches that enable the bug. There are several if one rule backs up another. */
   readonly switches: readonly string[];
-  /** What it is known as: an issue of ZooKeeper, or of its TLA+ specification; empty for rules of our own. */
+  /** The matching issue of ZooKeeper or its TLA+ specification. Empty for zkl's own rules. */
   readonly knownAs: string;
-  /** Within how many seeds, counted from `from`, it must be noticed. */
+  /** The number of seeds, counted from `from`, within which the bug must be detected. */
   readonly within: number;
-  /** Where to begin: near a seed that is known to notice it. */
+  /** The first seed to try, close to one that is known to detect the bug. */
   readonly from: number;
-  /** Settings that lead to where the bug is, for one that a run of any kind rarely meets. */
+  /** Settings that make a run likely to hit a bug that is otherwise rare. */
   readonly override: Partial<S>;
   /** Whether the members change in these runs. Default false. */
   readonly members?: boolean;
   /** Whether these runs have ZooKeeper clients. Default false. */
   readonly zookeeper?: boolean;
-  /** The property that it breaks, of those that may notice it. Left out: any. */
+  /** The properties whose violation counts as detecting the bug. Default: any. */
   readonly by?: readonly string[];
 }

@@ -2,23 +2,23 @@ import type { DiskTimes, SimulatedDisk } from './simulated-disk.js';
 import { UNITS_PER_TICK } from './event-queue.js';
 import { Faults, type FaultSettings, type FaultContext, type FaultyServer, type Link } from './faults.js';
 
-/** A server that is a process of a machine, with files. */
+/** A simulated server with a process and a file system. */
 export interface ProcessServer extends FaultyServer {
   readonly disk: SimulatedDisk;
   readonly isPaused: boolean;
   kill(): void;
   losePower(): void;
-  /** At one of its next operations: in the middle of a turn, of a write or of a start. */
+  /** Cuts the power at one of the next operations, such as in the middle of a write or a start. */
   losePowerSoon(operations: number): void;
   cancelPowerLoss(): void;
-  /** In good order. */
+  /** Stops the server gracefully. */
   stop(): void;
-  /** Its wall clock jumps, and is so far off then. */
+  /** Makes the server's wall clock jump to this offset from the true time. */
   setWallClock(offsetMs: number): void;
   log(text: string): void;
 }
 
-/** What strikes processes, their disks and what is between them. */
+/** The faults of processes, their disks and the network between them. */
 export type ProcessFault =
   | 'kill'
   | 'powerLoss'
@@ -40,7 +40,7 @@ export interface ProcessFaultContext<K extends string, V extends ProcessServer> 
 
 const HOUR_MS = 3_600_000;
 
-/** The faults that the levels of nodes and of worlds have in common. */
+/** Injects the faults that the node level and the world level have in common. */
 export abstract class ProcessFaults<
   K extends string,
   V extends ProcessServer,
@@ -58,14 +58,14 @@ export abstract class ProcessFaults<
     }
   }
 
-  /** A process that ended by itself is started again by whoever keeps it running. */
+  /** Restarts a process that has exited by itself, as a supervisor would. */
   onExit(server: V): void {
     const { random, settings } = this.context;
     const delay = this.isOver ? UNITS_PER_TICK : 1 + random.below(2 * settings.faultLasts);
     this.context.after(delay, () => server.start());
   }
 
-  /** False when it cannot strike there and now. */
+  /** Injects a fault. Returns false if it is not possible at the moment. */
   protected injectProcessFault(kind: ProcessFault, victim: V): boolean {
     const { random, servers } = this.context;
     const { id } = victim;

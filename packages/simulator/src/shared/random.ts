@@ -1,6 +1,7 @@
 /**
- * The only source of chance in a simulation: sfc32 (Chris Doty-Humphrey, PractRand), seeded through splitmix32. The same seed gives the same
- * numbers on every machine, because it uses 32-bit integer arithmetic only.
+ * The only source of randomness in a simulation: sfc32 (Chris Doty-Humphrey, PractRand), seeded
+ * through splitmix32. The same seed gives the same numbers on every machine, because it uses only
+ * 32-bit integer arithmetic.
  */
 export class Random {
   #a: number;
@@ -8,7 +9,7 @@ export class Random {
   #c: number;
   #counter = 1;
 
-  /** `seed`: a whole number, 0 .. 2^53 - 1. `stream`: numbers of different streams of one seed have nothing in common. */
+  /** `seed` is an integer from 0 to 2^53 - 1. Different streams of one seed are independent. */
   constructor(seed: number, stream = 0) {
     let state = (seed ^ Math.imul(stream, 0x9e37_79b9)) | 0;
     const mix = (): number => {
@@ -24,15 +25,15 @@ export class Random {
     for (let i = 0; i < 12; i++) this.#next();
   }
 
-  /** 0 <= fraction < 1. */
+  /** Returns a random number with 0 <= result < 1. */
   readonly fraction = (): number => this.#next() / 0x1_0000_0000;
 
-  /** A whole number, 0 <= result < `bound`. */
+  /** Returns a random integer with 0 <= result < `bound`. */
   below(bound: number): number {
     return Math.floor((this.#next() / 0x1_0000_0000) * bound);
   }
 
-  /** A whole number, `low` <= result <= `high`. */
+  /** Returns a random integer with `low` <= result <= `high`. */
   between(low: number, high: number): number {
     return low + this.below(high - low + 1);
   }
@@ -45,7 +46,7 @@ export class Random {
     return items[this.below(items.length)]!;
   }
 
-  /** The same items in another order. */
+  /** Returns a copy of the items in random order. */
   shuffled<T>(items: readonly T[]): T[] {
     const result = [...items];
     for (let i = result.length - 1; i > 0; i--) {

@@ -1,7 +1,7 @@
 import type { PlantedBug } from './planted-bug.js';
 import type { CommonSettings, LevelName } from './level.js';
 
-/** The command that plays a seed again, with its story. */
+/** The command that replays a seed and prints its trace. */
 export function describeAgain(
   level: LevelName,
   seed: number,
@@ -33,8 +33,8 @@ export function describeAgain(
 }
 
 /**
- * A row of the table of planted bugs: the switch, what it is known as, how many seeds it took, and
- * who noticed it.
+ * A table row for a planted bug: its switches, its known name, the number of seeds until it was
+ * detected, and the property that detected it.
  */
 export function describePlanted(
   level: LevelName,
@@ -58,7 +58,7 @@ export function describeCounts(counts: ReadonlyMap<string, number>): string {
   return kinds.map(([kind, count]) => `${kind} ${count}`).join(', ');
 }
 
-/** In how many histories the order of the zxids left something undecided: what was not judged proves nothing. */
+/** Reports how many histories the replay left undecided, because those prove nothing. */
 export function describeUndecided(counts: ReadonlyMap<string, number>): string {
   return `undecided histories: ${counts.get('historyUndecided') ?? 0} of ${counts.get('historyJudged') ?? 0}`;
 }

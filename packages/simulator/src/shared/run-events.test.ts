@@ -5,20 +5,20 @@ import { WORLD_LEVEL } from '../world/level.js';
 import { runEvents, runEventsAtOnce } from './run-events.js';
 import { prepareSeed, runSeed } from './run-seed.js';
 
-/** Nothing breaks by itself. */
+/** Settings without random faults. */
 const QUIET = { servers: 3, faultEvery: 0 };
 
 interface Steered {
   readonly servers: readonly { readonly id: number; readonly isLeading: boolean }[];
 }
 
-/** The server that leads, other than this one. */
+/** The current leader, unless it is the server `not`. */
 function leaderOf<C extends Steered>({ servers }: C, not?: C['servers'][number]): C['servers'][number] | undefined {
   return servers.find((server) => server.isLeading && server !== not);
 }
 
-describe('a run that is stepped by hand', () => {
-  it('loses its leader by a plain call, elects another one, and settles: the core', () => {
+describe('a simulation that is stepped manually', () => {
+  it('elects a new leader and converges after the test crashes the leader, at the core level', () => {
     const cluster = prepareSeed(CORE_LEVEL, 1, { override: QUIET });
     const events = cluster.events();
     expect(runEventsAtOnce(events, () => leaderOf(cluster) === undefined)).toBe(true);
@@ -31,7 +31,7 @@ describe('a run that is stepped by hand', () => {
     expect(cluster.servers.every(({ core }) => core?.status.serving)).toBe(true);
   });
 
-  it('the same with production nodes', async () => {
+  it('elects a new leader and converges after the test stops the leader, at the node level', async () => {
     const cluster = prepareSeed(NODE_LEVEL, 1, { members: false, override: { ...QUIET, lateServers: 0 } });
     const events = cluster.events();
     expect(await runEvents(events, () => leaderOf(cluster) === undefined)).toBe(true);
@@ -39,12 +39,12 @@ describe('a run that is stepped by hand', () => {
     first.stop();
     expect(await runEvents(events, () => first.isRunning)).toBe(true);
     expect(await runEvents(events, () => leaderOf(cluster, first) === undefined)).toBe(true);
-    // Whoever keeps it running starts it again.
+    // The simulated supervisor restarts the stopped server.
     expect(await runEvents(events)).toBe(false);
     expect(cluster.servers.every(({ run }) => run?.node.status.serving)).toBe(true);
   });
 
-  it('the same with whole servers and clients', async () => {
+  it('elects a new leader and converges after the test stops the leader, at the world level', async () => {
     const override = { ...QUIET, clients: 1, operatorErrors: [], upgrades: false, safetyMs: 4_000 };
     const world = prepareSeed(WORLD_LEVEL, 1, { override });
     const events = world.events();
@@ -57,7 +57,7 @@ describe('a run that is stepped by hand', () => {
     expect(world.calls.some(({ outcome }) => outcome === 'done')).toBe(true);
   });
 
-  it('is what it would have been, when nothing is done to it', async () => {
+  it('has the same trace hash as an uninterrupted run', async () => {
     const cluster = prepareSeed(NODE_LEVEL, 3);
     const events = cluster.events();
     let steps = 0;

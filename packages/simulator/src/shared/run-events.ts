@@ -1,17 +1,16 @@
 /**
- * The events of a run. After each one the run may be looked at, and something done to it. A promise
- * that it gives out must be kept before it goes on.
+ * The events of a run. The caller may inspect or change the run after each one. If a promise is
+ * yielded, it must be awaited before the next event.
  */
 export type Events = Generator<Promise<void> | undefined, void, void>;
 
 /**
- * Lets events happen for as long as `goesOn`, each with all that its promises lead to before the
- * next one. False when the run is over.
+ * Runs events while `shouldContinue` returns true, and drains all microtasks after each. Resolves
+ * to false when the run is over.
  *
- * Between two events nothing but the queue decides: Node.js runs the queue of `nextTick` only when
- * no microtask is left, so a tick that is asked for by a microtask comes after all of them, however
- * many more they make. That is what makes the production driver, with all its promises,
- * deterministic.
+ * Node.js runs a `nextTick` callback that a microtask has scheduled only after all microtasks,
+ * including those that they add. Only the event queue therefore decides what happens next, which
+ * makes the production driver deterministic despite its promises.
  */
 export function runEvents(events: Events, shouldContinue: () => boolean = () => true): Promise<boolean> {
   return new Promise((resolve, reject) => {
@@ -31,7 +30,7 @@ export function runEvents(events: Events, shouldContinue: () => boolean = () => 
   });
 }
 
-/** The same for a run that makes no promises. */
+/** A synchronous `runEvents`, for runs that use no promises. */
 export function runEventsAtOnce(events: Events, shouldContinue: () => boolean = () => true): boolean {
   while (shouldContinue()) if (events.next().done === true) return false;
   return true;

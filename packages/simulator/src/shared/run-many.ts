@@ -2,15 +2,15 @@ import type { CommonSettings, Level, Outcome, Run } from './level.js';
 import { runSeed, runSeedAtOnce, type RunOptions, type RunResult } from './run-seed.js';
 
 export interface RunManyOptions<S, O extends Outcome = Outcome> extends RunOptions<S> {
-  /** The first seed; those after it follow. */
+  /** The first seed. The following ones are consecutive. */
   readonly from: number;
-  /** At most this many seeds. */
+  /** The largest number of seeds to run. */
   readonly seeds: number;
-  /** Called after each seed; answers whether to go on. Left out: stops at the first failure. */
+  /** Called after each seed; returns whether to continue. By default the first failure stops. */
   readonly after?: ((result: RunResult<S, O>) => boolean) | undefined;
 }
 
-/** What many runs came to. See `Outcome`. */
+/** The summed statistics of many runs. See `Outcome`. */
 export interface Totals<S, O extends Outcome = Outcome> {
   seeds: number;
   events: number;
@@ -21,7 +21,7 @@ export interface Totals<S, O extends Outcome = Outcome> {
   readonly failures: RunResult<S, O>[];
 }
 
-/** Runs seeds one after the other. Between two of them, timers and sockets of this process have their turn. */
+/** Runs seeds one after the other, and yields to the real event loop between them. */
 export async function runMany<S extends CommonSettings, R extends Run<S>, O extends Outcome>(
   level: Level<S, R, O>,
   options: RunManyOptions<S, O>,
@@ -34,7 +34,7 @@ export async function runMany<S extends CommonSettings, R extends Run<S>, O exte
   return totals;
 }
 
-/** The same for a level whose runs make no promises. */
+/** A synchronous `runMany`, for a level that uses no promises. */
 export function runManyAtOnce<S extends CommonSettings, R extends Run<S>, O extends Outcome>(
   level: Level<S, R, O>,
   options: RunManyOptions<S, O>,
@@ -50,7 +50,7 @@ function noTotals<S, O extends Outcome>(): Totals<S, O> {
   return { seeds: 0, events: 0, committed: 0, operations: 0, simulatedSeconds: 0, counts: new Map(), failures: [] };
 }
 
-/** Answers whether to go on. */
+/** Adds a seed's result to the totals. Returns whether to continue with the next seed. */
 function add<S, O extends Outcome>(
   totals: Totals<S, O>,
   result: RunResult<S, O>,

@@ -6,20 +6,20 @@ export interface RunOptions<S> extends DrawOptions<S> {
   readonly print?: Print | undefined;
 }
 
-/** How the run of a seed went. A level adds what else it has to tell. */
+/** The result of running one seed, including the level's own outcome. */
 export type RunResult<S, O extends Outcome = Outcome> = O & {
   readonly seed: number;
   readonly settings: S;
-  /** What went wrong; undefined when all properties held. */
+  /** The violation or error that ended the run. Undefined if all properties held. */
   readonly failure: Error | undefined;
-  /** 16 hexadecimal digits; the same seed, code and version of Node.js give the same. */
+  /** 16 hexadecimal digits. The same seed, code and Node.js version give the same hash. */
   readonly traceHash: string;
   /** How many events went into the hash. */
   readonly events: number;
 };
 
 /**
- * Runs one seed to its end, or to the first property that does not hold. One at a time in a
+ * Runs one seed until it ends or a property is violated. Only one seed can run at a time in a
  * process.
  */
 export async function runSeed<S extends CommonSettings, R extends Run<S>, O extends Outcome>(
@@ -37,7 +37,7 @@ export async function runSeed<S extends CommonSettings, R extends Run<S>, O exte
   return resultOf(level, run);
 }
 
-/** The same for a level whose runs make no promises. */
+/** A synchronous `runSeed`, for a level that uses no promises. */
 export function runSeedAtOnce<S extends CommonSettings, R extends Run<S>, O extends Outcome>(
   level: SeedRunner<S, R, O>,
   seed: number,
@@ -52,7 +52,7 @@ export function runSeedAtOnce<S extends CommonSettings, R extends Run<S>, O exte
   return resultOf(level, run);
 }
 
-/** Sets the run of a seed up, to be stepped with `runEvents`. One at a time in a process. */
+/** Sets up a seed's run, to be stepped with `runEvents`. Only one can run at a time. */
 export function prepareSeed<S extends CommonSettings, R extends Run<S>, O extends Outcome>(
   level: SeedRunner<S, R, O>,
   seed: number,

@@ -2,7 +2,7 @@ import { MemoryDisk, type Disk, type DiskFile, type DiskOperation, type MemoryDi
 import type { EventQueue } from './event-queue.js';
 import type { Random } from './random.js';
 
-/** How long its operations take, in units, and how often one takes much longer. */
+/** How long disk operations take, in units, and how often one stalls. */
 export interface DiskTimes {
   readonly readUnits: number;
   readonly writeUnits: number;
@@ -14,31 +14,31 @@ export interface DiskHost {
   readonly queue: EventQueue;
   readonly random: Random;
   readonly plantedBugs: ReadonlySet<string>;
-  /** Before each operation: the run may end here. */
+  /** Called before each disk operation. The server may lose power here. */
   onOperation(operation: DiskOperation): void;
   /** Calls back unless the process has ended; later, if it is paused. */
   whenAwake(callback: () => void): void;
-  /** A write went to another place than it was meant for, or a read came from one. */
+  /** A write or a read went to a wrong offset of its file. */
   onMisdirected(path: string): void;
 }
 
 const LOG_NAME = /\/log-[0-9a-f]+\.zkl$/;
 const SECTOR = 512;
 
-/** The disk of one server: a MemoryDisk with latency and faults, the same across the runs of the server's process. */
+/** A server's disk: a `MemoryDisk` with latency and faults, which outlives the server's process. */
 export class SimulatedDisk {
   readonly #host: DiskHost;
   device: MemoryDisk;
   times: DiskTimes;
-  /** Each of so many operations fails, one after the other. */
+  /** The number of upcoming writes and reads that fail. */
   writeErrors = 0;
   readErrors = 0;
-  /** The next write to the log goes to another place in its file. */
+  /** The number of upcoming log writes that go to a wrong offset of their file. */
   misdirects = 0;
-  /** So many reads of what the store keeps come from another place in the file. */
+  /** The number of upcoming reads that return data from a wrong offset of their file. */
   misreads = 0;
   isFull = false;
-  /** How many errors of each kind were given out in the present run, and with which capacity. */
+  /** The number of errors that the current process has been given, including a full disk. */
   errorsGiven = 0;
 
   constructor(host: DiskHost, times: DiskTimes) {
@@ -47,20 +47,20 @@ export class SimulatedDisk {
     this.device = this.#make();
   }
 
-  /** A new, empty disk. */
+  /** Replaces the disk with an empty one. */
   wipe(): void {
     this.device.kill();
     this.device = this.#make();
   }
 
-  /** It works again, and as fast as that. */
+  /** Clears all faults of the disk, and sets its latencies. */
   heal(times: DiskTimes): void {
     this.times = times;
     this.writeErrors = this.readErrors = this.misdirects = this.misreads = 0;
     this.full = false;
   }
 
-  /** Another disk's contents take the place of this one's. */
+  /** Replaces the disk's contents with a copy of another disk's. */
   replace(by: MemoryDisk): void {
     this.device.kill();
     this.device = by.fork(this.#options());
@@ -86,7 +86,7 @@ export class SimulatedDisk {
     };
   }
 
-  /** The file of a kind, for faults: the `pick` decides which. */
+  /** The paths of the store's files of one kind, from which a fault picks its target. */
   files(kind: 'log' | 'snapshot' | 'hard-state'): string[] {
     return this.device.files.filter((path) => path.startsWith(`data/${kind}`) && !path.endsWith('.tmp'));
   }
@@ -121,14 +121,17 @@ export class SimulatedDisk {
     };
   }
 
-  /** Whether a reader finds just these bytes there already: then only what is durable would change. */
+  /**
+   * Whether the page cache already has these bytes, so that a write would only make them durable.
+   */
   #isThere(path: string, source: Uint8Array, position: number): boolean {
     const there = this.device.contents(path).subarray(position, position + source.byteLength);
     return Buffer.compare(there, source) === 0;
   }
 
   /**
-   * From a place where something was written: that zeros behind the last mark are not a torn write cannot be told, by anybody (docs/data-format.md, "Marks").
+   * The offset that a read really uses. A misdirected read never returns only zeros, because no
+   * store could tell those from a torn write (docs/internals/data-format.md).
    */
   #readFrom(path: string, position: number): number {
     const { random } = this.#host;
@@ -142,7 +145,7 @@ export class SimulatedDisk {
     return elsewhere;
   }
 
-  /** Somewhere after or before, as a frame may stand there. */
+  /** The offset that a write really uses. A misdirected one lands a few sectors away. */
   #positionOf(path: string, source: Uint8Array, position: number): number {
     const { random } = this.#host;
     if (this.misdirects === 0 || position === 0 || source.byteLength > 2 * SECTOR || !LOG_NAME.test(path))

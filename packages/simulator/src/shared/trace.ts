@@ -2,8 +2,8 @@ import type { EventQueue } from './event-queue.js';
 import { UNITS_PER_TICK } from './event-queue.js';
 
 /**
- * What happened, in one number and, on request, in words. Two runs are the same exactly when their hashes are: everything that happens to a server
- * goes into it.
+ * The trace of a run: a hash of all events, and optionally readable lines. Two runs with the same
+ * hash behaved the same.
  */
 export class Trace {
   readonly #queue: EventQueue;
@@ -12,7 +12,7 @@ export class Trace {
   #high = 0x1234_5678 | 0;
   #events = 0;
 
-  /** `print`: gets each line of the story; left out, no line is made. */
+  /** `print` receives each line of the trace. Without it, only the hash is computed. */
   constructor(queue: EventQueue, print?: (line: string) => void) {
     this.#queue = queue;
     this.#print = print;
@@ -23,7 +23,7 @@ export class Trace {
     return this.#events;
   }
 
-  /** 16 hexadecimal digits. */
+  /** The hash of all events so far, as 16 hexadecimal digits. */
   get hash(): string {
     return hex(this.#high) + hex(this.#low);
   }
@@ -32,7 +32,7 @@ export class Trace {
     return this.#print !== undefined;
   }
 
-  /** Notes that something happened: what, to whom, and a detail. */
+  /** Adds an event to the hash: its kind, its server, and a detail. */
   add(what: number, server: number, detail: number): void {
     this.#events++;
     this.#low = Math.imul(this.#low ^ (what + server * 64), 0x0100_0193);
@@ -41,7 +41,7 @@ export class Trace {
     this.#high ^= this.#high >>> 13;
   }
 
-  /** A line of the story: `12.50  3  following 1 (epoch 4)`; the time is in ticks. */
+  /** Prints a line such as `12.50 3 following 1 (epoch 4)`: time in ticks, server, text. */
   line(server: number, text: string): void {
     if (this.#print === undefined) return;
     const ticks = (this.#queue.now / UNITS_PER_TICK).toFixed(2).padStart(8);

@@ -1,4 +1,4 @@
-/** A property does not hold. `property` is the name of the checker; the message says what was seen. */
+/** The error for a violated property. `property` is the name of the checker that found it. */
 export class Violation extends Error {
   override readonly name = 'Violation';
   readonly code = 'VIOLATION';

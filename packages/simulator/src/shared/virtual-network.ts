@@ -7,16 +7,19 @@ import type { Link } from './faults.js';
 export interface NetworkSettings {
   readonly latencyMin: number;
   readonly latencySpread: number;
-  /** How long until an end notices that its connection ended: up to this. */
+  /** The longest time until a server notices that its connection has ended. */
   readonly noticeMax: number;
   readonly reconnectMax: number;
-  /** Beyond what the transport may do; see `harsh` in docs/internals/simulator.md. */
+  /** Message faults that the real transport excludes. The core must be safe despite them. */
   readonly dropRate: number;
   readonly duplicateRate: number;
   readonly reorderRate: number;
 }
 
-/** The healed phase: nothing breaks, nothing is slow, so that only the protocol itself could keep the servers from agreeing. */
+/**
+ * The network after all faults have ended. It is fast and reliable, so that only a bug in the
+ * protocol can keep the servers from converging.
+ */
 export const MILD_NETWORK: NetworkSettings = {
   latencyMin: 1,
   latencySpread: 20,
@@ -33,18 +36,18 @@ export interface NetworkEvents {
   onPeerLost(at: ServerId, peer: ServerId): void;
 }
 
-/** Looks on and changes nothing: a run is the same with and without it. */
+/** Observes the network without affecting the run. */
 export interface NetworkObserver {
-  /** A message sets out. `arrivesAt` is undefined when its way is blocked. */
+  /** A message is sent. `arrivesAt` is undefined if its link is blocked. */
   onSent(link: Link, message: Message, arrivesAt: number | undefined): void;
   onLinkChanged(link: Link, isBlocked: boolean): void;
 }
 
-/** One direction of a pair of servers. */
+/** One direction of the network between two servers. */
 interface Path {
   /** The connection that the receiving end of this path knows; 0 for none. */
   connection: number;
-  /** Nothing leaves later than what was sent before. */
+  /** The arrival time of the last message. Later messages do not arrive before it. */
   lastArrival: number;
   /** Messages are held, as if routers lost every packet, until the path is open again. */
   blocked: boolean;
@@ -52,12 +55,13 @@ interface Path {
 }
 
 const HELD_MAX = 10_000;
-/** Units of time after which a doubled message comes at the latest. */
+/** The longest delay of a duplicated message, in units. */
 const DUPLICATE_DELAY_MAX = 4_000;
 
 /**
- * Connections between servers. On each, messages arrive in order and at most once; when one ends, what was on its way may be lost, and each end
- * notices in its own time. The harsh profile goes beyond: messages are dropped, doubled and overtaken without the connection ending.
+ * The simulated connections between servers. On each, messages arrive in order and at most once.
+ * When one ends, messages in flight may be lost, and each end notices after its own delay. Some
+ * runs also drop, duplicate and reorder messages on a live connection.
  */
 export class VirtualNetwork {
   settings: NetworkSettings;
@@ -69,7 +73,7 @@ export class VirtualNetwork {
   readonly #paths: Path[][] = [];
   readonly #alive = new Set<ServerId>();
   readonly #ids: readonly ServerId[];
-  /** How often each server lost its disk. */
+  /** How often each server has lost its disk. */
   readonly #lives = new Map<ServerId, number>();
   #connections = 0;
 
@@ -91,13 +95,13 @@ export class VirtualNetwork {
     }
   }
 
-  /** A server's run begins: it connects to all that live. */
+  /** Connects a starting server to all running ones. */
   attach(id: ServerId): void {
     this.#alive.add(id);
     for (const other of this.#ids) if (other !== id && this.#alive.has(other)) this.#connectSoon(id, other);
   }
 
-  /** A server's run ends: the others notice in their own time. */
+  /** Disconnects a server that has died. The others notice after a delay. */
   detach(id: ServerId): void {
     this.#alive.delete(id);
     for (const other of this.#ids) {
@@ -108,20 +112,20 @@ export class VirtualNetwork {
   }
 
   /**
-   * A server lost its disk, and with it every number by which it could tell an old message from a new one: no second copies of what was sent before reach
-   * it. (Nor do they in reality: a connection belongs to one run of a process.)
+   * Drops the pending duplicates for a server that has lost its disk, because it can no longer tell
+   * old messages from new ones. A real connection does not outlive its process either.
    */
   forget(id: ServerId): void {
     this.#lives.set(id, this.#livesOf(id) + 1);
   }
 
-  /** The connection between two servers ends; after a while there is another. */
+  /** Breaks the connection between two servers. They reconnect after a delay. */
   breakLink(a: ServerId, b: ServerId): void {
     this.#loseSoon(a, b);
     this.#loseSoon(b, a);
   }
 
-  /** From now on nothing goes these ways. `isNoticed`: connections end too. */
+  /** Blocks these links. If `isNoticed` is true, their connections break too. */
   cut(links: readonly Link[], isNoticed: boolean): void {
     for (const [from, to] of links) {
       this.block(from, to);
@@ -133,13 +137,13 @@ export class VirtualNetwork {
     for (const [from, to] of links) this.unblock(from, to);
   }
 
-  /** From now on nothing gets from one to the other; neither end knows. */
+  /** Blocks one direction between two servers, without either of them noticing. */
   block(from: ServerId, to: ServerId): void {
     this.#path(from, to).blocked = true;
     this.observer?.onLinkChanged([from, to], true);
   }
 
-  /** The way is open again: what was held comes late, unless the connection ended meanwhile. */
+  /** Unblocks a link. Its held messages arrive late, unless the connection has ended meanwhile. */
   unblock(from: ServerId, to: ServerId): void {
     const path = this.#path(from, to);
     if (!path.blocked) return;
@@ -151,7 +155,7 @@ export class VirtualNetwork {
     if (path.connection === 0) this.#connectSoon(from, to);
   }
 
-  /** Everything is open and connected again, by new connections where messages were lost. */
+  /** Unblocks all links, and replaces the connections that may have lost messages. */
   healAll(settings: NetworkSettings): void {
     const { dropRate, reorderRate } = this.settings;
     const isHarsh = dropRate > 0 || reorderRate > 0;
@@ -171,7 +175,7 @@ export class VirtualNetwork {
 
   sendOne(from: ServerId, to: ServerId, message: Message): void {
     const path = this.#paths[from]![to];
-    // What the sender believes to be the connection.
+    // The connection that the sender believes it has.
     const connection = this.#paths[to]?.[from]!.connection ?? 0;
     if (path === undefined || connection === 0) return;
     const { dropRate, duplicateRate } = this.settings;
@@ -186,7 +190,7 @@ export class VirtualNetwork {
     return path.connection !== 0 && !path.blocked && this.#alive.has(from) && this.#alive.has(to);
   }
 
-  /** A delay as a message has it. */
+  /** Draws the latency of a message. */
   latency(): number {
     return this.settings.latencyMin + this.#random.below(this.settings.latencySpread);
   }
@@ -209,7 +213,10 @@ export class VirtualNetwork {
     if (path.held.length < HELD_MAX) path.held.push(depart);
   }
 
-  /** A second copy comes much later, on whatever connection there is then: what belongs to an attempt that is over must be known by its number. */
+  /**
+   * Delivers a duplicate much later, even on a new connection. The receiver must recognize a
+   * message of an earlier attempt by its number.
+   */
   #sendDuplicate(from: ServerId, to: ServerId, message: Message): void {
     const lives = this.#livesOf(to);
     this.#queue.after(this.#random.below(DUPLICATE_DELAY_MAX), () => {
@@ -218,7 +225,10 @@ export class VirtualNetwork {
     });
   }
 
-  /** The end at `to` notices, after a while, that its connection with `from` has ended. What arrives until then still counts. */
+  /**
+   * After a delay, `to` notices that its connection with `from` has ended. Messages that arrive
+   * before that are still delivered.
+   */
   #loseSoon(from: ServerId, to: ServerId): void {
     const path = this.#path(from, to);
     const { connection } = path;
@@ -243,7 +253,9 @@ export class VirtualNetwork {
     this.#connectSoon(a, b);
   }
 
-  /** A new connection ends what either end still took for one. It takes both ways to be open. */
+  /**
+   * Connects two servers if both directions are open. That ends any old connection at either end.
+   */
   #connect(a: ServerId, b: ServerId): void {
     if (!this.#alive.has(a) || !this.#alive.has(b)) return;
     const there = this.#path(a, b);

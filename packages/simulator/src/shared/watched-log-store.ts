@@ -7,15 +7,15 @@ export interface LogStoreEvents {
   onInstalling(zxid: Zxid): void;
   onInstalled(zxid: Zxid): void;
   onSnapshotSaved(zxid: Zxid): void;
-  /** From the next start on nothing of what is stored counts. */
+  /** The store is setting its data aside, so the next start will find none. */
   onSetAside?(): void;
-  /** From now on earlier releases refuse the folder. */
+  /** The data directory gets a newer format, which earlier releases refuse. */
   onFormatRaised?(format: number): void;
 }
 
 type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
-/** Passes everything on to the store, and tells what was asked of it and what it said. */
+/** Wraps a log store, and reports its operations and their results to the simulation. */
 export class WatchedLogStore implements LogStore {
   readonly #store: Required<LogStore>;
   readonly #events: LogStoreEvents;
@@ -90,7 +90,7 @@ export class WatchedLogStore implements LogStore {
   }
 
   async raiseFormat(format: number): Promise<void> {
-    // First: it may be on the disk although the process dies before it hears of it.
+    // Report first, because the new format may reach the disk even if the process dies meanwhile.
     this.#events.onFormatRaised?.(format);
     await this.#store.raiseFormat(format);
   }

@@ -1,6 +1,6 @@
 import type { Zxid } from '@zkl/consensus';
 
-/** A zxid as a number, in its order. Exact up to epoch 2^21, far beyond any simulation. */
+/** Converts a zxid to a number with the same order. Exact up to epoch 2^21. */
 export function keyOf(zxid: Zxid): number {
   return zxid.epoch * 0x1_0000_0000 + zxid.counter;
 }

@@ -1,6 +1,9 @@
 import { execFileSync } from 'node:child_process';
 
-/** `ZKL_SIM_SEED`, else drawn from the commit, so that every commit tries other seeds and a failure can be tried again. */
+/**
+ * The first seed of a test: `ZKL_SIM_SEED`, or else derived from the git commit, so that every
+ * commit tries other seeds and a failure can be reproduced.
+ */
 export function seedBase(): number {
   const given = process.env['ZKL_SIM_SEED'];
   if (given !== undefined) return Number(given);

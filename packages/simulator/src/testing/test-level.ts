@@ -6,15 +6,12 @@ import { runMany } from '../shared/run-many.js';
 import { runSeed } from '../shared/run-seed.js';
 
 export interface LevelTest {
-  /** Seeds of which each must do the same twice, and another thing than the next. */
+  /** Seeds that are run twice, to check that they are deterministic. */
   readonly twice: readonly number[];
-  /** How long the bounded part runs, and the least that it must get done. */
+  /** How long random seeds are run. At least `seedsMin` are run, however long they take. */
   readonly budgetMs: number;
   readonly seedsMin: number;
-  /**
-   * What must have happened, and how much each seed must get done in the mean: a run that reached
-   * nothing proves nothing.
-   */
+  /** The kinds of events that must occur, so that the runs are known to have tested them. */
   readonly reached: readonly string[];
   readonly committedMin: number;
   readonly operationsMin: number;
@@ -25,8 +22,8 @@ export function testLevel<S extends CommonSettings, R extends Run<S>, O extends 
   level: Level<S, R, O>,
   { twice, budgetMs, seedsMin, reached, committedMin, operationsMin }: LevelTest,
 ): void {
-  describe(`the simulation, level ${level.name}`, () => {
-    it('does the same for the same seed, and another thing for another', async () => {
+  describe(`the simulation at the ${level.name} level`, () => {
+    it('gives the same trace for the same seed, and a different trace for another seed', async () => {
       for (const seed of twice) {
         const [first, second] = [await runSeed(level, seed), await runSeed(level, seed)];
         expect(second.traceHash).toBe(first.traceHash);
@@ -36,7 +33,7 @@ export function testLevel<S extends CommonSettings, R extends Run<S>, O extends 
       }
     });
 
-    it('holds every property, from a base that the commit draws', async () => {
+    it('satisfies every property on seeds derived from the git commit', async () => {
       const until = performance.now() + budgetMs;
       const missing = new Set(reached);
       let done = 0;
@@ -66,7 +63,7 @@ export function testLevel<S extends CommonSettings, R extends Run<S>, O extends 
 export function testPlantedBugs<S extends CommonSettings, R extends Run<S>, O extends Outcome>(
   level: Level<S, R, O>,
 ): void {
-  describe(`a planted bug is noticed, level ${level.name}`, () => {
+  describe(`the simulation at the ${level.name} level detects the planted bug`, () => {
     it.each(level.plantedBugs)('$switches', async (bug) => {
       const { switches, from, within, override, by, members = false, zookeeper = false } = bug;
       const plantedBugs = new Set(switches);

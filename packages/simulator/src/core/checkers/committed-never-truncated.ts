@@ -3,8 +3,8 @@ import type { Checker, CoreView } from '../checker.js';
 import { Violation } from '../../shared/violation.js';
 
 /**
- * A block that any server has applied is never truncated from a log that counts. A recovering
- * member may follow a deposed leader and lose such a block, but no quorum included its copy.
+ * A block that any server has applied is never truncated from an intact log. A recovering member
+ * may follow a deposed leader and lose such a block, but no quorum included its copy.
  */
 export function committedNeverTruncated(world: CoreView): Checker {
   const name = 'committed-never-truncated';

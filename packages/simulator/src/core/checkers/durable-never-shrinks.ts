@@ -2,7 +2,10 @@ import { compareZxid, formatZxid, minZxid, ZXID_ZERO, type ServerId, type Zxid }
 import type { Checker } from '../checker.js';
 import { Violation } from '../../shared/violation.js';
 
-/** What a server held durably, and knew to be committed, it finds again when it starts, in its log or a snapshot: unless the disk was lost. */
+/**
+ * After a restart, a server still has every block that it had stored and knew to be committed, in
+ * its log or a snapshot, unless its disk was lost.
+ */
 export function durableNeverShrinks(): Checker {
   const name = 'durable-never-shrinks';
   const kept = new Map<ServerId, Zxid>();

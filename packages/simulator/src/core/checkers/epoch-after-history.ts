@@ -3,8 +3,8 @@ import type { Checker } from '../checker.js';
 import { Violation } from '../../shared/violation.js';
 
 /**
- * A server's disk says that it adopted an epoch only once the whole history that the epoch starts from is on it (ZOOKEEPER-4643): else a poorer server
- * would win the next election by its epoch.
+ * A server stores its new current epoch only after the whole history of that epoch
+ * (ZOOKEEPER-4643). Otherwise a server with a shorter log could win the next election by its epoch.
  */
 export function epochAfterHistory(): Checker {
   const name = 'epoch-after-history';

@@ -2,7 +2,10 @@ import type { ServerId } from '@zkl/consensus';
 import type { Checker } from '../checker.js';
 import { Violation } from '../../shared/violation.js';
 
-/** acceptedEpoch and currentEpoch only grow, on disk and in memory, and no epoch is adopted that was not promised. */
+/**
+ * `acceptedEpoch` and `currentEpoch` never decrease, on disk or in memory, and `currentEpoch` never
+ * exceeds `acceptedEpoch`.
+ */
 export function epochsOnlyGrow(): Checker {
   const name = 'epochs-only-grow';
   const inMemory = new Map<ServerId, { accepted: number; current: number }>();

@@ -2,7 +2,7 @@ import { endOf, formatZxid, type Block } from '@zkl/consensus';
 import type { Checker } from '../checker.js';
 import { Violation } from '../../shared/violation.js';
 
-/** Only what a leader proposed is applied, and no server applies it twice in one run. */
+/** A server applies only blocks that a leader has proposed. */
 export function integrity(): Checker {
   const name = 'integrity';
   const proposed = new Set<Block>();

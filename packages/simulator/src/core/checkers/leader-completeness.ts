@@ -4,8 +4,8 @@ import { Violation } from '../../shared/violation.js';
 import { isServingLeader } from '../workload.js';
 
 /**
- * Primary integrity, and no acknowledged write is ever lost: a leader that begins to serve has all that was ever applied anywhere, and
- * what was acknowledged to anyone; and when all is healed, so have all servers.
+ * No acknowledged write is ever lost (ZAB's primary integrity): a leader that starts to serve has
+ * every write that any leader has acknowledged, and so does the committed log at the end.
  */
 export function leaderCompleteness(world: CoreView): Checker {
   const name = 'leader-completeness';
@@ -19,7 +19,7 @@ export function leaderCompleteness(world: CoreView): Checker {
     onStatus: (server, status) => {
       if (!isServingLeader(status)) return;
       const { committed } = server.core!;
-      // A leader of an epoch that is already over may still come to serve; it can commit nothing.
+      // The leader of an outdated epoch may still start to serve, but it can commit nothing.
       if (acknowledged.epoch > status.epoch) return;
       if (compareZxid(committed, acknowledged) < 0) {
         throw new Violation(

@@ -3,8 +3,8 @@ import type { Checker } from '../checker.js';
 import { Violation } from '../../shared/violation.js';
 
 /**
- * A read is answered from a state that holds every write that was committed anywhere, and everything that another read had seen, before it
- * was asked for; also when the server that answers was paused, or deposed without knowing it.
+ * A read sees every write that was committed or read anywhere before the read began, even if its
+ * server was paused, or deposed without knowing it.
  */
 export function linearizableReads(): Checker {
   const name = 'linearizable-reads';

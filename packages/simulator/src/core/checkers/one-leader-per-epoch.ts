@@ -3,7 +3,7 @@ import type { Checker } from '../checker.js';
 import { Violation } from '../../shared/violation.js';
 import { isServingLeader } from '../workload.js';
 
-/** At most one server ever leads an epoch, in all runs of all servers together. */
+/** At most one server ever leads an epoch, even across restarts. */
 export function oneLeaderPerEpoch(): Checker {
   const name = 'one-leader-per-epoch';
   const leaders = new Map<number, ServerId>();

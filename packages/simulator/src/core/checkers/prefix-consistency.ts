@@ -3,8 +3,8 @@ import type { Checker, CoreView } from '../checker.js';
 import { Violation } from '../../shared/violation.js';
 
 /**
- * Agreement and total order: of what any two servers have applied, one is a prefix of the other; and a snapshot stands for exactly the prefix
- * that it says.
+ * Agreement and total order: of the blocks that any two servers have applied, one sequence is a
+ * prefix of the other. A snapshot represents exactly the prefix up to its zxid.
  */
 export function prefixConsistency(world: CoreView): Checker {
   const name = 'prefix-consistency';

@@ -3,8 +3,8 @@ import type { Checker, CoreView } from '../checker.js';
 import { Violation } from '../../shared/violation.js';
 
 /**
- * Local primary order: what one leader proposed is applied in the order of its proposals, without a gap. Global primary order: what an
- * earlier epoch's leader proposed comes before what a later one's did.
+ * Local primary order: a leader's proposals are applied in order, without gaps. Global primary
+ * order: the proposals of an earlier epoch are applied before those of a later one.
  */
 export function primaryOrder(world: CoreView): Checker {
   const name = 'primary-order';

@@ -3,8 +3,8 @@ import type { Checker } from '../checker.js';
 import { Violation } from '../../shared/violation.js';
 
 /**
- * A server whose disk was lost, or is damaged, does not lead and does not count until it holds a whole history again: its standing tells
- * the others, and it never serves as a leader.
+ * A server whose disk was lost or damaged does not lead until it has recovered a complete log and
+ * is a voter again.
  */
 export function standingIsKept(): Checker {
   const name = 'standing-is-kept';

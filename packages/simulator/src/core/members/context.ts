@@ -7,7 +7,7 @@ import type { Settings } from '../settings.js';
 import type { MemberHistory } from './member-history.js';
 import type { MemberSettings } from './settings.js';
 
-/** What the parts of a run that change the members share. */
+/** The state shared by the components that simulate membership changes. */
 export interface MemberContext {
   readonly queue: EventQueue;
   readonly random: Random;

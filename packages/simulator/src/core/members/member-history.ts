@@ -15,7 +15,7 @@ export interface Configuration {
  */
 export class MemberHistory {
   readonly #initial: Configuration;
-  /** By the end of each block that is, or follows, a members block. */
+  /** The configuration at the end of each block, from the first block with a member list on. */
   readonly #configurations = new Map<number, Configuration>();
   /** The last configuration that any server has applied. */
   committed: Configuration;

@@ -36,7 +36,7 @@ export class Operator {
     });
   }
 
-  /** Makes no more decisions. A StatefulSet still converges to its last size. */
+  /** Stops deciding on new membership changes. A StatefulSet still converges to its last size. */
   stop(): void {
     this.#isStopped = true;
   }
@@ -51,7 +51,9 @@ export class Operator {
     return hasAllPods && ids.length - voters.length <= voters.length % 2;
   }
 
-  /** Whether the other servers that count are a quorum in every list that may be in effect. */
+  /**
+   * Whether the other servers with intact data are a quorum in every list that may be in effect.
+   */
   canLose(victim: CoreServer): boolean {
     const { servers } = this.#context;
     const remains = (id: ServerId): boolean => id !== victim.id && servers[id - 1]!.counts;
@@ -104,7 +106,7 @@ export class Operator {
     server.start();
   }
 
-  /** The server need not know that it was removed. */
+  /** Stops a server that was removed, whether or not the server knows that. */
   #stopIfRemoved(server: CoreServer): void {
     if (this.requests.possibleQuorums().some((quorums) => quorums.isMember(server.id))) return;
     this.#context.trace.line(server.id, 'was removed, and is stopped');
@@ -153,7 +155,7 @@ export class Operator {
       return this.requests.change(leader, voters, [...ids.filter((id) => !voters.includes(id)), ...added]);
     }
     if (random.chance(0.15)) return this.requests.transfer(leader, random.pick([...voters, undefined]));
-    // Most changes draw the voters from the servers that count, because others are often refused.
+    // Mostly draw the voters from servers that have caught up, because others are often refused.
     const counting = [leader.id, ...peers.flatMap(({ id, counts }) => (counts ? id : []))];
     const pool = random.shuffled(random.chance(0.7) ? ids.filter((id) => counting.includes(id)) : ids);
     if (pool.length === 0) return;

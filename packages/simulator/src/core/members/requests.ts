@@ -6,7 +6,7 @@ import type { MemberContext } from './context.js';
 interface Request {
   readonly server: CoreServer;
   readonly run: number;
-  /** Undefined for a leadership transfer. */
+  /** The requested membership change. Undefined for a leadership transfer. */
   readonly change: MemberChange | undefined;
 }
 

@@ -5,8 +5,9 @@ import { isAnswered, isCall, isRead, isWrite, type Call, type HistoryRecord } fr
 type Placed = Call & { readonly zxid: number };
 
 /**
- * The calls of a client that numbers them (`op`) are done in this order, also those that were under way at the same time: its writes stand in the order of its
- * calls, and its reads, of whatever consistency, show at least what its earlier calls wrote or saw. Calls without a number promise no such order.
+ * A client's numbered calls (`op`) take effect in that order, even if they overlap: its writes have
+ * increasing zxids, and its reads of any consistency see at least what its earlier calls wrote or
+ * saw. Calls without a number have no such guarantee.
  */
 export function* checkFifo(history: readonly HistoryRecord[]): Iterable<HistoryFault> {
   const clients = new Map<string, Placed[]>();
@@ -28,7 +29,7 @@ function* checkNumbered(calls: readonly Placed[]): Iterable<HistoryFault> {
   let write: Placed | undefined;
   let any: Placed | undefined;
   for (const call of calls) {
-    // A read may see writes that were called after it and done with it; so only its own kind bounds a write.
+    // A pipelined read may see later writes, so a write is compared only with earlier writes.
     const before = isWrite(call) ? write : any;
     if (before !== undefined && (isWrite(call) ? call.zxid <= before.zxid : call.zxid < before.zxid))
       yield fault(before, call);

@@ -2,14 +2,17 @@ import { describeRecord } from '../describe.js';
 import type { HistoryFault } from '../fault.js';
 import { isAnswered, isWrite, type HistoryRecord, type HoldRecord, type WriteCall } from '../record.js';
 
-/** At any moment no more hold a lock than may, by their own word. Handing over at one moment is allowed. */
+/**
+ * A lock never has more holders than it allows, according to the holders' own records. One holder
+ * may start at the instant at which another ends.
+ */
 export function* checkHolders(history: readonly HistoryRecord[]): Iterable<HistoryFault> {
   for (const holds of byLock(history).values()) {
     const holding: HoldRecord[] = [];
     for (const hold of holds) {
       const still = holding.filter(({ until = Infinity }) => until > hold.acquired);
       holding.splice(0, holding.length, ...still);
-      // A hold that was over by the time its holder was told of it was never used.
+      // A lock that was lost before its holder learned that it had it was never used.
       if (hold.until !== undefined && hold.until <= hold.acquired) continue;
       if (holding.length >= (hold.permits ?? 1)) {
         const shown = [...holding, hold].map((one) => `\n    ${describeRecord(one)}`).join('');
@@ -21,8 +24,8 @@ export function* checkHolders(history: readonly HistoryRecord[]): Iterable<Histo
 }
 
 /**
- * Tokens grow from each holder to the next; and what is guarded by them takes no write with a lower token than one that it took before, in the order of the
- * zxids.
+ * Fencing tokens increase from each holder to the next. A guarded znode never accepts a write with
+ * a lower token than one that it accepted before.
  */
 export function* checkTokens(history: readonly HistoryRecord[]): Iterable<HistoryFault> {
   for (const holds of byLock(history).values()) {
@@ -61,12 +64,12 @@ function isTaken(write: WriteCall): boolean {
   return write.kind !== 'transaction' || (write.committed !== false && write.branch !== 'else');
 }
 
-/** What a transaction guards is what it writes first. */
+/** The znode that a transaction's fencing token guards: the first one that it writes. */
 function pathOf(write: WriteCall & { readonly kind: 'transaction' }): string {
   return write.then.find(({ kind }) => kind === 'set' || kind === 'create')?.path ?? '';
 }
 
-/** In the order in which they were told. */
+/** Groups the holds by lock, in the order in which they were acquired. */
 function byLock(history: readonly HistoryRecord[]): Map<string, HoldRecord[]> {
   const locks = new Map<string, HoldRecord[]>();
   for (const record of history) {

@@ -4,8 +4,9 @@ import { KnownZxids } from '../known-zxids.js';
 import { isAnswered, isCall, isLinearizable, isWrite, type Call, type HistoryRecord } from '../record.js';
 
 /**
- * What was answered, or told by a watch, before a call began has an earlier place than that call (a linearizable read may have the same), whatever the keys. Reads that ask
- * for less may lag; but what they show, others must not miss later.
+ * A call's zxid is higher than any zxid that a response or a watch showed before the call began,
+ * across all keys. A linearizable read may have the same zxid. Weaker reads may be stale, but later
+ * linearizable calls must see what they saw.
  */
 export function* checkRealTime(
   history: readonly HistoryRecord[],

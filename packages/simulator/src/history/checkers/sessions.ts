@@ -3,24 +3,25 @@ import type { HistoryFault } from '../fault.js';
 import { isAnswered, isCall, isRead, type HistoryRecord, type SessionRecord } from '../record.js';
 import { witnessOf, type Item } from '../replay.js';
 
-/** A session that somebody saw to have ended, though nobody knows where. */
+/** A session whose end some response revealed, although the zxid of that end is unknown. */
 export interface SeenEnd {
   readonly session: number;
   readonly witness: Item;
 }
 
 interface Lifetime {
-  /** Until when its client claims to have it; infinite when to the end of the history. */
+  /** Until when the client considers the session open. Infinity if it never stops doing so. */
   claimedUntil: number;
-  /** When its client said by itself that it was over: it may not use it after that. */
+  /** When the client reported the session as expired or closed. It must not use it afterwards. */
   reportedEndAt: number;
-  /** Where the cluster ended it. */
+  /** The zxid at which the cluster ended the session. */
   endedAt: number | undefined;
 }
 
 /**
- * A session is over for its client before it is over for the cluster: no answer, and no watch, shows a state at or behind its end while its client, asked,
- * would have said that it lives. And no write of a session stands behind its end, and none is made after its client said that it was over.
+ * A session ends for its client before it ends in the cluster: no response or watch shows a state
+ * after the session's end while its client still considers it open. No write of a session succeeds
+ * after its end, or starts after its client reported it as ended.
  */
 export function* checkSessions(
   history: readonly HistoryRecord[],
@@ -65,7 +66,7 @@ function livesIn(history: readonly HistoryRecord[]): Map<number, Lifetime> {
     if (record.kind === 'session') note(lifeOf(record.session), record);
     else if (isCall(record) && record.kind === 'sessionClose') {
       const life = lives.get(record.session) ?? lifeOf(record.session);
-      // Who closes it claims nothing from then on.
+      // A client that starts to close a session no longer considers it open.
       life.claimedUntil = Math.min(life.claimedUntil, record.start);
       if (isAnswered(record) && record.refused === undefined) life.endedAt ??= record.zxid;
     }
@@ -104,7 +105,7 @@ function evidenceOf(record: HistoryRecord): Evidence[] {
   return [{ zxid: record.zxid, at: record.at, record }];
 }
 
-/** At each index the earliest of what stands there or behind it. */
+/** For each index, the evidence with the earliest time among that and all later entries. */
 function suffixMinima(evidence: readonly Evidence[]): Evidence[] {
   const minima: Evidence[] = [...evidence];
   for (let at = minima.length - 2; at >= 0; at--) {

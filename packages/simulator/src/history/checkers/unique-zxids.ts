@@ -2,7 +2,7 @@ import { describeRecord } from '../describe.js';
 import type { HistoryFault } from '../fault.js';
 import { isAnswered, isWrite, type HistoryRecord, type WriteCall } from '../record.js';
 
-/** Each write has a place of its own; those that the cluster refused, too. */
+/** Every write has a zxid of its own, even one that the cluster rejected when it applied it. */
 export function* checkUniqueZxids(history: readonly HistoryRecord[]): Iterable<HistoryFault> {
   const writes = new Map<number, WriteCall>();
   for (const record of history) {

@@ -4,24 +4,27 @@ import { formatZxidNumber, type HistoryRecord, type WatchedChange, type WatchRec
 import { isDelivered } from '../scope.js';
 import type { ModelChange } from '../tree-model.js';
 
-/** What is known of the changes of the history, beside what watches tell. */
+/** The changes that the replay of the writes found, against which watches are checked. */
 export interface KnownChanges {
-  /** Of the components whose answers agree with the order of the zxids. */
+  /** The changes of the components whose responses agree with the zxid order. */
   readonly changes: readonly ModelChange[];
-  /** Whether all that happens to a path is known; false where writes of unknown outcome, or others than the history's clients, may have changed it. */
+  /**
+   * Whether all changes of a path are known. False if writes of unknown outcome, or clients outside
+   * the history, may have changed it.
+   */
   readonly isFullyKnown: (path: string) => boolean;
 }
 
 type Opened = WatchRecord & { readonly event: 'opened' };
 
-/** One watch: what it looks at, and what it told, in order. */
+/** One watch: its scope, and the steps that it delivered, in order. */
 interface Watch {
   readonly name: string;
   opened: Opened | undefined;
   readonly steps: WatchRecord[];
 }
 
-/** What is known to have happened to a path at a zxid: in the order in which it did. */
+/** The known changes of one path at one zxid, in order. */
 interface Happened {
   readonly zxid: number;
   readonly path: string;
@@ -30,8 +33,10 @@ interface Happened {
 }
 
 /**
- * Watch streams are slices of history: each goes forward only, tells every change of its scope since where it began (or since its last reset) exactly once, in order, and nothing
- * else. What happened is known from the writes, where all writers are known, and from what any watch tells: no watch may miss, or tell otherwise, what another one tells.
+ * A watch delivers a contiguous slice of the log: every change in its scope since its start or its
+ * last reset, exactly once and in order, and nothing else. The changes are known from the writes,
+ * where all writers are known, and from other watches: no watch may miss or contradict an event
+ * that another one delivered.
  */
 export function* checkWatches(history: readonly HistoryRecord[], known: KnownChanges): Iterable<HistoryFault> {
   const watches = watchesIn(history);
@@ -76,7 +81,7 @@ function happenedByWrites({ changes, isFullyKnown }: KnownChanges): Happened[] {
   return [...byKey.values()];
 }
 
-/** What one watch tells holds for all; one that filters by type tells a part only. */
+/** The changes that watches delivered. Watches with a type filter are skipped as incomplete. */
 function happenedByWatches(watches: readonly Watch[]): Happened[] {
   return watches.flatMap(({ opened, steps }) => {
     if (opened === undefined || opened.types !== undefined) return [];
@@ -98,7 +103,7 @@ function groupByPath(events: readonly WatchedChange[]): Map<string, WatchedChang
   return paths;
 }
 
-/** Forward only: no step stands before one that came earlier, and each batch behind all of them. */
+/** Checks that a watch's zxids never decrease, and that each batch has a higher one. */
 function* checkOrder({ name, steps }: Watch, opened: Opened): Iterable<HistoryFault> {
   let last: number = opened.since;
   let at = opened.at;
@@ -112,7 +117,7 @@ function* checkOrder({ name, steps }: Watch, opened: Opened): Iterable<HistoryFa
   }
 }
 
-/** Nothing but what happened, as it happened. */
+/** Checks that a watch delivers only changes that happened, with the right contents. */
 function* checkDelivered(
   { name, steps }: Watch,
   opened: Opened,
@@ -133,7 +138,7 @@ function* checkDelivered(
   }
 }
 
-/** All that happened from where it began to the last that it told, but for what a reset stands for. */
+/** Checks that a watch misses no change up to its last step, except those that a reset replaces. */
 function* checkComplete({ name, steps }: Watch, opened: Opened, happened: readonly Happened[]): Iterable<HistoryFault> {
   const reported = new Map<string, readonly WatchedChange[]>();
   for (const step of steps) {
@@ -163,7 +168,7 @@ function* checkComplete({ name, steps }: Watch, opened: Opened, happened: readon
   }
 }
 
-/** The stretches of the history that were told change by change: after the first, up to the second. */
+/** The zxid ranges that a watch delivered change by change, each as (exclusive, inclusive]. */
 function rangesOf(steps: readonly WatchRecord[], opened: Opened): [number, number][] {
   const ranges: [number, number][] = [[opened.since, opened.since]];
   for (const step of steps as readonly Exclude<WatchRecord, Opened>[]) {

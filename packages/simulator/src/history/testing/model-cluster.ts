@@ -12,14 +12,17 @@ import { zxidNumber, seenIn, toValue, toZxid } from './to-record.js';
 
 const EPOCH = 3;
 
-/** All that one write changed. */
+/** All changes of one write. */
 export interface ChangesAt {
   readonly zxid: number;
   readonly at: number;
   readonly changes: readonly Required<WatchedChange>[];
 }
 
-/** A perfect cluster for histories: the production state machine, and a second one that lags, for reads that may. */
+/**
+ * A correct cluster for generating histories: the production state machine as the leader, and a
+ * second, lagging one for local reads.
+ */
 export class ModelCluster {
   readonly #history = new ChangeHistory({ changesMax: 50_000, bytesMax: 1 << 22 });
   readonly #leader = new ZnodeStateMachine({ history: this.#history });
@@ -32,12 +35,12 @@ export class ModelCluster {
     return EPOCH * 2 ** 32 + this.#counter;
   }
 
-  /** The place up to which the follower has applied everything. */
+  /** The zxid up to which the follower has applied all writes. */
   get followerZxid(): number {
     return this.zxid - this.#lag.length;
   }
 
-  /** @param at - The moment at which it takes effect. */
+  /** @param at - The time at which the write takes effect. */
   write(command: Command, session: number | undefined, at: number): Result {
     const bytes = encodeCommand(command, session === undefined ? {} : { session: toZxid(session) });
     const payload = new Uint8Array(4 + bytes.length);
@@ -51,7 +54,7 @@ export class ModelCluster {
     return result!;
   }
 
-  /** The follower applies all but so many of the writes. */
+  /** Lets the follower apply writes until it lags by `left` of them. */
   catchUp(left: number): void {
     while (this.#lag.length > left) this.#follower.apply(this.#lag.shift()!);
   }
@@ -91,7 +94,7 @@ export class ModelCluster {
     return { value: toValue(value) ?? '', version, mzxid: zxidNumber(mzxid) };
   }
 
-  /** A node and all below it. */
+  /** Returns a znode and all of its descendants. */
   snapshot(path: string): SnapshotNode[] {
     const answer = this.#leader.get(path);
     if (answer.kind === 'error') return [];

@@ -3,13 +3,13 @@ import type { Random } from '../../shared/random.js';
 import type { HistoryProperty } from '../fault.js';
 import { isAnswered, isCall, isRead, isWrite, type Call, type HistoryRecord, type WatchRecord } from '../record.js';
 
-/** One thing that is made wrong in a valid history, and who must notice. */
+/** A corruption of a valid history, and the property whose checker must detect it. */
 export interface PlantedAnomaly {
   readonly name: string;
   readonly property: HistoryProperty;
-  /** Whether the search, which trusts no zxid, must notice it as well. */
+  /** Whether the linearizability search, which ignores zxids, must detect it too. */
   readonly bySearch: boolean;
-  /** Undefined when the history has no place for it. */
+  /** Returns the corrupted history, or undefined if the history has no suitable record. */
   readonly plant: (history: readonly HistoryRecord[], random: Random) => HistoryRecord[] | undefined;
 }
 
@@ -19,7 +19,7 @@ type Kind<K extends Call['kind']> = Extract<Call, { readonly kind: K }>;
 type Batch = WatchRecord & { readonly event: 'batch' };
 type Reset = WatchRecord & { readonly event: 'reset' };
 
-/** Replaces one record of those that fit. `change` answers undefined for one that cannot be made wrong. */
+/** Replaces one record that `fits`. `make` returns undefined if it cannot corrupt a record. */
 function change<R extends HistoryRecord>(
   fits: (record: HistoryRecord) => record is R,
   make: (record: R, history: History) => HistoryRecord | readonly HistoryRecord[] | undefined,
@@ -56,7 +56,7 @@ const row = (
 const WRITES = ['create', 'set', 'delete', 'deleteRecursive', 'transaction', 'registerWrite'] as const;
 const flip = (value: boolean | undefined): boolean => value !== true;
 
-/** Two writes of which one had ended when the other began. */
+/** Picks two writes of which the first ended before the second began. */
 function pairOfWrites(history: History, random: Random, isSameClient: boolean): [Kind<'set'>, Kind<'set'>] | undefined {
   const writes = random.shuffled(history.filter(done(...WRITES))) as Kind<'set'>[];
   for (const first of writes) {
@@ -72,7 +72,7 @@ function replace(history: History, changes: ReadonlyMap<HistoryRecord, HistoryRe
   return history.map((record) => changes.get(record) ?? record);
 }
 
-/** Every kind of anomaly that the checkers are for. */
+/** Every kind of anomaly that the history checkers must detect. */
 export const PLANTED_ANOMALIES: readonly PlantedAnomaly[] = [
   row(
     'a read shows another value',
@@ -460,7 +460,7 @@ export const PLANTED_ANOMALIES: readonly PlantedAnomaly[] = [
   ]),
 ];
 
-/** Whether it is known where the session of this ephemeral ended. */
+/** Whether the history has the zxid at which this ephemeral znode's session ended. */
 function isKnownEnd(path: string, history: History): boolean {
   return history.some(
     (record) =>
@@ -477,7 +477,7 @@ function isLateRead(record: HistoryRecord): record is Kind<'get'> {
   return isRead(record) && record.consistency === 'linearizable' && (record.op ?? 0) > 15;
 }
 
-/** What the writes of the history explain by themselves. */
+/** Whether the history's writes fully determine this watch's events. */
 function isExplainedByWrites({ watch }: Batch): boolean {
   return watch === '/q' || watch === '/k1';
 }

@@ -27,7 +27,7 @@ export function seenIn({ version, czxid, mzxid }: Stat): { version: number; czxi
   return { version, czxid: zxidNumber(czxid), mzxid: zxidNumber(mzxid) };
 }
 
-/** A step of a history as the state machine's command. */
+/** Converts an operation of a history to the state machine's command. */
 export function toOperation(step: Step): TransactionOperation {
   switch (step.kind) {
     case 'create': {
@@ -60,7 +60,7 @@ export function toCompare(compare: Compare): TransactionCommand['compares'][numb
   }
 }
 
-/** What a history has of a result. */
+/** Converts a result of the state machine to the response fields of a history record. */
 export function answerOf(result: Result): object {
   const zxid = zxidNumber(result.zxid);
   switch (result.kind) {

@@ -4,14 +4,14 @@ import { isInScope } from '../scope.js';
 import { ModelCluster } from './model-cluster.js';
 import { answerOf, zxidNumber, toCompare, toOperation } from './to-record.js';
 
-/** How a {@link validHistory} comes about. */
+/** The options of {@link validHistory}. */
 export interface ValidHistoryOptions {
   readonly seed: number;
-  /** Default 4. */
+  /** The number of clients. Default 4. */
   readonly clients?: number | undefined;
-  /** Calls a client. Default 25. */
+  /** The number of calls per client. Default 25. */
   readonly calls?: number | undefined;
-  /** Of a hundred writes these have no answer; every other one of them took effect. Default 0. */
+  /** The percentage of writes without a response, of which half take effect. Default 0. */
   readonly unknownPercent?: number | undefined;
 }
 
@@ -23,20 +23,21 @@ interface Slot {
   readonly client: string;
   readonly op: number;
   readonly start: number;
-  /** When it takes effect. */
+  /** When the call takes effect. */
   readonly at: number;
   readonly end: number;
 }
 
 /**
- * A history of clients of a perfect cluster, over the production state machine: each call takes effect at one moment between its start and its end, local reads
- * lag, watches tell what happens in their scope, sessions and locks come and go. What the checkers are tried with: they must find nothing here, and what is planted in it.
+ * Generates a correct history from the production state machine. Each call takes effect between its
+ * start and its end, local reads lag, and there are watches, sessions and locks. It tests the
+ * checkers: they must accept it, and detect the anomalies that are planted in it.
  */
 export function validHistory(options: ValidHistoryOptions): HistoryRecord[] {
   return new Generator(options).run();
 }
 
-/** A write without who makes it, and when. */
+/** A write without its client and its times. */
 type Request =
   | Step
   | (Pick<WriteCall & { kind: 'transaction' }, 'kind' | 'compares' | 'then' | 'else'> & { kind: 'transaction' })
@@ -85,7 +86,7 @@ class Generator {
         slots.push({ client: `c${client}`, op, start, at, end: now });
       }
     }
-    // Room between two moments for what a session does at one of them.
+    // Scale the times, so that a whole session fits between two of them.
     const spread = slots.map((slot) => ({ ...slot, start: 100 * slot.start, at: 100 * slot.at, end: 100 * slot.end }));
     return spread.sort((a, b) => a.at - b.at);
   }
@@ -158,7 +159,7 @@ class Generator {
     return { compares: [...compares], then: [step(a), step(b)], else: random.chance(0.5) ? [step(b)] : [] };
   }
 
-  /** Does a write, or does not, and records what its caller saw. */
+  /** Performs a write, unless it is drawn to be lost, and records what its caller saw. */
   #perform({ client, op, start, at, end }: Slot, request: Request, session?: number): void {
     const call = { ...request, client, op, start, ...(session === undefined ? {} : { session }) } as WriteCall;
     const isUnknown = this.#random.below(100) < this.#unknownPercent;
@@ -184,7 +185,7 @@ class Generator {
       this.#records.push({ ...base, kind: 'registerRead', zxid: cluster.zxid, ...cluster.register() });
       return this.#saw(client);
     }
-    // A follower that has what this client has seen.
+    // Let the follower catch up by a random amount. Local reads use it only if it is not too stale.
     const lagMax = cluster.zxid - Math.max(this.#seenBy.get(client) ?? 0, cluster.followerZxid);
     cluster.catchUp(random.below(lagMax + 1));
     const isLocal = random.chance(0.4) && cluster.followerZxid >= (this.#seenBy.get(client) ?? 0);
@@ -206,7 +207,10 @@ class Generator {
     return { kind: this.#random.pick(['get', 'get', 'exists', 'children', 'count'] as const), path };
   }
 
-  /** A session opens, makes an ephemeral, holds a lock by it, and ends in one way or another; all at one moment of the others' time. */
+  /**
+   * Simulates a session that creates an ephemeral znode, holds a lock, and closes or expires, all
+   * between two calls of the other clients.
+   */
   #liveSession(at: number): void {
     const op = (): number => ++this.#sessions;
     const slot = (from: number): Slot => ({
@@ -261,7 +265,7 @@ class Generator {
     }
   }
 
-  /** A watch that is opened, and then reset, and tells nothing more. */
+  /** Records a watch that delivers one reset and nothing else. */
   #reset(at: number): void {
     const common = { kind: 'watch', client: 'w', watch: 'reset', at } as const;
     const { zxid } = this.#cluster;

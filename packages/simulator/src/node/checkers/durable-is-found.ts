@@ -1,7 +1,10 @@
 import { compareZxid, formatZxid } from '@zkl/consensus';
 import type { NodeCheckerFactory } from '../checker.js';
 
-/** What a store has said to be durable, log and promises, is found at the next start, unless the disk was tampered with: and then it is damage, or is whole. */
+/**
+ * After a restart, a store recovers all blocks and epochs that it had reported as durable. If its
+ * disk was corrupted, it may report damage instead.
+ */
 export const durableIsFound: NodeCheckerFactory = (world) => ({
   onOpened: (server, { lastZxid, hardState, damage }) => {
     const { durable, damagedInRun } = server;

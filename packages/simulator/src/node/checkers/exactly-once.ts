@@ -3,7 +3,10 @@ import { decodeCommand, type Result } from '@zkl/state-machine';
 import type { NodeCheckerFactory } from '../checker.js';
 import { sameResults } from '../../shared/committed-log.js';
 
-/** A named write that stands in the log more than once has one result, that of the first time; and what clients are told is the result in the history. */
+/**
+ * A write that is in the log more than once under the same write id always has its first result,
+ * and clients receive exactly that result.
+ */
 export const exactlyOnce: NodeCheckerFactory = (world) => {
   const first = new Map<string, Result>();
   return {
@@ -29,7 +32,7 @@ export const exactlyOnce: NodeCheckerFactory = (world) => {
       const name = `${client}/${requestId}`;
       const known = first.get(name);
       if (known !== undefined && sameResults([known], [result])) return;
-      // What the table refuses is not remembered, but has its place in the history all the same.
+      // A write that the exactly-once table rejects is not cached there, but is in the log.
       const applied = world.committed.blockWith(result.zxid);
       const there = applied?.results[result.zxid.counter - applied.block.firstCounter];
       if (isNotAdmitted(result) && there !== undefined && sameResults([there], [result])) return;
@@ -41,7 +44,7 @@ export const exactlyOnce: NodeCheckerFactory = (world) => {
   };
 };
 
-/** The table refused it: nothing was applied, and nothing is remembered. */
+/** Whether the exactly-once table rejected the write, so that it was neither applied nor cached. */
 function isNotAdmitted(result: Result): boolean {
   return result.kind === 'error' && (result.code === 'STALE_REQUEST' || result.code === 'CLIENT_FORGOTTEN');
 }

@@ -1,7 +1,7 @@
 import { checkHistory } from '../../history/check-history.js';
 import type { NodeCheckerFactory } from '../checker.js';
 
-/** The whole history, as the clients saw it, fits into one order. */
+/** The history that the clients saw is linearizable. */
 export const linearizableHistory: NodeCheckerFactory = (world) => ({
   onHealed: () => {
     const { faults, replayUndecided } = checkHistory(world.history);

@@ -2,7 +2,10 @@ import { endOf, formatZxid } from '@zkl/consensus';
 import type { NodeCheckerFactory } from '../checker.js';
 import { sameResults } from '../../shared/committed-log.js';
 
-/** What any server applies is the one history, block for block, with the same results and the same digest of the state; and so is what it restores. */
+/**
+ * All servers apply the same blocks, with the same results and state digests. A restored snapshot
+ * has the digest of the committed log at its zxid.
+ */
 export const oneHistory: NodeCheckerFactory = (world) => ({
   onApplied: (server, block, results, digest, isNew) => {
     if (isNew) return;

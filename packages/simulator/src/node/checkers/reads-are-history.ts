@@ -4,7 +4,7 @@ import type { ReadCall } from '../../history/record.js';
 import { keyOf } from '../../shared/zxid-key.js';
 import type { NodeCheckerFactory } from '../checker.js';
 
-/** One key at one moment. A znode that does not exist has version -1; a register that was never written has version 0. */
+/** The state of one key. A missing znode has version -1, and an unwritten register version 0. */
 interface KeyState {
   readonly value: string | undefined;
   readonly version: number;
@@ -16,7 +16,7 @@ function initialState(key: string): KeyState {
   return key === 'register' ? { value: undefined, version: 0 } : NO_ZNODE;
 }
 
-/** Every read, whatever it asks for, sees a key as the history has it at the zxid that it is served at. */
+/** Every read, of any consistency, returns the committed state of its key at the read's zxid. */
 export const readsAreHistory: NodeCheckerFactory = (world) => {
   const keys = new Map<string, { zxid: number; state: KeyState }[]>();
   const stateAt = (key: string, zxid: Zxid): KeyState => {
@@ -28,7 +28,7 @@ export const readsAreHistory: NodeCheckerFactory = (world) => {
       if (!isNew) return;
       splitOperations(block.payload).forEach((operation, index) => {
         const result = results[index]!;
-        // A repeated answer has the zxid of the first time.
+        // Skip a retried write, whose result has the zxid of its first attempt.
         if (result.zxid.epoch !== block.epoch || result.zxid.counter !== block.firstCounter + index) return;
         const change = changeOf(decodeCommand(operation)!.command, result);
         if (change === undefined) return;
