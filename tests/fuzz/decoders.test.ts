@@ -6,7 +6,10 @@ import { allTargets } from './all-targets.js';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
-/** What only decoders do: read numbers from bytes, take text for JSON or YAML, make messages or texts of bytes; and what they are called. */
+/**
+ * What only decoders do: read numbers from bytes, take text for JSON or YAML, make messages or
+ * texts of bytes; and what they are called.
+ */
 const DECODES =
   /\bJSON\.parse\(|\bfromBinary\(|\bfromJson(?:String)?\(|\bparseDocument\(|\.readUInt|\.getUint(?:8|16|32)\(|new (?:ByteReader|Cursor|TextDecoder|BinaryReader)\(|^export (?:async )?function (?:decode|parse|scan)[A-Z]/m;
 
@@ -27,7 +30,7 @@ const EXEMPT: Readonly<Record<string, string>> = {
   'packages/client-sdk/src/recipes/counter.ts':
     'TextDecoder, which takes any bytes; a text that is no number is INVALID_VALUE, which its test tries',
   'packages/state-machine/src/reads/scan-attributes.ts': 'scans the tree, from a path that the caller has validated',
-  'packages/log-store/src/directory/folder-lock.ts':
+  'packages/log-store/src/directory/directory-lock.ts':
     'reads the note of the process that holds the lock, for a message; what is no note is left out',
 };
 

@@ -4,15 +4,15 @@ import type { Disk, DiskFile } from './disk/disk.js';
 import { SEGMENT_HEADER_BYTES } from './base/format.js';
 import type { DiskOperation } from './disk/disk-operation.js';
 import { MemoryDisk } from './disk/memory-disk.js';
-import { openAndRead, storeOn } from './test-folder.js';
+import { openAndRead, storeOn } from './test-store.js';
 
-/** Everything that is not durable is lost. */
+/** A random source for `crash` that loses everything that is not durable. */
 const NOTHING_KEPT = (): number => 0;
-/** Everything under way reached the system's cache. */
+/** A random source for `kill` with which every write in progress reaches the page cache. */
 const ALL_CACHED = (): number => 0.9;
 
-describe('what an earlier run left in the cache of the system only', () => {
-  it('a write under which the process was killed: found at the start, it is durable', async () => {
+describe('data that a killed process left only in the page cache', () => {
+  it('an interrupted write that recovery finds is made durable', async () => {
     const device = new MemoryDisk({ schedule: (operation, run) => hold(operation) || queueMicrotask(run) });
     let isHeld = false;
     const hold = (operation: DiskOperation): boolean => isHeld && operation.kind === 'write';
@@ -30,7 +30,7 @@ describe('what an earlier run left in the cache of the system only', () => {
     expect((await openAndRead(device)).recovered).toEqual(recovered);
   });
 
-  it('a write that failed: found at the start, it is durable', async () => {
+  it('a failed write that recovery finds is made durable', async () => {
     let fault: string | undefined;
     const device = new MemoryDisk({ fault: ({ kind }) => (kind === 'write' ? fault : undefined) });
     const maker = new BlockMaker();
@@ -46,7 +46,7 @@ describe('what an earlier run left in the cache of the system only', () => {
     expect((await openAndRead(device)).recovered).toEqual(recovered);
   });
 
-  it('the name of a segment that was being made: what is written to it after the start is durable', async () => {
+  it('a segment whose directory entry was not synced keeps later writes across a power failure', async () => {
     let isHeld = false;
     const device = new MemoryDisk({
       schedule: ({ kind }, run) => {
@@ -57,7 +57,7 @@ describe('what an earlier run left in the cache of the system only', () => {
     const { store } = await openAndRead(device);
     const segments = device.files.length;
     isHeld = true;
-    // Beyond the middle of a segment the next one is made beside the writes.
+    // This write makes the store start to preallocate the next segment in the background.
     await store.write({ blocks: [maker.next({ payloadBytes: 1_400 })] });
     await new Promise(setImmediate);
     expect(device.files.length).toBeGreaterThan(segments);
@@ -70,7 +70,7 @@ describe('what an earlier run left in the cache of the system only', () => {
     expect((await openAndRead(device)).recovered.lastZxid).toEqual(later.last);
   });
 
-  it('is written again only if it reads as it was found: a read from elsewhere destroys nothing', async () => {
+  it('recovery fails, and overwrites nothing, if rereading the last frame returns other data', async () => {
     const device = new MemoryDisk();
     const maker = new BlockMaker();
     const { store } = await openAndRead(device);
@@ -78,8 +78,8 @@ describe('what an earlier run left in the cache of the system only', () => {
     await store.write({ blocks: maker.several(2) });
     device.kill();
     const whole = device.attach();
-    /** Reads of the frame that is written again are of another place. */
-    const astray: Disk = {
+    /** Simulate a misdirected read: rereading the last frame returns data from another offset. */
+    const misdirected: Disk = {
       ...whole,
       open: async (path, mode) => {
         const file = await whole.open(path, mode);
@@ -87,30 +87,33 @@ describe('what an earlier run left in the cache of the system only', () => {
         return fileThat(file, (target, position) => file.read(target, position + 512));
       },
     };
-    await expect(storeOn(device, { disk: astray }).open()).rejects.toMatchObject({ code: 'DISK_FAILED' });
+    await expect(storeOn(device, { disk: misdirected }).open()).rejects.toMatchObject({ code: 'DISK_FAILED' });
     device.kill();
     expect((await openAndRead(device)).recovered.lastZxid).toEqual(maker.last);
   });
 });
 
-it.each([512, 1_024])('a read of a segment from %i bytes behind it is damage, not an empty log', async (distance) => {
-  const device = new MemoryDisk();
-  const maker = new BlockMaker();
-  const { store } = await openAndRead(device);
-  await store.write({ blocks: maker.several(2) });
-  device.kill();
-  const whole = device.attach();
-  const astray: Disk = {
-    ...whole,
-    open: async (path, mode) => {
-      const file = await whole.open(path, mode);
-      if (mode !== 'read' || !path.includes('/log-')) return file;
-      const isWhole = (target: Uint8Array): boolean => target.byteLength > SEGMENT_HEADER_BYTES;
-      return fileThat(file, (target, position) => file.read(target, position + (isWhole(target) ? distance : 0)));
-    },
-  };
-  expect((await storeOn(device, { disk: astray }).open()).damage).toContain('header');
-});
+it.each([512, 1_024])(
+  'a segment read that is misdirected by %i bytes is reported as damage, not as an empty log',
+  async (distance) => {
+    const device = new MemoryDisk();
+    const maker = new BlockMaker();
+    const { store } = await openAndRead(device);
+    await store.write({ blocks: maker.several(2) });
+    device.kill();
+    const whole = device.attach();
+    const misdirected: Disk = {
+      ...whole,
+      open: async (path, mode) => {
+        const file = await whole.open(path, mode);
+        if (mode !== 'read' || !path.includes('/log-')) return file;
+        const isWhole = (target: Uint8Array): boolean => target.byteLength > SEGMENT_HEADER_BYTES;
+        return fileThat(file, (target, position) => file.read(target, position + (isWhole(target) ? distance : 0)));
+      },
+    };
+    expect((await storeOn(device, { disk: misdirected }).open()).damage).toContain('header');
+  },
+);
 
 function fileThat(file: DiskFile, read: DiskFile['read']): DiskFile {
   return {

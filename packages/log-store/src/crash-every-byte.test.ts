@@ -6,10 +6,10 @@ import { check, type CrashPoint, type Step, trace } from './testing/test-crash.j
 import { Tally } from './test-tally.js';
 
 /**
- * All kinds of steps, small, so that every byte can be tried: groups, a truncation, a segment's
- * roll, snapshots saved and installed, purges, hard states.
+ * Returns a scenario with every kind of step: appends, a truncation, a segment rollover, saved and
+ * installed snapshots, purges and hard states. It is small enough to crash at every byte.
  */
-function smallStory(): Step[] {
+function smallScenario(): Step[] {
   const maker = new BlockMaker();
   const steps: Step[] = [];
   steps.push({ kind: 'write', write: { blocks: maker.several(2), hardState: { acceptedEpoch: 1, currentEpoch: 1 } } });
@@ -22,7 +22,7 @@ function smallStory(): Step[] {
     kind: 'write',
     write: { truncateTo: shared, blocks, hardState: { acceptedEpoch: 2, currentEpoch: 2 } },
   });
-  // The second does not fit into the segment any more.
+  // The second of these writes does not fit into the segment, and causes a rollover.
   for (let count = 0; count < 2; count += 1)
     steps.push({ kind: 'write', write: { blocks: maker.several(2, { payloadBytes: 500 }) } });
   steps.push({ kind: 'save', zxid: maker.last, chunks: [pattern(60, 2)] });
@@ -35,14 +35,16 @@ function smallStory(): Step[] {
 }
 
 /**
- * `ZKL_CRASH=all` tries every byte; else one in `stride`, and all within 40 bytes of a write's
- * ends.
+ * With `ZKL_CRASH=all`, every byte of every write is a crash point. Otherwise only every `STRIDE`th
+ * byte is, and those within `ENDS_BYTES` of either end of a write.
  */
 const EVERY = process.env['ZKL_CRASH'] === 'all';
 const STRIDE = 23;
 const ENDS_BYTES = 12;
 
-/** The bytes that are tried of a write; a file is made of zeros, which need not all be tried. */
+/**
+ * Returns the byte counts after which to cut off a write. Zero-filling is sampled more sparsely.
+ */
 function cutsOf({ operation }: CrashPoint): number[] {
   const length = operation.bytes ?? 0;
   const counts = Array.from({ length: length + 1 }, (_, count) => count);
@@ -65,10 +67,10 @@ function fatesOf(point: CrashPoint): CrashFate[] {
   ];
 }
 
-describe('a loss of power', () => {
-  it('after every byte of every write, and at every flush, leaves the state before or after the step, and no damage', async () => {
+describe('a power failure', () => {
+  it('at any byte of a write, or any sync, leaves a valid state and no damage', async () => {
     const tally = new Tally('crash-every-byte');
-    for (const [at, point] of (await trace(smallStory())).entries()) {
+    for (const [at, point] of (await trace(smallScenario())).entries()) {
       const { kind, path } = point.operation;
       for (const fate of fatesOf(point)) {
         const device = point.device.fork({});
@@ -77,7 +79,7 @@ describe('a loss of power', () => {
       }
     }
     tally.write();
-    // Each kind of operation was met, and each outcome.
+    // Check that the run covered every kind of disk operation, and every outcome.
     for (const kind of ['write', 'sync', 'rename', 'remove', 'syncFolder'])
       expect(tally.of(kind), kind).toBeGreaterThan(4);
     for (const outcome of ['before', 'between', 'after'])

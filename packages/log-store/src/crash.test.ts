@@ -1,14 +1,13 @@
 import { BlockMaker, pattern } from '@zkl/consensus/testing';
-import type { LogWrite, Zxid } from '@zkl/consensus';
+import { compareZxid, endOf, sameZxid, ZXID_ZERO, type LogWrite, type Zxid } from '@zkl/consensus';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { MemoryDisk } from './disk/memory-disk.js';
 import { check, type Step, trace } from './testing/test-crash.js';
-import { storeOn, TINY } from './test-folder.js';
-import { compareZxid, endOf, sameZxid, ZXID_ZERO } from './base/zxid.js';
+import { storeOn, TINY } from './test-store.js';
 
-/** A story with everything in it. */
-function story(): Step[] {
+/** Returns a scenario with appends, truncations, hard states, and saved and installed snapshots. */
+function scenario(): Step[] {
   const maker = new BlockMaker();
   const steps: Step[] = [];
   const write = (write: Partial<LogWrite>): void => void steps.push({ kind: 'write', write: { blocks: [], ...write } });
@@ -17,7 +16,7 @@ function story(): Step[] {
   const shared = maker.last;
   write({ blocks: maker.several(3, { payloadBytes: 300 }) });
   steps.push({ kind: 'save', zxid: shared, chunks: [pattern(5000, 1)] });
-  // A snapshot that the truncation makes void.
+  // The truncation that follows makes this snapshot obsolete.
   steps.push({ kind: 'save', zxid: maker.last, chunks: [pattern(200, 9)] });
   maker.goOnFrom(shared);
   write({ truncateTo: shared, blocks: maker.several(2, { epoch: 2, payloadBytes: 900 }) });
@@ -33,7 +32,7 @@ function story(): Step[] {
   for (let count = 0; count < 4; count += 1) write({ blocks: maker.several(2, { payloadBytes: 500 }) });
   steps.push({ kind: 'save', zxid: maker.last, chunks: [pattern(100, 4)] });
   write({ blocks: maker.several(2) });
-  // Back to before the snapshots that are there.
+  // Install a snapshot that is older than the existing ones.
   const back = { epoch: 2, counter: 1 };
   steps.push({ kind: 'install', zxid: back, chunks: [pattern(100, 7)] });
   maker.goOnFrom(back);
@@ -42,7 +41,7 @@ function story(): Step[] {
   steps.push({ kind: 'install', zxid: installed, chunks: [pattern(70_000, 5)] });
   maker.goOnFrom(installed);
   write({ blocks: maker.several(2, { payloadBytes: 500 }) });
-  // Larger than a segment.
+  // This block is larger than a segment.
   write({ blocks: [maker.next({ payloadBytes: 6000 })] });
   steps.push({ kind: 'save', zxid: maker.last, chunks: [pattern(100, 6)] });
   return steps;
@@ -58,7 +57,7 @@ function seeded(seed: number): () => number {
 
 describe('a crash', () => {
   it('of the machine, at any operation, leaves the state before or after the step', async () => {
-    const points = await trace(story());
+    const points = await trace(scenario());
     expect(points.length).toBeGreaterThan(200);
     for (const [at, point] of points.entries()) {
       for (let seed = 0; seed < 4; seed += 1) {
@@ -70,15 +69,15 @@ describe('a crash', () => {
   });
 
   it('of the process, at any operation, leaves the state before or after the step', async () => {
-    for (const [at, point] of (await trace(story())).entries()) {
+    for (const [at, point] of (await trace(scenario())).entries()) {
       const device = point.device.fork({});
       device.kill();
       await check(device, point, `kill ${at}`);
     }
   });
 
-  it('during the recovery from a crash does no more harm', async () => {
-    const points = await trace(story());
+  it('during recovery from an earlier crash still leaves a valid state', async () => {
+    const points = await trace(scenario());
     for (const [at, point] of points.entries()) {
       if (at % 7 !== 0) continue;
       const first = point.device.fork({});
@@ -90,7 +89,7 @@ describe('a crash', () => {
     }
   });
 
-  it('during random steps leaves the state before or after one of them', async () => {
+  it('during a random sequence of operations leaves the state before or after one of them', async () => {
     const steps = fc.array(fc.record({ dice: fc.nat(99), size: fc.nat(900), count: fc.integer({ min: 1, max: 4 }) }), {
       minLength: 1,
       maxLength: 12,

@@ -1,14 +1,14 @@
+import { ZXID_ZERO } from '@zkl/consensus';
 import { BlockMaker, comparableBlock, pattern } from '@zkl/consensus/testing';
 import { describe, expect, it } from 'vitest';
 import type { LogStoreError } from './base/errors.js';
 import type { DiskOperation } from './disk/disk-operation.js';
 import { MemoryDisk } from './disk/memory-disk.js';
-import { FOLDER, openAndRead, readBlocks, storeOn } from './test-folder.js';
-import { ZXID_ZERO } from './base/zxid.js';
+import { DIRECTORY, openAndRead, readBlocks, storeOn } from './test-store.js';
 
 const code = (expected: string): unknown => expect.objectContaining({ code: expected });
 
-/** A disk on which operations can be made to fail while a test runs. */
+/** Creates a disk, and a function with which a test injects errors into its operations. */
 function fallible(): {
   device: MemoryDisk;
   fail: (test: ((operation: DiskOperation) => string | undefined) | undefined) => void;
@@ -19,7 +19,7 @@ function fallible(): {
 }
 
 describe('a full disk', () => {
-  it('takes no new note, and goes on', async () => {
+  it('rejects a metadata change, and the store works again once there is space', async () => {
     const device = new MemoryDisk();
     const store = storeOn(device);
     await store.open();
@@ -33,7 +33,7 @@ describe('a full disk', () => {
     expect([...store.notes.keys()]).toEqual(['life', 'history']);
   });
 
-  it('refuses writes before anything is written, lets the rest go on, and recovers by itself', async () => {
+  it('rejects appends without writing anything, and accepts them again once there is space', async () => {
     const device = new MemoryDisk();
     const { store } = await openAndRead(device);
     const maker = new BlockMaker();
@@ -55,7 +55,7 @@ describe('a full disk', () => {
     expect(written.length).toBeGreaterThan(2);
     await expect(store.write({ blocks: [maker.next({ payloadBytes: 300 })] })).rejects.toEqual(code('DISK_FULL'));
     maker.goOnFrom(last(written));
-    // Reads, hard state and truncation go on; a snapshot is refused, and leaves nothing behind.
+    // Reads, hard state updates and truncations still work. A snapshot fails, and leaves no file.
     expect((await readBlocks(store, ZXID_ZERO)).map(comparableBlock)).toEqual(written.map(comparableBlock));
     await store.write({ blocks: [], hardState: { acceptedEpoch: 99, currentEpoch: 98 } });
     const files = device.files;
@@ -87,9 +87,9 @@ async function* chunks(): AsyncGenerator<Uint8Array> {
   yield await Promise.resolve(pattern(100, 1));
 }
 
-describe('a disk that fails', () => {
+describe('a disk error', () => {
   it.each(['write', 'sync', 'rename', 'syncFolder', 'truncate', 'open'] as const)(
-    'by %s ends the run: nothing is written after it',
+    'in %s is fatal: the store writes nothing after it',
     async (kind) => {
       const { device, fail } = fallible();
       const { store } = await openAndRead(device);
@@ -116,7 +116,7 @@ describe('a disk that fails', () => {
       expect(failure).toMatchObject({ code: 'DISK_FAILED', exitCode: 3 });
       fail(undefined);
       expect(store.failure).toBe(failure);
-      // A later success must not make it look well.
+      // The store must stay failed, even though the disk works again.
       await expect(store.write({ blocks: [] })).rejects.toBe(failure);
       await expect(store.saveSnapshot(maker.last, [])).rejects.toBe(failure);
       await store.close();
@@ -127,7 +127,7 @@ describe('a disk that fails', () => {
     },
   );
 
-  it('by reading a sector of the log gives a typed error, and serves nothing', async () => {
+  it('while reading the log is reported as LOG_DAMAGED', async () => {
     const { device, fail } = fallible();
     const { store } = await openAndRead(device);
     await store.write({ blocks: new BlockMaker().several(3) });
@@ -135,7 +135,7 @@ describe('a disk that fails', () => {
     await expect(store.read(ZXID_ZERO, 1000)).rejects.toMatchObject({ code: 'LOG_DAMAGED', exitCode: 4 });
   });
 
-  it('by reading while it is opened is refused', async () => {
+  it('while opening the store is reported as DISK_FAILED', async () => {
     const { device, fail } = fallible();
     await (await openAndRead(device)).store.close();
     fail((operation) => (operation.kind === 'read' ? 'EIO' : undefined));
@@ -143,16 +143,16 @@ describe('a disk that fails', () => {
   });
 });
 
-describe('rot at run time', () => {
-  it('in the log is never served', async () => {
+describe('bit rot while the store is open', () => {
+  it('in the log is detected when the block is read', async () => {
     const device = new MemoryDisk();
     const { store } = await openAndRead(device);
     await store.write({ blocks: new BlockMaker().several(3, { payloadBytes: 100 }) });
-    device.flipBit(`${FOLDER}/log-00000000000001.zkl`, 1024 + 64 + 100, 3);
+    device.flipBit(`${DIRECTORY}/log-00000000000001.zkl`, 1024 + 64 + 100, 3);
     await expect(store.read(ZXID_ZERO, 1000)).rejects.toMatchObject({ code: 'LOG_DAMAGED' });
   });
 
-  it('in a snapshot is never served; the older one takes its place at the next start', async () => {
+  it('in a snapshot is detected, and the next start falls back to the older snapshot', async () => {
     const device = new MemoryDisk();
     const { store } = await openAndRead(device, { logRetainedBytes: 1_000_000 });
     const maker = new BlockMaker();
@@ -174,10 +174,10 @@ describe('rot at run time', () => {
   });
 });
 
-describe('the hot path', () => {
-  it('is one write and nothing else', async () => {
+describe('appending blocks', () => {
+  it('takes exactly one disk write, and no other operation', async () => {
     const operations: string[] = [];
-    // What is made beside it (the next segment) has another name until it is whole.
+    // Ignore the next segment, which is preallocated in the background under a temporary name.
     const device = new MemoryDisk({
       fault: ({ kind, path }) => (path.endsWith('.tmp') ? undefined : void operations.push(kind)),
     });
@@ -191,7 +191,7 @@ describe('the hot path', () => {
   });
 });
 
-it('closes without finishing the segment that is made for later', async () => {
+it('close() abandons the preallocation of the next segment, and removes its file', async () => {
   let pieces = 0;
   const device = new MemoryDisk({
     fault: ({ kind, path }) => void (kind === 'write' && path.endsWith('.tmp') && (pieces += 1)),

@@ -8,11 +8,11 @@ import { MemoryDisk } from './disk/memory-disk.js';
 const tiny = { segmentBytes: 8192, cacheBytes: 4000, logRetainedBytes: 10_000, indexEveryBytes: 1000 };
 
 logStoreSuite('FileLogStore on real files', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'zkl-log-store-'));
+  const directory = await mkdtemp(join(tmpdir(), 'zkl-log-store-'));
   return {
-    // Larger segments than in memory: every new one costs real syncs.
-    create: () => new FileLogStore({ folder, ...tiny, segmentBytes: 65_536 }),
-    dispose: () => rm(folder, { recursive: true }),
+    // Use larger segments than in the in-memory tests, because each new segment costs real syncs.
+    create: () => new FileLogStore({ folder: directory, ...tiny, segmentBytes: 65_536 }),
+    dispose: () => rm(directory, { recursive: true }),
   };
 });
 

@@ -5,12 +5,28 @@
 //
 // This file is over 400 lines because it is the one place where segments, snapshots, hard state and
 // metadata change together. Each of those has its own file.
-import type { Block, EpochMark, LogRead, LogStore, LogWrite, RecoveredLog, SnapshotReader, Zxid } from '@zkl/consensus';
-import { DamageMemory } from './directory/damage-memory.js';
+import {
+  compareZxid,
+  endOf,
+  follows,
+  maxZxid,
+  minZxid,
+  sameZxid,
+  ZXID_ZERO,
+  type Block,
+  type EpochMark,
+  type LogRead,
+  type LogStore,
+  type LogWrite,
+  type RecoveredLog,
+  type SnapshotReader,
+  type Zxid,
+} from '@zkl/consensus';
+import { DamageMarker } from './directory/damage-marker.js';
 import { EntryCache } from './log/entry-cache.js';
 import { EpochMarks } from './log/epoch-marks.js';
 import { diskError, invariant, isDiskFull, LogStoreError } from './base/errors.js';
-import { FolderFormat } from './directory/folder-format.js';
+import { DirectoryFormat } from './directory/directory-format.js';
 import { FORMAT_OF_MEMBERS } from './base/format.js';
 import { HardStateFile } from './directory/hard-state-file.js';
 import { LogMap } from './log/log-map.js';
@@ -19,20 +35,19 @@ import { LogWriter, type WritePlan } from './log/log-writer.js';
 import { Mutex } from './base/mutex.js';
 import { Notes } from './directory/notes-file.js';
 import { type FileLogStoreOptions, settingsOf, type StoreSettings } from './options.js';
-import { recoverFolder, type Recovery } from './directory/recovery.js';
+import { recoverDirectory, type Recovery } from './directory/recovery.js';
 import type { SegmentFile } from './log/segment-file.js';
 import { finishSettingAside } from './directory/set-aside.js';
 import { openSnapshotFile } from './snapshot/snapshot-file.js';
-import { SnapshotShelf } from './snapshot/snapshot-shelf.js';
-import { type Survey, surveyFolder } from './directory/survey.js';
-import { compareZxid, endOf, follows, maxZxid, minZxid, sameZxid, ZXID_ZERO } from './base/zxid.js';
+import { SnapshotStore } from './snapshot/snapshot-store.js';
+import { type DirectoryScan, scanDirectory } from './directory/directory-scan.js';
 
 /** The components that exist only while the store is open. */
 interface Parts {
   readonly writer: LogWriter;
   readonly hardState: HardStateFile;
-  readonly shelf: SnapshotShelf;
-  readonly damage: DamageMemory;
+  readonly snapshots: SnapshotStore;
+  readonly damage: DamageMarker;
 }
 
 /**
@@ -58,7 +73,7 @@ export class FileLogStore implements LogStore {
   readonly #cache: EntryCache;
   readonly #marks = new EpochMarks();
   readonly #notes: Notes;
-  readonly #format: FolderFormat;
+  readonly #format: DirectoryFormat;
   /** Serializes the operations that rename or remove files. */
   readonly #files = new Mutex();
   /** The segments that contain log data, oldest first. The last is the one being appended to. */
@@ -78,7 +93,7 @@ export class FileLogStore implements LogStore {
     this.#map = new LogMap(this.#settings.indexEveryBytes);
     this.#cache = new EntryCache(this.#settings.cacheBytes);
     this.#notes = new Notes(this.#settings.disk, this.#settings.folder);
-    this.#format = new FolderFormat(this.#settings.disk, this.#settings.folder, this.#notes);
+    this.#format = new DirectoryFormat(this.#settings.disk, this.#settings.folder, this.#notes);
   }
 
   async open(): Promise<RecoveredLog> {
@@ -91,12 +106,12 @@ export class FileLogStore implements LogStore {
   }
 
   async #recover(): Promise<RecoveredLog> {
-    const { disk, folder, random, onNotice } = this.#settings;
-    await disk.makeFolder(folder);
-    const setAside = await finishSettingAside(disk, folder);
+    const { disk, folder: directory, random, onNotice } = this.#settings;
+    await disk.makeFolder(directory);
+    const setAside = await finishSettingAside(disk, directory);
     if (setAside !== undefined) onNotice(setAside);
     const cache = this.#cache;
-    const survey = await surveyFolder(disk, folder, this.#map, {
+    const scan = await scanDirectory(disk, directory, this.#map, {
       onBlock: (block) => {
         cache.push(block);
         this.#marks.push(block);
@@ -106,24 +121,24 @@ export class FileLogStore implements LogStore {
         this.#marks.truncate(to);
       },
     });
-    const recovery = await recoverFolder(disk, folder, survey, this.#map);
+    const recovery = await recoverDirectory(disk, directory, scan, this.#map);
     if (this.#map.runs.length === 0) {
       cache.clear();
       this.#marks.clear();
     }
     const writer = await LogWriter.start(this.#settings, recovery);
-    const hardState = await HardStateFile.open(disk, folder, recovery.hardState);
-    const shelf = new SnapshotShelf(disk, folder, random, survey.snapshots);
-    const damage = new DamageMemory(disk, folder, this.#files, recovery.damage !== undefined);
-    this.#parts = { writer, hardState, shelf, damage };
+    const hardState = await HardStateFile.open(disk, directory, recovery.hardState);
+    const snapshots = new SnapshotStore(disk, directory, random, scan.snapshots);
+    const damage = new DamageMarker(disk, directory, this.#files, recovery.damage !== undefined);
+    this.#parts = { writer, hardState, snapshots, damage };
     this.#segments = recovery.segments.filter((segment) => segment !== writer.active);
     this.#segments.push(writer.active);
-    await this.#settle(this.#parts, recovery, survey.salvaged);
+    await this.#settle(this.#parts, recovery, scan.salvaged);
     for (const notice of recovery.notices) onNotice(notice);
     const unreadable = await this.#notes.open();
     if (unreadable !== undefined) onNotice(unreadable);
     await this.#format.open();
-    return this.#report(survey, recovery);
+    return this.#report(scan, recovery);
   }
 
   /**
@@ -132,19 +147,19 @@ export class FileLogStore implements LogStore {
    * obsolete files.
    */
   async #settle({ writer, hardState }: Parts, recovery: Recovery, salvaged: readonly Block[]): Promise<void> {
-    const { disk, folder } = this.#settings;
+    const { disk, folder: directory } = this.#settings;
     if (salvaged.length > 0) await this.#append(writer, await writer.plan(salvaged, undefined));
-    if (recovery.markIsVoid) await hardState.write(recovery.hardState, writer.position);
+    if (recovery.isLogEndInvalid) await hardState.write(recovery.hardState, writer.position);
     for (const name of recovery.obsolete) {
-      await disk.remove(`${folder}/${name}`);
-      await disk.syncFolder(folder);
+      await disk.remove(`${directory}/${name}`);
+      await disk.syncFolder(directory);
     }
   }
 
-  #report(survey: Survey, recovery: Recovery): RecoveredLog {
+  #report(scan: DirectoryScan, recovery: Recovery): RecoveredLog {
     const { acceptedEpoch, currentEpoch } = recovery.hardState;
-    const snapshotZxid = survey.snapshots[0]?.zxid;
-    const committed = maxZxid(survey.log.committed, snapshotZxid ?? ZXID_ZERO);
+    const snapshotZxid = scan.snapshots[0]?.zxid;
+    const committed = maxZxid(scan.log.committed, snapshotZxid ?? ZXID_ZERO);
     return {
       hardState: { acceptedEpoch, currentEpoch },
       lastZxid: this.#map.last,
@@ -152,7 +167,7 @@ export class FileLogStore implements LogStore {
       snapshotZxid,
       committedZxid: minZxid(committed, this.#map.last),
       damage: recovery.damage,
-      memberLists: survey.memberLists,
+      memberLists: scan.memberLists,
     };
   }
 
@@ -196,7 +211,7 @@ export class FileLogStore implements LogStore {
       // The truncation is already durable in the log. A crash before the snapshots beyond it are
       // removed is harmless, because recovery sees that they predate the truncation.
       if (this.#saving !== undefined && compareZxid(this.#saving.zxid, truncateTo) > 0) this.#saving.overtaken = true;
-      await this.#files.run(() => parts.shelf.removeWhere((info) => compareZxid(info.zxid, truncateTo) > 0));
+      await this.#files.run(() => parts.snapshots.removeWhere((info) => compareZxid(info.zxid, truncateTo) > 0));
     }
     if (write.hardState !== undefined) await parts.hardState.write(write.hardState, parts.writer.position);
     if (write.repaired === true) await parts.damage.forget();
@@ -241,11 +256,13 @@ export class FileLogStore implements LogStore {
   }
 
   async noteDamage(reason: string): Promise<void> {
-    await this.#noted(this.#running().damage.note(reason).catch(typed('recording that the data is damaged')));
+    await this.#failOnDiskError(this.#running().damage.note(reason).catch(typed('recording that the data is damaged')));
   }
 
   async setAside(reason: string, damage?: string): Promise<void> {
-    await this.#noted(this.#running().damage.setAside(reason, damage).catch(typed('marking the data to be set aside')));
+    await this.#failOnDiskError(
+      this.#running().damage.setAside(reason, damage).catch(typed('marking the data to be set aside')),
+    );
   }
 
   async read(after: Zxid, maxBytes: number): Promise<LogRead> {
@@ -279,9 +296,9 @@ export class FileLogStore implements LogStore {
    * Rejects with DISK_FULL, and changes nothing, if the snapshot does not fit.
    */
   async saveSnapshot(zxid: Zxid, chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Promise<void> {
-    const { shelf, writer } = this.#running();
+    const { snapshots, writer } = this.#running();
     invariant(this.#saving === undefined, 'only one snapshot may be saved at a time');
-    const newest = shelf.newest?.zxid;
+    const newest = snapshots.newest?.zxid;
     if (newest !== undefined && sameZxid(newest, zxid)) return;
     const saving = { zxid, overtaken: newest !== undefined && compareZxid(newest, zxid) > 0 };
     const check = (): void => {
@@ -291,15 +308,15 @@ export class FileLogStore implements LogStore {
     try {
       check();
       const position = writer.position;
-      const pending = await this.#noted(
-        shelf.write(zxid, chunks, check, () => Promise.resolve({ origin: 'saved', position })),
+      const pending = await this.#failOnDiskError(
+        snapshots.write(zxid, chunks, check, () => Promise.resolve({ origin: 'saved', position })),
       );
       await this.#files.run(async () => {
-        if (saving.overtaken) return shelf.discard(pending);
-        await this.#fatal('renaming a finished snapshot', () => shelf.publish(pending));
+        if (saving.overtaken) return snapshots.discard(pending);
+        await this.#fatal('renaming a finished snapshot', () => snapshots.publish(pending));
         // A truncation during the rename could not see this snapshot yet, so remove it here.
-        if (saving.overtaken) await shelf.removeWhere((info) => info === pending.info);
-        else await this.#fatal('purging the log', () => this.#purge(shelf));
+        if (saving.overtaken) await snapshots.removeWhere((info) => info === pending.info);
+        else await this.#fatal('purging the log', () => this.#purge(snapshots));
       });
       check();
     } finally {
@@ -311,11 +328,11 @@ export class FileLogStore implements LogStore {
    * Removes all but the newest `snapshotsKept` snapshots, and then, oldest first, the segments that
    * neither those snapshots nor `logRetainedBytes` require.
    */
-  async #purge(shelf: SnapshotShelf): Promise<void> {
-    const { disk, folder, snapshotsKept, logRetainedBytes } = this.#settings;
-    await shelf.removeWhere((_, rank) => rank >= snapshotsKept);
-    const newest = shelf.newest?.zxid;
-    const oldest = shelf.all.at(-1)?.zxid;
+  async #purge(snapshots: SnapshotStore): Promise<void> {
+    const { disk, folder: directory, snapshotsKept, logRetainedBytes } = this.#settings;
+    await snapshots.removeWhere((_, rank) => rank >= snapshotsKept);
+    const newest = snapshots.newest?.zxid;
+    const oldest = snapshots.all.at(-1)?.zxid;
     if (newest === undefined || oldest === undefined) return;
     while (this.#segments.length > 1) {
       const segment = this.#segments[0] as SegmentFile;
@@ -329,12 +346,12 @@ export class FileLogStore implements LogStore {
       await disk.remove(segment.path);
       // Sync after each removal. If a crash undid an earlier removal but not a later one, the log
       // would have a gap.
-      await disk.syncFolder(folder);
+      await disk.syncFolder(directory);
     }
   }
 
   async openSnapshot(): Promise<SnapshotReader | undefined> {
-    const newest = this.#running().shelf.newest;
+    const newest = this.#running().snapshots.newest;
     if (newest === undefined) return undefined;
     // Take the file lock, so that a concurrent purge cannot remove the snapshot while it is being
     // opened.
@@ -353,11 +370,11 @@ export class FileLogStore implements LogStore {
       return { origin: 'installed', position: { sequence: fresh.id.sequence, offset: 0 } };
     };
     try {
-      const pending = await this.#noted(parts.shelf.write(zxid, chunks, () => undefined, end));
+      const pending = await this.#failOnDiskError(parts.snapshots.write(zxid, chunks, () => undefined, end));
       try {
-        if ((await parts.shelf.verify(pending)) !== undefined) await this.raiseFormat(FORMAT_OF_MEMBERS);
+        if ((await parts.snapshots.verify(pending)) !== undefined) await this.raiseFormat(FORMAT_OF_MEMBERS);
       } catch (error) {
-        await parts.shelf.discard(pending);
+        await parts.snapshots.discard(pending);
         throw error;
       }
       await this.#files.run(() =>
@@ -372,9 +389,9 @@ export class FileLogStore implements LogStore {
    * Replaces the log and all snapshots with a received snapshot. Publishing (renaming) the snapshot
    * is the commit point: after a crash beyond it, recovery completes the replacement.
    */
-  async #replaceBy(parts: Parts, pending: Parameters<SnapshotShelf['publish']>[0], fresh: SegmentFile): Promise<void> {
-    const { disk, folder } = this.#settings;
-    await parts.shelf.publish(pending);
+  async #replaceBy(parts: Parts, pending: Parameters<SnapshotStore['publish']>[0], fresh: SegmentFile): Promise<void> {
+    const { disk, folder: directory } = this.#settings;
+    await parts.snapshots.publish(pending);
     if (this.#saving !== undefined) this.#saving.overtaken = true;
     const old = this.#segments;
     this.#map.reset(pending.info.zxid);
@@ -384,8 +401,8 @@ export class FileLogStore implements LogStore {
     this.#segments = [fresh];
     await parts.writer.switchTo(fresh);
     for (const { path } of old) await disk.remove(path);
-    await parts.shelf.removeWhere((info) => info !== pending.info);
-    await disk.syncFolder(folder);
+    await parts.snapshots.removeWhere((info) => info !== pending.info);
+    await disk.syncFolder(directory);
     // The damage marker stays, because acknowledged blocks after the snapshot may still be missing
     // (simulation, seed 16). It is cleared by a `write` with `repaired`, once the leader has sent
     // the epoch's whole history.
@@ -411,7 +428,7 @@ export class FileLogStore implements LogStore {
     this.#running();
     const noted = this.#files.run(() => this.#notes.change(changes));
     // If the disk is full, the entries are unchanged and the store stays usable.
-    await this.#noted(noted.catch(typed('saving the cluster metadata')));
+    await this.#failOnDiskError(noted.catch(typed('saving the cluster metadata')));
   }
 
   get format(): number {
@@ -425,18 +442,20 @@ export class FileLogStore implements LogStore {
   raiseFormat(format: number): Promise<void> {
     this.#running();
     return this.#files.run(() =>
-      this.#noted(this.#format.raise(format).catch(typed('updating the format version of the data directory'))),
+      this.#failOnDiskError(
+        this.#format.raise(format).catch(typed('updating the format version of the data directory')),
+      ),
     );
   }
 
   get bytesSinceSnapshot(): number {
-    const newest = this.#parts?.shelf.newest?.zxid;
+    const newest = this.#parts?.snapshots.newest?.zxid;
     return this.#map.bytesAfter(newest === undefined ? this.#map.base : maxZxid(newest, this.#map.base));
   }
 
   get sizeBytes(): number {
     const files = [...this.#segments, ...(this.#parts?.writer.ready ?? [])];
-    return files.reduce((sum, segment) => sum + segment.sizeBytes, this.#parts?.shelf.sizeBytes ?? 0);
+    return files.reduce((sum, segment) => sum + segment.sizeBytes, this.#parts?.snapshots.sizeBytes ?? 0);
   }
 
   /**
@@ -478,7 +497,7 @@ export class FileLogStore implements LogStore {
   }
 
   /** Rethrows any error of `work`. After DISK_FAILED, the store also rejects all later writes. */
-  async #noted<T>(work: Promise<T>): Promise<T> {
+  async #failOnDiskError<T>(work: Promise<T>): Promise<T> {
     try {
       return await work;
     } catch (error) {

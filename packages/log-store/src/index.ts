@@ -6,7 +6,7 @@ export type { Disk, DiskFile, OpenMode } from './disk/disk.js';
 export { nodeDisk } from './disk/node-disk.js';
 export type { DiskOperation, DiskOperationKind } from './disk/disk-operation.js';
 export { MemoryDisk, type MemoryDiskOptions } from './disk/memory-disk.js';
-export { openDataFolder, readServerId, refuseUnfinishedRestore, type DataFolderOptions } from './data-folder.js';
+export { openDataFolder, readServerId, refuseUnfinishedRestore, type DataFolderOptions } from './data-directory.js';
 export type { FolderIdentity } from './directory/identity.js';
 export {
   inspectFolder,
@@ -16,6 +16,6 @@ export {
   type InspectOptions,
 } from './inspect.js';
 export type { LogPosition } from './log/segment-file.js';
-export { lockFolder, type FolderLock } from './directory/folder-lock.js';
+export { lockFolder, type FolderLock } from './directory/directory-lock.js';
 export { isDataFolder, RestoreTarget, type RestoredData } from './restore-target.js';
-export { readStoppedFolder, type StoppedFolder } from './directory/stopped-folder.js';
+export { readStoppedFolder, type StoppedFolder } from './directory/stopped-directory.js';

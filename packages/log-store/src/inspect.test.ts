@@ -1,21 +1,21 @@
 import { describe, expect, it } from 'vitest';
 import { inspectFolder } from './inspect.js';
 import { MemoryDisk } from './disk/memory-disk.js';
-import { fillFolder, FOLDER } from './test-folder.js';
+import { fillDirectory, DIRECTORY } from './test-store.js';
 
 async function filled(): Promise<MemoryDisk> {
   const device = new MemoryDisk();
-  await fillFolder(device);
+  await fillDirectory(device);
   return device;
 }
 
 describe('inspectFolder', () => {
-  it('tells what there is, and changes nothing', async () => {
+  it('lists the segments, snapshots and hard state, without changing any file', async () => {
     const device = await filled();
     const contents = (): string[] =>
       device.files.map((path) => `${path} ${Buffer.from(device.contents(path)).toString('base64')}`);
     const before = contents();
-    const found = await inspectFolder(FOLDER, { disk: device.attach() });
+    const found = await inspectFolder(DIRECTORY, { disk: device.attach() });
     expect(contents()).toEqual(before);
     expect(found).toMatchObject({
       identity: undefined,
@@ -34,20 +34,24 @@ describe('inspectFolder', () => {
     expect(found.segments.reduce((sum, { writes }) => sum + writes, 0)).toBeGreaterThanOrEqual(14);
   });
 
-  it('tells torn from damaged, with file and offset', async () => {
+  it('reports a damaged segment with its file name and offset', async () => {
     const device = await filled();
     const path = device.files.find((file) => file.includes('/log-')) as string;
     device.flipBit(path, 1024 + 80, 2);
-    const found = await inspectFolder(FOLDER, { disk: device.attach() });
-    expect(found.segments[0]).toMatchObject({ name: path.slice(FOLDER.length + 1), tail: 'damaged', tailOffset: 1024 });
+    const found = await inspectFolder(DIRECTORY, { disk: device.attach() });
+    expect(found.segments[0]).toMatchObject({
+      name: path.slice(DIRECTORY.length + 1),
+      tail: 'damaged',
+      tailOffset: 1024,
+    });
     expect(found.faults[0]).toMatch('offset 1024');
   });
 
-  it('finds damage in any snapshot, also in one that is not the newest', async () => {
+  it('finds damage in any snapshot, not only in the newest', async () => {
     const device = await filled();
     const oldest = device.files.find((file) => file.includes('/snapshot-')) as string;
     device.flipBit(oldest, 100, 2);
-    const { snapshots, faults } = await inspectFolder(FOLDER, { disk: device.attach() });
+    const { snapshots, faults } = await inspectFolder(DIRECTORY, { disk: device.attach() });
     expect(snapshots.map(({ state }) => state)).toEqual(['whole', 'damaged']);
     expect(faults).toEqual([]);
   });

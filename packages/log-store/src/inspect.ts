@@ -9,7 +9,7 @@ import type { ScannedSegment } from './log/log-scan.js';
 import { nodeDisk } from './disk/node-disk.js';
 import type { LogPosition } from './log/segment-file.js';
 import { verifySnapshot } from './snapshot/snapshot-file.js';
-import { surveyFolder } from './directory/survey.js';
+import { scanDirectory } from './directory/directory-scan.js';
 
 export interface InspectedSegment {
   readonly name: string;
@@ -30,7 +30,7 @@ export interface InspectedSegment {
    * unreadable data that may have been acknowledged.
    */
   readonly tail: 'clean' | 'torn' | 'damaged';
-  /** The offset in the file at which that tail starts. */
+  /** The file offset just after the last good frame. */
   readonly tailOffset: number;
   readonly reason: string | undefined;
 }
@@ -97,47 +97,47 @@ export interface InspectOptions {
  *
  * @throws LogStoreError DISK_FAILED if the directory cannot be read.
  */
-export async function inspectFolder(folder: string, options: InspectOptions = {}): Promise<FolderInspection> {
+export async function inspectFolder(directory: string, options: InspectOptions = {}): Promise<FolderInspection> {
   const disk = options.disk ?? nodeDisk();
   try {
-    return await inspect(disk, folder, options);
+    return await inspect(disk, directory, options);
   } catch (error) {
     throw diskError('inspecting the data directory', error);
   }
 }
 
-async function inspect(disk: Disk, folder: string, options: InspectOptions): Promise<FolderInspection> {
+async function inspect(disk: Disk, directory: string, options: InspectOptions): Promise<FolderInspection> {
   const map = new LogMap(Number.POSITIVE_INFINITY);
   const ignore = (): void => undefined;
-  const identity = await identityOf(disk, folder);
+  const identity = await identityOf(disk, directory);
   const { onBlock = ignore, onTruncate = ignore } = options;
-  const survey = await surveyFolder(disk, folder, map, { onBlock, onTruncate });
-  const newest = survey.hardState?.newest;
-  const start = survey.snapshots[0]?.zxid ?? map.base;
+  const scan = await scanDirectory(disk, directory, map, { onBlock, onTruncate });
+  const newest = scan.hardState?.newest;
+  const start = scan.snapshots[0]?.zxid ?? map.base;
   return {
-    folder,
+    folder: directory,
     identity: identity.found,
     hardState:
       newest === undefined ? undefined : { acceptedEpoch: newest.acceptedEpoch, currentEpoch: newest.currentEpoch },
-    hardStateSlots: survey.hardState?.slots.map(slotOf) ?? [],
-    segments: survey.log.segments.map(segmentOf),
-    snapshots: await snapshotsOf(disk, survey),
-    firstZxid: survey.log.started ? map.base : start,
-    lastZxid: survey.log.started ? map.last : start,
-    committedZxid: survey.log.committed,
-    memberLists: survey.memberLists,
-    notedDamage: await readDamage(disk, folder),
-    faults: [...identity.faults, ...survey.faults],
-    temporary: survey.temporary,
+    hardStateSlots: scan.hardState?.slots.map(slotOf) ?? [],
+    segments: scan.log.segments.map(segmentOf),
+    snapshots: await snapshotsOf(disk, scan),
+    firstZxid: scan.log.started ? map.base : start,
+    lastZxid: scan.log.started ? map.last : start,
+    committedZxid: scan.log.committed,
+    memberLists: scan.memberLists,
+    notedDamage: await readDamage(disk, directory),
+    faults: [...identity.faults, ...scan.faults],
+    temporary: scan.temporary,
   };
 }
 
 async function identityOf(
   disk: Disk,
-  folder: string,
+  directory: string,
 ): Promise<{ found: FolderIdentity | undefined; faults: string[] }> {
   try {
-    const found = await readIdentity(disk, folder);
+    const found = await readIdentity(disk, directory);
     return { found, faults: [] };
   } catch (error) {
     if (error instanceof LogStoreError) return { found: undefined, faults: [error.message] };
@@ -168,10 +168,10 @@ function segmentOf(segment: ScannedSegment): InspectedSegment {
   };
 }
 
-async function snapshotsOf(disk: Disk, survey: Awaited<ReturnType<typeof surveyFolder>>): Promise<InspectedSnapshot[]> {
+async function snapshotsOf(disk: Disk, scan: Awaited<ReturnType<typeof scanDirectory>>): Promise<InspectedSnapshot[]> {
   const found: InspectedSnapshot[] = [];
   const nameOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1);
-  for (const info of survey.snapshots) {
+  for (const info of scan.snapshots) {
     const { zxid, origin, stateBytes, path } = info;
     const reason = await verifySnapshot(disk, info).then(
       () => undefined,
@@ -186,10 +186,10 @@ async function snapshotsOf(disk: Disk, survey: Awaited<ReturnType<typeof surveyF
       reason,
     });
   }
-  for (const { zxid, origin, stateBytes, path } of survey.staleSnapshots) {
+  for (const { zxid, origin, stateBytes, path } of scan.staleSnapshots) {
     found.push({ name: nameOf(path), zxid, origin, stateBytes, state: 'stale', reason: undefined });
   }
-  for (const { name, zxid, reason } of survey.badSnapshots) {
+  for (const { name, zxid, reason } of scan.badSnapshots) {
     found.push({ name, zxid, origin: undefined, stateBytes: undefined, state: 'damaged', reason });
   }
   return found;

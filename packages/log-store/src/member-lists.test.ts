@@ -1,19 +1,18 @@
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { encodeSnapshotPrefix, type Block, type LoggedMemberList } from '@zkl/consensus';
+import { encodeSnapshotPrefix, endOf, formatZxid, type Block, type LoggedMemberList } from '@zkl/consensus';
 import { BlockMaker, pattern, sampleMemberList } from '@zkl/consensus/testing';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { openDataFolder } from './data-folder.js';
+import { openDataFolder } from './data-directory.js';
 import { snapshotName } from './base/format.js';
 import { writeIdentity } from './directory/identity.js';
 import { inspectFolder } from './inspect.js';
 import { MemoryDisk } from './disk/memory-disk.js';
 import { recordOf } from './log/record.js';
 import { RestoreTarget } from './restore-target.js';
-import { readStoppedFolder } from './directory/stopped-folder.js';
-import { FOLDER, storeOn } from './test-folder.js';
-import { endOf, formatZxid } from './base/zxid.js';
+import { readStoppedFolder } from './directory/stopped-directory.js';
+import { DIRECTORY, storeOn } from './test-store.js';
 
 const IDENTITY = { clusterId: 'orders', serverId: 1 };
 
@@ -25,10 +24,12 @@ async function* streamOf(...chunks: Uint8Array[]): AsyncIterable<Uint8Array> {
   for (const chunk of chunks) yield await Promise.resolve(chunk);
 }
 
-/** Opens the store, and checks that the offline readers found the same lists before. */
+/**
+ * Opens the store, and checks that the offline readers report the same member lists as recovery.
+ */
 async function recover(device: MemoryDisk) {
-  const stopped = await readStoppedFolder(FOLDER, device.attach());
-  const inspected = await inspectFolder(FOLDER, { disk: device.attach() });
+  const stopped = await readStoppedFolder(DIRECTORY, device.attach());
+  const inspected = await inspectFolder(DIRECTORY, { disk: device.attach() });
   const store = storeOn(device);
   const recovered = await store.open();
   await store.close();
@@ -46,67 +47,70 @@ function flipBitIn(device: MemoryDisk, block: Block): void {
   throw new Error('the block is in no file');
 }
 
-describe('member lists', () => {
-  it.each(['block', 'snapshot'])('match the log after a crash at any step, if the first is in a %s', async (first) => {
-    const crashes: MemoryDisk[] = [];
-    let isRecording = false;
-    const device: MemoryDisk = new MemoryDisk({
-      fault: () => void (isRecording && crashes.push(device.fork({}))),
-    });
-    const store = storeOn(device);
-    await store.open();
-    await writeIdentity(device.attach(), FOLDER, IDENTITY);
-    await store.close();
-    const running = storeOn(device);
-    await running.open();
-    isRecording = true;
+describe('the recovered member lists', () => {
+  it.each(['block', 'snapshot'])(
+    'match the log after a crash at any step, if the first list is in a %s',
+    async (first) => {
+      const crashes: MemoryDisk[] = [];
+      let isRecording = false;
+      const device: MemoryDisk = new MemoryDisk({
+        fault: () => void (isRecording && crashes.push(device.fork({}))),
+      });
+      const store = storeOn(device);
+      await store.open();
+      await writeIdentity(device.attach(), DIRECTORY, IDENTITY);
+      await store.close();
+      const running = storeOn(device);
+      await running.open();
+      isRecording = true;
 
-    const maker = new BlockMaker();
-    /** The list in effect at each zxid at which the log can end. */
-    const inEffect = new Map<string, LoggedMemberList | undefined>();
-    const now = (): LoggedMemberList | undefined => inEffect.get(formatZxid(maker.last));
-    const next = (size?: number, epoch?: number): Block => {
-      const before = now();
-      const block =
-        size === undefined
-          ? maker.next({ payloadBytes: 1_500, ...(epoch && { epoch }) })
-          : maker.nextMembers(sampleMemberList(size));
-      inEffect.set(formatZxid(maker.last), size === undefined ? before : loggedIn(block));
-      return block;
-    };
-    const save = () => running.saveSnapshot(maker.last, [encodeSnapshotPrefix(now()!), pattern(100, 1)]);
-    const install = async (epoch: number): Promise<void> => {
-      maker.goOnFrom({ epoch, counter: 9 });
-      inEffect.set(formatZxid(maker.last), { zxid: { epoch, counter: 2 }, list: sampleMemberList(epoch) });
-      await running.installSnapshot(maker.last, streamOf(encodeSnapshotPrefix(now()!), pattern(100, 2)));
-    };
-    await running.write({ blocks: [next()] });
-    expect(running.format).toBe(1);
-    if (first === 'snapshot') await install(2);
-    await running.write({ blocks: [next(3), next()] });
-    await save();
-    const shared = maker.last;
-    await running.write({ blocks: [next(4)] });
-    maker.goOnFrom(shared);
-    await running.write({ truncateTo: shared, blocks: [next(undefined, 5), next(), next()] });
-    await save();
-    await running.write({ blocks: [next(), next(), next()] });
-    await save();
-    expect(await running.read(shared, 1)).toEqual({ kind: 'gone' });
-    await running.write({ blocks: [next(5)] });
-    await install(6);
-    await running.close();
+      const maker = new BlockMaker();
+      /** The list in effect at each zxid at which the log can end. */
+      const inEffect = new Map<string, LoggedMemberList | undefined>();
+      const now = (): LoggedMemberList | undefined => inEffect.get(formatZxid(maker.last));
+      const next = (size?: number, epoch?: number): Block => {
+        const before = now();
+        const block =
+          size === undefined
+            ? maker.next({ payloadBytes: 1_500, ...(epoch && { epoch }) })
+            : maker.nextMembers(sampleMemberList(size));
+        inEffect.set(formatZxid(maker.last), size === undefined ? before : loggedIn(block));
+        return block;
+      };
+      const save = () => running.saveSnapshot(maker.last, [encodeSnapshotPrefix(now()!), pattern(100, 1)]);
+      const install = async (epoch: number): Promise<void> => {
+        maker.goOnFrom({ epoch, counter: 9 });
+        inEffect.set(formatZxid(maker.last), { zxid: { epoch, counter: 2 }, list: sampleMemberList(epoch) });
+        await running.installSnapshot(maker.last, streamOf(encodeSnapshotPrefix(now()!), pattern(100, 2)));
+      };
+      await running.write({ blocks: [next()] });
+      expect(running.format).toBe(1);
+      if (first === 'snapshot') await install(2);
+      await running.write({ blocks: [next(3), next()] });
+      await save();
+      const shared = maker.last;
+      await running.write({ blocks: [next(4)] });
+      maker.goOnFrom(shared);
+      await running.write({ truncateTo: shared, blocks: [next(undefined, 5), next(), next()] });
+      await save();
+      await running.write({ blocks: [next(), next(), next()] });
+      await save();
+      expect(await running.read(shared, 1)).toEqual({ kind: 'gone' });
+      await running.write({ blocks: [next(5)] });
+      await install(6);
+      await running.close();
 
-    expect(crashes.length).toBeGreaterThan(50);
-    for (const [at, crashed] of crashes.entries()) {
-      let draws = at;
-      crashed.crash(() => (++draws * 0.618) % 1);
-      const { lastZxid, memberLists, damage, format } = await recover(crashed);
-      expect([memberLists?.at(-1), damage], `crash ${at}`).toEqual([inEffect.get(formatZxid(lastZxid)), undefined]);
-      // Release 0.2 must refuse every directory that has a list.
-      if (memberLists !== undefined) expect(format, `crash ${at}`).toBe(4);
-    }
-  });
+      expect(crashes.length).toBeGreaterThan(50);
+      for (const [at, crashed] of crashes.entries()) {
+        let draws = at;
+        crashed.crash(() => (++draws * 0.618) % 1);
+        const { lastZxid, memberLists, damage, format } = await recover(crashed);
+        expect([memberLists?.at(-1), damage], `crash ${at}`).toEqual([inEffect.get(formatZxid(lastZxid)), undefined]);
+        // Release 0.2 must refuse every directory that has a list.
+        if (memberLists !== undefined) expect(format, `crash ${at}`).toBe(4);
+      }
+    },
+  );
 
   it('end with the last intact block of a damaged write', async () => {
     const device = new MemoryDisk();
@@ -123,7 +127,7 @@ describe('member lists', () => {
     expect(memberLists).toEqual(blocks.slice(0, 2).map(loggedIn));
   });
 
-  it('come from the older snapshot if the newest is damaged, and from nowhere if both are', async () => {
+  it('come from the older snapshot if the newest is damaged, and are absent if both are', async () => {
     const device = new MemoryDisk();
     const store = storeOn(device);
     await store.open();
@@ -134,7 +138,7 @@ describe('member lists', () => {
     for (let round = 0; round < 2; round++) {
       for (const block of maker.several(4, { payloadBytes: 1_500 })) await store.write({ blocks: [block] });
       await store.saveSnapshot(maker.last, [encodeSnapshotPrefix(loggedIn(listed)), pattern(100, round)]);
-      paths.unshift(`${FOLDER}/${snapshotName(maker.last)}`);
+      paths.unshift(`${DIRECTORY}/${snapshotName(maker.last)}`);
     }
     const latest = maker.nextMembers(sampleMemberList(4));
     await store.write({ blocks: [latest] });
@@ -146,7 +150,7 @@ describe('member lists', () => {
     expect(await recover(device)).toMatchObject({ damage: expect.any(String) as string, memberLists: undefined });
   });
 
-  it('are checked before a snapshot is installed', async () => {
+  it('in a snapshot are validated before it is installed', async () => {
     const store = storeOn(new MemoryDisk());
     await store.open();
     const prefix = encodeSnapshotPrefix({ zxid: { epoch: 1, counter: 1 }, list: sampleMemberList(3) });
@@ -157,14 +161,14 @@ describe('member lists', () => {
   });
 
   it('are written by a restore, in a directory that release 0.2 refuses', async () => {
-    const folder = await mkdtemp(join(tmpdir(), 'zkl-members-'));
-    onTestFinished(() => rm(folder, { recursive: true, force: true }));
+    const directory = await mkdtemp(join(tmpdir(), 'zkl-members-'));
+    onTestFinished(() => rm(directory, { recursive: true, force: true }));
     const memberList = { zxid: { epoch: 7, counter: 0 }, list: sampleMemberList(3) };
     const [zxid, hardState] = [
       { epoch: 7, counter: 1 },
       { acceptedEpoch: 7, currentEpoch: 7 },
     ];
-    const target = await RestoreTarget.open(folder, IDENTITY);
+    const target = await RestoreTarget.open(directory, IDENTITY);
     await target.prepare({
       zxid,
       chunks: [pattern(100, 1)],
@@ -176,13 +180,13 @@ describe('member lists', () => {
     });
     await target.commit();
     await target.close();
-    expect(await readFile(join(folder, 'meta'), 'utf8')).toContain('format 4\n');
+    expect(await readFile(join(directory, 'meta'), 'utf8')).toContain('format 4\n');
 
-    const { snapshots, notes } = await readStoppedFolder(folder);
+    const { snapshots, notes } = await readStoppedFolder(directory);
     const snapshot = await snapshots[0]!.open();
     await snapshot.close();
     expect([snapshot.memberList, snapshot.sizeBytes, notes.size]).toEqual([memberList, 100, 0]);
-    const store = await openDataFolder(folder, IDENTITY);
+    const store = await openDataFolder(directory, IDENTITY);
     onTestFinished(() => store.close());
     expect((await store.open()).memberLists).toEqual([memberList]);
   });

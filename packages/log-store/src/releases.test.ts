@@ -5,22 +5,22 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Block } from '@zkl/consensus';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { openDataFolder } from './data-folder.js';
+import { openDataFolder } from './data-directory.js';
 import type { FileLogStore } from './file-log-store.js';
 import { inspectFolder } from './inspect.js';
 
 const releases = fileURLToPath(new URL('../testdata/releases/', import.meta.url));
 
-/** A copy: an open store changes its folder. */
+/** Copies a release's recorded data directory, because opening a store modifies it. */
 function copyOf(release: string): string {
-  const folder = mkdtempSync(join(tmpdir(), 'zkl-release-'));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  cpSync(join(releases, release, 'data'), folder, { recursive: true });
-  return folder;
+  const directory = mkdtempSync(join(tmpdir(), 'zkl-release-'));
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+  cpSync(join(releases, release, 'data'), directory, { recursive: true });
+  return directory;
 }
 
-const open = (folder: string): Promise<FileLogStore> =>
-  openDataFolder(folder, { clusterId: 'recorded', serverId: 1, segmentBytes: 4_096 });
+const open = (directory: string): Promise<FileLogStore> =>
+  openDataFolder(directory, { clusterId: 'recorded', serverId: 1, segmentBytes: 4_096 });
 
 const hashOf = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
 
@@ -39,19 +39,19 @@ function describeBlock({ record: _, payload, ...fields }: Block): unknown {
   return { ...fields, sha256: hashOf(payload) };
 }
 
-describe.each(readdirSync(releases))('the data folder of release %s', (release) => {
+describe.each(readdirSync(releases))('the data directory of release %s', (release) => {
   const expected = JSON.parse(readFileSync(join(releases, release, 'content.json'), 'utf8')) as unknown[];
 
-  it('opens with the same log and snapshot, and still does after this release has had it open', async () => {
-    const folder = copyOf(release);
+  it('opens with the recorded log and snapshot, also when it is opened a second time', async () => {
+    const directory = copyOf(release);
     for (let time = 0; time < 2; time++) {
-      const store = await open(folder);
+      const store = await open(directory);
       expect(await contentOf(store)).toMatchObject(expected);
       await store.close();
     }
   });
 
-  it('has nothing wrong with it', async () => {
+  it('passes inspection without faults', async () => {
     const { faults, segments, snapshots } = await inspectFolder(copyOf(release));
     expect(faults).toEqual([]);
     expect(segments.filter(({ tail }) => tail !== 'clean')).toEqual([]);

@@ -1,18 +1,25 @@
 import { readdir, rm, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { encodeSnapshotPrefix, type HardState, type LoggedMemberList, type Zxid } from '@zkl/consensus';
-import { checkIdentity, reach, refuseForeign } from './data-folder.js';
+import { checkIdentity, prepareDirectory, refuseForeign } from './data-directory.js';
 import { LogStoreError } from './base/errors.js';
 import { FileLogStore } from './file-log-store.js';
-import { type FolderLock, lockFolder } from './directory/folder-lock.js';
-import { HARD_STATE_FILE, META_FILE, RESTORE_FILE, RESTORE_FOLDER, sequenceOf, snapshotZxidOf } from './base/format.js';
+import { type FolderLock, lockFolder } from './directory/directory-lock.js';
+import {
+  HARD_STATE_FILE,
+  META_FILE,
+  RESTORE_FILE,
+  RESTORE_DIRECTORY,
+  sequenceOf,
+  snapshotZxidOf,
+} from './base/format.js';
 import { readHardState } from './directory/hard-state-file.js';
 import { type FolderIdentity, writeIdentity } from './directory/identity.js';
 import { nodeDisk } from './disk/node-disk.js';
-import { readableIdentity, readStoppedFolder } from './directory/stopped-folder.js';
-import { swapData, undoBrokenSwap } from './directory/swap-data.js';
+import { readableIdentity, readStoppedFolder } from './directory/stopped-directory.js';
+import { swapData, rollBackInterruptedSwap } from './directory/swap-data.js';
 
-/** Subfolders with data that this folder had earlier. */
+/** The names of subdirectories that hold this directory's earlier data. */
 const EARLIER_DATA = /^(?:before-restore|set-aside)-\d+$/;
 
 /** The contents of a restored data directory: one snapshot, followed by an empty log. */
@@ -35,8 +42,8 @@ export class RestoreTarget {
   readonly #lock: FolderLock;
   readonly #disk = nodeDisk();
 
-  private constructor(folder: string, identity: FolderIdentity, lock: FolderLock) {
-    this.folder = folder;
+  private constructor(directory: string, identity: FolderIdentity, lock: FolderLock) {
+    this.folder = directory;
     this.#identity = identity;
     this.#lock = lock;
   }
@@ -47,13 +54,13 @@ export class RestoreTarget {
    * @throws LogStoreError with the same codes as `openDataFolder`.
    */
   static async open(path: string, identity: FolderIdentity): Promise<RestoreTarget> {
-    const folder = resolve(path);
-    await reach(folder);
-    const lock = await lockFolder(folder);
+    const directory = resolve(path);
+    await prepareDirectory(directory);
+    const lock = await lockFolder(directory);
     try {
-      await undoBrokenSwap(nodeDisk(), folder);
-      await checkOwner(folder, identity);
-      return new RestoreTarget(folder, identity, lock);
+      await rollBackInterruptedSwap(nodeDisk(), directory);
+      await checkOwner(directory, identity);
+      return new RestoreTarget(directory, identity, lock);
     } catch (error) {
       await lock.release();
       throw error;
@@ -78,8 +85,8 @@ export class RestoreTarget {
   /** Durably writes the new data next to the old data, and reads it back to verify it. */
   async prepare({ zxid, chunks, memberList, hardState, notes, format, segmentBytes }: RestoredData): Promise<void> {
     await this.#discard();
-    const folder = join(this.folder, RESTORE_FOLDER);
-    const store = new FileLogStore({ folder, segmentBytes });
+    const directory = join(this.folder, RESTORE_DIRECTORY);
+    const store = new FileLogStore({ folder: directory, segmentBytes });
     try {
       await store.open();
       await store.installSnapshot(zxid, snapshotOf(memberList, chunks));
@@ -89,7 +96,7 @@ export class RestoreTarget {
     } finally {
       await store.close();
     }
-    await writeIdentity(this.#disk, folder, this.#identity, Math.max(format, store.format));
+    await writeIdentity(this.#disk, directory, this.#identity, Math.max(format, store.format));
   }
 
   /**
@@ -98,7 +105,8 @@ export class RestoreTarget {
    */
   async commit(): Promise<string | undefined> {
     const aside = await swapData(this.#disk, this.folder);
-    // The folder itself may be new. A user who may not read the one above has not made it.
+    // Sync the parent, because the data directory may be new. A user who cannot read the parent did
+    // not create it, so ignore errors.
     await this.#disk.syncFolder(dirname(this.folder)).catch(() => undefined);
     return aside === undefined ? undefined : join(this.folder, aside);
   }
@@ -112,7 +120,7 @@ export class RestoreTarget {
   }
 
   #discard(): Promise<void> {
-    return rm(join(this.folder, RESTORE_FOLDER), { recursive: true, force: true });
+    return rm(join(this.folder, RESTORE_DIRECTORY), { recursive: true, force: true });
   }
 }
 
@@ -126,23 +134,26 @@ export function isDataFolder(names: readonly string[]): boolean {
   );
 }
 
-async function checkOwner(folder: string, identity: FolderIdentity): Promise<void> {
-  const found = await readableIdentity(nodeDisk(), folder);
+async function checkOwner(directory: string, identity: FolderIdentity): Promise<void> {
+  const found = await readableIdentity(nodeDisk(), directory);
   if (found === undefined) {
-    const names = (await readdir(folder)).filter((name) => name !== RESTORE_FOLDER && !EARLIER_DATA.test(name));
-    if (!isDataFolder(names)) refuseForeign(folder, names);
+    const names = (await readdir(directory)).filter((name) => name !== RESTORE_DIRECTORY && !EARLIER_DATA.test(name));
+    if (!isDataFolder(names)) refuseForeign(directory, names);
     return;
   }
-  checkIdentity(folder, found, identity);
-  const { uid } = await stat(join(folder, META_FILE));
+  checkIdentity(directory, found, identity);
+  const { uid } = await stat(join(directory, META_FILE));
   if (process.geteuid?.() !== 0 || uid === 0) return;
   throw new LogStoreError(
     'FOLDER_NOT_WRITABLE',
-    `The data in ${folder} belongs to user ${uid}, who could not write to files that root creates: run the restore as that user.`,
+    `The data in ${directory} belongs to user ${uid}, who could not write to files that root creates: run the restore as that user.`,
   );
 }
 
-/** Nothing is read ahead: the bytes of a chunk are good only until the next is asked for. */
+/**
+ * Yields the member list prefix and then the chunks. It never reads ahead, because a chunk is valid
+ * only until the next one is requested.
+ */
 async function* snapshotOf(
   memberList: LoggedMemberList | undefined,
   chunks: Iterable<Uint8Array>,

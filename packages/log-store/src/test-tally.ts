@@ -2,8 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
 /**
- * Counts what came of each place that a test tried. The long run (`ZKL_CRASH=all`) leaves it in
- * `reports`.
+ * Counts the outcomes of a crash or corruption sweep. With `ZKL_CRASH=all` they go to `reports/`.
  */
 export class Tally {
   readonly #name: string;
@@ -18,7 +17,7 @@ export class Tally {
     this.#counts.set(key, (this.#counts.get(key) ?? 0) + 1);
   }
 
-  /** How many of a kind, or of one outcome of it. */
+  /** Returns the number of results for `what`, or only of those with the given outcome. */
   of(what: string, outcome?: string): number {
     if (outcome !== undefined) return this.#counts.get(`${what}: ${outcome}`) ?? 0;
     return [...this.#counts].reduce((sum, [key, count]) => (key.startsWith(`${what}: `) ? sum + count : sum), 0);
@@ -26,10 +25,10 @@ export class Tally {
 
   write(): void {
     if (process.env['ZKL_CRASH'] !== 'all') return;
-    const folder = fileURLToPath(new URL('../../../reports', import.meta.url));
-    mkdirSync(folder, { recursive: true });
+    const directory = fileURLToPath(new URL('../../../reports', import.meta.url));
+    mkdirSync(directory, { recursive: true });
     writeFileSync(
-      `${folder}/${this.#name}.json`,
+      `${directory}/${this.#name}.json`,
       `${JSON.stringify(Object.fromEntries(this.#counts), undefined, 2)}\n`,
     );
   }

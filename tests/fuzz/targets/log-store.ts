@@ -14,7 +14,7 @@ import { decodeSlots } from '../../../packages/log-store/src/directory/hard-stat
 import { scanSegment } from '../../../packages/log-store/src/log/segment-scan.js';
 import { decodeSegmentHeader } from '../../../packages/log-store/src/log/segment-header.js';
 import * as snapshot from '../../../packages/log-store/src/snapshot/snapshot-format.js';
-import { fillFolder, FOLDER, openAndRead, type Contents } from '../../../packages/log-store/src/test-folder.js';
+import { fillDirectory, DIRECTORY, openAndRead, type Contents } from '../../../packages/log-store/src/test-store.js';
 import { recordsOf } from '../../../packages/server/src/bin/inspect-records.js';
 import { encodeCommand } from '@zkl/wire';
 import { command, u32, u53, zxid } from '../../../packages/wire/src/testing/arbitraries.js';
@@ -38,8 +38,8 @@ interface Filled {
 
 const FILLED: Filled = await (async () => {
   const device = new MemoryDisk();
-  const before = await fillFolder(device);
-  await writeIdentity(device.attach(), FOLDER, { clusterId: 'zkl', serverId: 1 });
+  const before = await fillDirectory(device);
+  await writeIdentity(device.attach(), DIRECTORY, { clusterId: 'zkl', serverId: 1 });
   return { before, device };
 })();
 
@@ -71,7 +71,7 @@ function sealRecord(input: Uint8Array): Uint8Array {
 const record: FuzzTarget = {
   name: 'log-record',
   covers: [
-    ...storeFiles('record'),
+    ...storeFiles('log/record'),
     'packages/server/src/bin/inspect-records.ts',
     'packages/consensus/src/node/payload.ts',
   ],
@@ -101,8 +101,8 @@ const record: FuzzTarget = {
 
 const hardState: FuzzTarget = {
   name: 'log-hard-state',
-  covers: storeFiles('hard-state-file'),
-  valid: fc.constant(FILLED.device.contents(`${FOLDER}/${HARD_STATE_FILE}`)),
+  covers: storeFiles('directory/hard-state-file'),
+  valid: fc.constant(FILLED.device.contents(`${DIRECTORY}/${HARD_STATE_FILE}`)),
   seal: (input) => {
     const bytes = new Uint8Array(Math.max(8_192, input.length));
     bytes.set(input);
@@ -120,7 +120,7 @@ const hardState: FuzzTarget = {
 
 const snapshotParts: FuzzTarget = {
   name: 'log-snapshot-parts',
-  covers: storeFiles('snapshot-format'),
+  covers: storeFiles('snapshot/snapshot-format'),
   valid: fc.tuple(zxid, u32, u53, u32).map(([at, salt, stateBytes, blocks]) => {
     const header = { zxid: at, saltLow: salt, saltHigh: 7 };
     const footer = { stateBytes, blocks, origin: 'installed' as const, position: { sequence: stateBytes, offset: 5 } };
@@ -148,12 +148,12 @@ const snapshotParts: FuzzTarget = {
 const SEGMENTS = FILLED.device.files.filter((path) => sequenceOf(nameOf(path)) !== undefined);
 
 function nameOf(path: string): string {
-  return path.slice(FOLDER.length + 1);
+  return path.slice(DIRECTORY.length + 1);
 }
 
 const segment: FuzzTarget = {
   name: 'log-segment',
-  covers: storeFiles('segment-scan', 'segment-header', 'frame'),
+  covers: storeFiles('log/segment-scan', 'log/segment-header', 'log/frame'),
   valid: fc.constantFrom(...SEGMENTS.map((path) => FILLED.device.contents(path))),
   run: (input) => {
     const bytes = new Uint8Array(Math.max(4_096, input.length));
@@ -169,14 +169,17 @@ const segment: FuzzTarget = {
 /** The first byte of an input says which file it replaces. */
 const FILES: readonly string[] = [
   ...FILLED.device.files.filter((path) => !path.endsWith('/lock')),
-  `${FOLDER}/${DAMAGE_FILE}`,
+  `${DIRECTORY}/${DAMAGE_FILE}`,
 ];
 
 function contentsOf(path: string): Uint8Array {
   return FILLED.device.files.includes(path) ? FILLED.device.contents(path) : Buffer.from('a sector was unreadable\n');
 }
 
-/** Checksums made right where the file has them at fixed places: header copies, slots, a snapshot's footer. */
+/**
+ * Checksums made right where the file has them at fixed places: header copies, slots, a snapshot's
+ * footer.
+ */
 function sealFile(input: Uint8Array): Uint8Array {
   const name = nameOf(FILES[(input[0] ?? 0) % FILES.length]!);
   const bytes = input.slice();
@@ -192,25 +195,26 @@ function sealFile(input: Uint8Array): Uint8Array {
 const TRUTH = FILLED.before.blocks.map((block) => JSON.stringify(block));
 
 function isTrue(block: ComparableBlock): boolean {
-  // Before the cut there were other blocks of epoch 1: a log that is cut short may end with them, and says that it is damaged.
+  // Before the cut there were other blocks of epoch 1: a log that is cut short may end with them,
+  // and says that it is damaged.
   return TRUTH.includes(JSON.stringify(block)) || (block.epoch === 1 && block.firstCounter > 4);
 }
 
 const folder: FuzzTarget = {
   name: 'log-folder',
   covers: storeFiles(
-    'identity',
-    'damage-file',
-    'snapshot-file',
-    'snapshot-shelf',
-    'log-scan',
-    'recovery',
-    'survey',
+    'directory/identity',
+    'directory/damage-file',
+    'snapshot/snapshot-file',
+    'snapshot/snapshot-store',
+    'log/log-scan',
+    'directory/recovery',
+    'directory/directory-scan',
     'inspect',
-    'log-reader',
-    'format',
-    'bytes',
-    'disk',
+    'log/log-reader',
+    'base/format',
+    'base/bytes',
+    'disk/disk',
     'file-log-store',
   ),
   valid: fc
@@ -232,14 +236,15 @@ const folder: FuzzTarget = {
 async function outcomeOf(device: MemoryDisk): Promise<string> {
   try {
     const disk = device.attach();
-    await inspectFolder(FOLDER, { disk });
-    await readIdentity(disk, FOLDER);
+    await inspectFolder(DIRECTORY, { disk });
+    await readIdentity(disk, DIRECTORY);
     const { recovered, blocks, snapshot: found, store } = await openAndRead(device);
     must(blocks.every(isTrue), 'a block is served that was never written');
     const { damage, lastZxid } = recovered;
     await store.close();
     if (damage !== undefined) return 'damaged';
-    // A file whose end was cut off, or made zeros, may hide the last writes: but what is left is the log up to there.
+    // A file whose end was cut off, or made zeros, may hide the last writes: but what is left is
+    // the log up to there.
     const texts = blocks.map((block) => JSON.stringify(block));
     must(
       texts.every((text, at) => text === TRUTH[at]),

@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 
-/** CRC-32 (IEEE) of a range. */
+/** Returns the CRC-32 (IEEE) of the bytes from `from` up to `to`. */
 export function checksum(bytes: Uint8Array, from: number, to: number, seed = 0): number {
   return crc32(bytes.subarray(from, to), seed);
 }
@@ -9,13 +9,13 @@ export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** Writes a whole number below 2^53 as two uint32. */
-export function setWhole(view: DataView, at: number, value: number): void {
+/** Writes a non-negative integer below 2^53 as two little-endian uint32 values. */
+export function setUint53(view: DataView, at: number, value: number): void {
   view.setUint32(at, value % 0x1_0000_0000, true);
   view.setUint32(at + 4, Math.floor(value / 0x1_0000_0000), true);
 }
 
-export function getWhole(view: DataView, at: number): number {
+export function getUint53(view: DataView, at: number): number {
   return view.getUint32(at, true) + view.getUint32(at + 4, true) * 0x1_0000_0000;
 }
 
@@ -26,8 +26,7 @@ export function alignUp(value: number, to: number): number {
 const ZEROS = Buffer.alloc(65_536);
 
 /**
- * Where the first byte that is not zero stands, or -1. Zeros are compared in large pieces,
- * natively.
+ * Returns the index of the first non-zero byte, or -1. Compares large chunks natively, for speed.
  */
 export function firstNonZero(bytes: Uint8Array, from: number, to: number): number {
   for (let at = from; at < to; at += ZEROS.length) {
@@ -39,9 +38,8 @@ export function firstNonZero(bytes: Uint8Array, from: number, to: number): numbe
 }
 
 /**
- * True when a range holds nothing that was written: all zeros, or a single bit that is not. One
- * flipped bit in space that was never used is no data, and must not be mistaken for the remains of
- * some.
+ * Whether a range is unwritten: all zeros, except for at most one bit. A single flipped bit in
+ * unused space must not be mistaken for the remains of data.
  */
 export function isBlank(bytes: Uint8Array, from: number, to: number): boolean {
   const first = firstNonZero(bytes, from, to);

@@ -77,7 +77,7 @@ export function systemCodeOf(error: unknown): string | undefined {
 }
 
 /** The system error codes for a full disk and for an exhausted disk quota. */
-export const NO_ROOM: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT']);
+export const DISK_FULL_CODES: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT']);
 
 /**
  * Converts a system error to a LogStoreError. A LogStoreError, or an error without a system code (a
@@ -87,7 +87,7 @@ export function diskError(doing: string, cause: unknown): Error {
   const code = systemCodeOf(cause);
   if (cause instanceof LogStoreError) return cause;
   if (code === undefined) return cause instanceof Error ? cause : new Error(String(cause));
-  if (NO_ROOM.has(code)) {
+  if (DISK_FULL_CODES.has(code)) {
     return new LogStoreError(
       'DISK_FULL',
       `The disk ran out of space while ${doing}: free some space; a running server recovers automatically.`,

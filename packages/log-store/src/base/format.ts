@@ -1,9 +1,10 @@
 /**
- * Numbers whose change makes data folders unreadable. A change of any of them is a new format
- * version. docs/internals/data-format.md tells the layout in words and pictures.
+ * The constants of the on-disk format. Changing any of them makes existing data directories
+ * unreadable, and so needs a new format version. docs/internals/data-format.md describes the
+ * layout.
  */
 
-/** The format that new folders begin with, and that segments and snapshots have. */
+/** The format version of a new data directory, and of all segment and snapshot files. */
 export const FORMAT_VERSION = 1;
 /**
  * The latest format that a data directory's `meta` may name. It is raised before anything is stored
@@ -22,62 +23,69 @@ export const HARD_STATE_MAGIC = 0x484c_4b5a; // ZKLH
 export const SNAPSHOT_MAGIC = 0x534c_4b5a; // ZKLS
 export const SNAPSHOT_FOOTER_MAGIC = 0x544c_4b5a; // ZKLT
 
-/** The least that a disk writes as a whole. What must not tear lies within one. */
+/** The smallest unit that a disk writes atomically. Fields that must not tear stay within one. */
 export const SECTOR_BYTES = 512;
 
-/** A block's header in a record. */
+/** The size of the header that precedes a block's payload in a log record. */
 export const RECORD_HEADER_BYTES = 56;
 
 /**
- * A frame is one write to the log. Its header is aligned to its own size, so it never straddles two
- * sectors.
+ * The size of a frame's header. A frame is one write to the log. Its header is aligned to this
+ * size, so it never spans two sectors.
  */
 export const FRAME_HEADER_BYTES = 64;
-/** The trailer is aligned to its own size, for the same reason. */
+/**
+ * The size of a frame's trailer, which is aligned to this size so that it never spans two sectors.
+ */
 export const FRAME_TRAILER_BYTES = 32;
 /**
- * The last word of header and trailer: its highest byte has several bits set, so neither a cut nor
- * a flipped bit fakes it.
+ * The last word of every header and trailer. Its highest byte has several bits set, so that a
+ * complete write can be distinguished from a torn one even after a bit flip.
  */
 export const END_MARK = 0xa55a_a55a;
 
-/** Two copies of the segment's header, a sector each; frames begin after them. */
+/** A segment starts with two copies of its header, one sector each. The frames follow. */
 export const SEGMENT_HEADER_BYTES = 1024;
 export const SEGMENT_HEADER_COPY_AT = 512;
 /**
- * The end of every segment is kept for frames without blocks, so that a truncation succeeds on a
- * full disk.
+ * The bytes at the end of each segment that are reserved for frames without blocks, so that a
+ * truncation can be logged even on a full disk.
  */
 export const CONTROL_RESERVE_BYTES = 1024;
 
-/** The two slots of the hard state, far enough apart for disks with sectors of 4 KiB. */
+/**
+ * The offsets of the hard state's two copies, which are in separate sectors even on 4 KiB disks.
+ */
 export const HARD_STATE_SLOT_AT: readonly [number, number] = [0, 4096];
 export const HARD_STATE_FILE_BYTES = 8192;
 export const HARD_STATE_SLOT_BYTES = 64;
 
-/** Snapshot blocks carry at most this much of the state. */
+/** The maximum data in one checksummed block of a snapshot file. */
 export const SNAPSHOT_BLOCK_BYTES = 65_536;
 export const SNAPSHOT_HEADER_BYTES = 64;
 export const SNAPSHOT_BLOCK_HEADER_BYTES = 8;
 export const SNAPSHOT_FOOTER_BYTES = 64;
 
-/** Names in the data folder. */
+/** The file that records the data directory's format version, cluster id and server id. */
 export const META_FILE = 'meta';
-/** What the owner keeps beside the log: which history it is, above all. */
+/** The file with the metadata that the server stores next to the log, such as the cluster UUID. */
 export const NOTES_FILE = 'history';
-/** Names the process that has the folder open. */
+/** The file that names the process which has the data directory open. */
 export const LOCK_FILE = 'lock';
-/** Sockets of the processes that have the folder open, or had it when they were killed. */
-export const FLAG_NAME = /^lock-[0-9a-f]{12}$/;
+/** The names of lock sockets, including those that killed processes left behind. */
+export const LOCK_SOCKET_NAME = /^lock-[0-9a-f]{12}$/;
 export const HARD_STATE_FILE = 'hard-state';
-/** Present while something that may have been acknowledged is unreadable. */
+/** The damage marker: a file that exists while possibly acknowledged data is unreadable. */
 export const DAMAGE_FILE = 'damage';
-/** Where damaged files are kept aside. */
-export const DAMAGED_FOLDER = 'damaged';
-/** Where a restore prepares its data, and the file that is present while it moves them in. */
-export const RESTORE_FOLDER = 'restore-new';
+/** The subdirectory in which damaged files are preserved. */
+export const DAMAGED_DIRECTORY = 'damaged';
+/**
+ * The subdirectory in which a restore prepares its data. `RESTORE_FILE` exists while the restore
+ * moves that data into place.
+ */
+export const RESTORE_DIRECTORY = 'restore-new';
 export const RESTORE_FILE = 'restore-step';
-/** Files that were not finished: removed when the folder is opened. */
+/** The suffix of unfinished files, which recovery deletes. */
 export const TEMPORARY_SUFFIX = '.tmp';
 
 const SEGMENT_NAME = /^log-([0-9a-f]{14})\.zkl$/;
@@ -87,7 +95,7 @@ export function segmentName(sequence: number): string {
   return `log-${sequence.toString(16).padStart(14, '0')}.zkl`;
 }
 
-/** The sequence number of a segment's file, or undefined for any other file. */
+/** Returns the sequence number in a segment's file name, or undefined for any other file. */
 export function sequenceOf(name: string): number | undefined {
   const match = SEGMENT_NAME.exec(name);
   return match === null ? undefined : Number.parseInt(match[1] ?? '', 16);

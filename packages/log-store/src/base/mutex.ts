@@ -1,4 +1,4 @@
-/** Lets one asynchronous section run at a time, in the order of the calls. */
+/** A mutex for async functions, which run one at a time in the order of the calls. */
 export class Mutex {
   #tail: Promise<unknown> = Promise.resolve();
 

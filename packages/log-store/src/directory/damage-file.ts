@@ -1,21 +1,21 @@
 import { type Disk, type DiskFile, writeAtomically } from '../disk/disk.js';
-import { readWhole } from '../disk/disk.js';
+import { readWholeFile } from '../disk/disk.js';
 import { systemCodeOf } from '../base/errors.js';
-import { DAMAGE_FILE, DAMAGED_FOLDER } from '../base/format.js';
+import { DAMAGE_FILE, DAMAGED_DIRECTORY } from '../base/format.js';
 
 /**
- * The memory of damage: a file `damage` that says what was found, and a folder `damaged` with the
- * files in question. The file is written before anything else is touched, so a crash in the middle
- * of setting things aside never forgets why.
+ * Damage is recorded in the file `damage`, which describes what was found, and the affected files
+ * are preserved in the subdirectory `damaged`. The marker is written before any file is moved, so a
+ * crash during recovery cannot hide the damage.
  */
 
 /**
- * What the folder's `damage` file says; undefined when there is none. A file that cannot be read
- * still means damage.
+ * Returns the text of the damage marker, or undefined if there is none. An unreadable marker also
+ * counts as damage.
  */
-export async function readDamage(disk: Disk, folder: string): Promise<string | undefined> {
+export async function readDamage(disk: Disk, directory: string): Promise<string | undefined> {
   try {
-    const { bytes, size } = await readWhole(disk, `${folder}/${DAMAGE_FILE}`);
+    const { bytes, size } = await readWholeFile(disk, `${directory}/${DAMAGE_FILE}`);
     const text = Buffer.from(bytes.subarray(0, size)).toString('utf8').trim();
     return text === '' ? 'damage was found earlier' : text;
   } catch (error) {
@@ -25,37 +25,37 @@ export async function readDamage(disk: Disk, folder: string): Promise<string | u
   }
 }
 
-export async function writeDamage(disk: Disk, folder: string, reason: string): Promise<void> {
-  await writeAtomically(disk, folder, DAMAGE_FILE, Buffer.from(`${reason}\n`, 'utf8'));
+export async function writeDamage(disk: Disk, directory: string, reason: string): Promise<void> {
+  await writeAtomically(disk, directory, DAMAGE_FILE, Buffer.from(`${reason}\n`, 'utf8'));
 }
 
-/** Forgets the damage, durably. The files set aside stay until the next damage. */
-export async function clearDamage(disk: Disk, folder: string): Promise<void> {
-  await disk.remove(`${folder}/${DAMAGE_FILE}`);
-  await disk.syncFolder(folder);
+/** Durably removes the damage marker. The preserved files stay until the next damage. */
+export async function clearDamage(disk: Disk, directory: string): Promise<void> {
+  await disk.remove(`${directory}/${DAMAGE_FILE}`);
+  await disk.syncFolder(directory);
 }
 
-/** Makes room for what is to be set aside: what an earlier, repaired damage left goes. */
-export async function emptyDamagedFolder(disk: Disk, folder: string): Promise<void> {
-  const aside = `${folder}/${DAMAGED_FOLDER}`;
+/** Deletes the files that were preserved from earlier, repaired damage. */
+export async function emptyDamagedDirectory(disk: Disk, directory: string): Promise<void> {
+  const aside = `${directory}/${DAMAGED_DIRECTORY}`;
   await disk.makeFolder(aside);
   for (const name of await disk.list(aside)) await disk.remove(`${aside}/${name}`);
   await disk.syncFolder(aside);
-  await disk.syncFolder(folder);
+  await disk.syncFolder(directory);
 }
 
-/** Moves a file of the data folder aside, durably. */
-export async function moveAside(disk: Disk, folder: string, name: string): Promise<void> {
-  const target = await freeName(disk, folder, name);
-  await disk.rename(`${folder}/${name}`, target);
-  await disk.syncFolder(`${folder}/${DAMAGED_FOLDER}`);
-  await disk.syncFolder(folder);
+/** Durably moves a file into the subdirectory `damaged`. */
+export async function moveAside(disk: Disk, directory: string, name: string): Promise<void> {
+  const target = await freeName(disk, directory, name);
+  await disk.rename(`${directory}/${name}`, target);
+  await disk.syncFolder(`${directory}/${DAMAGED_DIRECTORY}`);
+  await disk.syncFolder(directory);
 }
 
-/** Copies a file of the data folder aside, durably. */
-export async function copyAside(disk: Disk, folder: string, name: string): Promise<void> {
-  const target = await freeName(disk, folder, name);
-  const source = await disk.open(`${folder}/${name}`, 'read');
+/** Durably copies a file into the subdirectory `damaged`. */
+export async function copyAside(disk: Disk, directory: string, name: string): Promise<void> {
+  const target = await freeName(disk, directory, name);
+  const source = await disk.open(`${directory}/${name}`, 'read');
   try {
     const copy = await disk.open(target, 'create');
     try {
@@ -67,7 +67,7 @@ export async function copyAside(disk: Disk, folder: string, name: string): Promi
   } finally {
     await source.close();
   }
-  await disk.syncFolder(`${folder}/${DAMAGED_FOLDER}`);
+  await disk.syncFolder(`${directory}/${DAMAGED_DIRECTORY}`);
 }
 
 async function copyAll(source: DiskFile, copy: DiskFile): Promise<void> {
@@ -80,8 +80,8 @@ async function copyAll(source: DiskFile, copy: DiskFile): Promise<void> {
   }
 }
 
-async function freeName(disk: Disk, folder: string, name: string): Promise<string> {
-  const aside = `${folder}/${DAMAGED_FOLDER}`;
+async function freeName(disk: Disk, directory: string, name: string): Promise<string> {
+  const aside = `${directory}/${DAMAGED_DIRECTORY}`;
   await disk.makeFolder(aside);
   const taken = new Set(await disk.list(aside));
   let candidate = name;

@@ -1,6 +1,6 @@
 import type { HardState } from '@zkl/consensus';
-import { checksum, getWhole, setWhole, viewOf } from '../base/bytes.js';
-import { type Disk, type DiskFile, readWhole, writeAtomically } from '../disk/disk.js';
+import { checksum, getUint53, setUint53, viewOf } from '../base/bytes.js';
+import { type Disk, type DiskFile, readWholeFile, writeAtomically } from '../disk/disk.js';
 import {
   END_MARK,
   HARD_STATE_FILE,
@@ -12,33 +12,33 @@ import {
 import type { LogPosition } from '../log/segment-file.js';
 
 /**
- * The hard state: one record in two slots.
+ * The file with the hard state (the promised and adopted epochs): one record, stored in two slots.
  *
- * A write goes to one slot and, once that is durable, to the other, and resolves after both. The
- * reason: with a single write to the older slot, an unreadable slot could be a torn write that
- * nobody was told of, or a rotten promise that others count on, and nothing tells them apart. With
- * both slots written, the readable slot is always at least as new as anything that was
- * acknowledged: a torn first write leaves the other slot as it was, and rot leaves its twin. Only
- * when both are unreadable are the promises lost, and that is damage. It costs a second small write
- * an election.
+ * A write updates one slot and, once that is durable, the other. If writes alternated between the
+ * slots instead, an unreadable slot could be either a harmless torn write or a corrupted promise
+ * that peers rely on, and recovery could not tell which. With both slots written, any readable slot
+ * is at least as new as everything acknowledged. Only two unreadable slots are damage. The cost is
+ * one more small write per election.
  *
- * Each record also marks how far the log was durable: a log that ends before that was damaged,
- * however clean its end looks.
+ * Each record also stores how far the log was durable. A log that ends earlier is damaged, even if
+ * its end looks clean.
  *
- * Slot: 0 magic   4 crc of the rest   8 number of the write   16 accepted epoch   20 current epoch
- *       24 the log's end: segment sequence   32 offset in it   60 end mark
+ * The byte offsets in a slot:
+ *
+ *     0 magic, 4 CRC of the rest, 8 write number, 16 accepted epoch, 20 current epoch,
+ *     24 segment sequence and 32 offset of the log's end, 60 end mark
  */
 export interface HardStateRecord extends HardState {
-  /** Counts writes; the higher one is newer. */
+  /** Incremented on each write, so the record with the higher number is newer. */
   readonly number: number;
   readonly logEnd: LogPosition;
 }
 
 export interface HardStateSlots {
   readonly slots: readonly (HardStateRecord | undefined)[];
-  /** The newest whole one. */
+  /** The newest intact record. */
   readonly newest: HardStateRecord | undefined;
-  /** False when a slot is unreadable or behind the other. */
+  /** False if a slot is unreadable, or older than the other. */
   readonly whole: boolean;
 }
 
@@ -49,9 +49,9 @@ export const HARD_STATE_ZERO: HardStateRecord = {
   logEnd: { sequence: 0, offset: 0 },
 };
 
-/** Reads both slots, without changing anything. Rejects with ENOENT when there is no such file. */
-export async function readHardState(disk: Disk, folder: string): Promise<HardStateSlots> {
-  const { bytes } = await readWhole(disk, `${folder}/${HARD_STATE_FILE}`, HARD_STATE_FILE_BYTES);
+/** Reads both slots of the hard state file. Rejects with ENOENT if the file does not exist. */
+export async function readHardState(disk: Disk, directory: string): Promise<HardStateSlots> {
+  const { bytes } = await readWholeFile(disk, `${directory}/${HARD_STATE_FILE}`, HARD_STATE_FILE_BYTES);
   return decodeSlots(bytes);
 }
 
@@ -62,14 +62,14 @@ export function decodeSlots(bytes: Uint8Array): HardStateSlots {
   return { slots, newest, whole: first !== undefined && first.number === second?.number };
 }
 
-/** Creates or replaces the file, both slots alike. */
-export async function createHardState(disk: Disk, folder: string, record: HardStateRecord): Promise<void> {
+/** Atomically creates or replaces the hard state file, with the same record in both slots. */
+export async function createHardState(disk: Disk, directory: string, record: HardStateRecord): Promise<void> {
   const bytes = new Uint8Array(HARD_STATE_FILE_BYTES);
   for (const at of HARD_STATE_SLOT_AT) bytes.set(encodeSlot(record), at);
-  await writeAtomically(disk, folder, HARD_STATE_FILE, bytes);
+  await writeAtomically(disk, directory, HARD_STATE_FILE, bytes);
 }
 
-/** The open file of a running store. */
+/** The open hard state file of a running store. */
 export class HardStateFile {
   readonly #file: DiskFile;
   #newest: HardStateRecord;
@@ -79,11 +79,11 @@ export class HardStateFile {
     this.#newest = newest;
   }
 
-  static async open(disk: Disk, folder: string, newest: HardStateRecord): Promise<HardStateFile> {
-    return new HardStateFile(await disk.open(`${folder}/${HARD_STATE_FILE}`, 'durable'), newest);
+  static async open(disk: Disk, directory: string, newest: HardStateRecord): Promise<HardStateFile> {
+    return new HardStateFile(await disk.open(`${directory}/${HARD_STATE_FILE}`, 'durable'), newest);
   }
 
-  /** Resolves when both slots are durable. */
+  /** Writes the hard state, and resolves when both slots are durable. */
   async write(hardState: HardState, logEnd: LogPosition): Promise<void> {
     const { acceptedEpoch, currentEpoch } = hardState;
     const record: HardStateRecord = { number: this.#newest.number + 1, acceptedEpoch, currentEpoch, logEnd };
@@ -101,11 +101,11 @@ function encodeSlot(record: HardStateRecord): Uint8Array {
   const bytes = new Uint8Array(HARD_STATE_SLOT_BYTES);
   const view = viewOf(bytes);
   view.setUint32(0, HARD_STATE_MAGIC, true);
-  setWhole(view, 8, record.number);
+  setUint53(view, 8, record.number);
   view.setUint32(16, record.acceptedEpoch, true);
   view.setUint32(20, record.currentEpoch, true);
-  setWhole(view, 24, record.logEnd.sequence);
-  setWhole(view, 32, record.logEnd.offset);
+  setUint53(view, 24, record.logEnd.sequence);
+  setUint53(view, 32, record.logEnd.offset);
   view.setUint32(60, END_MARK, true);
   view.setUint32(4, checksum(bytes, 8, HARD_STATE_SLOT_BYTES), true);
   return bytes;
@@ -119,9 +119,9 @@ function decodeSlot(bytes: Uint8Array): HardStateRecord | undefined {
   )
     return undefined;
   return {
-    number: getWhole(view, 8),
+    number: getUint53(view, 8),
     acceptedEpoch: view.getUint32(16, true),
     currentEpoch: view.getUint32(20, true),
-    logEnd: { sequence: getWhole(view, 24), offset: getWhole(view, 32) },
+    logEnd: { sequence: getUint53(view, 24), offset: getUint53(view, 32) },
   };
 }

@@ -1,6 +1,6 @@
 import type { ServerId } from '@zkl/consensus';
 import { checksum } from '../base/bytes.js';
-import { type Disk, readWhole, writeAtomically } from '../disk/disk.js';
+import { type Disk, readWholeFile, writeAtomically } from '../disk/disk.js';
 import { LogStoreError, systemCodeOf } from '../base/errors.js';
 import { FORMAT_MAX, FORMAT_VERSION, META_FILE } from '../base/format.js';
 
@@ -21,45 +21,48 @@ export const LOST_DIRECTORY_ADVICE =
 const META = /^zkl data folder, format (\d+)\ncluster (.+)\nserver (\d+)\ncheck ([0-9a-f]{8})\n$/;
 
 /**
- * The folder's identity, or undefined when it has none yet.
+ * Returns the cluster id and server id in `meta`, or undefined if that file does not exist.
  *
  * @throws LogStoreError FOLDER_DAMAGED, FOLDER_FORMAT_UNKNOWN.
  */
-export async function readIdentity(disk: Disk, folder: string): Promise<FolderIdentity | undefined> {
-  return (await readMeta(disk, folder))?.identity;
+export async function readIdentity(disk: Disk, directory: string): Promise<FolderIdentity | undefined> {
+  return (await readMeta(disk, directory))?.identity;
 }
 
-/** The format of a folder; undefined when it has no identity yet. */
-export async function readFormat(disk: Disk, folder: string): Promise<number | undefined> {
-  return (await readMeta(disk, folder))?.format;
+/** Returns the format version in `meta`, or undefined if that file does not exist. */
+export async function readFormat(disk: Disk, directory: string): Promise<number | undefined> {
+  return (await readMeta(disk, directory))?.format;
 }
 
 /**
- * From then on releases that do not know this format refuse the folder. Atomic and durable; false
- * for a folder without an identity.
+ * Atomically sets the format version in `meta`, after which releases that do not support it refuse
+ * the directory. Returns false if `meta` does not exist.
  */
-export async function writeFormat(disk: Disk, folder: string, format: number): Promise<boolean> {
-  const identity = await readIdentity(disk, folder);
-  if (identity !== undefined) await writeIdentity(disk, folder, identity, format);
+export async function writeFormat(disk: Disk, directory: string, format: number): Promise<boolean> {
+  const identity = await readIdentity(disk, directory);
+  if (identity !== undefined) await writeIdentity(disk, directory, identity, format);
   return identity !== undefined;
 }
 
 async function readMeta(
   disk: Disk,
-  folder: string,
+  directory: string,
 ): Promise<{ readonly identity: FolderIdentity; readonly format: number } | undefined> {
-  const text = await readText(disk, folder);
+  const text = await readText(disk, directory);
   if (text === undefined) return undefined;
   const match = META.exec(text);
   const [, format, clusterId, serverId, check] = match ?? [];
   if (clusterId === undefined || check !== checkOf(text.slice(0, text.lastIndexOf('check ')))) {
-    throw new LogStoreError('FOLDER_DAMAGED', `The file ${folder}/${META_FILE} is damaged. ${LOST_DIRECTORY_ADVICE}`);
+    throw new LogStoreError(
+      'FOLDER_DAMAGED',
+      `The file ${directory}/${META_FILE} is damaged. ${LOST_DIRECTORY_ADVICE}`,
+    );
   }
   if (!(Number(format) >= FORMAT_VERSION && Number(format) <= FORMAT_MAX)) {
     const versions = `format ${format}, but this version reads formats up to ${FORMAT_MAX}`;
     throw new LogStoreError(
       'FOLDER_FORMAT_UNKNOWN',
-      `The data directory ${folder} has ${versions}: use a matching version of zkl.`,
+      `The data directory ${directory} has ${versions}: use a matching version of zkl.`,
     );
   }
   return { identity: { clusterId, serverId: Number(serverId) }, format: Number(format) };
@@ -68,17 +71,17 @@ async function readMeta(
 /** Writes `meta`, atomically and durably. */
 export async function writeIdentity(
   disk: Disk,
-  folder: string,
+  directory: string,
   identity: FolderIdentity,
   format = FORMAT_VERSION,
 ): Promise<void> {
   const text = `zkl data folder, format ${format}\ncluster ${identity.clusterId}\nserver ${identity.serverId}\n`;
-  await writeAtomically(disk, folder, META_FILE, Buffer.from(`${text}check ${checkOf(text)}\n`, 'utf8'));
+  await writeAtomically(disk, directory, META_FILE, Buffer.from(`${text}check ${checkOf(text)}\n`, 'utf8'));
 }
 
-async function readText(disk: Disk, folder: string): Promise<string | undefined> {
+async function readText(disk: Disk, directory: string): Promise<string | undefined> {
   try {
-    const { bytes, size } = await readWhole(disk, `${folder}/${META_FILE}`);
+    const { bytes, size } = await readWholeFile(disk, `${directory}/${META_FILE}`);
     return Buffer.from(bytes.subarray(0, size)).toString('latin1');
   } catch (error) {
     if (systemCodeOf(error) === 'ENOENT') return undefined;

@@ -10,7 +10,7 @@ async function opened(disk: Disk): Promise<Notes> {
 }
 
 describe('Notes', () => {
-  it('keeps what it is told, and drops what it is told to', async () => {
+  it('persists the entries that are set, and removes those set to undefined', async () => {
     const disk = new MemoryDisk().attach();
     await disk.makeFolder('data');
     const notes = await opened(disk);
@@ -23,7 +23,7 @@ describe('Notes', () => {
     ]);
   });
 
-  it('takes a file that is damaged for a missing one, and says so', async () => {
+  it('treats a damaged file as missing, and returns a warning', async () => {
     const disk = new MemoryDisk().attach();
     await disk.makeFolder('data');
     await (await opened(disk)).change({ history: '9f0c' });
@@ -34,7 +34,7 @@ describe('Notes', () => {
     expect(notes.all.size).toBe(0);
   });
 
-  it('refuses what would not be read back', async () => {
+  it('rejects a value with a line break, which could not be read back', async () => {
     const disk = new MemoryDisk().attach();
     await disk.makeFolder('data');
     const notes = await opened(disk);

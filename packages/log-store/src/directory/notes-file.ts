@@ -1,42 +1,46 @@
 import { checksum } from '../base/bytes.js';
-import { type Disk, readWhole, writeAtomically } from '../disk/disk.js';
+import { type Disk, readWholeFile, writeAtomically } from '../disk/disk.js';
 import { systemCodeOf } from '../base/errors.js';
 import { NOTES_FILE } from '../base/format.js';
 
 /**
- * What the store's owner keeps beside the log: a line for each note, its name, a space and its
- * text; the last line is a checksum. Servers of release 0.1 leave the file alone.
+ * The metadata file has this first line, then one line for each entry (name, space, value), and
+ * finally a checksum. Release 0.1 ignores the file.
  */
 const HEAD = 'zkl history';
 const NAME = /^[a-z][a-z0-9-]*$/;
 
-/** The notes of a store that is open. */
+/**
+ * The metadata entries ("notes") that the server stores next to the log, such as the cluster UUID.
+ */
 export class Notes {
   readonly #disk: Disk;
-  readonly #folder: string;
+  readonly #directory: string;
   #notes: ReadonlyMap<string, string> = new Map();
 
-  constructor(disk: Disk, folder: string) {
+  constructor(disk: Disk, directory: string) {
     this.#disk = disk;
-    this.#folder = folder;
+    this.#directory = directory;
   }
 
   get all(): ReadonlyMap<string, string> {
     return this.#notes;
   }
 
-  /** Reads them. Resolves with what is to be told: an unreadable file is taken for missing. */
+  /** Loads the entries. An unreadable file is treated as missing, and a warning is returned. */
   async open(): Promise<string | undefined> {
-    const text = await readText(this.#disk, this.#folder);
+    const text = await readText(this.#disk, this.#directory);
     const notes = text === undefined ? new Map<string, string>() : parse(text);
     this.#notes = notes ?? new Map();
     if (notes !== undefined) return undefined;
-    return `The file ${this.#folder}/${NOTES_FILE} is unreadable: the server rewrites it as soon as it learns the cluster UUID from the log, a snapshot or the leader.`;
+    return `The file ${this.#directory}/${NOTES_FILE} is unreadable: the server rewrites it as soon as it learns the cluster UUID from the log, a snapshot or the leader.`;
   }
 
-  /** Replaces the file, atomically and durably; undefined drops a note. One call at a time. */
+  /**
+   * Atomically and durably updates entries. An undefined value removes one. Calls must not overlap.
+   */
   async change(changes: Readonly<Record<string, string | undefined>>): Promise<void> {
-    // A start on a full disk needs no room for what is there already.
+    // Skip the write if nothing changes, so that a server can start on a full disk.
     if (Object.entries(changes).every(([name, text]) => this.#notes.get(name) === text)) return;
     const notes = new Map(this.#notes);
     for (const [name, text] of Object.entries(changes)) {
@@ -46,7 +50,12 @@ export class Notes {
     }
     const lines = [...notes].map(([name, text]) => `${name} ${text}\n`);
     const body = `${HEAD}\n${lines.join('')}`;
-    await writeAtomically(this.#disk, this.#folder, NOTES_FILE, Buffer.from(`${body}check ${checkOf(body)}\n`, 'utf8'));
+    await writeAtomically(
+      this.#disk,
+      this.#directory,
+      NOTES_FILE,
+      Buffer.from(`${body}check ${checkOf(body)}\n`, 'utf8'),
+    );
     this.#notes = notes;
   }
 }
@@ -64,9 +73,9 @@ function parse(text: string): Map<string, string> | undefined {
   );
 }
 
-async function readText(disk: Disk, folder: string): Promise<string | undefined> {
+async function readText(disk: Disk, directory: string): Promise<string | undefined> {
   try {
-    const { bytes, size } = await readWhole(disk, `${folder}/${NOTES_FILE}`);
+    const { bytes, size } = await readWholeFile(disk, `${directory}/${NOTES_FILE}`);
     return Buffer.from(bytes.subarray(0, size)).toString('utf8');
   } catch (error) {
     if (systemCodeOf(error) === 'ENOENT') return undefined;

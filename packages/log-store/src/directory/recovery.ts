@@ -1,5 +1,5 @@
-import type { Zxid } from '@zkl/consensus';
-import { copyAside, emptyDamagedFolder, moveAside, writeDamage } from './damage-file.js';
+import { compareZxid, ZXID_ZERO, type Zxid } from '@zkl/consensus';
+import { copyAside, emptyDamagedDirectory, moveAside, writeDamage } from './damage-file.js';
 import type { Disk } from '../disk/disk.js';
 import { LogStoreError } from '../base/errors.js';
 import { HARD_STATE_FILE } from '../base/format.js';
@@ -8,86 +8,95 @@ import { createHardState, HARD_STATE_ZERO, type HardStateRecord } from './hard-s
 import type { LogFault, ScannedSegment } from '../log/log-scan.js';
 import type { LogMap } from '../log/log-map.js';
 import type { SegmentFile } from '../log/segment-file.js';
-import type { Survey } from './survey.js';
-import { compareZxid, ZXID_ZERO } from '../base/zxid.js';
+import type { DirectoryScan } from './directory-scan.js';
 
-/** What a running store starts from, once the folder is in order. */
+/** The result of recovery, from which a store starts. */
 export interface Recovery {
   readonly hardState: HardStateRecord;
   readonly damage: string | undefined;
-  /** Segments that hold part of the log, in order; the last may be `active`. */
+  /** The segments that contain log data, oldest first. The last may be `active`. */
   readonly segments: readonly SegmentFile[];
-  /** Where to go on; undefined: in the first of `ready`, or in a new one. */
+  /**
+   * The segment to append to. If undefined, the log continues in the first of `ready`, or a new
+   * one.
+   */
   readonly active: SegmentFile | undefined;
   readonly ready: SegmentFile[];
   readonly nextSequence: number;
-  /** To be removed once the log goes on in a later segment. */
+  /** The files to delete once the log has continued in a later segment. */
   readonly obsolete: readonly string[];
-  /** The mark in the hard state must be written anew: what it points to was set aside. */
-  readonly markIsVoid: boolean;
-  /** What was done, for people. */
+  /**
+   * True if the log end recorded in the hard state must be rewritten, because that part was
+   * damaged.
+   */
+  readonly isLogEndInvalid: boolean;
+  /** Messages for the operator that describe what recovery did. */
   readonly notices: readonly string[];
 }
 
 /**
- * Puts the folder in order after a survey: notes damage, sets damaged files aside, cuts a torn
- * tail. Every step leaves a folder from which the next start comes to the same end, and the note
- * about damage is always the first.
+ * Repairs the data directory according to a scan: records damage, moves damaged files aside, and
+ * truncates a torn tail. A crash after any step leads to the same result on the next start, and the
+ * damage marker is always written before the damaged files are touched.
  */
-export async function recoverFolder(disk: Disk, folder: string, survey: Survey, map: LogMap): Promise<Recovery> {
-  // Names that an earlier run gave may be seen, and not be durable: it may have died before it
-  // synced them.
-  await disk.syncFolder(folder);
-  for (const name of survey.temporary) await disk.remove(`${folder}/${name}`);
-  const damage = await noteDamage(disk, folder, survey);
-  const hardState = await recoverHardState(disk, folder, survey);
-  for (const { name } of survey.badSnapshots) await moveAside(disk, folder, name);
-  for (const { path } of survey.staleSnapshots) await disk.remove(path);
-  if (survey.log.fault !== undefined) await setFaultAside(disk, folder, survey.log.fault, survey.log.segments);
-  else if (survey.log.torn?.file !== undefined) await seal(disk, survey.log.torn.file);
+export async function recoverDirectory(
+  disk: Disk,
+  directory: string,
+  scan: DirectoryScan,
+  map: LogMap,
+): Promise<Recovery> {
+  // The previous process may have died before it synced the directory, so sync its entries now.
+  await disk.syncFolder(directory);
+  for (const name of scan.temporary) await disk.remove(`${directory}/${name}`);
+  const damage = await noteDamage(disk, directory, scan);
+  const hardState = await recoverHardState(disk, directory, scan);
+  for (const { name } of scan.badSnapshots) await moveAside(disk, directory, name);
+  for (const { path } of scan.staleSnapshots) await disk.remove(path);
+  if (scan.log.fault !== undefined) await setFaultAside(disk, directory, scan.log.fault, scan.log.segments);
+  else if (scan.log.torn?.file !== undefined) await seal(disk, scan.log.torn.file);
 
-  const newest = survey.snapshots[0]?.zxid;
-  const kept = segmentsBefore(survey);
-  const joins = joinWithSnapshot(survey, map, newest);
+  const newest = scan.snapshots[0]?.zxid;
+  const kept = segmentsBefore(scan);
+  const joins = joinWithSnapshot(scan, map, newest);
   if (joins.outcome === 'unreachable') {
-    for (const segment of kept) if (segment.frames > 0) await moveAside(disk, folder, segment.name);
+    for (const segment of kept) if (segment.frames > 0) await moveAside(disk, directory, segment.name);
   }
   const usable = joins.outcome === 'kept' ? kept : kept.filter((segment) => segment.frames === 0);
-  await writeLastFrameAgain(disk, usable);
+  await rewriteLastFrame(disk, usable);
   return {
     hardState,
     damage,
-    ...arrange(usable, survey),
+    ...arrange(usable, scan),
     obsolete: [
-      ...survey.voidSegments,
+      ...scan.replacedSegments,
       ...(joins.outcome === 'obsolete' ? kept.filter((segment) => segment.frames > 0).map(({ name }) => name) : []),
     ],
-    markIsVoid: survey.faults.length > 0,
-    notices: noticesOf(survey),
+    isLogEndInvalid: scan.faults.length > 0,
+    notices: noticesOf(scan),
   };
 }
 
 /**
- * What is read is not what is durable: 1. a process is killed while it writes, or its write fails,
- * and the system's cache has all of it; 2. the next run reads it, counts it for its own, and
- * acknowledges it; 3. power is lost, and it never was on the disk. (Simulation of nodes, seeds 200
- * and 295; for failed writes: Rebello et al., "Can Applications Recover from fsync Failures?", ATC
- * 2020.) One write is under way at a time, so this can be the case only of the last frame: written
- * again, it is durable. A sync would not do, since the pages of a failed write count as clean.
+ * Rewrites the last frame of the log, because being readable does not prove that it is durable. If
+ * the previous process was killed during the write, or the write failed, the frame may exist only
+ * in the page cache. This process would acknowledge it, and a power failure would then lose it
+ * (node simulation, seeds 200 and 295; Rebello et al., "Can Applications Recover from fsync
+ * Failures?", ATC 2020). Only one write runs at a time, so only the last frame is affected. A sync
+ * is not enough, because the kernel marks the pages of a failed write as clean.
  *
- * What is written must be what was found: 1. the survey finds the frame whole; 2. this read comes
- * from another place of the disk, or is short; 3. written, it would destroy what was durable, and
- * pass for a torn write at the next start. (Simulation of nodes, seed 50142.)
+ * The frame is verified again before it is written. A short or misdirected read would otherwise
+ * overwrite durable data, and look like a torn write on the next start (node simulation, seed
+ * 50142).
  */
-async function writeLastFrameAgain(disk: Disk, usable: readonly ScannedSegment[]): Promise<void> {
+async function rewriteLastFrame(disk: Disk, usable: readonly ScannedSegment[]): Promise<void> {
   const last = usable.findLast((segment) => segment.frames > 0);
   if (last?.file === undefined || last.lastFrameAt === undefined) return;
   const handle = await disk.open(last.file.path, 'durable');
   try {
     const bytes = new Uint8Array(last.file.end - last.lastFrameAt);
     const count = await handle.read(bytes, last.lastFrameAt);
-    // Its trailer, and what pads it, may be missing: a frame is whole without them.
-    if (!isWholeFrame(bytes, last.file, last.lastFrameAt)) {
+    // A frame is valid even if its trailer and padding are missing, so a short read may be enough.
+    if (!isIntactFrame(bytes, last.file, last.lastFrameAt)) {
       throw new LogStoreError(
         'DISK_FAILED',
         `Two reads of ${last.file.path} returned different data: check the disk, then start the server again.`,
@@ -99,62 +108,62 @@ async function writeLastFrameAgain(disk: Disk, usable: readonly ScannedSegment[]
   }
 }
 
-function isWholeFrame(bytes: Uint8Array, { id }: SegmentFile, offset: number): boolean {
+function isIntactFrame(bytes: Uint8Array, { id }: SegmentFile, offset: number): boolean {
   const header = readFrameHeader(bytes, 0, id, offset);
   if (header === undefined || header === 'elsewhere') return false;
   return readFrameBody(bytes, 0, header).fault === undefined;
 }
 
-async function noteDamage(disk: Disk, folder: string, survey: Survey): Promise<string | undefined> {
-  const asideNeeded = survey.faults.length > 0 || survey.badSnapshots.length > 0;
-  if (survey.notedDamage === undefined && asideNeeded) await emptyDamagedFolder(disk, folder);
-  if (survey.faults.length === 0) return survey.notedDamage;
-  const reasons = [...(survey.notedDamage === undefined ? [] : [survey.notedDamage]), ...survey.faults];
+async function noteDamage(disk: Disk, directory: string, scan: DirectoryScan): Promise<string | undefined> {
+  const asideNeeded = scan.faults.length > 0 || scan.badSnapshots.length > 0;
+  if (scan.notedDamage === undefined && asideNeeded) await emptyDamagedDirectory(disk, directory);
+  if (scan.faults.length === 0) return scan.notedDamage;
+  const reasons = [...(scan.notedDamage === undefined ? [] : [scan.notedDamage]), ...scan.faults];
   const text = reasons.join('; ').slice(0, 4096);
-  await writeDamage(disk, folder, text);
+  await writeDamage(disk, directory, text);
   return text;
 }
 
 /**
- * A slot that is unreadable or behind is written again from the other. When both are gone, so are
- * the promises: the epochs that the log shows are the least that was promised, and the damage keeps
- * this server from voting.
+ * Repairs an unreadable or outdated hard state slot from the other. If both are lost, the highest
+ * epoch in the log is a lower bound for the promise, and the damage marker keeps this server from
+ * voting.
  */
-async function recoverHardState(disk: Disk, folder: string, survey: Survey): Promise<HardStateRecord> {
-  const newest = survey.hardState?.newest;
+async function recoverHardState(disk: Disk, directory: string, scan: DirectoryScan): Promise<HardStateRecord> {
+  const newest = scan.hardState?.newest;
   if (newest !== undefined) {
-    if (survey.hardState?.whole === false) await createHardState(disk, folder, newest);
+    if (scan.hardState?.whole === false) await createHardState(disk, directory, newest);
     return newest;
   }
-  if (survey.hardState !== undefined) await copyAside(disk, folder, HARD_STATE_FILE);
-  const snapshotEpoch = survey.snapshots[0]?.zxid.epoch ?? 0;
-  const acceptedEpoch = Math.max(survey.log.epochMax, snapshotEpoch);
+  if (scan.hardState !== undefined) await copyAside(disk, directory, HARD_STATE_FILE);
+  const snapshotEpoch = scan.snapshots[0]?.zxid.epoch ?? 0;
+  const acceptedEpoch = Math.max(scan.log.epochMax, snapshotEpoch);
   const record = { ...HARD_STATE_ZERO, acceptedEpoch };
-  await createHardState(disk, folder, record);
+  await createHardState(disk, directory, record);
   return record;
 }
 
 /**
- * What may hold something that was acknowledged is kept: the segment is copied before it is cut,
- * later ones are moved.
+ * Preserves a damaged part of the log, which may hold acknowledged writes. The damaged segment is
+ * copied before it is truncated, and later segments are moved aside.
  */
 async function setFaultAside(
   disk: Disk,
-  folder: string,
+  directory: string,
   fault: LogFault,
   segments: readonly ScannedSegment[],
 ): Promise<void> {
   const from = segments.indexOf(fault.segment);
   for (const segment of segments.slice(from + 1).reverse()) {
-    if (segment.frames > 0 || segment.tail.kind !== 'clean') await moveAside(disk, folder, segment.name);
+    if (segment.frames > 0 || segment.tail.kind !== 'clean') await moveAside(disk, directory, segment.name);
   }
   const { file, frames, name } = fault.segment;
-  if (file === undefined || frames === 0) return moveAside(disk, folder, name);
-  await copyAside(disk, folder, name);
+  if (file === undefined || frames === 0) return moveAside(disk, directory, name);
+  await copyAside(disk, directory, name);
   await seal(disk, file);
 }
 
-/** Cuts the file after its last whole frame; nothing is appended to it any more. */
+/** Truncates a segment after its last intact frame. Nothing more is appended to it. */
 async function seal(disk: Disk, file: SegmentFile): Promise<void> {
   const handle = await disk.open(file.path, 'durable');
   try {
@@ -166,9 +175,9 @@ async function seal(disk: Disk, file: SegmentFile): Promise<void> {
   file.sizeBytes = file.end;
 }
 
-/** The segments that are still in their place. */
-function segmentsBefore(survey: Survey): readonly ScannedSegment[] {
-  const { fault, segments } = survey.log;
+/** Returns the segments that remain after the damaged ones were moved aside. */
+function segmentsBefore(scan: DirectoryScan): readonly ScannedSegment[] {
+  const { fault, segments } = scan.log;
   if (fault === undefined) return segments;
   const at = segments.indexOf(fault.segment);
   const later = segments.slice(at + 1).filter((segment) => segment.frames === 0 && segment.tail.kind === 'clean');
@@ -177,20 +186,20 @@ function segmentsBefore(survey: Survey): readonly ScannedSegment[] {
 }
 
 /**
- * The log must reach back to the newest snapshot. `obsolete`: it ends before the snapshot, which
- * holds all that it says.
+ * Checks that the log continues from the newest snapshot, and resets the log's index if not.
+ * `obsolete`: the log ends before the snapshot. `unreachable`: it starts after the snapshot.
  */
 function joinWithSnapshot(
-  survey: Survey,
+  scan: DirectoryScan,
   map: LogMap,
   newest: Zxid | undefined,
 ): { outcome: 'kept' | 'obsolete' | 'unreachable' } {
   const start = newest ?? ZXID_ZERO;
-  if (!survey.log.started) {
+  if (!scan.log.started) {
     map.reset(start);
     return { outcome: 'kept' };
   }
-  if (survey.unreachable) {
+  if (scan.unreachable) {
     map.reset(start);
     return { outcome: 'unreachable' };
   }
@@ -200,41 +209,41 @@ function joinWithSnapshot(
 }
 
 /**
- * Where the log goes on: in the last segment with frames when it is whole and open, else in an
- * empty one after it.
+ * Chooses the segment to append to: the last non-empty one if it is intact and not sealed, and
+ * otherwise an empty one after it.
  */
 function arrange(
   usable: readonly ScannedSegment[],
-  survey: Survey,
+  scan: DirectoryScan,
 ): Pick<Recovery, 'segments' | 'active' | 'ready' | 'nextSequence'> {
   const last = usable.findLastIndex((segment) => segment.frames > 0);
   const isSealed = (segment: ScannedSegment): boolean =>
-    !segment.open || segment === survey.log.fault?.segment || segment === survey.log.torn;
+    !segment.open || segment === scan.log.fault?.segment || segment === scan.log.torn;
   const candidate = usable[last];
   const active = candidate !== undefined && !isSealed(candidate) ? candidate.file : undefined;
   const files = (list: readonly ScannedSegment[]): SegmentFile[] =>
     list.map(({ file }) => file).filter((file) => file !== undefined);
   const highest = Math.max(
     0,
-    ...survey.log.segments.map(({ sequence }) => sequence),
-    survey.hardState?.newest?.logEnd.sequence ?? 0,
+    ...scan.log.segments.map(({ sequence }) => sequence),
+    scan.hardState?.newest?.logEnd.sequence ?? 0,
   );
   return {
-    // Sealed ones without frames have nothing to say, but stand for positions that marks may name:
-    // they are purged with the rest.
+    // Keep sealed empty segments until the normal purge, because the hard state or a snapshot may
+    // record a position in them.
     segments: files(usable.filter((segment, at) => at <= last || isSealed(segment))),
     active,
     ready: files(usable.filter((segment, at) => at > last && !isSealed(segment))),
-    nextSequence: Math.max(highest, ...survey.snapshots.map(({ position }) => position.sequence)) + 1,
+    nextSequence: Math.max(highest, ...scan.snapshots.map(({ position }) => position.sequence)) + 1,
   };
 }
 
-function noticesOf(survey: Survey): string[] {
-  const notices = survey.badSnapshots.map(({ reason }) => reason);
-  const { torn } = survey.log;
+function noticesOf(scan: DirectoryScan): string[] {
+  const notices = scan.badSnapshots.map(({ reason }) => reason);
+  const { torn } = scan.log;
   if (torn !== undefined && torn.tail.kind === 'torn')
     notices.push(`discarded an incomplete write at the end of the log (torn tail): ${torn.name}: ${torn.tail.reason}`);
-  if (survey.hardState?.newest !== undefined && !survey.hardState.whole)
+  if (scan.hardState?.newest !== undefined && !scan.hardState.whole)
     notices.push('repaired one of the two copies in the file hard-state from the intact copy');
   return notices;
 }

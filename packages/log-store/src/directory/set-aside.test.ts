@@ -1,27 +1,27 @@
+import { sameZxid, ZXID_ZERO } from '@zkl/consensus';
 import { BlockMaker } from '@zkl/consensus/testing';
 import { describe, expect, it } from 'vitest';
 import { DAMAGE_FILE } from '../base/format.js';
 import { LogMap } from '../log/log-map.js';
 import { MemoryDisk } from '../disk/memory-disk.js';
-import { recoverFolder } from './recovery.js';
-import { surveyFolder } from './survey.js';
-import { type Contents, fillFolder, FOLDER, openAndRead, storeOn } from '../test-folder.js';
-import { sameZxid, ZXID_ZERO } from '../base/zxid.js';
+import { recoverDirectory } from './recovery.js';
+import { scanDirectory } from './directory-scan.js';
+import { type Contents, fillDirectory, DIRECTORY, openAndRead, storeOn } from '../test-store.js';
 
 const REASON = 'the others agree on another state';
 const QUIET = new Set(['read', 'list', 'size', 'close']);
 
-/** What the disk held before each operation that changes it. */
+/** A copy of the disk, taken just before an operation that changes it. */
 interface Point {
   readonly device: MemoryDisk;
-  /** The data were told to be set aside, and `setAside` had resolved. */
+  /** True if `setAside` had resolved when the copy was taken. */
   readonly isNoted: boolean;
 }
 
-/** A folder with data that is set aside, and started again. */
+/** Sets the data of a store aside and reopens it, copying the disk before every change. */
 async function pointsOfSettingAside(damage?: string): Promise<{ points: Point[]; before: Contents }> {
   const filled = new MemoryDisk();
-  const before = await fillFolder(filled);
+  const before = await fillDirectory(filled);
   const points: Point[] = [];
   let isNoted = false;
   const device: MemoryDisk = filled.fork({
@@ -34,7 +34,7 @@ async function pointsOfSettingAside(damage?: string): Promise<{ points: Point[];
   await store.open();
   await store.setAside(REASON, damage);
   isNoted = true;
-  // Until it is closed it works as before.
+  // The store keeps accepting writes until it is closed.
   await store.write({ blocks: new BlockMaker(before.recovered.lastZxid).several(2, { epoch: 3 }) });
   await store.close();
   const again = storeOn(device);
@@ -67,10 +67,10 @@ function expectEmpty({ recovered, blocks, snapshot }: Contents, where: string): 
   });
 }
 
-describe('data that are set aside', () => {
-  it('leave a folder as an empty one, and are kept', async () => {
+describe('setting data aside', () => {
+  it('leaves an empty store, and preserves the old files in a subdirectory', async () => {
     const device = new MemoryDisk();
-    const before = await fillFolder(device);
+    const before = await fillDirectory(device);
     const names = [...device.files];
     const notices: string[] = [];
     const store = storeOn(device);
@@ -80,12 +80,12 @@ describe('data that are set aside', () => {
     const again = await openAndRead(device, { onNotice: (notice) => notices.push(notice) });
     expectEmpty(again, 'after the start');
     expect(notices).toEqual([
-      `moved all data to ${FOLDER}/set-aside-1, and this server resyncs from the cluster: ${REASON}`,
+      `moved all data to ${DIRECTORY}/set-aside-1, and this server resyncs from the cluster: ${REASON}`,
     ]);
-    expect(device.files).not.toContain(`${FOLDER}/${DAMAGE_FILE}`);
+    expect(device.files).not.toContain(`${DIRECTORY}/${DAMAGE_FILE}`);
     const aside = device.files.filter((path) => path.includes('set-aside-1')).map((path) => path.split('/').at(-1));
     expect(aside.toSorted()).toEqual(names.map((path) => path.split('/').at(-1)).toSorted());
-    // It goes on as a new one does.
+    // The emptied store works like a new one.
     const maker = new BlockMaker();
     await again.store.write({ blocks: maker.several(3), hardState: { acceptedEpoch: 1, currentEpoch: 1 } });
     await again.store.close();
@@ -96,27 +96,24 @@ describe('data that are set aside', () => {
     await later.store.close();
   });
 
-  it.each(['the machine', 'the process'] as const)(
-    'are all there or all gone when %s fails at any operation',
-    async (what) => {
-      const { points, before } = await pointsOfSettingAside();
-      expect(points.length).toBeGreaterThan(40);
-      for (const [at, { device, isNoted }] of points.entries()) {
-        for (let seed = 0; seed < (what === 'the machine' ? 4 : 1); seed += 1) {
-          const copy = device.fork({});
-          if (what === 'the machine') copy.crash(seeded(at * 31 + seed));
-          else copy.kill();
-          const found = await openAndRead(copy);
-          const where = `${what} at ${at}, seed ${seed}`;
-          if (isNoted || sameZxid(found.recovered.lastZxid, ZXID_ZERO)) expectEmpty(found, where);
-          else expect(found.recovered, where).toEqual(before.recovered);
-          await found.store.close();
-        }
+  it.each(['the machine', 'the process'] as const)('is atomic when %s crashes at any operation', async (what) => {
+    const { points, before } = await pointsOfSettingAside();
+    expect(points.length).toBeGreaterThan(40);
+    for (const [at, { device, isNoted }] of points.entries()) {
+      for (let seed = 0; seed < (what === 'the machine' ? 4 : 1); seed += 1) {
+        const copy = device.fork({});
+        if (what === 'the machine') copy.crash(seeded(at * 31 + seed));
+        else copy.kill();
+        const found = await openAndRead(copy);
+        const where = `${what} at ${at}, seed ${seed}`;
+        if (isNoted || sameZxid(found.recovered.lastZxid, ZXID_ZERO)) expectEmpty(found, where);
+        else expect(found.recovered, where).toEqual(before.recovered);
+        await found.store.close();
       }
-    },
-  );
+    }
+  });
 
-  it('leave a server that counts for nothing, with damage that is noted with it', async () => {
+  it('with a damage reason leaves an empty store that reports the damage until it is repaired', async () => {
     const { points } = await pointsOfSettingAside('it has to be repaired first');
     for (const [at, { device, isNoted }] of points.entries()) {
       if (!isNoted) continue;
@@ -130,7 +127,7 @@ describe('data that are set aside', () => {
     }
   });
 
-  it('count for nothing in a release that does not know of it, at any step', async () => {
+  it('looks like damage to an older release, at every step until it is complete', async () => {
     const { points } = await pointsOfSettingAside();
     for (const [at, { device, isNoted }] of points.entries()) {
       if (!isNoted) continue;
@@ -138,19 +135,19 @@ describe('data that are set aside', () => {
       copy.crash(seeded(at));
       const disk = copy.attach();
       const map = new LogMap(512);
-      const survey = await surveyFolder(disk, FOLDER, map, { onBlock: () => undefined, onTruncate: () => undefined });
-      const { damage } = await recoverFolder(disk, FOLDER, survey, map);
-      // Either it is damaged, or all is done.
+      const scan = await scanDirectory(disk, DIRECTORY, map, { onBlock: () => undefined, onTruncate: () => undefined });
+      const { damage } = await recoverDirectory(disk, DIRECTORY, scan, map);
+      // An older release must either report damage or find the store already empty.
       if (damage === undefined) expect(map.last, `at ${at}`).toEqual(ZXID_ZERO);
       else expect(damage, `at ${at}`).toContain(REASON);
     }
   });
 });
 
-describe('data that are set aside again', () => {
-  it('take the place of the latest, and never of the first', async () => {
+describe('setting data aside repeatedly', () => {
+  it('keeps the first copy, and replaces the most recent one', async () => {
     const device = new MemoryDisk();
-    await fillFolder(device);
+    await fillDirectory(device);
     const sizes: number[][] = [];
     for (let round = 1; round <= 3; round += 1) {
       const { store, recovered } = await openAndRead(device);
@@ -169,10 +166,10 @@ describe('data that are set aside again', () => {
   });
 });
 
-describe('damage that is noted', () => {
-  it('stays across starts until the log is repaired', async () => {
+describe('damage recorded with noteDamage', () => {
+  it('is reported on every start until the log is repaired', async () => {
     const device = new MemoryDisk();
-    const before = await fillFolder(device);
+    const before = await fillDirectory(device);
     const store = storeOn(device);
     await store.open();
     await store.noteDamage('it has forgotten a promise');

@@ -5,83 +5,84 @@ import { HARD_STATE_FILE, NOTES_FILE, sequenceOf, snapshotZxidOf } from '../base
 import { createHardState, HARD_STATE_ZERO, readHardState } from './hard-state-file.js';
 
 /**
- * Setting all data of a folder aside, so that its server begins as with an empty disk.
+ * Sets all data in a data directory aside, so that the server restarts as if with an empty disk.
  *
- * The note comes first, in the file `damage`: from then on nothing of what the folder holds counts,
- * whatever is in its place and whatever is not. The next start moves the files to the folder that
- * the note names, and removes the note last. A start that is cut off leaves the rest to the one
- * after it. A server of release 0.1 takes the note for damage: it counts for nothing until a leader
- * has repaired it.
+ * First an instruction is written to the file `damage`, which invalidates all data at once. The
+ * next start moves the files to the subdirectory that the instruction names, and removes the
+ * instruction last. If that start is interrupted, the next one continues. Release 0.1 reads the
+ * instruction as a damage marker, and so does not vote until a leader has repaired it.
  */
 const NOTE = /^this folder's data are to be set aside in (set-aside-[12]): (.*)$/;
 
 /**
- * What was put aside first is never removed by a server, since it may be the only copy; of what
- * came later, the latest is kept.
+ * The subdirectories for data that is set aside. The first is never overwritten, because it may
+ * hold the only copy. The second holds the most recent data.
  */
-const ASIDE_FOLDERS = ['set-aside-1', 'set-aside-2'] as const;
+const ASIDE_DIRECTORIES = ['set-aside-1', 'set-aside-2'] as const;
 
 /**
- * Notes that the data are to be set aside. `damage`: what the server is to say of itself then,
- * until a leader has repaired it.
+ * Records that the next start must set the data aside. If `damage` is given, the empty store
+ * reports it until a leader has repaired it.
  */
 export async function noteSettingAside(
   disk: Disk,
-  folder: string,
+  directory: string,
   reason: string,
   damage: string | undefined,
 ): Promise<void> {
-  const aside = await makeRoom(disk, folder);
+  const aside = await chooseAsideDirectory(disk, directory);
   const note = `this folder's data are to be set aside in ${aside}: ${onOneLine(reason)}`;
-  await writeDamage(disk, folder, damage === undefined ? note : `${note}\n${onOneLine(damage)}`);
+  await writeDamage(disk, directory, damage === undefined ? note : `${note}\n${onOneLine(damage)}`);
 }
 
-/** The reason, as the lines of a note are kept apart. */
+/** Collapses a reason to one line, because line breaks separate the parts of the damage marker. */
 export function onOneLine(reason: string): string {
   return reason.replaceAll(/\s+/g, ' ').trim();
 }
 
-/** Does what the note says, if there is one. Returns what is to be told of it. */
-export async function finishSettingAside(disk: Disk, folder: string): Promise<string | undefined> {
-  const [first = '', ...damage] = ((await readDamage(disk, folder)) ?? '').split('\n');
+/** Sets the data aside if the damage marker requests it, and returns a message for the operator. */
+export async function finishSettingAside(disk: Disk, directory: string): Promise<string | undefined> {
+  const [first = '', ...damage] = ((await readDamage(disk, directory)) ?? '').split('\n');
   const [, aside, reason] = NOTE.exec(first) ?? [];
   if (aside === undefined || reason === undefined) return undefined;
-  const names = [...(await disk.list(folder))].sort();
+  const names = [...(await disk.list(directory))].sort();
   const move = async (name: string): Promise<void> => {
-    await disk.rename(`${folder}/${name}`, `${folder}/${aside}/${name}`);
-    await disk.syncFolder(`${folder}/${aside}`);
-    await disk.syncFolder(folder);
+    await disk.rename(`${directory}/${name}`, `${directory}/${aside}/${name}`);
+    await disk.syncFolder(`${directory}/${aside}`);
+    await disk.syncFolder(directory);
   };
-  await disk.makeFolder(`${folder}/${aside}`);
-  // Snapshots first, then the log from its beginning: what is left of it joins nothing, so an older
-  // release that finds it takes none of it for the state.
+  await disk.makeFolder(`${directory}/${aside}`);
+  // Move the snapshots first, and then the log, oldest segment first. After a crash, the remaining
+  // log then continues from nothing, so an older release cannot mistake it for valid state.
   for (const name of names) if (snapshotZxidOf(name) !== undefined) await move(name);
   for (const name of names) if (sequenceOf(name) !== undefined) await move(name);
   if (names.includes(NOTES_FILE)) await move(NOTES_FILE);
-  // A start that was cut off may have made the new one already.
-  const isOld = names.includes(HARD_STATE_FILE) && !(await isNewHardState(disk, folder));
+  // An interrupted earlier start may already have created the new hard state file.
+  const isOld = names.includes(HARD_STATE_FILE) && !(await isNewHardState(disk, directory));
   if (isOld) await move(HARD_STATE_FILE);
-  if (isOld || !names.includes(HARD_STATE_FILE)) await createHardState(disk, folder, HARD_STATE_ZERO);
-  if (damage.length > 0) await writeDamage(disk, folder, damage.join('; '));
-  else await clearDamage(disk, folder);
-  return `moved all data to ${folder}/${aside}, and this server resyncs from the cluster: ${reason}`;
+  if (isOld || !names.includes(HARD_STATE_FILE)) await createHardState(disk, directory, HARD_STATE_ZERO);
+  if (damage.length > 0) await writeDamage(disk, directory, damage.join('; '));
+  else await clearDamage(disk, directory);
+  return `moved all data to ${directory}/${aside}, and this server resyncs from the cluster: ${reason}`;
 }
 
-async function isNewHardState(disk: Disk, folder: string): Promise<boolean> {
-  const { newest, whole } = await readHardState(disk, folder);
+async function isNewHardState(disk: Disk, directory: string): Promise<boolean> {
+  const { newest, whole } = await readHardState(disk, directory);
   return whole && newest?.number === HARD_STATE_ZERO.number && newest.acceptedEpoch === 0;
 }
 
-/** An empty folder within the data folder. */
-async function makeRoom(disk: Disk, folder: string): Promise<string> {
-  const [first, later] = ASIDE_FOLDERS;
-  if ((await namesIn(disk, `${folder}/${first}`)).length === 0) return first;
-  const path = `${folder}/${later}`;
+/**
+ * Returns the name of an empty subdirectory for the data, and empties the second one if necessary.
+ */
+async function chooseAsideDirectory(disk: Disk, directory: string): Promise<string> {
+  const [first, later] = ASIDE_DIRECTORIES;
+  if ((await namesIn(disk, `${directory}/${first}`)).length === 0) return first;
+  const path = `${directory}/${later}`;
   for (const name of await namesIn(disk, path)) await disk.remove(`${path}/${name}`);
   return later;
 }
 
-/** None for a folder that is not there. */
+/** Lists a directory, or returns an empty list if it does not exist. */
 export async function namesIn(disk: Disk, path: string): Promise<readonly string[]> {
   try {
     return await disk.list(path);

@@ -2,23 +2,28 @@ import { expect, it } from 'vitest';
 import type { Disk } from '../disk/disk.js';
 import { segmentName, snapshotName } from '../base/format.js';
 import { MemoryDisk } from '../disk/memory-disk.js';
-import { isDataFile, swapData, undoBrokenSwap } from './swap-data.js';
+import { isDataFile, swapData, rollBackInterruptedSwap } from './swap-data.js';
 
 const COMMON = ['meta', 'hard-state', 'history', segmentName(2)];
 const OLD = [...COMMON, 'damage', segmentName(1)].map((name) => `${name} old`).sort();
 const NEW = [...COMMON, snapshotName({ epoch: 65_537, counter: 1 })].map((name) => `${name} new`).sort();
 
-function plant(device: MemoryDisk, folder: string, files: readonly string[]): void {
-  for (const file of files) device.plant(`${folder}/${file.split(' ')[0]}`, Buffer.from(file));
+function plant(device: MemoryDisk, directory: string, files: readonly string[]): void {
+  for (const file of files) device.plant(`${directory}/${file.split(' ')[0]}`, Buffer.from(file));
 }
 
-function dataIn(device: MemoryDisk, folder: string): string[] {
-  const paths = device.files.filter((path) => path.startsWith(folder) && isDataFile(path.slice(folder.length + 1)));
+function dataIn(device: MemoryDisk, directory: string): string[] {
+  const paths = device.files.filter(
+    (path) => path.startsWith(directory) && isDataFile(path.slice(directory.length + 1)),
+  );
   return paths.map((path) => Buffer.from(device.contents(path)).toString());
 }
 
-/** The disk after power was lost at each operation of `work`, with and without unsynced changes. */
-async function* crashesOf(device: MemoryDisk, work: (disk: Disk, folder: string) => Promise<unknown>) {
+/**
+ * Yields the disk after a power failure at each operation of `work`, with and without unsynced
+ * data.
+ */
+async function* crashesOf(device: MemoryDisk, work: (disk: Disk, directory: string) => Promise<unknown>) {
   const moments: MemoryDisk[] = [];
   const watched: MemoryDisk = device.fork({ fault: () => void moments.push(watched.fork({})) });
   await work(watched.attach(), '/data');
@@ -31,18 +36,22 @@ async function* crashesOf(device: MemoryDisk, work: (disk: Disk, folder: string)
   }
 }
 
-it.each([{ old: OLD }, { old: [] }])('a swap and its undoing may lose power anywhere: $old.length', async ({ old }) => {
-  const device = new MemoryDisk();
-  plant(device, '/data', old);
-  plant(device, '/data/restore-new', NEW);
-  const outcomes = new Set<string>();
-  for await (const once of crashesOf(device, swapData)) {
-    for await (const twice of crashesOf(once, undoBrokenSwap)) {
-      // A server would start with it.
-      if (twice.files.includes('/data/meta')) expect([old, NEW]).toContainEqual(dataIn(twice, '/data'));
-      await undoBrokenSwap(twice.attach(), '/data');
-      outcomes.add(JSON.stringify([dataIn(twice, '/data'), dataIn(twice, '/data/before-restore-1')]));
+it.each([{ old: OLD }, { old: [] }])(
+  'replacing $old.length files in a restore is atomic under power failures, even during rollback',
+  async ({ old }) => {
+    const device = new MemoryDisk();
+    plant(device, '/data', old);
+    plant(device, '/data/restore-new', NEW);
+    const outcomes = new Set<string>();
+    for await (const once of crashesOf(device, swapData)) {
+      for await (const twice of crashesOf(once, rollBackInterruptedSwap)) {
+        // A server would start on a directory that has `meta`, so its data must be all old or all
+        // new.
+        if (twice.files.includes('/data/meta')) expect([old, NEW]).toContainEqual(dataIn(twice, '/data'));
+        await rollBackInterruptedSwap(twice.attach(), '/data');
+        outcomes.add(JSON.stringify([dataIn(twice, '/data'), dataIn(twice, '/data/before-restore-1')]));
+      }
     }
-  }
-  expect([...outcomes]).toEqual([JSON.stringify([old, []]), JSON.stringify([NEW, old])]);
-});
+    expect([...outcomes]).toEqual([JSON.stringify([old, []]), JSON.stringify([NEW, old])]);
+  },
+);

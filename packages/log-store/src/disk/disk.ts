@@ -9,15 +9,15 @@ export interface Disk {
    * Lists the names in a directory, in no particular order. Rejects with ENOENT if it does not
    * exist.
    */
-  list(folder: string): Promise<readonly string[]>;
+  list(directory: string): Promise<readonly string[]>;
   /** Creates a directory and its parents. Does nothing if it exists. */
-  makeFolder(folder: string): Promise<void>;
+  makeFolder(directory: string): Promise<void>;
   /** Replaces `to` atomically. Durable after `syncFolder` of both directories. */
   rename(from: string, to: string): Promise<void>;
   /** Removes a file. Durable after `syncFolder`. */
   remove(path: string): Promise<void>;
   /** Makes all creations, renames and removals in this directory durable. */
-  syncFolder(folder: string): Promise<void>;
+  syncFolder(directory: string): Promise<void>;
 }
 
 /**
@@ -51,7 +51,7 @@ export interface DiskFile {
 }
 
 /** Reads a whole file, padded with zeros to at least `minimumBytes`. */
-export async function readWhole(
+export async function readWholeFile(
   disk: Disk,
   path: string,
   minimumBytes = 0,
@@ -67,11 +67,9 @@ export async function readWhole(
   }
 }
 
-/**
- * Creates or replaces a small file atomically: temporary file, sync, rename, sync of the folder.
- */
-export async function writeAtomically(disk: Disk, folder: string, name: string, bytes: Uint8Array): Promise<void> {
-  const temporary = `${folder}/${name}.tmp`;
+/** Creates or replaces a small file atomically, by syncing a temporary file and renaming it. */
+export async function writeAtomically(disk: Disk, directory: string, name: string, bytes: Uint8Array): Promise<void> {
+  const temporary = `${directory}/${name}.tmp`;
   const file = await disk.open(temporary, 'create');
   try {
     await file.write(bytes, 0);
@@ -79,6 +77,6 @@ export async function writeAtomically(disk: Disk, folder: string, name: string, 
   } finally {
     await file.close();
   }
-  await disk.rename(temporary, `${folder}/${name}`);
-  await disk.syncFolder(folder);
+  await disk.rename(temporary, `${directory}/${name}`);
+  await disk.syncFolder(directory);
 }

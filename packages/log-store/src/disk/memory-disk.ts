@@ -29,9 +29,9 @@ export class MemoryDisk {
   #names = new Map<string, MemoryFile>();
   #durableNames = new Map<string, MemoryFile>();
   #changes: NameChange[] = [];
-  #folders = new Set<string>(['']);
+  #directories = new Set<string>(['']);
   #capacityBytes: number;
-  #life = 0;
+  #incarnation = 0;
 
   constructor(options: MemoryDiskOptions = {}) {
     this.#options = options;
@@ -40,16 +40,17 @@ export class MemoryDisk {
 
   /** Returns a process's view of the disk, valid until the next crash. */
   attach(): Disk {
-    const life = this.#life;
+    const incarnation = this.#incarnation;
     const run = <T>(operation: DiskOperation, work: () => T, fail?: () => void): Promise<T> =>
-      this.#run(life, operation, work, fail);
+      this.#run(incarnation, operation, work, fail);
     return {
-      open: (path, mode) => run({ kind: 'open', path }, () => this.#open(path, mode, run, () => life === this.#life)),
-      list: (folder) => run({ kind: 'list', path: folder }, () => this.#list(folder)),
-      makeFolder: (folder) => run({ kind: 'makeFolder', path: folder }, () => this.#makeFolder(folder)),
+      open: (path, mode) =>
+        run({ kind: 'open', path }, () => this.#open(path, mode, run, () => incarnation === this.#incarnation)),
+      list: (directory) => run({ kind: 'list', path: directory }, () => this.#list(directory)),
+      makeFolder: (directory) => run({ kind: 'makeFolder', path: directory }, () => this.#makeFolder(directory)),
       rename: (from, to) => run({ kind: 'rename', path: from }, () => this.#rename(from, to)),
       remove: (path) => run({ kind: 'remove', path }, () => this.#remove(path)),
-      syncFolder: (folder) => run({ kind: 'syncFolder', path: folder }, () => this.#syncFolder(folder)),
+      syncFolder: (directory) => run({ kind: 'syncFolder', path: directory }, () => this.#syncFolder(directory)),
     };
   }
 
@@ -59,7 +60,7 @@ export class MemoryDisk {
    * everything, any subset of its sectors, or a prefix of its bytes.
    */
   crash(random: () => number): void {
-    this.#life += 1;
+    this.#incarnation += 1;
     const kept = Math.floor(random() * (this.#changes.length + 1));
     for (const change of this.#changes.slice(0, kept)) applyTo(this.#durableNames, change);
     this.#changes = [];
@@ -72,7 +73,7 @@ export class MemoryDisk {
    * no randomness, so a test can try every crash point.
    */
   crashAt(path: string, fate: CrashFate): void {
-    this.#life += 1;
+    this.#incarnation += 1;
     const kept = fate.keepsUnsynced ? this.#changes : [];
     const hit = this.#names.get(path);
     for (const change of kept) applyTo(this.#durableNames, change);
@@ -87,7 +88,7 @@ export class MemoryDisk {
    * page cache, where it is visible but not durable. Without `random`, none did.
    */
   kill(random?: () => number): void {
-    this.#life += 1;
+    this.#incarnation += 1;
     for (const file of this.#names.values()) file.kill(random);
   }
 
@@ -104,7 +105,7 @@ export class MemoryDisk {
     };
     copy.#names = new Map([...this.#names].map(([path, file]) => [path, copyOf(file)]));
     copy.#durableNames = new Map([...this.#durableNames].map(([path, file]) => [path, copyOf(file)]));
-    copy.#folders = new Set(this.#folders);
+    copy.#directories = new Set(this.#directories);
     copy.#changes = this.#changes.map((change) => ({ ...change, file: change.file && copyOf(change.file) }));
     return copy;
   }
@@ -124,7 +125,7 @@ export class MemoryDisk {
     for (const names of [this.#names, this.#durableNames]) names.delete(path);
     if (contents === undefined) return;
     const file = MemoryFile.of(contents);
-    this.#addFolders(folderOf(path));
+    this.#addDirectories(parentOf(path));
     for (const names of [this.#names, this.#durableNames]) names.set(path, file);
   }
 
@@ -143,10 +144,10 @@ export class MemoryDisk {
     return sum;
   }
 
-  #run<T>(life: number, operation: DiskOperation, work: () => T, fail?: () => void): Promise<T> {
+  #run<T>(incarnation: number, operation: DiskOperation, work: () => T, fail?: () => void): Promise<T> {
     return new Promise((resolve, reject) => {
       const perform = (): void => {
-        if (life !== this.#life) return;
+        if (incarnation !== this.#incarnation) return;
         const code = this.#options.fault?.(operation);
         if (code !== undefined) {
           fail?.();
@@ -159,7 +160,7 @@ export class MemoryDisk {
           reject(error instanceof Error ? error : new Error(String(error)));
         }
       };
-      if (life !== this.#life) return;
+      if (incarnation !== this.#incarnation) return;
       if (this.#options.schedule === undefined) queueMicrotask(perform);
       else this.#options.schedule(operation, perform);
     });
@@ -171,44 +172,45 @@ export class MemoryDisk {
     run: <T>(operation: DiskOperation, work: () => T, fail?: () => void) => Promise<T>,
     isAlive: () => boolean,
   ): DiskFile {
-    if (!this.#folders.has(folderOf(path))) throw systemError('ENOENT', { kind: 'open', path });
+    if (!this.#directories.has(parentOf(path))) throw systemError('ENOENT', { kind: 'open', path });
     let file = this.#names.get(path);
     if (file === undefined && mode !== 'create') throw systemError('ENOENT', { kind: 'open', path });
     if (file === undefined) {
       const made = new MemoryFile();
       file = made;
-      this.#change({ folders: [folderOf(path)], from: undefined, to: path, file: made });
+      this.#change({ directories: [parentOf(path)], from: undefined, to: path, file: made });
     } else if (mode === 'create') file.truncate(0);
     const room = (): number => this.#capacityBytes - this.usedBytes;
     return file.handle({ path, isDurable: mode === 'durable', isWritable: mode !== 'read', run, room, isAlive });
   }
 
-  #list(folder: string): string[] {
-    if (!this.#folders.has(folder)) throw systemError('ENOENT', { kind: 'list', path: folder });
+  #list(directory: string): string[] {
+    if (!this.#directories.has(directory)) throw systemError('ENOENT', { kind: 'list', path: directory });
     const names: string[] = [];
-    for (const path of this.#names.keys()) if (folderOf(path) === folder) names.push(path.slice(folder.length + 1));
-    for (const path of this.#folders)
-      if (path !== '' && folderOf(path) === folder) names.push(path.slice(folder.length + 1));
+    for (const path of this.#names.keys())
+      if (parentOf(path) === directory) names.push(path.slice(directory.length + 1));
+    for (const path of this.#directories)
+      if (path !== '' && parentOf(path) === directory) names.push(path.slice(directory.length + 1));
     return names.sort();
   }
 
-  /** Folders are durable at once: nothing that is tested hangs on losing them. */
-  #makeFolder(folder: string): void {
-    this.#addFolders(folder);
+  /** Creates a directory, which is durable immediately, because no test depends on losing one. */
+  #makeFolder(directory: string): void {
+    this.#addDirectories(directory);
   }
 
-  #addFolders(folder: string): void {
-    for (let path = folder; path !== ''; path = folderOf(path)) this.#folders.add(path);
+  #addDirectories(directory: string): void {
+    for (let path = directory; path !== ''; path = parentOf(path)) this.#directories.add(path);
   }
 
   #rename(from: string, to: string): void {
     const file = this.#need(from);
-    this.#change({ folders: [folderOf(from), folderOf(to)], from, to, file });
+    this.#change({ directories: [parentOf(from), parentOf(to)], from, to, file });
   }
 
   #remove(path: string): void {
     this.#need(path);
-    this.#change({ folders: [folderOf(path)], from: path, to: undefined, file: undefined });
+    this.#change({ directories: [parentOf(path)], from: path, to: undefined, file: undefined });
   }
 
   #change(change: NameChange): void {
@@ -216,9 +218,9 @@ export class MemoryDisk {
     applyTo(this.#names, change);
   }
 
-  /** The journal is flushed up to the last change in this folder. */
-  #syncFolder(folder: string): void {
-    const count = this.#changes.findLastIndex((change) => change.folders.includes(folder)) + 1;
+  /** Flushes the simulated file system journal up to the last change in this directory. */
+  #syncFolder(directory: string): void {
+    const count = this.#changes.findLastIndex((change) => change.directories.includes(directory)) + 1;
     for (const change of this.#changes.splice(0, count)) applyTo(this.#durableNames, change);
   }
 
@@ -230,11 +232,11 @@ export class MemoryDisk {
 }
 
 /**
- * A name that comes, a name that goes, or both at once; not durable yet. Folders are journalled:
- * after a crash the first so many changes are there.
+ * A file creation, removal or rename that is not durable yet. These changes are journaled, so a
+ * crash keeps a prefix of them.
  */
 interface NameChange {
-  readonly folders: readonly string[];
+  readonly directories: readonly string[];
   readonly from: string | undefined;
   readonly to: string | undefined;
   readonly file: MemoryFile | undefined;
@@ -245,7 +247,7 @@ function applyTo(names: Map<string, MemoryFile>, { from, to, file }: NameChange)
   if (to !== undefined && file !== undefined) names.set(to, file);
 }
 
-function folderOf(path: string): string {
+function parentOf(path: string): string {
   return path.slice(0, Math.max(path.lastIndexOf('/'), 0));
 }
 

@@ -4,12 +4,11 @@ import { SECTOR_BYTES } from '../base/format.js';
 
 interface PendingState {
   /**
-   * Given up by a failed write or sync: it may be found after a crash, but no sync makes it
-   * durable.
+   * True after a failed write or sync. The data may survive a crash, but no sync makes it durable.
    */
   isLost: boolean;
-  /** Not completed yet. */
-  isUnderWay: boolean;
+  /** True until the operation completes. */
+  isInProgress: boolean;
 }
 
 /** A write or truncation that is not durable yet. */
@@ -19,13 +18,13 @@ type Pending = PendingState &
     | { readonly kind: 'truncate'; readonly size: number }
   );
 
-/** What a loss of power leaves. */
+/** Specifies which data survives a simulated power failure. */
 export interface CrashFate {
-  /** Whether what was written and not synced is there; names that were not synced too. */
+  /** Whether unsynced writes and directory changes survive. */
   readonly keepsUnsynced: boolean;
   /**
-   * Of the write under way: its first so many bytes, or all but one of its sectors. Without it, as
-   * what was not synced.
+   * The part of the write in progress that survives: its first `count` bytes, or all sectors but
+   * one. If undefined, the write is treated like any other unsynced data.
    */
   readonly under?:
     | { readonly kind: 'bytes'; readonly count: number }
@@ -39,11 +38,11 @@ export interface HandleOptions {
   readonly isWritable: boolean;
   readonly run: <T>(operation: DiskOperation, work: () => T, fail?: () => void) => Promise<T>;
   readonly room: () => number;
-  /** False once the process that opened it is gone. */
+  /** False once the simulated process that opened the file has died. */
   readonly isAlive: () => boolean;
 }
 
-/** Bytes that grow. */
+/** A growable byte buffer. */
 class Contents {
   #bytes = new Uint8Array(0);
   size = 0;
@@ -79,7 +78,9 @@ class Contents {
   }
 }
 
-/** A file of a MemoryDisk: what readers see, what is durable, and what lies between. */
+/**
+ * A file of a `MemoryDisk`: its visible contents, its durable contents, and the unsynced writes.
+ */
 export class MemoryFile {
   #seen = new Contents();
   #durable = new Contents();
@@ -116,16 +117,19 @@ export class MemoryFile {
   }
 
   truncate(size: number): void {
-    this.#pending.push({ kind: 'truncate', size, isLost: false, isUnderWay: false });
+    this.#pending.push({ kind: 'truncate', size, isLost: false, isInProgress: false });
     this.#seen.truncate(size);
   }
 
-  /** The process died: what was on its way did not happen, or reached the cache and no further. */
+  /**
+   * Simulates a killed process: each write in progress is either lost or reaches only the page
+   * cache.
+   */
   kill(random: () => number = () => 0): void {
-    this.#pending = this.#pending.filter((pending) => !pending.isUnderWay || random() >= 0.5);
+    this.#pending = this.#pending.filter((pending) => !pending.isInProgress || random() >= 0.5);
     for (const pending of this.#pending) {
-      if (!pending.isUnderWay || pending.kind !== 'write') continue;
-      pending.isUnderWay = false;
+      if (!pending.isInProgress || pending.kind !== 'write') continue;
+      pending.isInProgress = false;
       this.#seen.write(pending.position, pending.bytes);
     }
   }
@@ -148,11 +152,11 @@ export class MemoryFile {
   }
 
   /**
-   * As `crash`, but said and not drawn: what is not durable is kept or lost; of the write under way
-   * there come its first bytes, or one sector does not.
+   * Simulates a power failure like `crash`, but with an outcome that is specified instead of
+   * random.
    */
   crashAt({ keepsUnsynced, under }: CrashFate, isHit: boolean): void {
-    const last = this.#pending.findLast(({ kind, isUnderWay }) => kind === 'write' && isUnderWay);
+    const last = this.#pending.findLast(({ kind, isInProgress }) => kind === 'write' && isInProgress);
     for (const pending of this.#pending) {
       if (isHit && pending === last && pending.kind === 'write' && under !== undefined) this.#cut(pending, under);
       else if (!keepsUnsynced) continue;
@@ -207,26 +211,27 @@ export class MemoryFile {
     return source.byteLength;
   }
 
-  /** On its way from the call on: a crash before it completes tears it. */
+  /** Starts a write, which is in progress until it completes. A crash in between can tear it. */
   #write(source: Uint8Array, position: number, options: HandleOptions): Promise<void> {
-    const pending: Pending = { kind: 'write', position, bytes: source.slice(), isLost: false, isUnderWay: true };
+    const pending: Pending = { kind: 'write', position, bytes: source.slice(), isLost: false, isInProgress: true };
     const operation: DiskOperation = { kind: 'write', path: options.path, position, bytes: source.byteLength };
-    // What a process does in the turn in which it dies reaches no disk, not even half.
+    // A write from a process that has already died must not reach the disk, even partly.
     if (!options.isAlive()) return options.run(operation, () => undefined);
     const grows = Math.max(0, position + source.byteLength - this.#seen.size);
     if (!options.isWritable) return options.run(operation, () => fail('EBADF', options.path));
     if (grows > 0 && grows > options.room()) return options.run(operation, () => fail('ENOSPC', options.path));
     this.#pending.push(pending);
     const complete = (): void => {
-      pending.isUnderWay = false;
+      pending.isInProgress = false;
       this.#seen.write(position, pending.bytes);
       if (options.isDurable) this.#makeDurable(pending);
     };
     return options.run(operation, complete, () => {
-      // The page is marked clean, and what was to be written is read from it from here on.
+      // As on Linux, the data of a failed write stays readable in the page cache, but is marked
+      // clean.
       this.#seen.write(position, pending.bytes);
       pending.isLost = true;
-      pending.isUnderWay = false;
+      pending.isInProgress = false;
     });
   }
 
@@ -235,7 +240,7 @@ export class MemoryFile {
     this.#apply(pending);
   }
 
-  /** Newer than anything that was given up in the same place before. */
+  /** Makes an operation durable. It supersedes earlier failed writes to the same range. */
   #apply(pending: Pending): void {
     if (pending.kind === 'truncate') return this.#durable.truncate(pending.size);
     const { position, bytes } = pending;
@@ -249,9 +254,7 @@ export class MemoryFile {
     );
   }
 
-  /**
-   * A sync makes durable what was written before it, but for what an earlier, failed one gave up.
-   */
+  /** Makes all earlier writes durable, except those that a failed write or sync has lost. */
   #settle(): void {
     const settled = this.#pending.filter((pending) => !pending.isLost);
     this.#pending = this.#pending.filter((pending) => pending.isLost);

@@ -12,7 +12,7 @@ import type { Disk, DiskFile, OpenMode } from './disk.js';
 export function nodeDisk(): Disk {
   return {
     open,
-    list: (folder) => fsp.readdir(folder),
+    list: (directory) => fsp.readdir(directory),
     makeFolder,
     rename: (from, to) => fsp.rename(from, to),
     remove: (path) => fsp.unlink(path),
@@ -36,14 +36,14 @@ function flagsOf(mode: OpenMode): number {
   return hasDurableWrites ? O_RDWR | O_DSYNC : O_RDWR;
 }
 
-async function makeFolder(folder: string): Promise<void> {
-  await fsp.mkdir(folder, { recursive: true, mode: 0o750 });
+async function makeFolder(directory: string): Promise<void> {
+  await fsp.mkdir(directory, { recursive: true, mode: 0o750 });
 }
 
-async function syncFolder(folder: string): Promise<void> {
-  // Windows cannot open a folder for syncing; its renames are journalled.
+async function syncFolder(directory: string): Promise<void> {
+  // Windows cannot open a directory to sync it, and journals its renames instead.
   if (process.platform === 'win32') return;
-  const handle = await fsp.open(folder, 'r');
+  const handle = await fsp.open(directory, 'r');
   try {
     await handle.sync();
   } finally {
@@ -52,8 +52,8 @@ async function syncFolder(folder: string): Promise<void> {
 }
 
 /**
- * Callbacks and bare descriptors rather than FileHandle: this is the hot path, and a FileHandle
- * costs a second promise.
+ * A real file. It uses callbacks and a raw descriptor because it is on the hot path, where a
+ * FileHandle would cost a second promise per call.
  */
 class NodeFile implements DiskFile {
   readonly #fd: number;
@@ -90,7 +90,7 @@ class NodeFile implements DiskFile {
 
   async write(source: Uint8Array, position: number): Promise<void> {
     let done = 0;
-    // A short write is no error of the system's; the rest is written next.
+    // A short write is not an error, so continue with the remaining bytes.
     while (done < source.byteLength) done += await this.#writeOnce(source, done, position + done);
     if (this.#syncEachWrite) await this.sync();
   }

@@ -1,23 +1,23 @@
-import type { Block, LogRead, Zxid } from '@zkl/consensus';
+import { endOf, endsAfter, follows, prevOf, sameZxid, type Block, type LogRead, type Zxid } from '@zkl/consensus';
 import { invariant } from '../base/errors.js';
 import { RECORD_HEADER_BYTES } from '../base/format.js';
-import { endsAfter, follows, prevOf, sameZxid } from '../base/zxid.js';
 
-/** What a block costs beside its bytes. */
+/** The estimated memory that a cached block takes in addition to its payload. */
 const BLOCK_OVERHEAD_BYTES = 256;
 
-/** As LogRead, without `gone`: the cache cannot know. */
+/**
+ * A `LogRead` without the case `gone`, because the cache does not know what was purged from disk.
+ */
 type CacheRead = Exclude<LogRead, { readonly kind: 'gone' }>;
 
 /**
- * The newest blocks of the log, in memory up to a bound: what followers and replays nearly always
- * ask for.
+ * A size-limited cache of the newest blocks, which serves almost all reads by followers and
+ * replays.
  */
 export class EntryCache {
   readonly #maxBytes: number;
   /**
-   * Blocks before `#head` were evicted; the array is compacted now and then, so that eviction costs
-   * nothing.
+   * The entries before `#head` are evicted. The array is compacted only occasionally, for speed.
    */
   #blocks: (Block | undefined)[] = [];
   #head = 0;
@@ -34,7 +34,7 @@ export class EntryCache {
   push(block: Block): void {
     const last = this.#blocks.at(-1);
     invariant(
-      last === undefined || this.#head === this.#blocks.length || follows(block, lastZxid(last)),
+      last === undefined || this.#head === this.#blocks.length || follows(block, endOf(last)),
       'an appended block would leave a gap in the cache',
     );
     this.#blocks.push(block);
@@ -59,9 +59,8 @@ export class EntryCache {
   }
 
   /**
-   * The blocks after `after`, at least one, about `maxBytes` at most; the zxid at which the log
-   * diverges from `after`; or undefined when the cache does not reach back to it or nothing
-   * follows.
+   * Returns the blocks after the zxid `after` (at least one, up to about `maxBytes`), or the zxid
+   * at which the log diverges from it. Returns undefined if the cache cannot answer.
    */
   read(after: Zxid, maxBytes: number): CacheRead | undefined {
     let low = this.#head;
@@ -92,10 +91,6 @@ export class EntryCache {
     this.#blocks = this.#blocks.slice(this.#head);
     this.#head = 0;
   }
-}
-
-function lastZxid(block: Block): Zxid {
-  return { epoch: block.epoch, counter: block.firstCounter + block.count - 1 };
 }
 
 function weightOf(block: Block): number {

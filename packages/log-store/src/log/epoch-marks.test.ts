@@ -15,7 +15,7 @@ function block(epoch: number, firstCounter: number, timeMs: number, leader = epo
 }
 
 describe('EpochMarks', () => {
-  it('notes who began an epoch, and the time of its first block that has one', () => {
+  it("records each epoch's leader, and its first non-zero timestamp", () => {
     const marks = new EpochMarks();
     for (const each of [block(1, 1, 0), block(1, 2, 70), block(1, 3, 80), block(4, 1, 90)]) marks.push(each);
     expect(marks.all).toEqual([
@@ -24,7 +24,7 @@ describe('EpochMarks', () => {
     ]);
   });
 
-  it('says nothing of an epoch whose first block is not in the log', () => {
+  it('has no mark for an epoch whose first block is not in the log', () => {
     const marks = new EpochMarks();
     for (const each of [block(3, 8, 70), block(4, 1, 90)]) marks.push(each);
     expect(marks.all.map(({ epoch }) => epoch)).toEqual([4]);
@@ -32,7 +32,7 @@ describe('EpochMarks', () => {
     expect(marks.all).toEqual([]);
   });
 
-  it('forgets what is cut off, the time of an epoch included', () => {
+  it('drops the marks and timestamps of truncated blocks', () => {
     const marks = new EpochMarks();
     for (const each of [block(1, 1, 0), block(1, 2, 70), block(2, 1, 90)]) marks.push(each);
     marks.truncate({ epoch: 1, counter: 2 });
@@ -45,7 +45,7 @@ describe('EpochMarks', () => {
     expect(marks.all).toEqual([]);
   });
 
-  it('keeps the newest 32', () => {
+  it('keeps only the marks of the newest 32 epochs', () => {
     const marks = new EpochMarks();
     for (let epoch = 1; epoch <= 50; epoch += 1) marks.push(block(epoch, 1, epoch));
     expect(marks.all.map(({ epoch }) => epoch)).toEqual(Array.from({ length: 32 }, (_, i) => 19 + i));

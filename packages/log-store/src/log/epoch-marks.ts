@@ -1,18 +1,17 @@
-import type { Block, EpochMark, Zxid } from '@zkl/consensus';
-import { compareZxid } from '../base/zxid.js';
+import { compareZxid, type Block, type EpochMark, type Zxid } from '@zkl/consensus';
 
-/** As many epochs as two servers need to find one that both know. */
+/** The number of epochs to keep marks for: enough for two servers to find one that both have. */
 const EPOCHS_MAX = 32;
 
 interface Mark extends EpochMark {
   timeMs: number;
-  /** The block that gave the time. */
+  /** The first counter of the block that supplied `timeMs`. */
   timedAt: number;
 }
 
 /**
- * How the newest epochs began, for those whose first block is in the log. Blocks come in the order
- * of the log, truncations where they stand in it.
+ * Tracks the leader and first timestamp of the newest epochs whose first block is in the log.
+ * Blocks and truncations must be reported in log order.
  */
 export class EpochMarks {
   readonly #marks: Mark[] = [];
@@ -32,7 +31,7 @@ export class EpochMarks {
     mark.timedAt = firstCounter;
   }
 
-  /** Blocks after this zxid are no longer in the log. */
+  /** Drops the marks and timestamps that came from blocks after the zxid `to`. */
   truncate(to: Zxid): void {
     while (this.#marks.length > 0 && compareZxid({ epoch: this.#marks.at(-1)!.epoch, counter: 1 }, to) > 0) {
       this.#marks.pop();
@@ -43,7 +42,7 @@ export class EpochMarks {
     mark.timedAt = 0;
   }
 
-  /** The log begins after this zxid now. */
+  /** Drops the marks of epochs whose first block was purged. The log now starts after `base`. */
   purge(base: Zxid): void {
     while (this.#marks.length > 0 && compareZxid({ epoch: this.#marks[0]!.epoch, counter: 1 }, base) <= 0) {
       this.#marks.shift();

@@ -1,30 +1,35 @@
 import type { Block, Zxid } from '@zkl/consensus';
-import { alignUp, checksum, getWhole, setWhole, viewOf } from '../base/bytes.js';
+import { alignUp, checksum, getUint53, setUint53, viewOf } from '../base/bytes.js';
 import {
   END_MARK,
   FRAME_HEADER_BYTES,
   FRAME_MAGIC,
   FRAME_TRAILER_BYTES,
-  RECORD_HEADER_BYTES,
   SECTOR_BYTES,
   TRAILER_MAGIC,
 } from '../base/format.js';
 import { decodeRecord } from './record.js';
 
 /**
- * A frame is one write to the log: a header, the records of the group, a trailer. Frames stand one
- * after the other, each aligned to 64 bytes. Header and trailer have checksums of their own, so
- * lengths can be trusted before the records are read, and both name the segment (sequence and a
- * random salt) and their position in it: a stale or misdirected sector cannot pass.
+ * A frame is one write to the log: a header, the records of one group commit, and a trailer. Frames
+ * are consecutive, and aligned to 64 bytes. The header and the trailer have their own checksums, so
+ * lengths can be trusted before the records are read. Both contain the segment's random salt, and
+ * the header also its sequence number and the frame's offset, so a stale or misdirected sector is
+ * detected.
  *
- * Header: 0 magic   4 crc of the rest   8 salt (8 bytes)   16 segment sequence   24 position   32
- * body length   36 records
- *         40 flags (1: truncates)   44 epoch, 48 counter to truncate to   52 sparse sectors   56 zero   60 end mark
- * Trailer: 0 magic   4 crc of the rest   8 salt   16 crc of the header   20 body length   24
- * records   28 end mark
+ * The byte offsets in the header:
+ *
+ *     0 magic, 4 CRC of the rest, 8 salt (8 bytes), 16 segment sequence, 24 offset in the segment,
+ *     32 body length, 36 record count, 40 flags (1: truncates), 44 epoch and 48 counter to
+ *     truncate to, 52 sparse sector count, 56 zero, 60 end mark
+ *
+ * The byte offsets in the trailer:
+ *
+ *     0 magic, 4 CRC of the rest, 8 salt, 16 CRC of the header, 20 body length, 24 record count,
+ *     28 end mark
  */
 
-/** What names one use of one file: everything in a segment repeats it. */
+/** Identifies a segment. Every frame repeats it, so that data from another file is detected. */
 export interface SegmentId {
   readonly sequence: number;
   readonly saltLow: number;
@@ -34,9 +39,14 @@ export interface SegmentId {
 export interface FrameHeader {
   readonly bodyBytes: number;
   readonly records: number;
-  /** Drop every block after this zxid before the frame's own blocks. */
+  /**
+   * If set, all blocks after this zxid are discarded before the frame's own blocks are appended.
+   */
   readonly truncateTo: Zxid | undefined;
-  /** Sectors of the body with at most one bit set, as written: what recovery counts against. */
+  /**
+   * The number of body sectors that were written with at most one bit set. If recovery finds more
+   * zeroed sectors than this, the write was torn.
+   */
   readonly sparseSectors: number;
   /** The header's checksum; the trailer repeats it. */
   readonly crc: number;
@@ -44,12 +54,12 @@ export interface FrameHeader {
 
 const FLAG_TRUNCATES = 1;
 
-/** How many bytes a frame with such a body takes, without the padding after it. */
+/** Returns the size of a frame with a body of `bodyBytes`, without the padding after the frame. */
 export function frameBytes(bodyBytes: number): number {
   return FRAME_HEADER_BYTES + alignUp(bodyBytes, FRAME_TRAILER_BYTES) + FRAME_TRAILER_BYTES;
 }
 
-/** Where the next frame begins after one at `offset`. */
+/** Returns the offset of the frame that follows the one at `offset`. */
 export function nextFrameAt(offset: number, bodyBytes: number): number {
   return alignUp(offset + frameBytes(bodyBytes), FRAME_HEADER_BYTES);
 }
@@ -59,8 +69,7 @@ export function trailerAt(frameStart: number, bodyBytes: number): number {
 }
 
 /**
- * Fills `target`, which has exactly `frameBytes` of the records' bytes, with the frame that is to
- * stand at `offset`.
+ * Encodes the frame for the file position `offset` into `target`, whose size must be `frameBytes`.
  */
 export function encodeFrame(
   target: Uint8Array,
@@ -80,8 +89,8 @@ export function encodeFrame(
   const view = viewOf(target);
   view.setUint32(0, FRAME_MAGIC, true);
   setSalt(view, 8, id);
-  setWhole(view, 16, id.sequence);
-  setWhole(view, 24, offset);
+  setUint53(view, 16, id.sequence);
+  setUint53(view, 24, offset);
   view.setUint32(32, bodyBytes, true);
   view.setUint32(36, records.length, true);
   view.setUint32(40, truncateTo === undefined ? 0 : FLAG_TRUNCATES, true);
@@ -123,19 +132,21 @@ function hasSalt(view: DataView, at: number, id: SegmentId): boolean {
 }
 
 /**
- * `elsewhere`: a whole header of this segment that belongs at another position: a misdirected
- * write.
+ * The result of reading a frame header. `elsewhere` means a valid header of this segment at the
+ * wrong offset, which indicates a misdirected write.
  */
 export type HeaderCheck = FrameHeader | 'elsewhere' | undefined;
 
-/** Checks the frame header at `bytes[at]`, which stands at `offset` of the segment's file. */
+/**
+ * Decodes and verifies the frame header at `bytes[at]`, which is at `offset` in the segment file.
+ */
 export function readFrameHeader(bytes: Uint8Array, at: number, id: SegmentId, offset: number): HeaderCheck {
   if (at + FRAME_HEADER_BYTES > bytes.byteLength) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset + at, FRAME_HEADER_BYTES);
   if (view.getUint32(0, true) !== FRAME_MAGIC) return undefined;
   const crc = view.getUint32(4, true);
   if (crc !== checksum(bytes, at + 8, at + FRAME_HEADER_BYTES) || !hasSalt(view, 8, id)) return undefined;
-  if (getWhole(view, 16) !== id.sequence || getWhole(view, 24) !== offset) return 'elsewhere';
+  if (getUint53(view, 16) !== id.sequence || getUint53(view, 24) !== offset) return 'elsewhere';
   const truncates = (view.getUint32(40, true) & FLAG_TRUNCATES) !== 0;
   return {
     bodyBytes: view.getUint32(32, true),
@@ -146,7 +157,7 @@ export function readFrameHeader(bytes: Uint8Array, at: number, id: SegmentId, of
   };
 }
 
-/** True when the trailer of that frame stands whole at `bytes[at]`. */
+/** Whether `bytes[at]` is the start of an intact trailer that matches the frame header. */
 export function isTrailer(bytes: Uint8Array, at: number, id: SegmentId, header: FrameHeader): boolean {
   if (at + FRAME_TRAILER_BYTES > bytes.byteLength) return false;
   const view = new DataView(bytes.buffer, bytes.byteOffset + at, FRAME_TRAILER_BYTES);
@@ -159,13 +170,13 @@ export function isTrailer(bytes: Uint8Array, at: number, id: SegmentId, header: 
 }
 
 export interface FrameBody {
-  /** The blocks before the first that is not whole. */
+  /** The frame's blocks, up to the first one that is corrupt. */
   readonly blocks: Block[];
-  /** Why not all of them could be read. */
+  /** Why the frame's body is invalid, if it is. */
   readonly fault: string | undefined;
 }
 
-/** Decodes the records of the frame whose header stands at `bytes[at]`. */
+/** Decodes the records of the frame whose header is at `bytes[at]`. */
 export function readFrameBody(bytes: Uint8Array, at: number, header: FrameHeader): FrameBody {
   const blocks: Block[] = [];
   const end = at + FRAME_HEADER_BYTES + header.bodyBytes;
@@ -182,19 +193,16 @@ export function readFrameBody(bytes: Uint8Array, at: number, header: FrameHeader
   return { blocks, fault: next === end ? undefined : 'its records do not fill its length' };
 }
 
-/** The largest body that fits into `room` bytes. */
+/** Returns the largest body size of a frame that fits into `room` bytes. */
 export function bodyThatFits(room: number): number {
   const body =
     Math.floor((room - FRAME_HEADER_BYTES - FRAME_TRAILER_BYTES) / FRAME_TRAILER_BYTES) * FRAME_TRAILER_BYTES;
   return Math.max(body, 0);
 }
 
-/** A record's least weight in a frame; bounds what a header may claim. */
-export const RECORD_BYTES_MIN = RECORD_HEADER_BYTES;
-
 /**
- * Counts the sectors that lie wholly within a frame's body and satisfy `test`. The frame begins at
- * `bytes[at]` and at `offset` of its file; sectors are those of the file.
+ * Counts the file's sectors that are entirely inside a frame's body and satisfy `test`. The frame
+ * starts at `bytes[at]`, which is at `offset` in the file.
  */
 export function countSectors(
   bytes: Uint8Array,
@@ -216,7 +224,7 @@ export function countSectors(
   return count;
 }
 
-/** At most one bit set. Written to leave at the first byte or two of ordinary data. */
+/** Whether at most one bit is set in the range. For ordinary data it returns within a few bytes. */
 export function isSparse(bytes: Uint8Array, from: number, to: number): boolean {
   let found = false;
   for (let at = from; at < to; at += 1) {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { GrowthPace } from './growth-pace.js';
 
-/** What of the shares 0, 0.5 and 1 may have been done. */
+/** Waits for the fractions 0, 0.5 and 1 in turn, and records those that the pace has allowed. */
 function reached(pace: GrowthPace): { readonly shares: number[]; readonly settled: () => Promise<void> } {
   const shares: number[] = [];
   const work = async (): Promise<void> => {
@@ -14,7 +14,7 @@ function reached(pace: GrowthPace): { readonly shares: number[]; readonly settle
   return { shares, settled: () => new Promise(setImmediate) };
 }
 
-it('lets so much be done as the log has grown, all of it some time before the segment ends', async () => {
+it('preallocation advances as the log grows, and finishes before the segment is full', async () => {
   const pace = new GrowthPace(1_000, 2_000);
   const { shares, settled } = reached(pace);
   await settled();
@@ -30,7 +30,7 @@ it('lets so much be done as the log has grown, all of it some time before the se
   expect(shares).toEqual([0, 0.5, 1]);
 });
 
-it('holds nothing up any more once somebody is in a hurry', async () => {
+it('preallocation stops waiting for the log to grow after hurry()', async () => {
   const pace = new GrowthPace(0, 1_000);
   const { shares, settled } = reached(pace);
   await settled();
@@ -39,7 +39,7 @@ it('holds nothing up any more once somebody is in a hurry', async () => {
   expect(shares).toEqual([0, 0.5, 1]);
 });
 
-it('ends the work when nobody needs it any more', async () => {
+it('preallocation is rejected after abandon()', async () => {
   const pace = new GrowthPace(0, 1_000);
   const work = pace.reaches(0.5);
   pace.abandon();

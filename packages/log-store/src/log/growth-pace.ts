@@ -1,23 +1,22 @@
 /**
- * The share of a segment within which the next one is made: the rest is in reserve, for writes that
- * are larger than those before.
+ * The next segment is complete once this fraction of the current segment's free space is used. The
+ * rest is a reserve for unusually large writes.
  */
 const SHARE = 0.75;
 
 /**
- * Lets the next segment be made in step with the growth of the present one. It takes as many bytes
- * as the log itself: written at once they held up every write of the log for milliseconds at a
- * time, and on all servers of a cluster at the same moment, since their logs grow by the same
- * writes.
+ * Paces the preallocation of the next segment by the growth of the current one. Zero-filling a
+ * whole segment at once would delay log writes for milliseconds, and on all servers at the same
+ * moment, because their logs grow alike.
  */
 export class GrowthPace {
   readonly #from: number;
   readonly #bytes: number;
   #position: number;
   #state: 'inStep' | 'hurried' | 'abandoned' = 'inStep';
-  #waiting: { readonly position: number; readonly goOn: () => void } | undefined;
+  #waiting: { readonly position: number; readonly resume: () => void } | undefined;
 
-  /** @param from - Where the log is in its segment, which ends at `end`. */
+  /** @param from - The log's current offset in its segment, which ends at the offset `end`. */
   constructor(from: number, end: number) {
     this.#from = from;
     this.#bytes = (end - from) * SHARE;
@@ -25,40 +24,40 @@ export class GrowthPace {
   }
 
   /**
-   * Resolves when the log has grown so far that this share of the work, from 0 to 1, may have been
-   * done. Rejects when nobody needs it any more.
+   * Resolves once the log has grown enough for this fraction (0 to 1) of the next segment to be
+   * written. Rejects if the preallocation was abandoned.
    */
   async reaches(share: number): Promise<void> {
     const position = this.#from + share * this.#bytes;
     if (this.#state === 'inStep' && this.#position < position) {
-      await new Promise<void>((goOn) => {
-        this.#waiting = { position, goOn };
+      await new Promise<void>((resume) => {
+        this.#waiting = { position, resume };
       });
     }
     if (this.#state === 'abandoned') throw new Error('The log was closed before its next segment was allocated');
   }
 
-  /** The log has grown. */
+  /** Reports the log's new offset in its segment. */
   grown(position: number): void {
     this.#position = position;
-    if (this.#waiting !== undefined && position >= this.#waiting.position) this.#goOn();
+    if (this.#waiting !== undefined && position >= this.#waiting.position) this.#resume();
   }
 
-  /** From now on nothing waits: somebody needs what is being made. */
+  /** Stops pacing, because a write is waiting for the next segment. */
   hurry(): void {
     this.#state = 'hurried';
-    this.#goOn();
+    this.#resume();
   }
 
-  /** Nobody needs what is being made. */
+  /** Cancels the preallocation, because the log is being closed. */
   abandon(): void {
     this.#state = 'abandoned';
-    this.#goOn();
+    this.#resume();
   }
 
-  #goOn(): void {
+  #resume(): void {
     const waiting = this.#waiting;
     this.#waiting = undefined;
-    waiting?.goOn();
+    waiting?.resume();
   }
 }

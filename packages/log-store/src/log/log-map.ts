@@ -1,21 +1,17 @@
-import type { Zxid } from '@zkl/consensus';
+import { compareZxid, sameZxid, ZXID_ZERO, type Zxid } from '@zkl/consensus';
 import { invariant } from '../base/errors.js';
 import type { SegmentFile } from './segment-file.js';
-import { compareZxid, sameZxid, ZXID_ZERO } from '../base/zxid.js';
 
-/**
- * A stretch of the log's history that stands in one segment without interruption. A truncation ends
- * one.
- */
+/** A contiguous range of the log's blocks within one segment. A truncation ends a run. */
 export interface Run {
   readonly segment: SegmentFile;
-  /** The zxid before its first block. */
+  /** The zxid just before the run's first block. */
   readonly prev: Zxid;
-  /** Its last block that still counts: what stands in the file after it was truncated. */
+  /** The run's last valid zxid. Any blocks after it in the file were truncated. */
   readonly last: Zxid;
-  /** Past its last frame, in the segment's file. */
+  /** The file offset just after the run's last frame. */
   readonly end: number;
-  /** Frames at intervals, in order; the first is the run's first. */
+  /** A sparse index of the run's frames, in order, starting with its first frame. */
   readonly index: readonly IndexEntry[];
 }
 
@@ -33,8 +29,8 @@ interface MutableRun extends Run {
 }
 
 /**
- * Where the log's blocks stand: runs in order, each with a sparse index. The files are append-only,
- * truncation included, so the map is what says which of their blocks still belong to the history.
+ * The in-memory index of the log: which blocks are at which offsets of which segments. Segments are
+ * append-only, even for truncations, so only this index says which blocks are still valid.
  */
 export class LogMap {
   readonly #indexEveryBytes: number;
@@ -45,7 +41,7 @@ export class LogMap {
     this.#indexEveryBytes = indexEveryBytes;
   }
 
-  /** Blocks after this zxid are here; what was up to it is gone or never was. */
+  /** The log contains the blocks after this zxid. Earlier ones were purged or never stored here. */
   get base(): Zxid {
     return this.#base;
   }
@@ -58,13 +54,13 @@ export class LogMap {
     return this.#runs;
   }
 
-  /** Forgets everything: the log is empty and goes on from `base`. */
+  /** Empties the index. The log then continues from the zxid `base`. */
   reset(base: Zxid): void {
     this.#runs = [];
     this.#base = base;
   }
 
-  /** A frame with blocks was added to the log: it begins after `prev` and ends with `last`. */
+  /** Records an appended frame, whose blocks follow the zxid `prev` and end at `last`. */
   append(segment: SegmentFile, offset: number, next: number, prev: Zxid, last: Zxid): void {
     invariant(sameZxid(prev, this.last), 'a frame does not start at the end of the log');
     let run = this.#runs.at(-1);
@@ -78,7 +74,7 @@ export class LogMap {
     if (offset - (run.index.at(-1)?.offset ?? 0) >= this.#indexEveryBytes) run.index.push({ prev, offset });
   }
 
-  /** Blocks after `to` no longer belong to the log. */
+  /** Removes the blocks after the zxid `to` from the index. */
   truncate(to: Zxid): void {
     while (this.#runs.length > 0 && compareZxid((this.#runs.at(-1) as Run).prev, to) >= 0) this.#runs.pop();
     const run = this.#runs.at(-1);
@@ -93,8 +89,8 @@ export class LogMap {
   }
 
   /**
-   * The run that holds the first block that ends after `after`, and where to start looking in it;
-   * undefined at the log's end.
+   * Returns the run with the first block after the zxid `after`, and the file offset from which to
+   * search for it. Returns undefined at the end of the log.
    */
   locate(after: Zxid): { readonly at: number; readonly offset: number } | undefined {
     const at = firstIndex(this.#runs, (run) => compareZxid(run.last, after) > 0);
@@ -104,7 +100,7 @@ export class LogMap {
     return { at, offset: (run.index[Math.max(entry, 0)] as IndexEntry).offset };
   }
 
-  /** Bytes of frames after `zxid`, to the precision of the index. */
+  /** Returns the approximate size of the log after `zxid`, to the precision of the sparse index. */
   bytesAfter(zxid: Zxid): number {
     const found = this.locate(zxid);
     if (found === undefined) return 0;
@@ -116,7 +112,7 @@ export class LogMap {
     return bytes;
   }
 
-  /** The segment's file is about to go: the log begins after its last block. */
+  /** Removes the oldest segment from the index, before its file is deleted. */
   dropSegment(segment: SegmentFile): void {
     while (this.#runs[0]?.segment === segment) {
       this.#base = (this.#runs[0] as Run).last;
@@ -125,15 +121,15 @@ export class LogMap {
     invariant(!this.#runs.some((run) => run.segment === segment), 'a segment was dropped out of order');
   }
 
-  /** The last zxid that still stands in this segment, or undefined when nothing in it counts. */
+  /** Returns the last valid zxid in a segment, or undefined if it has no valid block. */
   lastIn(segment: SegmentFile): Zxid | undefined {
     return this.#runs.findLast((run) => run.segment === segment)?.last;
   }
 }
 
 /**
- * The index of the first item for which `test` holds; the items' length when there is none. `test`
- * is false, then true.
+ * Returns the index of the first item that satisfies `test`, or the length if none does. It is a
+ * binary search, so all items that fail the test must come first.
  */
 export function firstIndex<T>(items: readonly T[], test: (item: T) => boolean): number {
   let low = 0;

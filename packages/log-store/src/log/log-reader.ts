@@ -1,25 +1,23 @@
-import type { Block, LogRead, Zxid } from '@zkl/consensus';
+import { endOf, endsAfter, follows, prevOf, type Block, type LogRead, type Zxid } from '@zkl/consensus';
 import type { Disk, DiskFile } from '../disk/disk.js';
 import { LogStoreError, systemCodeOf } from '../base/errors.js';
 import { FRAME_HEADER_BYTES } from '../base/format.js';
 import { nextFrameAt, readFrameBody, readFrameHeader } from './frame.js';
 import type { LogMap, Run } from './log-map.js';
 import { RECORD_HEADER_BYTES } from '../base/format.js';
-import { endOf, endsAfter, follows, prevOf } from '../base/zxid.js';
 
 const WINDOW_BYTES_MIN = 65_536;
 const WINDOW_BYTES_MAX = 4 * 1024 * 1024;
 
 /**
- * Reads blocks that follow on `after` from the files. `after` is at or after the map's base, and
- * before its last block. Everything is checked on the way.
- * @throws LogStoreError LOG_DAMAGED when a frame that was readable before is not any more.
+ * Reads and verifies the blocks after the zxid `after`, which must be within the log.
+ *
+ * @throws LogStoreError LOG_DAMAGED if a frame has become corrupt since the store was opened.
  */
 export async function readFromDisk(disk: Disk, map: LogMap, after: Zxid, maxBytes: number): Promise<LogRead> {
   const found = map.locate(after);
   if (found === undefined) return { kind: 'blocks', blocks: [] };
-  // The map may change while files are read; a copy of the runs as they are now gives one
-  // consistent answer.
+  // Copy the runs, because the index may change while the files are being read.
   const runs = map.runs.slice(found.at).map((run) => ({ ...run, index: run.index.slice(0, 1) }));
   const collected: Block[] = [];
   let offset = found.offset;
@@ -41,7 +39,7 @@ export async function readFromDisk(disk: Disk, map: LogMap, after: Zxid, maxByte
   return { kind: 'blocks', blocks: collected };
 }
 
-/** The blocks of one run from a frame on, up to the last that still belongs to the history. */
+/** Yields the valid blocks of one run, starting with the frame at the offset `from`. */
 async function* blocksOf(disk: Disk, run: Run, from: number, maxBytes: number): AsyncGenerator<Block, void> {
   const window = new Window(run, await disk.open(run.segment.path, 'read'), maxBytes);
   try {
@@ -66,8 +64,8 @@ async function* blocksOf(disk: Disk, run: Run, from: number, maxBytes: number): 
 }
 
 /**
- * A stretch of a file in memory that moves forward. Each is a buffer of its own: blocks are views
- * on it.
+ * A read buffer that slides forward over a segment file. Each refill allocates a new buffer,
+ * because the decoded blocks are views of it.
  */
 class Window {
   readonly #run: Run;
@@ -82,7 +80,7 @@ class Window {
     this.#size = Math.min(Math.max(wantedBytes + FRAME_HEADER_BYTES, WINDOW_BYTES_MIN), WINDOW_BYTES_MAX);
   }
 
-  /** The bytes from `offset` on, at least `length` of them. */
+  /** Returns a buffer with at least `length` bytes from the file position `offset`. */
   async at(offset: number, length: number): Promise<{ bytes: Uint8Array; at: number }> {
     const have = this.#start <= offset && offset + length <= this.#start + this.#bytes.byteLength;
     if (!have) await this.#load(offset, length);

@@ -1,30 +1,44 @@
-import type { Block, Zxid } from '@zkl/consensus';
+import {
+  compareZxid,
+  endOf,
+  follows,
+  formatZxid,
+  maxZxid,
+  prevOf,
+  ZXID_ZERO,
+  type Block,
+  type Zxid,
+} from '@zkl/consensus';
 import { isBlank } from '../base/bytes.js';
-import { type Disk, readWhole } from '../disk/disk.js';
+import { type Disk, readWholeFile } from '../disk/disk.js';
 import { SEGMENT_HEADER_BYTES } from '../base/format.js';
 import { decodeSegmentHeader } from './segment-header.js';
 import { comparePosition, type LogPosition, type SegmentFile } from './segment-file.js';
 import { type ScannedFrame, scanSegment, type SegmentTail } from './segment-scan.js';
 import type { LogMap } from './log-map.js';
-import { compareZxid, endOf, follows, formatZxid, maxZxid, prevOf, ZXID_ZERO } from '../base/zxid.js';
 
-/** What is added to a file that is shorter than its header says, whose number may be anything. */
+/**
+ * The maximum padding for a segment file that is shorter than its header claims. It limits the
+ * allocation, because the claimed size could be anything.
+ */
 const PAD_BYTES_MAX = 1024 * 1024;
 
-/** A segment as it was found. */
+/** The result of scanning one segment file. */
 export interface ScannedSegment {
   readonly name: string;
   readonly sequence: number;
-  /** undefined when its header is unreadable. */
+  /** Undefined if the segment's header is unreadable. */
   readonly file: SegmentFile | undefined;
-  /** True when the file has its full size: more can be appended. */
+  /**
+   * True if the file has its full size and only zeros after its frames, so it can be appended to.
+   */
   readonly open: boolean;
-  /** Where its last whole frame begins; undefined when there is none. */
+  /** The offset of the segment's last intact frame, or undefined if it has none. */
   readonly lastFrameAt: number | undefined;
   readonly frames: number;
   readonly blocks: number;
   readonly writes: number;
-  /** Of all blocks in it, also those that a later truncation dropped. */
+  /** The first and the last zxid of the blocks in the file, including blocks truncated later. */
   readonly first: Zxid | undefined;
   readonly last: Zxid | undefined;
   readonly epochs: readonly number[];
@@ -32,8 +46,7 @@ export interface ScannedSegment {
 }
 
 /**
- * Something in the log that may have been acknowledged and is unreadable: at `offset` of the
- * segment, and all after it.
+ * Unreadable log data that may have been acknowledged: everything from `offset` in the segment on.
  */
 export interface LogFault {
   readonly segment: ScannedSegment;
@@ -44,12 +57,15 @@ export interface LogFault {
 }
 
 export interface LogScan {
-  /** In order of sequence. */
+  /** The segments, in order of their sequence numbers. */
   readonly segments: readonly ScannedSegment[];
   readonly fault: LogFault | undefined;
-  /** The segment whose last append was interrupted; never together with a fault. */
+  /** The segment whose last append was interrupted by a crash. Undefined if there is a `fault`. */
   readonly torn: ScannedSegment | undefined;
-  /** True when there was a frame: only then does the map know where the log begins. */
+  /**
+   * True if the log has at least one valid frame. Only then does the index know where the log
+   * starts.
+   */
   readonly started: boolean;
   readonly committed: Zxid;
   readonly epochMax: number;
@@ -61,25 +77,25 @@ export interface Truncation {
   readonly to: Zxid;
 }
 
-/** Told of each change of the history, in order, beside the map. */
+/** Receives each block and each truncation that the scan finds, in log order. */
 export interface ScanListener {
   onBlock(block: Block): void;
   onTruncate(to: Zxid): void;
 }
 
 /**
- * Reads the segments in order, fills `map`, and finds where the history ends and why. Changes
- * nothing on disk.
+ * Reads the segments in order, fills the index `map`, and determines where the valid log ends and
+ * why. It changes nothing on disk.
  */
 export async function scanLog(
   disk: Disk,
-  folder: string,
+  directory: string,
   names: readonly { readonly name: string; readonly sequence: number }[],
   map: LogMap,
   listener: ScanListener,
 ): Promise<LogScan> {
   const scanner = new Scanner(map, listener);
-  for (const { name, sequence } of names) await scanner.segment(disk, folder, name, sequence);
+  for (const { name, sequence } of names) await scanner.segment(disk, directory, name, sequence);
   return scanner.result();
 }
 
@@ -99,28 +115,29 @@ class Scanner {
     this.#listener = listener;
   }
 
-  async segment(disk: Disk, folder: string, name: string, sequence: number): Promise<void> {
-    const path = `${folder}/${name}`;
-    // Whole segments at a time: bounded by their size, and the fastest there is.
+  async segment(disk: Disk, directory: string, name: string, sequence: number): Promise<void> {
+    const path = `${directory}/${name}`;
+    // Read the header first, and then the whole segment at once, which is fastest and bounded in
+    // size.
     const { bytes: head, size } = await readHead(disk, path);
     const header = decodeSegmentHeader(head, sequence);
     if (header === undefined) {
       this.#add(unreadable(name, sequence));
       return;
     }
-    // Padded with the zeros that it was made of. Only a file that was cut is shorter than it says,
-    // and then no frame ends far behind its end.
-    const { bytes } = await readWhole(disk, path, Math.min(header.sizeBytes, size + PAD_BYTES_MAX));
-    // A read of another place, in which zeros stand where the frames are, would pass for an empty
-    // segment (simulation of nodes, seeds 60369 and 30891).
+    // Pad a truncated file with zeros, like its unused space, so that the scan can read past its
+    // end.
+    const { bytes } = await readWholeFile(disk, path, Math.min(header.sizeBytes, size + PAD_BYTES_MAX));
+    // Compare the two reads of the header. A misdirected read that returns zeros instead of frames
+    // would otherwise look like an empty segment (node simulation, seeds 60369 and 30891).
     if (bytes.subarray(0, head.byteLength).some((byte, at) => byte !== head[at])) {
       this.#add(unreadable(name, sequence));
       return;
     }
     const file: SegmentFile = { id: header, path, end: SEGMENT_HEADER_BYTES, sizeBytes: size };
     const tally = new Tally();
-    // After a fault nothing is added to the history any more, but what there is gets counted and
-    // set aside.
+    // Frames after a fault or a torn write are not added to the log. They are only counted, so that
+    // recovery can preserve them.
     const halted = this.#fault !== undefined || this.#torn !== undefined;
     const scan = scanSegment(bytes, header, (frame) => {
       const fault = halted ? undefined : this.#frame(file, frame);
@@ -149,8 +166,8 @@ class Scanner {
     this.#segments.push(segment);
     if (this.#fault !== undefined) return;
     if (this.#torn !== undefined) {
-      // Only the last write can be torn: once a later segment was begun, the end of this one was
-      // durable.
+      // Only the last write can be torn. If a later segment has data, the torn frame was once
+      // durable, so it is damage.
       if (segment.frames === 0 && segment.tail.kind === 'clean') return;
       const reason = `${reasonOf(this.#torn)}, and the log goes on in ${segment.name}`;
       this.#fault = faultOf(this.#torn, reason);
@@ -158,7 +175,9 @@ class Scanner {
     else if (segment.tail.kind === 'torn') this.#torn = segment;
   }
 
-  /** Checks a frame as a whole before any of it counts. */
+  /**
+   * Validates a whole frame, and then applies its truncation and blocks. Returns the fault, if any.
+   */
   #frame(file: SegmentFile, frame: ScannedFrame): string | undefined {
     const fault = this.#frameFault(frame);
     if (fault !== undefined) return fault;
@@ -205,7 +224,7 @@ class Scanner {
   }
 }
 
-/** What a segment holds, counted. */
+/** Counts the blocks, writes and epochs in a segment. */
 class Tally {
   #blocks = 0;
   #writes = 0;
@@ -268,14 +287,11 @@ function faultOf(segment: ScannedSegment, reason: string): LogFault {
   return { segment, offset: segment.file?.end ?? 0, reason, blocks };
 }
 
-/**
- * True when the log is known to have been durable up to `mark`, but what was found ends before it.
- */
+/** Whether the scanned log ends before `mark`, a position up to which it is known to be durable. */
 export function endsBefore(segments: readonly ScannedSegment[], mark: LogPosition): boolean {
   if (mark.sequence === 0) return false;
   const found = segments.find((segment) => segment.sequence === mark.sequence);
   if (found?.file !== undefined) return comparePosition({ sequence: found.sequence, offset: found.file.end }, mark) < 0;
-  // A segment that is gone while a later one is there was purged, replaced by a snapshot, or set
-  // aside.
+  // A missing segment is no loss if a later one exists: it was purged, replaced or set aside.
   return !segments.some((segment) => segment.sequence > mark.sequence);
 }

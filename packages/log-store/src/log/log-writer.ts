@@ -12,7 +12,7 @@ export interface LogWriterOptions {
   readonly disk: Disk;
   readonly folder: string;
   readonly segmentBytes: number;
-  /** A random uint32: the salts of segments. */
+  /** Returns a random uint32, for the salts of new segments. */
   readonly random: () => number;
 }
 
@@ -24,10 +24,13 @@ interface Group {
   readonly truncateTo: Zxid | undefined;
 }
 
-/** Frames for which room was found: nothing about writing them can run out of space. */
+/**
+ * The frames of one write, with their disk space already allocated, so that writing cannot fail
+ * with ENOSPC.
+ */
 export type WritePlan = readonly Group[];
 
-/** Told of each frame once it is durable. */
+/** Called for each frame once it is durable. */
 export type FrameWritten = (frame: {
   readonly segment: SegmentFile;
   readonly offset: number;
@@ -36,25 +39,28 @@ export type FrameWritten = (frame: {
   readonly truncateTo: Zxid | undefined;
 }) => void;
 
-/** Where frames are put together, at first and at most: new memory costs many times a copy. */
+/**
+ * The initial and the maximum size of the reused buffer in which frames are encoded. Allocating a
+ * new buffer costs much more than the copy.
+ */
 const SCRATCH_BYTES = 262_144;
 const SCRATCH_BYTES_MAX = 8_388_608;
 
 /**
- * Appends frames to the active segment and keeps the next one ready, so that a full disk shows
- * before anything is written, and going on to the next segment costs nothing but opening it.
+ * Appends frames to the active segment, and preallocates the next segment in the background. A full
+ * disk is therefore detected before a write starts, and a rollover only has to open a file.
  */
 export class LogWriter {
   readonly #options: LogWriterOptions;
   #active: SegmentFile;
   #file: DiskFile;
-  /** Made and still empty, in order. */
+  /** The preallocated empty segments, in order. */
   readonly #ready: SegmentFile[];
   #nextSequence: number;
   #preparing: Promise<void> | undefined;
   #pace: GrowthPace | undefined;
   #isClosing = false;
-  /** The active segment's end from which on the next one is made in the background. */
+  /** The offset in the active segment from which the next segment is preallocated. */
   #prepareFrom: number;
   #backgroundError: Error | undefined;
   #scratch = new Uint8Array(SCRATCH_BYTES);
@@ -74,7 +80,9 @@ export class LogWriter {
     this.#prepareFrom = active.end;
   }
 
-  /** Goes on in `active`, or in the first of `ready`, or in a new segment. */
+  /**
+   * Opens the log for appending: in `active`, or else the first of `ready`, or else a new segment.
+   */
   static async start(
     options: LogWriterOptions,
     found: { readonly active: SegmentFile | undefined; readonly ready: SegmentFile[]; readonly nextSequence: number },
@@ -86,7 +94,7 @@ export class LogWriter {
     return new LogWriter(options, active, await options.disk.open(active.path, 'durable'), ready, nextSequence);
   }
 
-  /** Everything before this is durable. */
+  /** The end of the log in its files. Everything before this position is durable. */
   get position(): LogPosition {
     return { sequence: this.#active.id.sequence, offset: this.#active.end };
   }
@@ -100,10 +108,11 @@ export class LogWriter {
   }
 
   /**
-   * Finds room for blocks and a truncation before them: one frame when they fit into one segment,
-   * as they nearly always do.
-   * @throws LogStoreError DISK_FULL when a new segment is needed and there is no room for it.
-   *   Nothing was written then.
+   * Allocates space for a truncation and the blocks after it. They almost always fit into one
+   * frame.
+   *
+   * @throws LogStoreError DISK_FULL if a new segment is needed but does not fit. Nothing is
+   *   written.
    */
   plan(blocks: readonly Block[], truncateTo: Zxid | undefined): WritePlan | Promise<WritePlan> {
     this.#checkBackground();
@@ -117,8 +126,7 @@ export class LogWriter {
   }
 
   /**
-   * Writes the frames, one after the other. Any failure is final: what is durable is unknown after
-   * it.
+   * Writes the planned frames in order. A failure is fatal, because it is unknown what is durable.
    */
   async write(plan: WritePlan, written: FrameWritten): Promise<void> {
     for (const group of plan) {
@@ -133,14 +141,16 @@ export class LogWriter {
     if (this.#active.end >= this.#prepareFrom && this.#ready.length === 0) this.#prepare();
   }
 
-  /** An empty segment that follows on all that was used. It stays ready until `switchTo`. */
+  /**
+   * Returns an empty segment with a higher number than all used ones, to be passed to `switchTo`.
+   */
   async freshSegment(): Promise<SegmentFile> {
     const [segment] = await this.#acquire([this.#options.segmentBytes]);
     invariant(segment !== undefined, 'no segment was acquired');
     return segment;
   }
 
-  /** Goes on in a segment that is ready; those before it that were passed over are removed. */
+  /** Continues the log in a preallocated segment, and deletes any preallocated ones before it. */
   async switchTo(segment: SegmentFile): Promise<void> {
     const file = await this.#options.disk.open(segment.path, 'durable');
     const old = this.#file;
@@ -157,8 +167,7 @@ export class LogWriter {
   }
 
   /**
-   * What is being made for later is not waited for: it would take longer than the others need to
-   * elect another leader.
+   * Closes the log, and abandons any preallocation, which could take longer than a leader election.
    */
   async close(): Promise<void> {
     this.#isClosing = true;
@@ -178,15 +187,15 @@ export class LogWriter {
     }));
   }
 
-  /** A block that is larger than a segment gets one of its own size. */
+  /** Returns the segment size for a frame. An oversized block gets a larger segment of its own. */
   #segmentSizeFor(bodyBytes: number): number {
     const needed = SEGMENT_HEADER_BYTES + alignUp(frameBytes(bodyBytes), FRAME_HEADER_BYTES) + CONTROL_RESERVE_BYTES;
     return Math.max(this.#options.segmentBytes, needed);
   }
 
   /**
-   * Finds or makes an empty segment for each size, in order. All of them are in `#ready` after it,
-   * also when it fails.
+   * Finds or creates an empty segment for each size. Those created stay in `#ready` even on
+   * failure.
    */
   async #acquire(sizes: readonly number[]): Promise<SegmentFile[]> {
     await this.#prepared();
@@ -202,7 +211,7 @@ export class LogWriter {
     return acquired;
   }
 
-  /** Resolves when nothing is being made any more. */
+  /** Finishes the preallocation in progress, if any, at full speed. */
   async #prepared(): Promise<void> {
     this.#pace?.hurry();
     await this.#preparing;
@@ -220,8 +229,8 @@ export class LogWriter {
       this.#ready.push(await makeSegment(this.#options, this.#nextSequence++, segmentBytes, this.#pace));
     } catch (error) {
       if (this.#isClosing) return;
-      // No room is no failure yet: there is some left in the active segment. Tried again a little
-      // later, not with each write.
+      // A full disk is not an error yet, because the active segment still has space. Retry after
+      // another eighth of the segment, instead of on every write.
       if (isDiskFull(error)) {
         this.#prepareFrom = this.#active.end + Math.floor(this.#active.id.sizeBytes / 8);
       } else this.#backgroundError = diskError('allocating the next log segment', error);
@@ -236,18 +245,18 @@ export class LogWriter {
   }
 
   /**
-   * One contiguous buffer and one write: copying a group costs less than a vector of many small
+   * Encodes a frame into one buffer, because copying is cheaper than a writev of many small
    * buffers.
    */
   #encode(group: Group, offset: number): Uint8Array {
     const size = frameBytes(group.bodyBytes);
-    const target = this.#room(size);
+    const target = this.#bufferFor(size);
     encodeFrame(target, group.segment.id, offset, group.blocks.map(recordOf), group.truncateTo);
     return target;
   }
 
-  /** One write is under way at a time: the room of the one before it is free. */
-  #room(bytes: number): Uint8Array {
+  /** Returns a buffer of `bytes`. It can be reused, because only one write runs at a time. */
+  #bufferFor(bytes: number): Uint8Array {
     if (bytes > SCRATCH_BYTES_MAX) return new Uint8Array(bytes);
     if (bytes > this.#scratch.byteLength) {
       this.#scratch = new Uint8Array(Math.min(SCRATCH_BYTES_MAX, Math.max(bytes, 2 * this.#scratch.byteLength)));
@@ -271,8 +280,7 @@ async function makeSegment(
 }
 
 /**
- * Groups of blocks whose records together fit into `maxBytes`; a block that alone does not is a
- * group of its own.
+ * Splits blocks into groups of at most `maxBytes` of records. A larger block forms its own group.
  */
 function splitIntoGroups(blocks: readonly Block[], maxBytes: number): { blocks: Block[]; bodyBytes: number }[] {
   const groups: { blocks: Block[]; bodyBytes: number }[] = [{ blocks: [], bodyBytes: 0 }];

@@ -26,7 +26,7 @@ const blocks: fc.Arbitrary<Block> = fc
     record: undefined,
   }));
 
-describe('a record', () => {
+describe('a log record', () => {
   it('has kind 1 for a members block, and is invalid with an unknown kind or a malformed list', () => {
     const withKind = (block: Block, kind: number): Uint8Array => {
       const record = Buffer.from(encodeRecord(block));
@@ -41,7 +41,7 @@ describe('a record', () => {
     expect(() => decodeRecord(withKind(writes, 1))).toThrow(/not a valid record: invalid member list/);
   });
 
-  it('gives back the block, wherever it stands', () => {
+  it('decodes to the original block at any offset in a buffer', () => {
     fc.assert(
       fc.property(blocks, fc.nat(70), (block, offset) => {
         const record = encodeRecord(block);
@@ -55,7 +55,7 @@ describe('a record', () => {
     );
   });
 
-  it('is made once a block', () => {
+  it('is encoded only once for each block', () => {
     const block = new BlockMaker().next();
     expect(recordOf(block)).toBe(recordOf(block));
     expect(block.record).toBe(recordOf(block));
@@ -68,12 +68,12 @@ describe('a record', () => {
     const made = encodeRecord(block);
     expect(made.buffer).toBe(block.payload.buffer);
     expect(Buffer.compare(made, copied)).toBe(0);
-    // Another block of the same payload does not change the first one's record.
+    // Encoding another block with the same payload must not overwrite the first record's header.
     encodeRecord({ ...block, epoch: 9 });
     expect(Buffer.compare(made, copied)).toBe(0);
   });
 
-  it('with any bit flipped, or cut anywhere, is refused', () => {
+  it('is rejected if any bit is flipped, or if it is truncated anywhere', () => {
     const record = encodeRecord(new BlockMaker().next({ payloadBytes: 40 }));
     for (let bit = 0; bit < record.byteLength * 8; bit += 1) {
       const flipped = record.slice();
@@ -85,7 +85,7 @@ describe('a record', () => {
     }
   });
 
-  it('that makes no sense is refused, even with a right checksum', () => {
+  it('with out-of-range fields is rejected, even if its checksum is correct', () => {
     const block = new BlockMaker().next();
     for (const wrong of [
       { count: 0 },
@@ -103,7 +103,7 @@ describe('a record', () => {
     }
   });
 
-  it('of random bytes is refused', () => {
+  it('of random bytes is rejected', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat(250), (bytes, offset) => {
         expect(() => decodeRecord(bytes, offset)).toThrow(expect.objectContaining({ code: 'RECORD_INVALID' }));

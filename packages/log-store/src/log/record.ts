@@ -4,25 +4,25 @@ import { LogStoreError } from '../base/errors.js';
 import { RECORD_HEADER_BYTES, RECORD_MAGIC } from '../base/format.js';
 
 /**
- * A block as one checksummed record, little-endian, the same on disk and between servers:
+ * A record is the checksummed, little-endian encoding of a block, which is used both on disk and
+ * between servers. Its byte offsets are:
  *
- *   0 magic       4 crc of all that follows   8 payload length   12 epoch
- *   16 leader     20 first counter            24 count           28 previous epoch    32 previous
- * counter
- *   36 committed epoch   40 committed counter   44 kind   48 time (float64)   56 payload
+ *     0 magic, 4 CRC of the rest, 8 payload length, 12 epoch, 16 leader, 20 first counter,
+ *     24 count, 28 previous epoch, 32 previous counter, 36 committed epoch, 40 committed counter,
+ *     44 kind, 48 time (float64), 56 payload
  *
  * The payload of a members block is its member list. The decoded block has that list in `members`
  * and an empty `payload`, so every reader of writes sees an empty block.
  *
- * The link to the block before it is a property of the block, so a record proves its place in the
- * history wherever it stands.
+ * A record contains the zxid of the previous block, so its place in the log can be verified
+ * wherever it is read.
  */
 
 const KIND_WRITES = 0;
 const KIND_MEMBERS = 1;
 const UINT32_MAX = 0xffff_ffff;
 const LEADER_MAX = 65_535;
-/** What a Date holds: 100 million days from 1970. */
+/** The largest timestamp that a Date can hold: 100 million days from 1970. */
 const TIME_MS_MAX = 8.64e15;
 
 export interface DecodedRecord {
@@ -118,12 +118,12 @@ function membersIn(payload: Uint8Array): MemberList {
   }
 }
 
-/** Checksums do not stop a peer that lies: a record from a socket must also make sense. */
+/** Checks the ranges of a block's fields, because a faulty peer can send a valid checksum. */
 function rangeFault(block: Block): string | undefined {
   if (block.count < 1 || block.firstCounter < 1) return 'it holds no write';
   if (block.firstCounter + block.count - 1 > UINT32_MAX) return 'its counters overflow';
-  // Each write takes more than a byte, so whoever goes over the writes takes a time that the bytes
-  // were sent for.
+  // Every write takes at least one byte. Without this check, a tiny record could claim billions of
+  // writes, and make code that iterates over them run for a long time.
   if (block.count > Math.max(block.payload.byteLength, 1)) return 'it names more writes than it has room for';
   if (block.leader < 1 || block.leader > LEADER_MAX) return 'its leader is no server id';
   return Math.abs(block.timeMs) <= TIME_MS_MAX ? undefined : 'its time is none';

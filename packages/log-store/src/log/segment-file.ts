@@ -7,9 +7,9 @@ import { encodeSegmentHeader, type SegmentHeader } from './segment-header.js';
 export interface SegmentFile {
   readonly id: SegmentHeader;
   readonly path: string;
-  /** Where the next frame belongs. Everything before it is durable. */
+  /** The offset for the next frame. Everything before it is durable. */
   end: number;
-  /** Bytes that it takes on disk. */
+  /** The size of the segment file on disk. */
   sizeBytes: number;
 }
 
@@ -27,34 +27,34 @@ export function comparePosition(a: LogPosition, b: LogPosition): number {
 }
 
 /**
- * How much is written at once while a segment is being made; and how often that is synced when
- * nobody writes to the log meanwhile.
+ * The size of each write while a segment is zero-filled, and the number of such writes per sync
+ * when the preallocation is not paced.
  */
-const PIECE_BYTES = 262_144;
-const PIECES_A_SYNC = 4;
+const FILL_CHUNK_BYTES = 262_144;
+const CHUNKS_PER_SYNC = 4;
 
 /**
- * Makes a segment: filled with zeros, so that appending to it never allocates and what was not
- * written is known to be zeros; then its header; then its name. Durable, name included, when it
- * resolves. Removes what it made when it fails.
+ * Creates a segment file durably: fills a temporary file with zeros, writes the header, and renames
+ * it. Appends then never allocate space, and unwritten parts are known to be zeros. The file is
+ * removed on failure.
  *
- * @param pace - Of the log that is written to meanwhile; undefined: as fast as it goes.
+ * @param pace - Limits the speed while the log is being written. Default: full speed.
  */
 export async function createSegment(
   disk: Disk,
-  folder: string,
+  directory: string,
   header: SegmentHeader,
   pace?: GrowthPace,
 ): Promise<SegmentFile> {
-  const path = `${folder}/${segmentName(header.sequence)}`;
+  const path = `${directory}/${segmentName(header.sequence)}`;
   const temporary = path + TEMPORARY_SUFFIX;
   try {
     await fill(disk, temporary, header, pace);
     await disk.rename(temporary, path);
-    await disk.syncFolder(folder);
+    await disk.syncFolder(directory);
   } catch (error) {
-    // On a full disk the half-made file must not stay and keep it full. A failure here changes
-    // nothing: the name is temporary.
+    // Remove the partial file, so that it does not keep the disk full. If that fails too, the next
+    // start deletes it.
     await disk.remove(temporary).catch(() => undefined);
     throw error;
   }
@@ -73,13 +73,13 @@ async function fill(disk: Disk, path: string, header: SegmentHeader, pace: Growt
 }
 
 async function writeZeros(file: DiskFile, sizeBytes: number, pace: GrowthPace | undefined): Promise<void> {
-  const zeros = new Uint8Array(Math.min(PIECE_BYTES, sizeBytes));
-  const piecesASync = pace === undefined ? PIECES_A_SYNC : 1;
+  const zeros = new Uint8Array(Math.min(FILL_CHUNK_BYTES, sizeBytes));
+  const chunksPerSync = pace === undefined ? CHUNKS_PER_SYNC : 1;
   let pieces = 0;
   for (let at = 0; at < sizeBytes; at += zeros.byteLength) {
     await pace?.reaches(at / sizeBytes);
     await file.write(zeros.subarray(0, Math.min(zeros.byteLength, sizeBytes - at)), at);
     pieces += 1;
-    if (pieces % piecesASync === 0) await file.sync();
+    if (pieces % chunksPerSync === 0) await file.sync();
   }
 }

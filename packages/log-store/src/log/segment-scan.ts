@@ -19,29 +19,25 @@ import {
 } from './frame.js';
 
 /**
- * Reads a segment's frames and says what ends them. A pure function of the bytes, so that every cut
- * and every flipped bit can be tried on it.
+ * Reads the frames of a segment, and classifies what follows the last good one: clean, torn or
+ * damaged. It is a pure function of the bytes, so tests can try every cut and every bit flip.
  *
- * A crash tears only the last write, since one write is under way at a time. Of that write any
- * sector may be missing (zeros, as the file was made of zeros), or it ends at some byte. What is
- * unreadable and cannot be explained so is damage: it may have been acknowledged. In detail, for an
- * unreadable frame at P:
+ * Only one write runs at a time, so a crash can tear only the last. A torn write either lacks some
+ * sectors, which read as the preallocated zeros, or stops at some byte. Anything else is damage to
+ * data that may have been acknowledged. The rules for an unreadable frame are:
  *
- *  1. A whole frame header of this segment stands after P: a later write was made, so the one at P
- *     was durable once. Damage.
- *  2. P's header is whole. Its trailer missing to its last byte: the write ended before it: torn.
- *     Its trailer whole: then all was written, unless sectors are missing in between: torn only
- *     when more of the body's sectors are zero than the header says were sparse when it was
- *     written. Else damage. Anything but zeros after the frame's end: damage, since a torn write
- *     explains nothing there.
- *  3. P's header is zeros. Nothing but zeros after it (or one flipped bit): the clean end.
- *     Otherwise its sector must be missing as a whole (torn), else damage.
- *  4. P's header is neither: it lies within one sector, so only a write that ended within it
- *     explains that: its last byte and all that follows are zeros (torn). Else damage.
+ * 1. If a valid frame header follows anywhere in the segment, the frame was once durable: damaged.
+ * 2. If its header is valid: non-zero data after the frame means damaged. A trailer whose last byte
+ *    is zero means torn. With an intact trailer, it is torn only if the body has more zeroed
+ *    sectors than the header counted as sparse. Otherwise it is damaged.
+ * 3. If its header is zeros: it is the clean end if only zeros follow, allowing for one flipped
+ *    bit. Otherwise it is torn if the header's whole sector is zeros, and damaged if not.
+ * 4. If its header is invalid: a header never spans two sectors, so it is torn only if its last
+ *    byte and everything after it are zeros. Otherwise it is damaged.
  *
- * A torn write that is classed as damage costs a repair from the leader; the reverse would lose
- * acknowledged writes. So each doubt is damage, except the one that cannot be decided: zeros where
- * a last write may have been (see docs/internals/data-format.md, "Marks").
+ * Mistaking a torn write for damage only costs a repair from the leader, whereas the reverse would
+ * lose acknowledged writes. Doubtful cases therefore count as damage, except for one that cannot be
+ * decided: zeros where the last write may have been (see "Marks" in docs/internals/data-format.md).
  */
 
 export interface ScannedFrame {
@@ -52,25 +48,25 @@ export interface ScannedFrame {
 }
 
 export type SegmentTail =
-  /** Zeros follow. */
+  /** Only zeros follow the last frame. */
   | { readonly kind: 'clean' }
   /** An append that a crash interrupted. `blocks` are the whole ones at its beginning. */
   | { readonly kind: 'torn'; readonly reason: string; readonly blocks: readonly Block[] }
-  /** Something that may have been acknowledged is unreadable. */
+  /** Data that may have been acknowledged is unreadable. */
   | { readonly kind: 'damaged'; readonly reason: string; readonly blocks: readonly Block[] };
 
 export interface SegmentScan {
-  /** Where the last whole frame ends, aligned: the next one belongs here. */
+  /** The aligned offset after the last intact frame, where the next frame is to be written. */
   readonly end: number;
-  /** Where the last whole frame begins; undefined when there is none. */
+  /** The offset of the last intact frame, or undefined if there is none. */
   readonly lastFrameAt: number | undefined;
   readonly frames: number;
   readonly tail: SegmentTail;
 }
 
 /**
- * Scans a whole segment file, padded with zeros to its full size; hands each frame to `visit`, in
- * order. `visit` may find fault with a frame that is whole: that is damage, too.
+ * Scans a segment file that is padded with zeros to its full size, and calls `visit` for each frame
+ * in order. If `visit` returns a fault for an intact frame, that counts as damage too.
  */
 export function scanSegment(
   bytes: Uint8Array,
@@ -89,7 +85,8 @@ export function scanSegment(
     const body = readFrameBody(bytes, offset, header);
     if (body.fault !== undefined) {
       const verdict = tailAfterHeader(bytes, id, offset, header);
-      // Of a frame that truncates nothing may be kept: its blocks stand on the truncation.
+      // Salvage no blocks from a broken frame that truncates, because they depend on its
+      // truncation.
       const blocks = header.truncateTo === undefined ? body.blocks : [];
       return {
         end: offset,
@@ -118,7 +115,7 @@ interface Verdict {
   readonly reason: string;
 }
 
-/** Rules 1 and 2. */
+/** Classifies an unreadable frame with a valid header as torn or damaged (rules 1 and 2 above). */
 function tailAfterHeader(bytes: Uint8Array, id: SegmentId, offset: number, header: FrameHeader): Verdict {
   const later = laterFrame(bytes, id, offset);
   if (later !== undefined) return damaged(`a frame at offset ${offset} is unreadable, and ${later}`);
@@ -136,7 +133,9 @@ function tailAfterHeader(bytes: Uint8Array, id: SegmentId, offset: number, heade
   return damaged(`the last frame, at offset ${offset}, and its trailer are wrong`);
 }
 
-/** Rules 1, 3 and 4. */
+/**
+ * Classifies the end of a segment where no valid frame header is found (rules 1, 3 and 4 above).
+ */
 function tailWithoutHeader(
   bytes: Uint8Array,
   id: SegmentId,
@@ -164,7 +163,7 @@ function tailWithoutHeader(
   return { ...verdict, blocks: [] };
 }
 
-/** Looks for the header of a later write, at every place where one could stand. */
+/** Searches every aligned offset after a frame for the header of a later write. */
 function laterFrame(bytes: Uint8Array, id: SegmentId, offset: number): string | undefined {
   const view = viewOf(bytes);
   for (let at = offset + FRAME_HEADER_BYTES; at + FRAME_HEADER_BYTES <= bytes.byteLength; at += FRAME_HEADER_BYTES) {

@@ -1,5 +1,6 @@
 import {
   MemberListError,
+  sameZxid,
   splitSnapshot,
   type LoggedMemberList,
   type SnapshotReader,
@@ -23,9 +24,8 @@ import {
   type SnapshotFooter,
   type SnapshotHeader,
 } from './snapshot-format.js';
-import { sameZxid } from '../base/zxid.js';
 
-/** A snapshot on disk whose header and footer are whole. */
+/** A snapshot file whose header and footer are intact. */
 export interface SnapshotInfo extends SnapshotFooter {
   readonly header: SnapshotHeader;
   readonly zxid: Zxid;
@@ -33,12 +33,13 @@ export interface SnapshotInfo extends SnapshotFooter {
   readonly fileBytes: number;
 }
 
-/** What is read at a time. */
+/** The size of the buffer through which a snapshot is read. */
 const WINDOW_BYTES = 16 * (SNAPSHOT_BLOCK_BYTES + SNAPSHOT_BLOCK_HEADER_BYTES);
 
 /**
- * Reads header and footer of a snapshot whose name says `zxid`.
- * @throws LogStoreError SNAPSHOT_DAMAGED when they are not whole or do not belong together.
+ * Reads the header and footer of a snapshot file, and checks them against the zxid in its name.
+ *
+ * @throws LogStoreError SNAPSHOT_DAMAGED if they are corrupt or do not match.
  */
 export async function readSnapshotInfo(disk: Disk, path: string, zxid: Zxid): Promise<SnapshotInfo> {
   const file = await disk.open(path, 'read');
@@ -64,8 +65,8 @@ export async function readSnapshotInfo(disk: Disk, path: string, zxid: Zxid): Pr
 }
 
 /**
- * Opens a snapshot for reading. Each block is checked before it is handed out; its bytes are good
- * until the next is asked for.
+ * Opens a snapshot for reading. Each block is verified before it is yielded, and its bytes are
+ * valid until the next one is requested.
  */
 export async function openSnapshotFile(disk: Disk, info: SnapshotInfo): Promise<SnapshotReader> {
   const file = await disk.open(info.path, 'read');
@@ -113,8 +114,7 @@ async function* blocksOf(
 ): AsyncGenerator<Uint8Array, void> {
   try {
     const end = info.fileBytes - SNAPSHOT_FOOTER_BYTES;
-    // One for all: a new one each time would fill the memory with old ones, which outlive the
-    // collector's young generation.
+    // Reuse one buffer. New buffers would be promoted to V8's old generation and pile up there.
     const window = new Uint8Array(Math.min(WINDOW_BYTES, end - SNAPSHOT_HEADER_BYTES));
     let position = SNAPSHOT_HEADER_BYTES;
     let number = 0;
@@ -159,7 +159,7 @@ async function fillFrom(file: DiskFile, position: number, bytes: Uint8Array, pat
   if (count !== bytes.byteLength) throw damaged(path, 'it is cut short');
 }
 
-/** A sector that the disk cannot read is damage like any other. */
+/** Converts a read error (EIO) into SNAPSHOT_DAMAGED, and returns other errors unchanged. */
 function unreadable(path: string, error: unknown): unknown {
   return systemCodeOf(error) === 'EIO' ? damaged(path, 'the disk cannot read it', error) : error;
 }

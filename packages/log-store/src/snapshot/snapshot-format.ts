@@ -1,5 +1,5 @@
 import type { Zxid } from '@zkl/consensus';
-import { checksum, getWhole, setWhole, viewOf } from '../base/bytes.js';
+import { checksum, getUint53, setUint53, viewOf } from '../base/bytes.js';
 import {
   END_MARK,
   FORMAT_VERSION,
@@ -13,15 +13,16 @@ import {
 import type { LogPosition } from '../log/segment-file.js';
 
 /**
- * A snapshot's file: a header, blocks of at most 64 KiB with a checksum each, a footer. A block's
- * checksum covers its number and the file's salt, so blocks cannot change places; the footer counts
- * blocks and bytes, so none can be missing.
+ * A snapshot file has a header, checksummed blocks of at most 64 KiB, and a footer. A block's
+ * checksum covers its number and the file's salt, so misplaced blocks are detected. The footer
+ * counts the blocks and bytes, so missing blocks are detected. The byte offsets are:
  *
- * Header: 0 magic   4 crc of the rest   8 format version   16 salt (8 bytes)   24 epoch   28
- * counter   60 end mark Block:  0 length   4 crc of salt, number, length and data   8 data Footer:
- * 0 magic   4 crc of the rest   8 salt   16 epoch   20 counter   24 bytes of state   32 blocks   36
- * flags (1: installed)
- *         40 log position: segment sequence   48 offset in it   60 end mark
+ *     Header: 0 magic, 4 CRC of the rest, 8 format version, 16 salt (8 bytes), 24 epoch,
+ *             28 counter, 60 end mark
+ *     Block:  0 length, 4 CRC of salt, number, length and data, 8 data
+ *     Footer: 0 magic, 4 CRC of the rest, 8 salt, 16 epoch, 20 counter, 24 state bytes,
+ *             32 block count, 36 flags (1: installed), 40 segment sequence and 48 offset of the
+ *             log position, 60 end mark
  */
 export interface SnapshotHeader {
   readonly zxid: Zxid;
@@ -30,17 +31,17 @@ export interface SnapshotHeader {
 }
 
 export interface SnapshotFooter {
-  /** Bytes of state. */
+  /** The size of the snapshot's contents, without headers and checksums. */
   readonly stateBytes: number;
   readonly blocks: number;
   /**
-   * `saved`: of this server's own state. `installed`: taken from a leader; it replaced the whole
+   * `saved`: taken of this server's own state. `installed`: received from a leader, replacing the
    * log.
    */
   readonly origin: 'saved' | 'installed';
   /**
-   * Saved: the log's end when it was begun; a truncation after it may undo it. Installed: what
-   * stands in the log before it is void.
+   * For a saved snapshot, the end of the log when it started; a later truncation may invalidate the
+   * snapshot. For an installed one, the position before which the log is obsolete.
    */
   readonly position: LogPosition;
 }
@@ -75,15 +76,15 @@ export function encodeSnapshotFooter(header: SnapshotHeader, footer: SnapshotFoo
   view.setUint32(12, header.saltHigh, true);
   view.setUint32(16, header.zxid.epoch, true);
   view.setUint32(20, header.zxid.counter, true);
-  setWhole(view, 24, footer.stateBytes);
+  setUint53(view, 24, footer.stateBytes);
   view.setUint32(32, footer.blocks, true);
   view.setUint32(36, footer.origin === 'installed' ? 1 : 0, true);
-  setWhole(view, 40, footer.position.sequence);
-  setWhole(view, 48, footer.position.offset);
+  setUint53(view, 40, footer.position.sequence);
+  setUint53(view, 48, footer.position.offset);
   return seal(bytes, view);
 }
 
-/** The footer, when it is whole and of the same file as the header. */
+/** Decodes the footer. Returns undefined if it is corrupt or does not match the header. */
 export function decodeSnapshotFooter(bytes: Uint8Array, header: SnapshotHeader): SnapshotFooter | undefined {
   if (!isSealed(bytes, SNAPSHOT_FOOTER_MAGIC, SNAPSHOT_FOOTER_BYTES)) return undefined;
   const view = viewOf(bytes);
@@ -94,14 +95,14 @@ export function decodeSnapshotFooter(bytes: Uint8Array, header: SnapshotHeader):
     view.getUint32(20, true) === header.zxid.counter;
   if (!same) return undefined;
   return {
-    stateBytes: getWhole(view, 24),
+    stateBytes: getUint53(view, 24),
     blocks: view.getUint32(32, true),
     origin: view.getUint32(36, true) === 1 ? 'installed' : 'saved',
-    position: { sequence: getWhole(view, 40), offset: getWhole(view, 48) },
+    position: { sequence: getUint53(view, 40), offset: getUint53(view, 48) },
   };
 }
 
-/** How long the file is that a header and footer describe. */
+/** Returns the size that a snapshot file with this footer must have. */
 export function snapshotFileBytes(footer: SnapshotFooter): number {
   return (
     SNAPSHOT_HEADER_BYTES + footer.blocks * SNAPSHOT_BLOCK_HEADER_BYTES + footer.stateBytes + SNAPSHOT_FOOTER_BYTES
@@ -121,14 +122,14 @@ export function encodeSnapshotBlock(
   view.setUint32(4, blockChecksum(header, number, data), true);
 }
 
-/** The length of the block whose header stands at `at`, or undefined when it can be none. */
+/** Returns the length of the snapshot block at `bytes[at]`, or undefined if it is invalid. */
 export function snapshotBlockBytes(bytes: Uint8Array, at: number): number | undefined {
   if (at + SNAPSHOT_BLOCK_HEADER_BYTES > bytes.byteLength) return undefined;
   const length = viewOf(bytes).getUint32(at, true);
   return length >= 1 && length <= SNAPSHOT_BLOCK_BYTES ? length : undefined;
 }
 
-/** Whether the whole block at `at` is the one that was written. */
+/** Whether the snapshot block at `bytes[at]` has the right checksum for its number and file. */
 export function isSnapshotBlock(
   bytes: Uint8Array,
   at: number,

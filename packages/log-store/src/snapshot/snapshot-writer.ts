@@ -8,15 +8,15 @@ import {
   type SnapshotHeader,
 } from './snapshot-format.js';
 
-/** Chunks below this are gathered before they are written. */
+/** Chunks smaller than this are buffered and written together. */
 const GATHER_BYTES = 4096;
 /**
- * A sync now and then, so that the last one is short and the log's own writes hardly wait behind
- * it: each waits for about as long as this takes the disk.
+ * A snapshot is synced after this many bytes. That keeps each sync short, because log writes on the
+ * same disk have to wait for it.
  */
 const SYNC_EVERY_BYTES = 1024 * 1024;
 
-/** Writes the file of one snapshot, in order. The caller renames it once `finish` has resolved. */
+/** Writes one snapshot file sequentially. The caller renames it once `finish` has resolved. */
 export class SnapshotWriter {
   readonly #file: DiskFile;
   readonly #header: SnapshotHeader;
@@ -26,7 +26,7 @@ export class SnapshotWriter {
   #unsynced = 0;
   #small: Uint8Array[] = [];
   #smallBytes = 0;
-  /** Where blocks are put together; used again once they are written. */
+  /** The reused buffer in which blocks are encoded. */
   #target = new Uint8Array(0);
 
   private constructor(file: DiskFile, header: SnapshotHeader) {
@@ -34,16 +34,15 @@ export class SnapshotWriter {
     this.#header = header;
   }
 
-  /** Takes over `file`, which is new and empty. */
+  /** Writes the snapshot header to a new, empty file, and returns a writer for the rest. */
   static async begin(file: DiskFile, header: SnapshotHeader): Promise<SnapshotWriter> {
     await file.write(encodeSnapshotHeader(header), 0);
     return new SnapshotWriter(file, header);
   }
 
   /**
-   * Adds a chunk of any length; it is not kept after the promise resolves. Larger chunks are
-   * written before it resolves: so a state machine that works a millisecond per chunk leaves the
-   * event loop free in between.
+   * Adds a chunk of any length, which the caller may reuse once the promise resolves. A large chunk
+   * is written before that, so the event loop runs between the state machine's chunks.
    */
   async add(chunk: Uint8Array): Promise<void> {
     if (chunk.byteLength === 0) return;

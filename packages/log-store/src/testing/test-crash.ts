@@ -1,14 +1,12 @@
 import { BlockMaker, comparableBlock, digest } from '@zkl/consensus/testing';
-import type { LogStore, LogWrite, Zxid } from '@zkl/consensus';
+import { compareZxid, endOf, sameZxid, ZXID_ZERO, type LogStore, type LogWrite, type Zxid } from '@zkl/consensus';
 import { expect } from 'vitest';
 import type { DiskOperation } from '../disk/disk-operation.js';
 import { MemoryDisk } from '../disk/memory-disk.js';
-import { openAndRead, storeOn } from '../test-folder.js';
-import { compareZxid, endOf, sameZxid, ZXID_ZERO } from '../base/zxid.js';
+import { openAndRead, storeOn } from '../test-store.js';
 
 /**
- * For this package's crash tests: traces of what a store does to its disk, and what it may find
- * after a crash.
+ * Helpers for crash tests: they record a store's disk operations, and check what recovery finds.
  */
 
 /** What a store holds, in a form that can be compared as text. */
@@ -17,11 +15,11 @@ export interface State {
   readonly blocks: readonly string[];
   readonly ends: readonly Zxid[];
   readonly hardState: string;
-  /** The oldest first; only the newest that counts is compared. */
+  /** The snapshots, oldest first. Only the newest is compared. */
   readonly snapshots: readonly { readonly zxid: Zxid; readonly text: string }[];
 }
 
-/** What a trace is made of. */
+/** One call to the store in a crash test's scenario. */
 export type Step =
   | { readonly kind: 'write'; readonly write: LogWrite }
   | { readonly kind: 'save'; readonly zxid: Zxid; readonly chunks: readonly Uint8Array[] }
@@ -34,8 +32,8 @@ function hardStateText(acceptedEpoch: number, currentEpoch: number): string {
 }
 
 /**
- * The states in which a crash during the step may leave the store, the first being the one before
- * it and the last the one after it.
+ * Returns the states in which a crash during the step may leave the store, from the state before
+ * the step to the state after it.
  */
 function statesDuring(before: State, step: Step): State[] {
   const saved = step.kind === 'write' ? [] : [{ zxid: step.zxid, text: snapshotText(step) }];
@@ -52,8 +50,7 @@ function statesDuring(before: State, step: Step): State[] {
       ? before.ends.length
       : before.ends.filter((end) => compareZxid(end, truncateTo) <= 0).length;
   const states = [before];
-  // The parts take effect in their order: the truncation, then the blocks, whole ones at the
-  // beginning of the group at least.
+  // A write takes effect in order: first the truncation, and then any prefix of its blocks.
   for (let count = truncateTo === undefined ? 1 : 0; count <= blocks.length; count += 1) {
     const added = blocks.slice(0, count);
     states.push({
@@ -86,8 +83,7 @@ async function* asStream(chunks: readonly Uint8Array[]): AsyncGenerator<Uint8Arr
 }
 
 /**
- * Where a crash may strike: a copy of the disk just before an operation, and the states that are
- * right then.
+ * A copy of the disk just before an operation, and the states that recovery may find after a crash.
  */
 export interface CrashPoint {
   readonly device: MemoryDisk;
@@ -95,7 +91,7 @@ export interface CrashPoint {
   readonly allowed: readonly State[];
 }
 
-/** Performs the steps, and remembers the disk before every operation that changes it. */
+/** Runs the steps, and copies the disk before every operation that changes it. */
 export async function trace(steps: readonly Step[]): Promise<CrashPoint[]> {
   const points: CrashPoint[] = [];
   let allowed: readonly State[] = [EMPTY];
@@ -120,8 +116,8 @@ export async function trace(steps: readonly Step[]): Promise<CrashPoint[]> {
 }
 
 /**
- * Opens the store and holds what it finds against what is right, and answers with which of it it
- * was; then life goes on. After a purge blocks up to the snapshot may be gone.
+ * Recovers a crashed disk, checks that it holds one of the allowed states, and returns which.
+ * Blocks up to the snapshot may have been purged.
  */
 export async function check(
   device: MemoryDisk,
@@ -148,7 +144,7 @@ export async function check(
     expect.fail(
       `${where}: found ${JSON.stringify({ recovered, texts, snapshot })}, expected one of ${JSON.stringify(allowed)}`,
     );
-  // Life goes on, and nothing that was cut off comes back.
+  // The recovered store must accept a write, and no truncated block may reappear after a restart.
   const maker = new BlockMaker(recovered.lastZxid);
   const block = maker.next({ epoch: 9 });
   await store.write({ blocks: [block] });

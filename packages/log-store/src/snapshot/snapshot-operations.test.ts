@@ -20,13 +20,13 @@ async function setUp(): Promise<{ store: FileLogStore; seen: DiskOperation[] }> 
   return { store, seen };
 }
 
-/** As a state machine gives them: the same memory may be used again for the next one. */
+/** Yields chunks that reuse one buffer, as a state machine may. */
 function* chunks(): Generator<Uint8Array> {
   const chunk = new Uint8Array(CHUNK_BYTES);
   for (let i = 0; i < CHUNKS; i++) yield chunk.fill(i + 1);
 }
 
-test('a snapshot is synced every mebibyte or so: the log, on the same disk, waits behind no more', async () => {
+test('a snapshot is synced about every MiB, so that log writes never wait behind more than that', async () => {
   const { store, seen } = await setUp();
   seen.length = 0;
   await store.saveSnapshot({ epoch: 1, counter: 1 }, chunks());
@@ -43,7 +43,7 @@ test('a snapshot is synced every mebibyte or so: the log, on the same disk, wait
   await store.close();
 });
 
-test('a snapshot is read through one window of memory, however large it is', async () => {
+test('a snapshot is read through one fixed-size buffer, however large it is', async () => {
   const { store } = await setUp();
   await store.saveSnapshot({ epoch: 1, counter: 1 }, chunks());
   const reader = (await store.openSnapshot())!;

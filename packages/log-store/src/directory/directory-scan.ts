@@ -1,4 +1,14 @@
-import { StoredMemberLists, type Block, type LoggedMemberList, type Zxid } from '@zkl/consensus';
+import {
+  compareZxid,
+  follows,
+  formatZxid,
+  maxZxid,
+  StoredMemberLists,
+  ZXID_ZERO,
+  type Block,
+  type LoggedMemberList,
+  type Zxid,
+} from '@zkl/consensus';
 import { readDamage } from './damage-file.js';
 import type { Disk } from '../disk/disk.js';
 import { LogStoreError, systemCodeOf } from '../base/errors.js';
@@ -8,39 +18,34 @@ import type { LogMap } from '../log/log-map.js';
 import { endsBefore, type LogScan, type ScanListener, scanLog } from '../log/log-scan.js';
 import { comparePosition } from '../log/segment-file.js';
 import { readSnapshotInfo, type SnapshotInfo, verifySnapshot } from '../snapshot/snapshot-file.js';
-import { compareZxid, follows, formatZxid, maxZxid, ZXID_ZERO } from '../base/zxid.js';
 
-/** A snapshot's file that is not whole. */
+/** A snapshot file that is corrupt or incomplete. */
 export interface BadSnapshot {
   readonly name: string;
-  /** What its name says. */
+  /** The zxid in the file's name. */
   readonly zxid: Zxid;
   readonly reason: string;
 }
 
-/** Everything that a data folder holds, and what is wrong with it. Taking it changes nothing. */
-export interface Survey {
+/** The result of a read-only scan of a data directory: its contents and its problems. */
+export interface DirectoryScan {
   readonly isNew: boolean;
-  /** Unfinished files. */
+  /** The names of unfinished temporary files. */
   readonly temporary: readonly string[];
-  /** Segments that an installed snapshot made void; they are not part of `log`. */
-  readonly voidSegments: readonly string[];
+  /** The segments that an installed snapshot has replaced. They are not included in `log`. */
+  readonly replacedSegments: readonly string[];
   readonly hardState: HardStateSlots | undefined;
   readonly log: LogScan;
-  /**
-   * Newest first. The first is whole; the others' blocks were not read unless it took their place.
-   */
+  /** The usable snapshots, newest first. Only the first was verified completely. */
   readonly snapshots: readonly SnapshotInfo[];
   readonly badSnapshots: readonly BadSnapshot[];
-  /** Whole, but overtaken by a truncation or an installed snapshot. */
+  /** Intact snapshots that a later truncation or installed snapshot has made obsolete. */
   readonly staleSnapshots: readonly SnapshotInfo[];
-  /** What was noted at an earlier start. */
+  /** The text of the damage marker that an earlier start wrote, if any. */
   readonly notedDamage: string | undefined;
-  /** What was found now; each may have cost something that was acknowledged. */
+  /** The problems found by this scan. Each may mean that acknowledged data was lost. */
   readonly faults: readonly string[];
-  /**
-   * True when log and snapshots do not join: the log begins after anything that the snapshots hold.
-   */
+  /** True if there is a gap between the newest snapshot and the start of the log. */
   readonly unreachable: boolean;
   /** The intact blocks of a torn or damaged frame that continue the log. A start appends them. */
   readonly salvaged: readonly Block[];
@@ -48,16 +53,21 @@ export interface Survey {
   readonly memberLists: readonly LoggedMemberList[] | undefined;
 }
 
-/** Surveys the folder; fills `map` with the log's history. */
-export async function surveyFolder(disk: Disk, folder: string, map: LogMap, listener: ScanListener): Promise<Survey> {
-  const names = await disk.list(folder);
+/** Scans a data directory without changing it, and fills `map` with the positions of the blocks. */
+export async function scanDirectory(
+  disk: Disk,
+  directory: string,
+  map: LogMap,
+  listener: ScanListener,
+): Promise<DirectoryScan> {
+  const names = await disk.list(directory);
   const numbered = numberedSegments(names);
-  const notedDamage = await readDamage(disk, folder);
-  const hardState = await hardStateOf(disk, folder);
+  const notedDamage = await readDamage(disk, directory);
+  const hardState = await hardStateOf(disk, directory);
   const holdsSomething =
     numbered.length > 0 || names.some((name) => name === META_FILE || snapshotZxidOf(name) !== undefined);
   const isNew = notedDamage === undefined && hardState === undefined && !holdsSomething;
-  const found = await readSnapshots(disk, folder, names);
+  const found = await readSnapshots(disk, directory, names);
   const cut = Math.max(
     0,
     ...found.whole.filter((info) => info.origin === 'installed').map((info) => info.position.sequence),
@@ -65,7 +75,7 @@ export async function surveyFolder(disk: Disk, folder: string, map: LogMap, list
   const lists = new StoredMemberLists();
   const log = await scanLog(
     disk,
-    folder,
+    directory,
     numbered.filter(({ sequence }) => sequence >= cut),
     map,
     collecting(lists, listener),
@@ -82,7 +92,7 @@ export async function surveyFolder(disk: Disk, folder: string, map: LogMap, list
   return {
     isNew,
     temporary: names.filter((name) => name.endsWith(TEMPORARY_SUFFIX)),
-    voidSegments: numbered.filter(({ sequence }) => sequence < cut).map(({ name }) => name),
+    replacedSegments: numbered.filter(({ sequence }) => sequence < cut).map(({ name }) => name),
     hardState,
     log,
     snapshots: snapshots.whole,
@@ -112,7 +122,7 @@ function collecting(lists: StoredMemberLists, listener: ScanListener): ScanListe
   };
 }
 
-/** Whole blocks at the beginning of the first frame that is not whole. */
+/** Returns the intact blocks at the start of the first torn or damaged frame. */
 export function salvageable({ fault, torn }: LogScan): readonly Block[] {
   return fault?.blocks ?? (torn?.tail.kind === 'torn' ? torn.tail.blocks : []);
 }
@@ -131,9 +141,9 @@ function numberedSegments(names: readonly string[]): { name: string; sequence: n
     .sort((a, b) => a.sequence - b.sequence);
 }
 
-async function hardStateOf(disk: Disk, folder: string): Promise<HardStateSlots | undefined> {
+async function hardStateOf(disk: Disk, directory: string): Promise<HardStateSlots | undefined> {
   try {
-    return await readHardState(disk, folder);
+    return await readHardState(disk, directory);
   } catch (error) {
     if (systemCodeOf(error) === 'ENOENT') return undefined;
     throw error;
@@ -142,7 +152,7 @@ async function hardStateOf(disk: Disk, folder: string): Promise<HardStateSlots |
 
 async function readSnapshots(
   disk: Disk,
-  folder: string,
+  directory: string,
   names: readonly string[],
 ): Promise<{ whole: SnapshotInfo[]; bad: BadSnapshot[] }> {
   const whole: SnapshotInfo[] = [];
@@ -151,7 +161,7 @@ async function readSnapshots(
     const zxid = snapshotZxidOf(name);
     if (zxid === undefined) continue;
     try {
-      whole.push(await readSnapshotInfo(disk, `${folder}/${name}`, zxid));
+      whole.push(await readSnapshotInfo(disk, `${directory}/${name}`, zxid));
     } catch (error) {
       bad.push({ name, zxid, reason: damageReason(error) });
     }
@@ -161,8 +171,8 @@ async function readSnapshots(
 }
 
 /**
- * A snapshot does not count when the log was cut before it afterwards, or a snapshot from a leader
- * replaced everything afterwards.
+ * Separates the obsolete snapshots from the valid ones. A snapshot is obsolete if the log was later
+ * truncated to before its zxid, or if a snapshot from the leader later replaced all data.
  */
 function splitStale(
   whole: readonly SnapshotInfo[],
@@ -177,7 +187,7 @@ function splitStale(
   return { stale: whole.filter(isStale), valid: whole.filter((info) => !isStale(info)) };
 }
 
-/** Reads snapshots, the newest first, until one is whole. */
+/** Verifies snapshots, newest first, until one is intact. */
 async function verifyNewest(
   disk: Disk,
   valid: readonly SnapshotInfo[],

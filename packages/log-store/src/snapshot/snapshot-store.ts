@@ -1,4 +1,4 @@
-import type { LoggedMemberList, Zxid } from '@zkl/consensus';
+import { compareZxid, type LoggedMemberList, type Zxid } from '@zkl/consensus';
 import type { Disk } from '../disk/disk.js';
 import { diskError } from '../base/errors.js';
 import { snapshotName, TEMPORARY_SUFFIX } from '../base/format.js';
@@ -6,28 +6,27 @@ import type { LogPosition } from '../log/segment-file.js';
 import { readSnapshotInfo, type SnapshotInfo, verifySnapshot } from './snapshot-file.js';
 import type { SnapshotFooter, SnapshotHeader } from './snapshot-format.js';
 import { SnapshotWriter } from './snapshot-writer.js';
-import { compareZxid } from '../base/zxid.js';
 
 type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
-/** A snapshot that is written and durable, but has no name yet. */
+/** A snapshot that is durable under a temporary name, and not yet published. */
 export interface PendingSnapshot {
   readonly info: SnapshotInfo;
   readonly temporary: string;
 }
 
-/** The snapshots of a folder: writing them beside the others, naming them, removing them. */
-export class SnapshotShelf {
+/** The snapshot files of a data directory: writes, publishes and removes them. */
+export class SnapshotStore {
   readonly #disk: Disk;
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #random: () => number;
-  /** Newest first. */
+  /** The published snapshots, newest first. */
   #snapshots: readonly SnapshotInfo[];
   #written = 0;
 
-  constructor(disk: Disk, folder: string, random: () => number, found: readonly SnapshotInfo[]) {
+  constructor(disk: Disk, directory: string, random: () => number, found: readonly SnapshotInfo[]) {
     this.#disk = disk;
-    this.#folder = folder;
+    this.#directory = directory;
     this.#random = random;
     this.#snapshots = found;
   }
@@ -45,9 +44,9 @@ export class SnapshotShelf {
   }
 
   /**
-   * Writes a snapshot under a temporary name. `end` is asked for once all chunks are written;
-   * `check` after each chunk, and may throw. Errors of `chunks` pass as they are, the disk's are
-   * typed; the temporary file is removed in both cases.
+   * Writes a snapshot under a temporary name, which is removed on failure. `check` is called for
+   * each chunk, and may throw to cancel. `end` supplies the footer's fields after the last chunk.
+   * Disk errors become a LogStoreError, and errors from `chunks` are rethrown unchanged.
    */
   async write(
     zxid: Zxid,
@@ -57,8 +56,9 @@ export class SnapshotShelf {
   ): Promise<PendingSnapshot> {
     const header: SnapshotHeader = { zxid, saltLow: this.#random(), saltHigh: this.#random() };
     this.#written += 1;
-    // Numbered: one may be saved while another of the same zxid is being installed.
-    const temporary = `${this.#folder}/${snapshotName(zxid)}.${this.#written}${TEMPORARY_SUFFIX}`;
+    // Number the temporary files, because one snapshot may be saved while another with the same
+    // zxid is being installed.
+    const temporary = `${this.#directory}/${snapshotName(zxid)}.${this.#written}${TEMPORARY_SUFFIX}`;
     try {
       const footer = await this.#writeFile(temporary, header, chunks, check, end);
       return { temporary, info: await this.#infoOf(temporary, header, footer) };
@@ -91,7 +91,7 @@ export class SnapshotShelf {
 
   async #infoOf(temporary: string, header: SnapshotHeader, footer: SnapshotFooter): Promise<SnapshotInfo> {
     const written = await typed(readSnapshotInfo(this.#disk, temporary, header.zxid));
-    return { ...written, ...footer, path: `${this.#folder}/${snapshotName(header.zxid)}` };
+    return { ...written, ...footer, path: `${this.#directory}/${snapshotName(header.zxid)}` };
   }
 
   /**
@@ -106,22 +106,22 @@ export class SnapshotShelf {
     return this.#disk.remove(pending.temporary);
   }
 
-  /** Gives it its name: from here on it counts, also after a crash. */
+  /** Durably renames a pending snapshot to its final name, after which recovery uses it. */
   async publish(pending: PendingSnapshot): Promise<void> {
     await this.#disk.rename(pending.temporary, pending.info.path);
-    await this.#disk.syncFolder(this.#folder);
+    await this.#disk.syncFolder(this.#directory);
     this.#snapshots = [pending.info, ...this.#snapshots.filter(({ path }) => path !== pending.info.path)].sort((a, b) =>
       compareZxid(b.zxid, a.zxid),
     );
   }
 
-  /** Removes all for which `test` holds, durably. */
+  /** Durably removes all snapshots that satisfy `test`. */
   async removeWhere(test: (info: SnapshotInfo, rank: number) => boolean): Promise<void> {
     const gone = this.#snapshots.filter(test);
     if (gone.length === 0) return;
     this.#snapshots = this.#snapshots.filter((info) => !gone.includes(info));
     for (const { path } of gone) await this.#disk.remove(path);
-    await this.#disk.syncFolder(this.#folder);
+    await this.#disk.syncFolder(this.#directory);
   }
 }
 

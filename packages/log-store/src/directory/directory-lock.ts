@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { createServer, type Server } from 'node:net';
 import { hostname } from 'node:os';
-import { LogStoreError, NO_ROOM, systemCodeOf } from '../base/errors.js';
-import { raiseFlag, type FolderFlag } from './folder-flag.js';
+import { LogStoreError, DISK_FULL_CODES, systemCodeOf } from '../base/errors.js';
+import { acquireLockSocket, type LockSocket } from './lock-socket.js';
 import { LOCK_FILE } from '../base/format.js';
 
 /** The lock on a data directory, held for as long as the directory is open. */
@@ -17,12 +17,9 @@ export interface FolderLock {
 
 interface Holder {
   readonly pid: number;
-  /**
-   * When the process began, in the system's own units; empty where it cannot be known. Tells a
-   * reused pid from the holder's.
-   */
+  /** The process's start time in system units, or empty if unknown. It detects a reused PID. */
   readonly started: string;
-  /** The machine or container that the process is in; undefined in files of older releases. */
+  /** The host name of the process's machine or container. Older releases do not write it. */
   readonly host?: string | undefined;
 }
 
@@ -35,41 +32,43 @@ interface Holder {
  * 1. A system-wide name derived from the directory's device and inode. On Linux it is an abstract
  *    socket, which is exclusive within one network namespace; on Windows it is a named pipe. Older
  *    releases take this lock too.
- * 2. A socket inside the directory (`raiseFlag`), which other containers can see.
+ * 2. A socket inside the directory (`acquireLockSocket`), which other containers can see.
  * 3. A file that names the holder, for operators and as a fallback where neither of the others is
  *    available.
  */
-export async function lockFolder(folder: string): Promise<FolderLock> {
-  const name = await takeName(folder);
-  let flag: FolderFlag | undefined;
+export async function lockFolder(directory: string): Promise<FolderLock> {
+  const name = await bindSystemName(directory);
+  let socket: LockSocket | undefined;
   try {
-    flag = process.platform === 'win32' ? undefined : await raiseFlag(folder);
-    if (flag === undefined && process.platform !== 'win32') throw await inUse(folder);
-    await tellHolder(folder, name !== undefined || flag?.missing === undefined);
+    socket = process.platform === 'win32' ? undefined : await acquireLockSocket(directory);
+    if (socket === undefined && process.platform !== 'win32') throw await inUse(directory);
+    await writeLockFile(directory, name !== undefined || socket?.missing === undefined);
   } catch (error) {
-    await flag?.lower();
+    await socket?.release();
     await closed(name);
     throw error;
   }
   return {
-    weakness: flag?.missing,
+    weakness: socket?.missing,
     release: async () => {
-      await rm(`${folder}/${LOCK_FILE}`, { force: true });
-      await flag?.lower();
+      await rm(`${directory}/${LOCK_FILE}`, { force: true });
+      await socket?.release();
       await closed(name);
     },
   };
 }
 
-/** Undefined where the system has no such names. */
-async function takeName(folder: string): Promise<Server | undefined> {
+/**
+ * Binds the system-wide name of the directory's lock. Undefined on platforms without such names.
+ */
+async function bindSystemName(directory: string): Promise<Server | undefined> {
   const space = { linux: '\0', win32: '\\\\.\\pipe\\' }[process.platform as string];
   if (space === undefined) return undefined;
-  const { dev, ino } = await stat(folder, { bigint: true });
+  const { dev, ino } = await stat(directory, { bigint: true });
   const server = createServer((connection) => connection.destroy());
   await new Promise<void>((resolve, reject) => {
     server.once('error', (error) => {
-      void inUse(folder).then((told) => reject(systemCodeOf(error) === 'EADDRINUSE' ? told : error));
+      void inUse(directory).then((inUseError) => reject(systemCodeOf(error) === 'EADDRINUSE' ? inUseError : error));
     });
     server.listen({ path: `${space}zkl-data-folder-${dev}-${ino}`, exclusive: true }, resolve);
   });
@@ -85,38 +84,41 @@ function closed(server: Server | undefined): Promise<void> {
 }
 
 /**
- * Writes who holds the folder. `isOurs`: nobody else of this release has it. Where older releases
- * left nothing but this file, which names no host, one whose process lives refuses the folder.
+ * Writes the lock file, which names this process as the holder. It fails if the existing file names
+ * a live process and nothing better is known: either no socket lock works here, or the file is from
+ * an older release that takes no socket lock on this platform.
+ *
+ * @param isOurs - True if a socket lock already excludes other processes of this release.
  */
-async function tellHolder(folder: string, isOurs: boolean): Promise<void> {
-  const path = `${folder}/${LOCK_FILE}`;
-  const before = await readHolder(folder);
+async function writeLockFile(directory: string, isOurs: boolean): Promise<void> {
+  const path = `${directory}/${LOCK_FILE}`;
+  const before = await readHolder(directory);
   const decides = !isOurs || (process.platform !== 'linux' && before?.host === undefined);
-  if (decides && before !== undefined && isAlive(before)) throw await inUse(folder);
+  if (decides && before !== undefined && isAlive(before)) throw await inUse(directory);
   await rm(path, { force: true });
   const holder: Holder = { pid: process.pid, started: startOf(process.pid), host: hostname() };
   try {
     await writeFile(path, `${JSON.stringify(holder)}\n`, { flag: 'wx' });
   } catch (error) {
-    if (systemCodeOf(error) === 'EEXIST') throw await inUse(folder);
-    // A full disk is no reason not to start: the file is there to be read by people.
-    if (!isOurs || !NO_ROOM.has(systemCodeOf(error) ?? '')) throw error;
+    if (systemCodeOf(error) === 'EEXIST') throw await inUse(directory);
+    // A full disk must not prevent the start, because the lock file is only informational here.
+    if (!isOurs || !DISK_FULL_CODES.has(systemCodeOf(error) ?? '')) throw error;
   }
 }
 
-async function inUse(folder: string): Promise<LogStoreError> {
-  const holder = await readHolder(folder);
+async function inUse(directory: string): Promise<LogStoreError> {
+  const holder = await readHolder(directory);
   const where = holder?.host === undefined || holder.host === hostname() ? '' : ` on ${holder.host}`;
   const who = holder === undefined ? 'another process' : `process ${holder.pid}${where}`;
   return new LogStoreError(
     'FOLDER_IN_USE',
-    `The data directory ${folder} is in use by ${who}: stop that server first, or give this server its own directory.`,
+    `The data directory ${directory} is in use by ${who}: stop that server first, or give this server its own directory.`,
   );
 }
 
-async function readHolder(folder: string): Promise<Holder | undefined> {
+async function readHolder(directory: string): Promise<Holder | undefined> {
   try {
-    const holder = JSON.parse(await readFile(`${folder}/${LOCK_FILE}`, 'utf8')) as Partial<Holder> | null;
+    const holder = JSON.parse(await readFile(`${directory}/${LOCK_FILE}`, 'utf8')) as Partial<Holder> | null;
     if (typeof holder?.pid !== 'number' || typeof holder.started !== 'string') return undefined;
     return {
       pid: holder.pid,
@@ -124,7 +126,7 @@ async function readHolder(folder: string): Promise<Holder | undefined> {
       host: typeof holder.host === 'string' ? holder.host : undefined,
     };
   } catch {
-    // No file, or one that a crash cut short: it names nobody.
+    // The lock file is missing, or was truncated by a crash, so there is no known holder.
     return undefined;
   }
 }
@@ -140,8 +142,8 @@ function isAlive(holder: Holder): boolean {
 }
 
 /**
- * Field 22 of /proc/<pid>/stat, clock ticks after the boot. The name, which may hold anything, ends
- * at the last parenthesis.
+ * Returns a process's start time, in clock ticks since boot: field 22 of /proc/<pid>/stat. The
+ * command name before it may contain any character, so count from the last parenthesis.
  */
 function startOf(pid: number): string {
   try {

@@ -3,58 +3,58 @@ import type { Disk } from '../disk/disk.js';
 import type { Mutex } from '../base/mutex.js';
 import { noteSettingAside, onOneLine } from './set-aside.js';
 
-/** What a running store writes down about damage, and forgets again. */
-export class DamageMemory {
+/** Writes and clears the damage marker of an open store. */
+export class DamageMarker {
   readonly #disk: Disk;
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #files: Mutex;
   #isNoted: boolean;
   #isSetAside = false;
 
   /**
-   * `files` guards what writes and removes files of the folder. `isNoted`: there was damage when it
-   * was opened.
+   * @param files - The mutex that serializes changes to the directory's files.
+   * @param isNoted - Whether the marker existed when the store was opened.
    */
-  constructor(disk: Disk, folder: string, files: Mutex, isNoted: boolean) {
+  constructor(disk: Disk, directory: string, files: Mutex, isNoted: boolean) {
     this.#disk = disk;
-    this.#folder = folder;
+    this.#directory = directory;
     this.#files = files;
     this.#isNoted = isNoted;
   }
 
-  /** From the next start on the server counts as damaged, until it is repaired. */
+  /** Records damage, which every later `open` reports until a leader has repaired the log. */
   note(reason: string): Promise<void> {
     return this.#files.run(() => this.#add(reason));
   }
 
   /**
-   * From the next start on the folder is as an empty one. Damage that was noted before is void with
-   * what it was about.
+   * Marks all data as invalid, so that the next `open` moves it aside and starts empty. This
+   * replaces any earlier damage marker, which referred to that data.
    */
   setAside(reason: string, damage: string | undefined): Promise<void> {
     return this.#files.run(async () => {
       if (this.#isSetAside) return damage === undefined ? undefined : this.#add(damage);
-      await noteSettingAside(this.#disk, this.#folder, reason, damage);
+      await noteSettingAside(this.#disk, this.#directory, reason, damage);
       this.#isNoted = true;
       this.#isSetAside = true;
       return undefined;
     });
   }
 
-  /** The log was repaired. That does not help data that are to be set aside. */
+  /** Clears the marker after the log was repaired, unless the data is marked to be set aside. */
   forget(): Promise<void> {
     if (!this.#isNoted) return Promise.resolve();
     return this.#files.run(async () => {
       if (this.#isSetAside) return;
-      await clearDamage(this.#disk, this.#folder);
+      await clearDamage(this.#disk, this.#directory);
       this.#isNoted = false;
     });
   }
 
   async #add(reason: string): Promise<void> {
-    const before = await readDamage(this.#disk, this.#folder);
+    const before = await readDamage(this.#disk, this.#directory);
     const start = before === undefined ? '' : before + (this.#isSetAside ? '\n' : '; ');
-    await writeDamage(this.#disk, this.#folder, start + onOneLine(reason));
+    await writeDamage(this.#disk, this.#directory, start + onOneLine(reason));
     this.#isNoted = true;
   }
 }

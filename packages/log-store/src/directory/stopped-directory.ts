@@ -1,4 +1,15 @@
-import type { Block, HardState, LoggedMemberList, StateSnapshot, Zxid } from '@zkl/consensus';
+import {
+  compareZxid,
+  endOf,
+  follows,
+  maxZxid,
+  ZXID_ZERO,
+  type Block,
+  type HardState,
+  type LoggedMemberList,
+  type StateSnapshot,
+  type Zxid,
+} from '@zkl/consensus';
 import type { Disk } from '../disk/disk.js';
 import { invariant, LogStoreError } from '../base/errors.js';
 import { type FolderIdentity, readIdentity } from './identity.js';
@@ -7,15 +18,14 @@ import { readFromDisk } from '../log/log-reader.js';
 import { nodeDisk } from '../disk/node-disk.js';
 import { Notes } from './notes-file.js';
 import { openSnapshotState } from '../snapshot/snapshot-file.js';
-import { salvageable, surveyFolder } from './survey.js';
-import { compareZxid, endOf, follows, maxZxid, ZXID_ZERO } from '../base/zxid.js';
+import { salvageable, scanDirectory } from './directory-scan.js';
 
 const READ_BYTES = 4 * 1024 * 1024;
 const INDEX_EVERY_BYTES = 65_536;
 
 /** The data that a stopped server would recover from its data directory. */
 export interface StoppedFolder {
-  /** Undefined when `meta` is missing or damaged. */
+  /** The directory's cluster id and server id. Undefined if `meta` is missing or damaged. */
   readonly identity: FolderIdentity | undefined;
   readonly hardState: HardState | undefined;
   readonly notes: ReadonlyMap<string, string>;
@@ -28,7 +38,7 @@ export interface StoppedFolder {
   readonly damage: readonly string[];
   /** The last committed member list and all later ones, oldest first. Empty if there is none. */
   readonly memberLists: readonly LoggedMemberList[];
-  /** Newest first. `open` separates a snapshot's member list from its state. */
+  /** The snapshots, newest first. `open` separates a snapshot's member list from its state. */
   readonly snapshots: readonly { readonly zxid: Zxid; open(): Promise<StateSnapshot> }[];
   /**
    * Iterates over the readable blocks after a snapshot's zxid, or after zero. Yields nothing if the
@@ -42,14 +52,14 @@ export interface StoppedFolder {
  *
  * @throws LogStoreError FOLDER_FORMAT_UNKNOWN, or a system error.
  */
-export async function readStoppedFolder(folder: string, disk: Disk = nodeDisk()): Promise<StoppedFolder> {
-  const identity = await readableIdentity(disk, folder);
+export async function readStoppedFolder(directory: string, disk: Disk = nodeDisk()): Promise<StoppedFolder> {
+  const identity = await readableIdentity(disk, directory);
   const map = new LogMap(INDEX_EVERY_BYTES);
-  const survey = await surveyFolder(disk, folder, map, { onBlock: () => undefined, onTruncate: () => undefined });
-  const notes = new Notes(disk, folder);
+  const scan = await scanDirectory(disk, directory, map, { onBlock: () => undefined, onTruncate: () => undefined });
+  const notes = new Notes(disk, directory);
   await notes.open();
-  const { log, snapshots, badSnapshots, notedDamage, faults } = survey;
-  const hardState = survey.hardState?.newest;
+  const { log, snapshots, badSnapshots, notedDamage, faults } = scan;
+  const hardState = scan.hardState?.newest;
   const newest = snapshots[0]?.zxid ?? ZXID_ZERO;
   const salvaged = salvageable(log);
   const zxids = [newest, ...badSnapshots.map(({ zxid }) => zxid), ...salvaged.slice(-1)];
@@ -61,7 +71,7 @@ export async function readStoppedFolder(folder: string, disk: Disk = nodeDisk())
     firstZxid: log.started ? map.base : newest,
     committedZxid: maxZxid(log.committed, newest),
     damage: notedDamage === undefined ? faults : [notedDamage, ...faults],
-    memberLists: survey.memberLists ?? [],
+    memberLists: scan.memberLists ?? [],
     snapshots: snapshots.map((info) => ({ zxid: info.zxid, open: () => openSnapshotState(disk, info) })),
     async *blocksAfter(zxid) {
       let last = zxid;
@@ -83,10 +93,12 @@ export async function readStoppedFolder(folder: string, disk: Disk = nodeDisk())
   };
 }
 
-/** Undefined when `meta` is missing or damaged. */
-export async function readableIdentity(disk: Disk, folder: string): Promise<FolderIdentity | undefined> {
+/**
+ * Returns the directory's cluster id and server id, or undefined if `meta` is missing or damaged.
+ */
+export async function readableIdentity(disk: Disk, directory: string): Promise<FolderIdentity | undefined> {
   try {
-    return await readIdentity(disk, folder);
+    return await readIdentity(disk, directory);
   } catch (error) {
     if (error instanceof LogStoreError && error.code === 'FOLDER_DAMAGED') return undefined;
     throw error;

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { MemoryDisk } from '../disk/memory-disk.js';
-import { fillFolder, storeOn } from '../test-folder.js';
+import { fillDirectory, storeOn } from '../test-store.js';
 
-describe('the format of a store that is in no data folder', () => {
-  it('is kept as well, and with it what was noted', async () => {
+describe('the format version of a store without a meta file', () => {
+  it('survives a restart, together with the metadata entries', async () => {
     const disk = new MemoryDisk();
-    await fillFolder(disk);
+    await fillDirectory(disk);
     const store = storeOn(disk);
     await store.open();
     await store.note({ history: '9f0c' });

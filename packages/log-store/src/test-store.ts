@@ -1,23 +1,20 @@
 import { BlockMaker, type ComparableBlock, comparableBlock, digest, pattern } from '@zkl/consensus/testing';
-import type { Block, LogStore, RecoveredLog, Zxid } from '@zkl/consensus';
+import { endOf, type Block, type LogStore, type RecoveredLog, type Zxid } from '@zkl/consensus';
 import { FileLogStore } from './file-log-store.js';
 import type { MemoryDisk } from './disk/memory-disk.js';
 import type { FileLogStoreOptions } from './options.js';
-import { endOf } from './base/zxid.js';
 
-/**
- * For this package's tests: a store in memory with tiny segments, and what a reader finds in it.
- */
+/** Test helpers: an in-memory store with tiny segments, and functions that read its contents. */
 
-export const FOLDER = '/data';
+export const DIRECTORY = '/data';
 
 export const TINY = { segmentBytes: 4096, cacheBytes: 0, logRetainedBytes: 1, indexEveryBytes: 512 };
 
 export function storeOn(device: MemoryDisk, options: Partial<FileLogStoreOptions> = {}): FileLogStore {
-  return new FileLogStore({ folder: FOLDER, disk: device.attach(), ...TINY, random: counting(), ...options });
+  return new FileLogStore({ folder: DIRECTORY, disk: device.attach(), ...TINY, random: counting(), ...options });
 }
 
-/** Salts that differ, and are the same in every run. */
+/** Returns a deterministic generator of distinct salts. */
 function counting(): () => number {
   let count = 0x1234_5678;
   return () => {
@@ -26,7 +23,7 @@ function counting(): () => number {
   };
 }
 
-/** All that can be learned from an open store. */
+/** Everything that can be read from an open store. */
 export interface Contents {
   readonly recovered: RecoveredLog;
   readonly blocks: readonly ComparableBlock[];
@@ -67,11 +64,8 @@ export async function readSnapshot(store: LogStore): Promise<Contents['snapshot'
   return { zxid: reader.zxid, state: digest(Buffer.concat(chunks)) };
 }
 
-/**
- * A folder with a bit of everything: segments, groups, a truncation, epochs, hard states, two
- * snapshots.
- */
-export async function fillFolder(device: MemoryDisk): Promise<Contents> {
+/** Fills a store with several segments, a truncation, two epochs, hard states and two snapshots. */
+export async function fillDirectory(device: MemoryDisk): Promise<Contents> {
   const store = storeOn(device);
   await store.open();
   const maker = new BlockMaker();

@@ -5,50 +5,53 @@ import { DAMAGE_FILE, HARD_STATE_FILE, META_FILE, NOTES_FILE, sequenceOf, snapsh
 
 const DENIED: ReadonlySet<unknown> = new Set(['EACCES', 'EPERM', 'EROFS']);
 
-/** Rejects with the system's error unless this user may list the folder and change it. */
-export function checkFolder(folder: string): Promise<void> {
-  return access(folder, constants.R_OK | constants.W_OK | constants.X_OK);
+/** Rejects with a system error unless this user can list and modify the directory. */
+export function checkDirectory(directory: string): Promise<void> {
+  return access(directory, constants.R_OK | constants.W_OK | constants.X_OK);
 }
 
 /**
- * Opens each file of the store as the store may, and rejects with the system's error when that is
- * denied. Found later, such a file would pass for a failed disk.
+ * Opens each of the store's files with the access that the store needs, and rejects if that is
+ * denied. Later on, a permission error would be mistaken for a disk failure.
  */
-export async function checkFiles(folder: string): Promise<void> {
-  for (const name of await readdir(folder)) {
+export async function checkFiles(directory: string): Promise<void> {
+  for (const name of await readdir(directory)) {
     const isWritten = name === HARD_STATE_FILE || sequenceOf(name) !== undefined;
     const isRead = [META_FILE, NOTES_FILE, DAMAGE_FILE].includes(name) || snapshotZxidOf(name) !== undefined;
     if (!isWritten && !isRead) continue;
     try {
-      await (await open(join(folder, name), isWritten ? 'r+' : 'r')).close();
+      await (await open(join(directory, name), isWritten ? 'r+' : 'r')).close();
     } catch (error) {
-      // All else is for the recovery to judge.
+      // Only permission errors matter here. Recovery handles all others.
       if (DENIED.has(systemCodeOf(error))) throw error;
     }
   }
 }
 
-/** Says who or what keeps this user from a data folder. Undefined for any other error. */
-export async function explainDenial(folder: string, cause: unknown): Promise<LogStoreError | undefined> {
+/** Converts a permission error into one that explains how to fix it. Undefined for other errors. */
+export async function explainDenial(directory: string, cause: unknown): Promise<LogStoreError | undefined> {
   const code = systemCodeOf(cause);
   if (!DENIED.has(code)) return undefined;
   const why =
     code === 'EROFS'
       ? 'its file system is read-only. Mount it writable, or choose another directory'
-      : await ownership((cause as NodeJS.ErrnoException).path ?? folder, folder);
-  const message = `The data directory ${folder} cannot be used (${code}): ${why}.`;
+      : await ownership((cause as NodeJS.ErrnoException).path ?? directory, directory);
+  const message = `The data directory ${directory} cannot be used (${code}): ${why}.`;
   return new LogStoreError('FOLDER_NOT_WRITABLE', message, { cause });
 }
 
-/** What is missing or hidden was denied by the nearest folder above it. */
-async function ownership(path: string, folder: string): Promise<string> {
+/**
+ * Describes the owner and mode of `path`. If it is missing or inaccessible, describes its nearest
+ * accessible parent, which is what denied the access.
+ */
+async function ownership(path: string, directory: string): Promise<string> {
   const found = await stat(path).catch(() => undefined);
-  if (found === undefined && dirname(path) !== path) return ownership(dirname(path), folder);
+  if (found === undefined && dirname(path) !== path) return ownership(dirname(path), directory);
   const user = process.geteuid?.();
   if (found === undefined || user === undefined) return `give this user read and write access to ${path}`;
   const mode = (found.mode & 0o777).toString(8).padStart(3, '0');
   const facts = `${path} belongs to ${nameOf(found.uid)} with mode ${mode}, and this process runs as ${nameOf(user)}`;
-  if (!path.startsWith(folder))
+  if (!path.startsWith(directory))
     return `${facts}. Create the data directory for this user, in a location that this user can access`;
   if (found.uid === user) return `${facts}. Give the owner read and write access (chmod u+rwX)`;
   return `${facts}. Make this user the owner of the data directory and its contents (chown -R ${user})`;
