@@ -15,7 +15,7 @@ let guarded: Guarded;
 beforeAll(async () => void (guarded = await startGuarded(cleanup, { audit: { level: 'changes' } })));
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
-function as(caller: string, create = createSdkClient, name = `${caller}-host`): Client {
+function as(caller: string, create: typeof createWebClient = createSdkClient, name = `${caller}-host`): Client {
   const endpoints = [`127.0.0.1:${guarded.server.address.port}`];
   return cleanup.use(create({ endpoints, credentials: { token: tokenOf(caller) }, name, timeoutMs: PATIENCE_MS }));
 }

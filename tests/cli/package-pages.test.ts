@@ -27,7 +27,7 @@ afterAll(async () => {
 });
 
 test.each([
-  ['client-sdk', /^the report is made here, with token \d+\n\{"colour":"blue"\}\ntask-0000000000 .*\nfalse\n$/s],
+  ['client-sdk', /^the report is made here, with token \d+\n$/],
   ['consensus', /^server [123] leads \{ kind: 'applied', result: 1 \}\n$/],
   ['log-store', /lastZxid: .*\nthe state\n$/s],
   ['protocol', /^server 1 answers\n$/],

@@ -47,7 +47,7 @@ test('clients that know only the first address notice nothing of 1, 3, 5, 3, 5 a
   const { endpoints, tls } = cluster;
   let made = 0;
   // Every other client works as in a browser, without streams.
-  const open = (options?: NodeClientOptions | string): Client =>
+  const open = (options?: Partial<NodeClientOptions> | string): Client =>
     createClient({ endpoints, tls, timeoutMs: PATIENCE_MS, stream: made++ % 2 === 0, ...(options as object) });
   const operator = cleanup.use(open());
   const idle = [cleanup.use(open()), cleanup.use(open())];

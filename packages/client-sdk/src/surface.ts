@@ -15,7 +15,7 @@ export {
 } from './base/api/zkl-error.js';
 export type { ZklErrorInit } from './base/api/zkl-error.js';
 export type { CallOptions, ReadOptions, VersionOptions } from './base/api/call-options.js';
-export type { ClientOptions } from './base/api/client-options.js';
+export type { ClientLogFields, ClientLogger, ClientOptions } from './base/api/client-options.js';
 export type { Credentials, Grant, Identity, SecurityStatus } from './base/api/credentials.js';
 export { bytesCodec, jsonCodec, textCodec, type Codec, type StandardSchema } from './client/typed-znode/codec.js';
 export { TypedNode, type TypedValue, type UpdateOptions, type UpdateResult } from './client/typed-znode/typed-node.js';
@@ -89,3 +89,13 @@ export type {
   Stat,
   WriteResult,
 } from './base/api/results.js';
+
+// The recipes for the everyday jobs. Bundlers leave out those that an application does not use.
+export { fencedGet, fencedSet, type FencedValue } from './recipes/fencing.js';
+export { leaderTerms, type Holding, type LeaderTermsOptions } from './recipes/leader-election.js';
+export { liveValue, type LiveValue, type LiveValueOptions } from './recipes/live-value.js';
+export { onlyOne, type OnlyOneOptions } from './recipes/only-one.js';
+export { withPartitions, type OwnedPartition, type PartitionsOptions } from './recipes/partitions.js';
+export { runOnce, type RunOnceOptions, type RunOnceResult } from './recipes/run-once.js';
+export { ServiceDirectory, type Instance, type ServiceView } from './recipes/service-discovery.js';
+export { withLock, type Held, type TryLockOptions, type WithLockOptions } from './recipes/with-lock.js';

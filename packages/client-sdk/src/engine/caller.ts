@@ -11,6 +11,7 @@ import type { Origin } from './shared/operation.js';
 import type { ReadCallOptions } from '../base/api/call-options.js';
 import type { ClusterAccess } from './cluster-access.js';
 import { checkConsistency } from '../base/options/read-options.js';
+import { problemError } from './shared/diagnostics.js';
 
 /** Sends the writes and reads of a client, or of one of its sessions, to the cluster. */
 export class Caller {
@@ -52,6 +53,12 @@ export class Caller {
 
   get hasSession(): boolean {
     return this.#session !== undefined;
+  }
+
+  /** See {@link OperationPipeline.stalledBy}. */
+  stalledBy(lateMs: number): ZklError | undefined {
+    const problem = this.#pipeline.stalledBy(lateMs) ?? this.#watchPipeline?.stalledBy(lateMs);
+    return problem && problemError(problem);
   }
 
   /** Converts an application's path to the path on the server. */

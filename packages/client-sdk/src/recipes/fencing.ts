@@ -5,10 +5,17 @@
  * without knowing that another client now holds the lock. No client library can prevent this. The
  * protected resource must therefore reject any fencing token that is lower than the highest one it
  * has seen. Fencing tokens are zxids, and increase from each holder of a lock to the next.
+ *
+ * A holder must present its token with its first access, even if that is a read. Otherwise the
+ * previous holder can still write between that read and the first write, and its update is lost.
+ * See "Protect a resource" in docs/locks.md.
  */
 import type { Calls } from '../client/api/calls.js';
 import type { DataInput } from '../base/api/call-options.js';
 import { isZklError, makeError, type ZklError } from '../base/api/zkl-error.js';
+import type { StepResult, Transaction } from '../base/api/transaction.js';
+import type { GetResult } from '../base/api/results.js';
+import { decodeText } from '../engine/codec/data.js';
 
 /** The error for a stale fencing token: `BAD_VERSION`, because a later holder has been seen. */
 function staleError(token: bigint, highest: bigint, path?: string): ZklError {
@@ -23,8 +30,7 @@ function staleError(token: bigint, highest: bigint, path?: string): ZklError {
 
 /**
  * Tracks the highest fencing token that a resource has seen, in the memory of the single process
- * that guards the resource. With a database, do the same check in the write itself: `UPDATE t SET
- * ..., token = $1 WHERE id = $2 AND token <= $1`.
+ * that guards the resource. For a database, see "Protect a resource" in docs/locks.md.
  */
 export class TokenGuard {
   #highest: bigint;
@@ -42,8 +48,8 @@ export class TokenGuard {
   }
 
   /**
-   * Accepts or rejects a holder's fencing token. Call it in the same event loop iteration as the
-   * protected operation, with no `await` in between.
+   * Accepts or rejects a holder's fencing token. Call it for reads as well as writes, in the same
+   * event loop iteration as the protected operation, with no `await` in between.
    *
    * @throws {@link ZklError} `BAD_VERSION` if the token is lower than the highest one seen.
    */
@@ -54,23 +60,50 @@ export class TokenGuard {
 }
 
 /**
- * Sets a znode on behalf of a lock holder, unless a later holder has already written it. The
+ * Sets a znode on behalf of a lock holder, unless a later holder has already accessed it. The
  * highest fencing token is stored in the znode `<path>/token`, which is created on demand. Both
- * znodes are updated in one transaction.
+ * znodes are updated in one transaction. If the new data depend on the old, read them with
+ * {@link fencedGet}: after a plain `get`, the previous holder can still write.
  *
  * @throws {@link ZklError} `BAD_VERSION`, `NO_NODE` (`path` must exist), and the common errors.
  */
 export async function fencedSet(calls: Calls, path: string, data: DataInput, token: bigint): Promise<void> {
+  await withToken(calls, path, token, (transaction) => transaction.set(path, data));
+}
+
+/** The data and the stat of a znode. */
+export type FencedValue = Pick<GetResult, 'data' | 'stat' | 'text'>;
+
+/**
+ * Reads a znode on behalf of a lock holder, and stores the fencing token in the same transaction.
+ * From then on no earlier holder can change the znode with {@link fencedSet}, so the result stays
+ * true. This call is a write, and needs the grant `write`.
+ *
+ * @throws {@link ZklError} `BAD_VERSION`, `NO_NODE` (`path` must exist), and the common errors.
+ */
+export async function fencedGet(calls: Calls, path: string, token: bigint): Promise<FencedValue> {
+  const result = await withToken(calls, path, token, (transaction) => transaction.get(path));
+  if (result?.kind !== 'got') throw new Error(`The server did not return the data of ${path}`);
+  const { data, stat } = result;
+  return { data, stat, text: () => decodeText(data) };
+}
+
+/** Runs one step in a transaction that also checks and stores the token. */
+async function withToken(
+  calls: Calls,
+  path: string,
+  token: bigint,
+  addStep: (transaction: Transaction) => Transaction,
+): Promise<StepResult | undefined> {
   const tokenPath = `${path}/token`;
   for (;;) {
     const seen = await readToken(calls, tokenPath);
     if (seen !== undefined && token < seen.token) throw staleError(token, seen.token, path);
-    const transaction = calls.transaction().set(path, data);
+    const transaction = addStep(calls.transaction());
     if (seen === undefined) transaction.create(tokenPath, String(token));
     else transaction.set(tokenPath, String(token), { version: seen.version });
     try {
-      await transaction.commit();
-      return;
+      return (await transaction.commit()).results[0];
     } catch (error) {
       const isRaced = isZklError(error, 'BAD_VERSION') || isZklError(error, 'NODE_EXISTS');
       if (!isRaced || error.path !== tokenPath) throw error;

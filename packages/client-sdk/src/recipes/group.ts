@@ -26,6 +26,8 @@ export interface Member {
 export interface GroupView extends AsyncDisposable {
   /** Returns the members, sorted by name. */
   members(): readonly Member[];
+  /** False while the view shows the last known members: see `Mirror.isCurrent`. */
+  readonly isCurrent: boolean;
   /**
    * Calls `callback` when the group changes. Returns a function that unsubscribes. An exception of
    * the callback becomes an unhandled rejection, and the view stays up to date.
@@ -95,6 +97,9 @@ function viewOf(mirror: Mirror, path: string): GroupView {
     mirror.children(path).map((name) => ({ name, data: mirror.get(`${path}/${name}`)?.text() ?? '' }));
   return {
     members,
+    get isCurrent() {
+      return mirror.isCurrent;
+    },
     // The promise takes an exception of the callback, which would otherwise stop the mirror.
     onChange: (callback) => mirror.onChange(() => void new Promise((resolve) => resolve(callback(members())))),
     close: () => mirror.close(),

@@ -18,7 +18,7 @@ import type { CallOptions } from '../base/api/call-options.js';
 import { onlyKnown } from '../base/options/validate.js';
 import type { Session } from '../client/api/session.js';
 import type { AcquireOptions, Holding } from './internal/holding.js';
-import { isPassing, openPatiently, pause } from './internal/lasting.js';
+import { isPassing, openPatiently, retryPause } from './internal/lasting.js';
 import { Lock } from './lock.js';
 import { PATIENTLY } from './internal/own-znode.js';
 import { queueOf } from './internal/places.js';
@@ -61,8 +61,7 @@ export interface LeaderTermsOptions extends LeaderElectionOptions {
  *
  * @example
  * ```ts
- * import { createClient } from '@zkl/client-sdk';
- * import { leaderTerms } from '@zkl/client-sdk/recipes/leader-election';
+ * import { createClient, leaderTerms } from '@zkl/client-sdk';
  *
  * await using client = createClient('zkl://127.0.0.1:7001');
  * for await (const term of leaderTerms(client, '/workers/leader', { data: '10.0.0.1:80' })) {
@@ -147,6 +146,7 @@ export async function* leaderTerms(
 ): AsyncGenerator<Holding, void, undefined> {
   onlyKnown('leaderTerms', options, ['data', 'sessionTimeoutMs', 'signal']);
   const { data, sessionTimeoutMs, signal } = options;
+  const pauseAfter = retryPause(client, signal);
   while (!isAborted(signal)) {
     let session: Session | undefined;
     try {
@@ -161,7 +161,7 @@ export async function* leaderTerms(
       if (isAborted(signal) || isZklError(error, 'CLIENT_CLOSED')) return;
       if (session?.signal.aborted !== true) {
         if (!isPassing(error)) throw error;
-        await pause(signal);
+        await pauseAfter(error);
       }
     } finally {
       // Closing the session also deletes any queue entry that was not released.

@@ -35,7 +35,7 @@ export class MultiLock {
   }
 
   async acquire(options: AcquireOptions = {}): Promise<MultiHolding> {
-    using limit = limitOf('acquire', this.paths.join(', '), options);
+    using limit = limitOf('acquire', this.paths.join(', '), options, this.#session);
     const { signal } = limit;
     const held = new Map<string, Holding>();
     // Release in reverse order, so that no client gets the first lock while we still hold the last.

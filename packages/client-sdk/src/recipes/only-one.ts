@@ -12,8 +12,10 @@
 import { TTL_MS_MAX } from '@zkl/wire';
 import type { Calls } from '../client/api/calls.js';
 import type { CallOptions } from '../base/api/call-options.js';
-import { badArguments, onlyKnown, show, wholeNumber } from '../base/options/validate.js';
+import { badArguments, show, wholeNumber } from '../base/options/validate.js';
 import { createClaim } from './internal/create-claim.js';
+import { checkCallOptions } from '../base/options/call-arguments.js';
+import { reasonOf } from './internal/until-aborted.js';
 
 /** Options of {@link onlyOne}. */
 export interface OnlyOneOptions {
@@ -31,6 +33,8 @@ export interface OnlyOneOptions {
    * milliseconds. Default: the client's `timeoutMs`.
    */
   readonly timeoutMs?: number | undefined;
+  /** Once it is aborted, calls reject with its reason and start no run. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /**
@@ -46,8 +50,7 @@ export interface OnlyOneOptions {
  *
  * @example
  * ```ts
- * import { createClient } from '@zkl/client-sdk';
- * import { onlyOne } from '@zkl/client-sdk/recipes/only-one';
+ * import { createClient, onlyOne } from '@zkl/client-sdk';
  *
  * const client = createClient('zkl://127.0.0.1:7001');
  * const run = () => fetch('https://example.org/backup');
@@ -72,13 +75,16 @@ export function onlyOne<This, A extends unknown[], T>(
       `The job ${show(name)} has no quietMs`,
       'Pass a duration in milliseconds, such as half the period of a cron schedule, or 90 % of a setInterval',
     );
-  onlyKnown('onlyOne', options, ['quietMs', 'path', 'timeoutMs']);
+  checkCallOptions('onlyOne', options, ['quietMs', 'path']);
   if (typeof fn !== 'function')
     throw badArguments(`Invalid function for the job ${show(name)}: ${show(fn)}`, 'Pass a function');
-  const { quietMs, path = '/only-one', timeoutMs } = options;
+  const { quietMs, path = '/only-one', timeoutMs, signal } = options;
   const turns = new Turns(calls, `${path}/${name}`, wholeNumber('quietMs', quietMs, 1, TTL_MS_MAX, 1));
   return async function (...args) {
-    return (await turns.take({ timeoutMs })) ? fn.apply(this, args) : undefined;
+    const isMine = await turns.take({ timeoutMs, signal }).catch((error: unknown) => {
+      throw reasonOf(error, signal);
+    });
+    return isMine ? fn.apply(this, args) : undefined;
   };
 }
 

@@ -103,8 +103,7 @@ export interface PartitionsOptions<P> {
  *
  * @example
  * ```ts
- * import { createClient } from '@zkl/client-sdk';
- * import { withPartitions } from '@zkl/client-sdk/recipes/partitions';
+ * import { createClient, withPartitions } from '@zkl/client-sdk';
  *
  * await using client = createClient('zkl://127.0.0.1:7001');
  * await withPartitions(client, '/orders', 16, async ({ partition, signal }) => {

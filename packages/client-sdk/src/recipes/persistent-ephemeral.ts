@@ -14,7 +14,7 @@ import { isZklError } from '../base/api/zkl-error.js';
 import type { Session } from '../client/api/session.js';
 import { joinSignals } from '../base/signals/join-signals.js';
 import { onAbort } from '../base/signals/on-abort.js';
-import { isPassing, openPatiently, pause } from './internal/lasting.js';
+import { isPassing, openPatiently, pause, retryPause } from './internal/lasting.js';
 import { ensureFolder, PATIENTLY, type OwnZnode } from './internal/own-znode.js';
 import { untilAborted } from './internal/until-aborted.js';
 
@@ -84,6 +84,7 @@ export class PersistentEphemeral implements AsyncDisposable {
 
   async #keep(): Promise<void> {
     const { signal } = this.#closing;
+    const pauseAfter = retryPause(this.#client, signal);
     while (!signal.aborted) {
       try {
         await using session = await openPatiently(this.#client, { timeoutMs: this.#timeoutMs, signal });
@@ -92,8 +93,9 @@ export class PersistentEphemeral implements AsyncDisposable {
         await this.#keepIn(session, either.signal);
       } catch (error) {
         if (isZklError(error, 'CLIENT_CLOSED')) return this.#made.reject(error);
-        if (!signal.aborted && !isPassing(error) && !isZklError(error, 'ABORTED')) this.#made.reject(error);
-        await pause(signal);
+        const hasEnded = signal.aborted || isZklError(error, 'ABORTED') || isZklError(error, 'SESSION_EXPIRED');
+        if (!hasEnded && !isPassing(error)) this.#made.reject(error);
+        await (hasEnded ? pause(signal) : pauseAfter(error));
       }
     }
   }

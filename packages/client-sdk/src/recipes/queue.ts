@@ -70,7 +70,7 @@ export class Queue {
 
   /** Waits for an item, and claims it. */
   async take(options: AcquireOptions = {}): Promise<QueueItem> {
-    using limit = limitOf('take', this.path, options);
+    using limit = limitOf('take', this.path, options, this.#session);
     const { signal } = limit;
     // Consumers queue for a lock, and only its holder watches the items. A new item therefore wakes
     // one consumer.

@@ -6,17 +6,19 @@
  * it. Success is recorded only if the lock was held throughout.
  *
  * Not guaranteed: that `fn` starts only once. Execution is at least once: if a process dies after
- * the work but before recording it, another process runs the job again. Resources that the job
- * writes to should check the fencing token.
+ * the work but before recording it, another process runs the job again. Derive an idempotency key
+ * from the slot, or protect the job's resources with the fencing token (see `fencing.ts`).
  */
 import { checkCallOptions } from '../base/options/call-arguments.js';
 import { isZklError } from '../base/api/zkl-error.js';
 import { badArguments, show } from '../base/options/validate.js';
 import type { Session } from '../client/api/session.js';
-import { lostError, untilFirst } from './internal/contender.js';
+import { lostError, untilFirst, type QueueTerms } from './internal/contender.js';
 import type { AcquireOptions, Holding } from './internal/holding.js';
 import { ensureFolder, PATIENTLY, type OwnZnode } from './internal/own-znode.js';
 import { limitOf, reasonOf } from './internal/until-aborted.js';
+import type { Client } from '../client/api/client.js';
+import { SessionUse } from './internal/shared-session.js';
 
 export type { Holding } from './internal/holding.js';
 
@@ -40,6 +42,7 @@ const KEEP_MS = 7 * 86_400_000;
  * Runs `fn` unless it has already succeeded for this job and slot. Waits while another process is
  * running it.
  *
+ * @param via - A client, or a session. With a client, the wait continues after an outage.
  * @param key - The name of the job, without a slash.
  * @param slot - The time slot, such as `2026-01-31` or the number of the hour, without a slash.
  * @param fn - Receives the fencing `token`, and a `signal` that is aborted when another process may
@@ -49,17 +52,16 @@ const KEEP_MS = 7 * 86_400_000;
  *
  * @example
  * ```ts
- * import { createClient } from '@zkl/client-sdk';
- * import { runOnce } from '@zkl/client-sdk/recipes/run-once';
+ * import { createClient, runOnce } from '@zkl/client-sdk';
  *
  * await using client = createClient('zkl://127.0.0.1:7001');
- * await using session = await client.session();
  * const today = new Date().toISOString().slice(0, 10);
- * await runOnce(session, 'invoices', today, ({ signal }) => fetch('https://example.org/invoices', { signal }));
+ * const request = { method: 'POST', headers: { 'idempotency-key': `invoices-${today}` } };
+ * await runOnce(client, 'invoices', today, () => fetch('https://example.org/invoices', request));
  * ```
  */
 export async function runOnce<T>(
-  session: Session,
+  via: Pick<Client, 'session'> | Session,
   key: string,
   slot: string | number,
   fn: (holding: Pick<Holding, 'signal' | 'token'>) => T | Promise<T>,
@@ -71,16 +73,47 @@ export async function runOnce<T>(
   checkName('slot', typeof slot === 'number' && Number.isFinite(slot) ? String(slot) : slot);
   const done = `${path}/${key}/done/${slot}`;
   const terms = { folder: `${path}/${key}/running-${slot}`, prefix: 'lock-' };
-  using limit = limitOf('runOnce', terms.folder, acquire);
-  const { signal } = limit;
-  if (await isDone(session, done, signal)) return { ran: false };
-  const first = await untilFirst(session, terms, { signal });
-  await using held = first.hold();
-  if (await isDone(session, done, signal)) return { ran: false };
-  const value = await fn(held);
-  held.signal.throwIfAborted();
-  await record(session, first, done, keepMs);
-  return { ran: true, value };
+  const use = 'session' in via ? new SessionUse(via, false) : undefined;
+  try {
+    using limit = limitOf('runOnce', terms.folder, acquire, use ?? via);
+    const { signal } = limit;
+    const attempt = (session: Session): Promise<Turn | undefined> => takeTurn(session, terms, done, signal);
+    const turn = await (use?.retry(signal, attempt) ?? attempt(via as Session));
+    if (turn === undefined) return { ran: false };
+    await using held = turn.held;
+    const value = await fn(held);
+    held.signal.throwIfAborted();
+    await record(turn.session, turn.entry, done, keepMs);
+    return { ran: true, value };
+  } finally {
+    use?.leave();
+  }
+}
+
+/** The lock of a slot that is not done yet. */
+interface Turn {
+  readonly session: Session;
+  readonly entry: OwnZnode;
+  readonly held: Holding;
+}
+
+/** Acquires the slot's lock. Resolves with undefined if the job is done. */
+async function takeTurn(
+  session: Session,
+  terms: QueueTerms,
+  done: string,
+  signal: AbortSignal,
+): Promise<Turn | undefined> {
+  if (await isDone(session, done, signal)) return undefined;
+  const entry = await untilFirst(session, terms, { signal });
+  const held = entry.hold();
+  let isDue = false;
+  try {
+    isDue = !(await isDone(session, done, signal));
+  } finally {
+    if (!isDue) await held.release();
+  }
+  return isDue ? { session, entry, held } : undefined;
 }
 
 /** Checks that a key or slot can be used as a znode name. @throws {@link BadArgumentsError} */

@@ -36,7 +36,7 @@ export class Semaphore {
 
   /** Waits for a permit. */
   async acquire(options: AcquireOptions = {}): Promise<Holding> {
-    using limit = limitOf('acquire', this.path, options);
+    using limit = limitOf('acquire', this.path, options, this.#session);
     const { signal } = limit;
     // Waiters queue for a lock, and only its holder watches the permits. A release therefore wakes
     // one waiter.

@@ -25,6 +25,8 @@ export interface ServiceView<T> extends AsyncDisposable {
    * omitted.
    */
   instances(): readonly Instance<T>[];
+  /** False while the view shows the last known instances: see `Mirror.isCurrent`. */
+  readonly isCurrent: boolean;
   /** Returns a random instance, or undefined if there is none. */
   pickRandom(): Instance<T> | undefined;
   /** Returns the next instance in round-robin order, or undefined if there is none. */
@@ -40,8 +42,7 @@ export interface ServiceView<T> extends AsyncDisposable {
  *
  * @example
  * ```ts
- * import { createClient } from '@zkl/client-sdk';
- * import { ServiceDirectory } from '@zkl/client-sdk/recipes/service-discovery';
+ * import { createClient, ServiceDirectory } from '@zkl/client-sdk';
  *
  * await using client = createClient('zkl://127.0.0.1:7001');
  * const services = new ServiceDirectory<{ url: string }>(client, '/services');
@@ -100,6 +101,9 @@ export class ServiceDirectory<T> {
     const close = () => mirror.close();
     return {
       instances: () => instances,
+      get isCurrent() {
+        return mirror.isCurrent;
+      },
       pickRandom: () => instances[Math.floor(Math.random() * instances.length)],
       pickNext: () => instances[(next = (next + 1) % Math.max(1, instances.length))],
       onChange: (callback) => {

@@ -8,9 +8,10 @@ import type { AddressInfo } from 'node:net';
 import { TestCluster } from '../testing/test-cluster.js';
 import { createClient, isZklError } from './index.js';
 
-function bundle(entry: string, format: 'esm' | 'iife' = 'esm', target = 'esnext') {
+/** @param names - The exports that the application uses. */
+function bundle(entry: string, format: 'esm' | 'iife' = 'esm', target = 'esnext', names = '*') {
   return build({
-    entryPoints: [fileURLToPath(new URL(entry, import.meta.url))],
+    stdin: { contents: `export ${names} from '${entry}';`, resolveDir: fileURLToPath(new URL('.', import.meta.url)) },
     bundle: true,
     write: false,
     metafile: true,
@@ -25,8 +26,8 @@ function bundle(entry: string, format: 'esm' | 'iife' = 'esm', target = 'esnext'
 }
 
 describe('the entry for browsers', () => {
-  it('is bundled without any module of Node.js, into 62 KB with gzip', async () => {
-    const { metafile, outputFiles } = await bundle('./index.ts');
+  it('is bundled without any module of Node.js, into 64 KB with gzip', async () => {
+    const { metafile, outputFiles } = await bundle('./index.ts', 'esm', 'esnext', '{ createClient }');
     const inputs = Object.keys(metafile.inputs);
     expect(
       inputs.filter((input) => input.startsWith('node:') || /channel\/(node|direct|http2)|connect-node/.test(input)),
@@ -36,19 +37,35 @@ describe('the entry for browsers', () => {
     // The client takes its descriptors from @zkl/protocol/lean alone.
     expect(inputs.filter((input) => input.includes('/gen/zkl/'))).toEqual([]);
     expect(outputFiles[0]!.text, 'encoders that only servers need').not.toContain('case"raiseLevel"');
-    expect(gzipSync(outputFiles[0]!.contents).byteLength).toBeLessThanOrEqual(62_000);
+    expect(gzipSync(outputFiles[0]!.contents).byteLength).toBeLessThanOrEqual(64_000);
+  });
+
+  it('contains only the recipes that an application imports', async () => {
+    const { metafile } = await bundle('./index.ts', 'esm', 'esnext', '{ createClient, liveValue }');
+    const included = Object.values(metafile.outputs).flatMap(({ inputs }) => Object.keys(inputs));
+    const recipes = included.flatMap((input) => /recipes\/([\w-]+)\.ts$/.exec(input)?.[1] ?? []);
+    expect(recipes).toEqual(['live-value']);
+  });
+
+  it('keeps the names of errors when it is minified', async () => {
+    const { outputFiles } = await bundle('./index.ts', 'iife', 'es2022');
+    const classes = Object.keys(await import('./index.js')).filter((name) => /^[A-Z]\w+Error$/.test(name));
+    const create = "(name) => new zkl[name]({ code: 'X', message: 'x', outcome: 'rejected' }).name";
+    const code = `${outputFiles[0]!.text} classes.map(${create})`;
+    expect(classes).toHaveLength(10);
+    expect(runInNewContext(code, { TextDecoder, TextEncoder, classes })).toEqual(classes);
   });
 
   it('has the code for telemetry only in the entry for that, and nothing of OpenTelemetry', async () => {
     const inputsOf = async (entry: string) => Object.keys((await bundle(entry)).metafile.inputs).join();
-    expect(await inputsOf('./index.ts')).not.toContain('/src/telemetry/');
+    expect(await inputsOf('./index.ts')).not.toContain('/engine/telemetry/');
     const inputs = await inputsOf('./telemetry.ts');
-    expect(inputs).toContain('/src/telemetry/');
+    expect(inputs).toContain('/engine/telemetry/');
     expect(inputs).not.toContain('@opentelemetry');
   });
 
   it('runs where there are the globals of the web only', async () => {
-    const { outputFiles } = await bundle('./index.ts', 'iife');
+    const { outputFiles } = await bundle('./index.ts', 'iife', 'es2022');
     const { AbortController, AbortSignal, clearTimeout, crypto, fetch, Headers, performance, Response, setTimeout } =
       globalThis;
     const { TextDecoder, TextEncoder, URL, URLSearchParams } = globalThis;

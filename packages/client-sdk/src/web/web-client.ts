@@ -9,11 +9,13 @@ const noClusterNames = {
   hint: 'Pass an address, such as https://example.org/zkl',
 };
 
+const defaultWarning = (message: string): void => console.warn(message);
+
 /** Creates the client for both browser entries. */
 export function createWebClient(input: unknown, observer?: ClientObserver): Client {
   // Browsers cannot stream requests.
   return new ZklClient(
-    { ...resolveOptions(input, { discover: false, noClusterNames }), stream: false, observer },
+    { ...resolveOptions(input, { discover: false, noClusterNames, defaultWarning }), stream: false, observer },
     openFetchChannel,
   );
 }

@@ -1,5 +1,27 @@
 import type { Credentials } from './credentials.js';
 
+/** The fields of a log line. */
+export interface ClientLogFields {
+  /**
+   * - `connection_failed`: a new client has tried every endpoint without success.
+   * - `connection_lost`, `connection_restored`: the start and the end of an outage or a failover.
+   * - `still_waiting`: a wait has been failing for the client's `timeoutMs`, and continues.
+   * - `session_expired`: a session has expired.
+   * - `lock_lost`: a lock, a leadership, a permit or a partition was lost while it was held.
+   * - `live_value_failed`: a live value has invalid data, or cannot be watched.
+   */
+  readonly event: string;
+  /** The cause, under the name at which pino expects an error. */
+  readonly err?: unknown;
+  readonly path?: string;
+}
+
+/** Receives a client's log lines. A pino logger and `console` both fit. */
+export interface ClientLogger {
+  info(fields: ClientLogFields, message: string): void;
+  warn(fields: ClientLogFields, message: string): void;
+}
+
 /** Options of {@link createClient}. A value that is out of range throws `BAD_ARGUMENTS`. */
 export interface ClientOptions {
   /**
@@ -87,4 +109,10 @@ export interface ClientOptions {
   readonly name?: string | undefined;
   /** The bearer token for servers that have an access policy. Default: none. */
   readonly credentials?: Credentials | undefined;
+  /**
+   * Receives lost and restored connections, expired sessions and lost locks, each with its cause.
+   * `false` reports nothing. Default: only `still_waiting` and `live_value_failed` are reported, as
+   * process warnings (in browsers, on the console).
+   */
+  readonly logger?: ClientLogger | false | undefined;
 }

@@ -51,6 +51,12 @@ export interface Mirror extends AsyncDisposable {
   readonly path: string;
   /** The zxid of the state that the mirror shows. */
   readonly zxid: bigint;
+  /**
+   * Whether the mirror is being updated. If false, it shows the last known state: the client is
+   * reconnecting, no server has a leader, or the mirror has stopped. The client needs a few seconds
+   * to notice a lost quorum, and up to 17 s to notice a connection that died silently.
+   */
+  readonly isCurrent: boolean;
   /** The number of znodes, including the root of the subtree. */
   readonly size: number;
   /**

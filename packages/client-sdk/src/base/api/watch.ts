@@ -146,6 +146,11 @@ export interface Watch extends AsyncIterable<WatchEvent> {
    */
   readonly zxid: bigint;
   /**
+   * Whether a server is reporting changes to this watch now. False before it is registered, while
+   * the client reconnects, while its buffer is full, and after it has stopped.
+   */
+  readonly isCurrent: boolean;
+  /**
    * Starts the watch. Resolves once a server has registered it, with the zxid after which every
    * change will be reported (`from`, if that was given).
    *

@@ -69,7 +69,11 @@ export class ZklError extends Error {
   }
 
   override get name(): string {
-    return this.constructor === ZklError ? 'ZklError' : this.constructor.name;
+    // A minifier renames classes, so the name of a built-in subclass is derived from its code.
+    if (this.constructor === ZklError) return 'ZklError';
+    const [code] = [...classes].find(([, each]) => each === this.constructor) ?? [];
+    if (code === undefined) return this.constructor.name;
+    return `${code.toLowerCase().replace(/(?:^|_)(.)/g, (_, first: string) => first.toUpperCase())}Error`;
   }
 }
 
@@ -155,6 +159,12 @@ const classes: ReadonlyMap<string, typeof ZklError> = new Map<keyof ErrorClasses
 export function makeError(init: ZklErrorInit): ZklError {
   const ErrorClass = classes.get(init.code) ?? ZklError;
   return new ErrorClass(init);
+}
+
+/** Replaces an error's stack by the callers of `below`, where the engine can do so. @internal */
+export function recaptureStack(error: unknown, below: () => unknown): void {
+  if (isZklError(error) || error instanceof Error)
+    (Error as Partial<ErrorConstructor>).captureStackTrace?.(error, below);
 }
 
 /**

@@ -29,6 +29,7 @@ describe('a connection string', () => {
     expect(resolve('zkl://h:1')).toEqual({
       endpoints: [{ address: 'h:1', url: 'http://h:1' }],
       name: '',
+      diagnostics: expect.objectContaining({ hasLogger: false }) as unknown,
       timeoutMs: 10_000,
       attemptTimeoutMs: 2_000,
       server: undefined,

@@ -21,7 +21,7 @@ const QUERY = new Map<string, Kind>(
     readsQueuedMax: 'number',
     messageBytesMax: 'number',
     stream: 'boolean',
-  } satisfies Record<Exclude<keyof ClientOptions, 'endpoints' | 'chroot' | 'credentials' | 'name'>, Kind>),
+  } satisfies Record<Exclude<keyof ClientOptions, 'endpoints' | 'chroot' | 'credentials' | 'name' | 'logger'>, Kind>),
 );
 
 /** Matches a comma that starts another server, as opposed to a comma within the chroot. */

@@ -7,7 +7,7 @@ const TIMER_MS_MAX = 2_147_483_647;
  * In browsers without `Symbol.dispose`, compiled `using` statements look for this registered
  * symbol.
  */
-const dispose: typeof Symbol.dispose = Symbol.dispose ?? (Symbol.for('Symbol.dispose') as typeof Symbol.dispose);
+export const dispose: typeof Symbol.dispose = Symbol.dispose ?? (Symbol.for('Symbol.dispose') as typeof Symbol.dispose);
 
 /**
  * Combines several signals and a timeout into one signal. It is aborted with the reason of the
@@ -42,20 +42,20 @@ export class JoinedSignal implements Disposable {
   /**
    * See {@link joinSignals}.
    *
-   * @param timeoutMessage - The message of the `TimeoutError`.
+   * @param onTimeout - The message of the `TimeoutError`, or a function that creates the error.
    */
   constructor(
     signals: Iterable<AbortSignal | undefined>,
     timeoutMs = Number.POSITIVE_INFINITY,
-    timeoutMessage = 'The operation was aborted due to timeout',
+    onTimeout: string | (() => unknown) = 'The operation was aborted due to timeout',
   ) {
     for (const signal of signals) {
       if (signal === undefined) continue;
       this.#leave.push(onAbort(signal, () => this.#abort(signal.reason)));
       if (this.signal.aborted) return;
     }
-    if (timeoutMs < Number.POSITIVE_INFINITY)
-      this.#leave.push(after(timeoutMs, () => this.#abort(new DOMException(timeoutMessage, 'TimeoutError'))));
+    const reason = typeof onTimeout === 'string' ? () => new DOMException(onTimeout, 'TimeoutError') : onTimeout;
+    if (timeoutMs < Number.POSITIVE_INFINITY) this.#leave.push(after(timeoutMs, () => this.#abort(reason())));
   }
 
   get signal(): AbortSignal {

@@ -63,6 +63,7 @@ import {
 } from '../../engine/codec/results.js';
 import { badArguments, flag, onlyKnown, show, wholeNumber } from '../../base/options/validate.js';
 import type { Origin } from '../../engine/shared/operation.js';
+import type { Diagnostics } from '../../engine/shared/diagnostics.js';
 
 const CHILDREN_OPTION_NAMES = [...READ_OPTION_NAMES, 'withStat', 'withData', 'pageSize', 'startAfter'];
 
@@ -74,6 +75,16 @@ const CHILDREN_OPTION_NAMES = [...READ_OPTION_NAMES, 'withStat', 'withData', 'pa
 export abstract class ZklCalls implements Calls {
   /** Sends the calls. */
   protected abstract readonly caller: Caller;
+
+  /** The client's reports, for use by recipes. */
+  get diagnostics(): Diagnostics {
+    return this.caller.clusterAccess.options.diagnostics;
+  }
+
+  /** Why calls make no progress now, if they do not; for use by recipes. */
+  stalledBy(lateMs: number): unknown {
+    return this.caller.stalledBy(lateMs) ?? this.diagnostics.retriedError;
+  }
 
   create(path: string, data?: DataInput, options: CreateOptions = {}): Promise<CreateResult> {
     return attempt(() => {

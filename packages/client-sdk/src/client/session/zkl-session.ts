@@ -237,8 +237,10 @@ export class ZklSession extends ZklCalls implements Session {
   /** @param what - The end of the error message, after "The session 0x...". */
   #expire(code: string, what: string): void {
     if (this.#isOver) return;
-    this.#finish('expired', this.#error(code, what));
+    const err = this.#error(code, what, this.caller.stalledBy(0));
+    this.#finish('expired', err);
     this.#release();
+    this.diagnostics.log({ event: 'session_expired', err }, 'A session has expired');
   }
 
   #finish(state: 'expired' | 'closed', error: ZklError): void {
@@ -249,10 +251,10 @@ export class ZklSession extends ZklCalls implements Session {
     this.#controller.abort(error);
   }
 
-  #error(code: string, what: string): ZklError {
+  #error(code: string, what: string, cause?: unknown): ZklError {
     const message = `The session 0x${this.id.toString(16)} ${what}`;
     const hint = 'Its ephemeral znodes are lost: open a new session';
-    return makeError({ code, message, outcome: 'rejected', hint });
+    return makeError({ code, message, outcome: 'rejected', hint, cause });
   }
 
   #release(): void {

@@ -37,6 +37,7 @@ class WatchedMirror implements Mirror {
   readonly #closing = new AbortController();
   readonly #ending: JoinedSignal;
   readonly #ended = new AbortController();
+  readonly #watch: ZklWatch;
   readonly #following: Promise<void>;
   /** Resolves when a server has registered the watch, and rejects on timeout. */
   readonly standing: Promise<unknown>;
@@ -46,13 +47,17 @@ class WatchedMirror implements Mirror {
     this.path = path;
     this.#ending = joinSignals([signal, this.#closing.signal]);
     const options = { scope: 'subtree', snapshot: true, data: true, stat: true, signal: this.#ending.signal } as const;
-    const watch = new ZklWatch(caller, path, options);
+    const watch = (this.#watch = new ZklWatch(caller, path, options));
     this.#following = this.#follow(watch);
     this.standing = watch.ready();
   }
 
   get zxid(): bigint {
     return this.#zxid ?? 0n;
+  }
+
+  get isCurrent(): boolean {
+    return this.#watch.isCurrent;
   }
 
   get size(): number {

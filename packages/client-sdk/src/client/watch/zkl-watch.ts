@@ -128,6 +128,10 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
     return this.#run?.handedOut(this.place) ?? this.#handedOut;
   }
 
+  get isCurrent(): boolean {
+    return this.wire?.stands === true && this.#pipeline?.isOpen === true;
+  }
+
   ready(options: ReadyOptions = {}): Promise<bigint> {
     onlyKnown('ready', options, ['timeoutMs']);
     const timeoutMs = requireTimeout('timeoutMs', options.timeoutMs, this.#caller.clusterAccess.options.timeoutMs);

@@ -11,10 +11,13 @@ import type { ClientOptions } from '../../base/api/client-options.js';
 import { parseConnectionString } from '../../base/options/connection-string.js';
 import { requirePath } from '../../base/options/path.js';
 import { badArguments, flag, onlyKnown, show, wholeNumber } from '../../base/options/validate.js';
+import { Diagnostics, type DefaultWarning } from './diagnostics.js';
 
 /** The maximum number of configured endpoints. */
 const ENDPOINTS_MAX = 64;
 const NAME_LENGTH_MAX = 128;
+/** The default deadline of a call, in milliseconds. */
+export const TIMEOUT_MS_DEFAULT = 10_000;
 /** The longest deadline, in milliseconds: an hour. */
 export const TIMEOUT_MS_MAX = 3_600_000;
 /**
@@ -48,6 +51,7 @@ export interface ResolvedOptions {
   readonly name: string;
   readonly tokens: TokenSource | undefined;
   readonly bounds: ClientBounds;
+  readonly diagnostics: Diagnostics;
   readonly observer?: ClientObserver | undefined;
 }
 
@@ -69,6 +73,7 @@ const NAMES = [
   'chroot',
   'name',
   'credentials',
+  'logger',
 ] as const satisfies readonly (keyof ClientOptions)[];
 
 /** The settings that differ between platforms. */
@@ -77,6 +82,8 @@ export interface ClientSurroundings {
   readonly discover: boolean;
   /** The default of the option `name`. */
   readonly name?: string;
+  /** Where warnings go without the option `logger`. Default: nowhere. */
+  readonly defaultWarning?: DefaultWarning;
   /** The protocol for addresses without a scheme. Default: `http:`. */
   readonly protocol?: 'http:' | 'https:' | undefined;
   /** Why `zkl+srv://` is unavailable, and what to use instead. Undefined if it is available. */
@@ -109,9 +116,10 @@ export function resolveOptions(input: unknown, surroundings: ClientSurroundings)
   if (typeof name !== 'string' || name.length > NAME_LENGTH_MAX)
     throw badArguments(`Invalid name: ${show(name)}`, `Pass at most ${NAME_LENGTH_MAX} characters`);
   const busyCalls = endpoints[0]?.url.startsWith('https:') === true ? TLS_BUSY_CALLS : 0;
+  const timeoutMs = requireTimeout('timeoutMs', options.timeoutMs, TIMEOUT_MS_DEFAULT);
   return {
     endpoints,
-    timeoutMs: requireTimeout('timeoutMs', options.timeoutMs, 10_000),
+    timeoutMs,
     attemptTimeoutMs: wholeNumber('attemptTimeoutMs', options.attemptTimeoutMs, 10, TIMEOUT_MS_MAX, 2_000),
     server,
     discover,
@@ -127,6 +135,7 @@ export function resolveOptions(input: unknown, surroundings: ClientSurroundings)
     name,
     tokens: options.credentials === undefined ? undefined : new TokenSource(options.credentials, endpoints),
     bounds: CLIENT_BOUNDS,
+    diagnostics: new Diagnostics(options.logger, timeoutMs, surroundings.defaultWarning),
   };
 }
 

@@ -45,6 +45,7 @@ import { preferLeaderForWatch } from './placement.js';
 import { WatchRequests } from './watch-requests.js';
 import type { StreamWatch } from './wire-watch.js';
 import { sizesOf, valueError } from './write-sizes.js';
+import type { Rounds } from '../cluster/rounds.js';
 
 /**
  * After a long outage, reconnection attempts can be a second apart. A new call waits at most this
@@ -124,6 +125,18 @@ export class OperationPipeline implements StreamConnectionEvents {
   /** The most recent failure that prevented a working stream. */
   get problem(): Problem | undefined {
     return this.#connection.problem;
+  }
+
+  /**
+   * Why the pipeline makes no progress: it is reconnecting, or its oldest operation has had no
+   * reply for `lateMs`. Undefined if it works.
+   */
+  stalledBy(lateMs: number): Problem | undefined {
+    const oldest = this.#queue.inFlight.first ?? this.#queue.waiting.first;
+    const isCall = oldest !== undefined && oldest.body.kind !== 'control';
+    const isLate = isCall && performance.now() - (oldest.deadlineAtMs - oldest.timeoutMs) >= lateMs;
+    const isSilent = this.problem?.failure.kind === 'slow';
+    return isLate || (!this.isOpen && !(isCall && isSilent)) ? this.problem : undefined;
   }
 
   /** Sends an operation, and resolves with the reply as converted by `toResult`. */
@@ -206,12 +219,13 @@ export class OperationPipeline implements StreamConnectionEvents {
     if (this.#final !== undefined) return;
     this.#final = error;
     this.#connection.close();
+    this.#options.options.diagnostics.onIdle(this);
+    this.#callers.close();
     for (const operation of this.#queue.takeAll()) {
       if (!operation.settled) this.#callers.reject(operation, error(operation));
     }
     this.#watchRequests?.close();
     this.#watches.end(error(noOperation()));
-    this.#callers.close();
   }
 
   // From call to stream.
@@ -325,7 +339,7 @@ export class OperationPipeline implements StreamConnectionEvents {
       // A callback may have ended the pipeline, or an error reply may have closed the stream.
       if (this.#connection.open !== open) return;
     }
-    this.#connection.served();
+    this.#onServed();
     if (this.#gap !== undefined && this.#gap.held === this.#queue.inFlight.last) {
       if (this.#gap.held !== undefined) return this.#connection.reopen();
       this.#closeGap();
@@ -336,7 +350,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   }
 
   onPong(number: number): void {
-    this.#connection.served();
+    this.#onServed();
     this.#options.session?.onPong(number);
   }
 
@@ -384,6 +398,14 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.#options.session?.onUnsupported();
   }
 
+  onRetry({ problem, pauses }: Pick<Rounds, 'problem' | 'pauses'>): void {
+    const { options, router } = this.#options;
+    if (problem === undefined || !this.isWanted()) return options.diagnostics.onIdle(this);
+    // A new client is not reported for one endpoint that is down, but after it has tried them all.
+    const event = router.epoch > 0 ? 'connection_lost' : pauses > 0 ? 'connection_failed' : undefined;
+    options.diagnostics.onFailure(this, problem, event);
+  }
+
   onGarbled(failure: Garbled, address: string): void {
     this.#giveUpWaiting((operation) => garbledError(historyOf(operation), failure, address));
   }
@@ -399,6 +421,11 @@ export class OperationPipeline implements StreamConnectionEvents {
   silenceMs(): number {
     const { attemptTimeoutMs } = this.#options.options;
     return Math.min(attemptTimeoutMs, this.#options.session?.silenceMs() ?? attemptTimeoutMs);
+  }
+
+  #onServed(): void {
+    this.#connection.served();
+    this.#options.options.diagnostics.onServed(this, this.#connection.origin.serverId);
   }
 
   /** Records that an operation in flight has received its reply. */

@@ -5,6 +5,7 @@ import { Deadlines } from './deadlines.js';
 import { historyOf } from './operation-errors.js';
 import type { Operation, Origin } from '../shared/operation.js';
 import { garbledError } from '../../transport/errors/call-failure.js';
+import { recaptureStack } from '../../base/api/zkl-error.js';
 
 /** The events that {@link PendingCalls} reports to its pipeline. */
 export interface PendingCallsEvents {
@@ -27,6 +28,9 @@ export class PendingCalls {
   readonly #leaveSignal = new Map<Operation, () => void>();
   /** The number of pending calls. */
   count = 0;
+  /** The number of errors that are waiting for their stack trace. */
+  #rejecting = 0;
+  #isClosed = false;
 
   constructor(events: PendingCallsEvents) {
     this.#events = events;
@@ -50,7 +54,7 @@ export class PendingCalls {
   refuse(operation: Operation, error: unknown): void {
     operation.settled = true;
     operation.observed?.onEnd(operation.attempts, error);
-    operation.reject(error);
+    this.#reject(operation, error);
   }
 
   /** Resolves an operation with its reply, unless it has already settled. */
@@ -69,17 +73,36 @@ export class PendingCalls {
       return this.reject(operation, garbledError(historyOf(operation), failure, String(origin.serverId)));
     }
     this.#settle(operation);
-    operation.resolve(result as never);
+    // Calls settle in order, so a result must not overtake a delayed error.
+    operation.resolve((this.#rejecting === 0 ? result : delayed(() => result)) as never);
   }
 
   /** Rejects a pending operation. */
   reject(operation: Operation, error: unknown): void {
     this.#settle(operation, error);
-    operation.reject(error);
+    this.#reject(operation, error);
   }
 
   close(): void {
+    this.#isClosed = true;
     this.#deadlines.close();
+  }
+
+  /**
+   * Rejects with the stack of the code that awaits the call. The error was created in a socket
+   * handler or a timer. V8 finds awaiting functions only from inside a promise reaction, so the
+   * stack is captured again in a reaction that the call's promise depends on.
+   */
+  #reject(operation: Operation, error: unknown): void {
+    // The error that ended a pipeline is shared by its calls, and by the session's signal.
+    if (this.#isClosed) return operation.reject(error);
+    this.#rejecting += 1;
+    const rethrow = (): never => {
+      this.#rejecting -= 1;
+      recaptureStack(error, rethrow);
+      throw error;
+    };
+    operation.resolve(delayed(rethrow) as never);
   }
 
   #settle(operation: Operation, error?: unknown): void {
@@ -94,4 +117,9 @@ export class PendingCalls {
     this.count -= 1;
     if (this.count === 0) this.#events.onNeed();
   }
+}
+
+/** Calls `step` after two microtasks. Adopting the returned promise takes one. */
+function delayed<T>(step: () => T): Promise<T> {
+  return Promise.resolve().then().then(step);
 }

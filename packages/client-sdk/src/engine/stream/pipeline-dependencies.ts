@@ -8,6 +8,7 @@ import type { ClusterView, Route, Router } from '../cluster/router.js';
 import type { ExchangeDependencies } from './exchange-stream.js';
 import type { PipelineSession } from './pipeline-session.js';
 import type { SeenZxid } from './seen-zxid.js';
+import type { Rounds } from '../cluster/rounds.js';
 
 /** The client state that a stream connection needs. */
 export interface StreamConnectionDependencies {
@@ -71,6 +72,8 @@ export interface StreamConnectionEvents extends ExchangeDependencies {
    * ever been open.
    */
   onUnsupported(): void;
+  /** A new stream is about to be opened, if one is wanted. `rounds` has the failures so far. */
+  onRetry(rounds: Pick<Rounds, 'problem' | 'pauses'>): void;
   /** Too many responses were invalid. */
   onGarbled(failure: Failure & { kind: 'garbled' }, address: string): void;
   /** Whether a response is currently awaited. */

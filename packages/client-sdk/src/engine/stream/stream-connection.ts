@@ -176,6 +176,7 @@ export class StreamConnection {
   }
 
   #connectIfWanted(): void {
+    this.#events.onRetry(this.#rounds);
     if (this.#state === 'idle' && this.#events.isWanted()) this.#connect();
   }
 

@@ -206,7 +206,7 @@ export function untilFirst(session: Session, terms: QueueTerms, options: Acquire
 }
 
 async function queue(session: Session, terms: QueueTerms, options: AcquireOptions): Promise<Contender> {
-  using limit = limitIfAny('acquire', terms.folder, options);
+  using limit = limitIfAny('acquire', terms.folder, options, session);
   const signal = limit?.signal;
   for (;;) {
     const contender = await Contender.join(session, terms, signal);

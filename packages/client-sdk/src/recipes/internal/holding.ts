@@ -10,9 +10,10 @@ export interface AcquireOptions {
    */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Aborts the wait after this many milliseconds, with a `DOMException` named `TimeoutError`.
-   * The time includes the requests to the cluster, so a very short timeout also fails for a free
-   * lock: use `tryAcquire` to avoid waiting. Default: no timeout.
+   * Aborts the wait after this many milliseconds, with a `DOMException` named `TimeoutError`. It has
+   * a `cause` if the cluster was unavailable. The time includes the requests to the cluster, so a
+   * very short timeout also fails for a free lock: use `ifAvailable` or `tryAcquire` to avoid
+   * waiting. Default: no timeout.
    */
   readonly timeoutMs?: number | undefined;
 }
@@ -20,8 +21,8 @@ export interface AcquireOptions {
 /** Ownership of a lock, a semaphore permit or a leadership. */
 export interface Holding extends AsyncDisposable {
   /**
-   * The fencing token, which always increases from one holder to the next. The protected resource
-   * must reject a token that is lower than the highest one it has seen (see the recipe `fencing`).
+   * The fencing token, which always increases from one holder to the next. Present it with every
+   * access to the protected resource, including reads: see "Protect a resource" in docs/locks.md.
    */
   readonly token: bigint;
   /**

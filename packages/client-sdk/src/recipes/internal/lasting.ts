@@ -3,9 +3,27 @@ import { isZklError } from '../../base/api/zkl-error.js';
 import type { Session, SessionOptions } from '../../client/api/session.js';
 import { joinSignals } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
+import type { ZklCalls } from '../../client/calls/zkl-calls.js';
 
 /** The delay between failed attempts, in milliseconds. */
 const PAUSE_MS = 250;
+
+/** The members for recipes of a client or session. An application's wrapper may lack them. */
+export function internalsOf(calls: object): Partial<Pick<ZklCalls, 'diagnostics' | 'stalledBy'>> {
+  return calls;
+}
+
+/**
+ * Returns the function that a retry loop awaits after each error. It waits before the next attempt,
+ * and reports a loop that has been failing for the client's timeout.
+ */
+export function retryPause(calls: object, signal: AbortSignal | undefined): (error: unknown) => Promise<void> {
+  const report = internalsOf(calls).diagnostics?.trackRetries();
+  return (error) => {
+    report?.(error);
+    return pause(signal);
+  };
+}
 
 /** Whether an error is transient: the cluster was unavailable, or a session has ended. */
 export function isPassing(error: unknown): boolean {
@@ -18,12 +36,13 @@ export function isPassing(error: unknown): boolean {
  * @throws `ABORTED` if the signal is aborted, `CLIENT_CLOSED`, and any other non-transient error.
  */
 export async function openPatiently(client: Pick<Client, 'session'>, options: SessionOptions): Promise<Session> {
+  const pauseAfter = retryPause(client, options.signal);
   for (;;) {
     try {
       return await client.session(options);
     } catch (error) {
       if (options.signal?.aborted === true || !isPassing(error)) throw error;
-      await pause(options.signal);
+      await pauseAfter(error);
     }
   }
 }

@@ -2,6 +2,7 @@ import type { Session } from '../../client/api/session.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import type { ClientObserver } from '../../engine/shared/client-observer.js';
 import { RELEASED, type Holding } from './holding.js';
+import { internalsOf } from './lasting.js';
 
 function observerOf(session: Session): ClientObserver | undefined {
   return (session as { readonly observer?: ClientObserver }).observer;
@@ -18,8 +19,14 @@ export function observedWait<T>(session: Session, path: string, acquired: Promis
  */
 export function observedHolding(session: Session, path: string, holding: Holding): Holding {
   const onEnd = observerOf(session)?.onLockHeld(path);
-  if (onEnd === undefined) return holding;
+  const { diagnostics } = internalsOf(session);
+  if (onEnd === undefined && diagnostics?.hasLogger !== true) return holding;
   const { signal } = holding;
-  onAbort(signal, () => onEnd(signal.reason !== RELEASED && session.state !== 'closed'));
+  onAbort(signal, () => {
+    const err: unknown = signal.reason;
+    const isLost = err !== RELEASED && session.state !== 'closed';
+    onEnd?.(isLost);
+    if (isLost) diagnostics?.log({ event: 'lock_lost', path, err }, `The lock ${path} was lost`);
+  });
   return holding;
 }

@@ -1,9 +1,10 @@
 import { checkCallOptions } from '../../base/options/call-arguments.js';
-import { isZklError, makeError, type ZklError } from '../../base/api/zkl-error.js';
+import { isZklError, makeError, type ZklError, recaptureStack } from '../../base/api/zkl-error.js';
 import { badArguments, show } from '../../base/options/validate.js';
-import { JoinedSignal } from '../../base/signals/join-signals.js';
+import { JoinedSignal, dispose } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import type { Watch, WatchEvent } from '../../base/api/watch.js';
+import { internalsOf } from './lasting.js';
 
 /**
  * Settles like `promise`, or rejects with the signal's reason if the signal is aborted first. The
@@ -41,23 +42,44 @@ export function closedError(): ZklError {
   return makeError({ code: 'CLIENT_CLOSED', message: 'The client was closed', outcome: 'rejected' });
 }
 
+/** The signal that ends a wait. Dispose of it after the wait. */
+export interface Limit extends Disposable {
+  readonly signal: AbortSignal;
+}
+
 /**
- * Combines the caller's signal and timeout into one signal. Dispose of it after the wait.
+ * Combines the caller's signal and timeout into one signal. If the cluster is unavailable at the
+ * timeout, the `TimeoutError` says so and has the failure as its `cause`.
  *
  * @param call - The name of the calling method, for error messages.
  * @param path - The path that the caller waits for, which the `TimeoutError` names.
+ * @param via - The client or session on which the caller waits.
  * @throws {@link BadArgumentsError} if an option is invalid or unknown.
  */
 export function limitOf(
   call: string,
   path: string,
   options: { readonly signal?: AbortSignal | undefined; readonly timeoutMs?: number | undefined },
-): JoinedSignal {
+  via: object,
+): Limit {
   checkCallOptions(call, options, []);
-  const { signal, timeoutMs } = options;
-  if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs >= 0))
+  const { signal, timeoutMs = Infinity } = options;
+  if (!(typeof timeoutMs === 'number' && timeoutMs >= 0))
     throw badArguments(`Invalid timeoutMs: ${show(timeoutMs)}`, 'Pass 0 or more milliseconds');
-  return new JoinedSignal([signal], timeoutMs, `Timed out after ${timeoutMs} ms while waiting for ${path}`);
+  let timeout: DOMException | undefined;
+  const joined = new JoinedSignal([signal], timeoutMs, () => {
+    // A request that is merely on its way when a short wait ends is not the cluster's fault.
+    const cause = internalsOf(via).stalledBy?.(Math.min(500, Math.max(100, timeoutMs / 2)));
+    const why = cause instanceof Error ? `, because the cluster did not serve the request. ${cause.message}` : '';
+    timeout = new DOMException(`Timed out after ${timeoutMs} ms while waiting for ${path}${why}`, 'TimeoutError');
+    return cause === undefined ? timeout : Object.assign(timeout, { cause });
+  });
+  const release = (): void => {
+    joined.release();
+    // The error was created in a timer. Here it passes the function that the application awaits.
+    recaptureStack(timeout, release);
+  };
+  return { signal: joined.signal, [dispose]: release };
 }
 
 /** Like `limitOf`, but allocates no signal in the common case that neither option is set. */
@@ -65,8 +87,9 @@ export function limitIfAny(
   call: string,
   path: string,
   options: { readonly signal?: AbortSignal | undefined; readonly timeoutMs?: number | undefined },
-): JoinedSignal | undefined {
-  if (options.signal !== undefined || options.timeoutMs !== undefined) return limitOf(call, path, options);
+  via: object,
+): Limit | undefined {
+  if (options.signal !== undefined || options.timeoutMs !== undefined) return limitOf(call, path, options, via);
   checkCallOptions(call, options, []);
   return undefined;
 }

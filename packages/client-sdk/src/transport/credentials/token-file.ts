@@ -1,15 +1,6 @@
 import { readFileSync, statSync } from 'node:fs';
-import { takeFromQuery } from '../../base/options/connection-string.js';
 import { badArguments, onlyKnown } from '../../base/options/validate.js';
 import { requireToken } from './token-source.js';
-
-/** Extracts `tokenFile` and `clearText` from a connection string, which never contains a token. */
-export function splitCredentials(text: string): { readonly rest: string; readonly credentials: unknown } {
-  const { rest, taken } = takeFromQuery(text, ['tokenFile', 'clearText']);
-  const word = taken?.['clearText'];
-  const clearText = word === 'true' || word === 'false' ? word === 'true' : word;
-  return { rest, credentials: taken && withTokenOfFile({ ...taken, clearText }) };
-}
 
 /** Replaces `tokenFile` with a `token` that reads the file. @throws {@link BadArgumentsError} */
 export function withTokenOfFile(credentials: unknown): unknown {

@@ -3,7 +3,6 @@ import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { createSecureContext, type ConnectionOptions, type SecureContext } from 'node:tls';
 import { checkKeyPair, pemBlocks, pemText, readCertificates, readPrivateKey } from '@zkl/wire';
-import { takeFromQuery } from '../../base/options/connection-string.js';
 import { withoutService } from '../../base/options/service-name.js';
 import { badArguments, onlyKnown, show } from '../../base/options/validate.js';
 
@@ -133,13 +132,4 @@ function contextOf({ caFile, certFile, keyFile }: TlsOptions, ca: string, cert: 
     cert: pemBlocks(cert, 'certificate', certFile).join(''),
     key: pemBlocks(key, 'private key', keyFile).join(''),
   });
-}
-
-/**
- * Removes the `tls` options from the query of a connection string. The remainder goes to the parser
- * that is shared with browsers, which have no such options.
- */
-export function splitTls(text: string): { readonly rest: string; readonly tls: TlsOptions | undefined } {
-  const { rest, taken } = takeFromQuery(text, NAMES);
-  return { rest, tls: taken };
 }

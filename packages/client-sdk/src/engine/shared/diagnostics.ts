@@ -1,0 +1,133 @@
+/**
+ * Watches and recipes wait for as long as the cluster is unavailable, so a wrong address would look
+ * like a lock that is never free. This file reports such waits, and the losses of connections,
+ * sessions and locks, to the application's logger or as process warnings.
+ */
+
+import type { ClientLogFields, ClientLogger } from '../../base/api/client-options.js';
+import type { ZklError } from '../../base/api/zkl-error.js';
+import { badArguments, show } from '../../base/options/validate.js';
+import { failureError, historyOfRead, isOfAnyServer, type Problem } from '../../transport/errors/call-failure.js';
+
+/** Stands in for a missing logger. It receives only the warnings that must not be missed. */
+export type DefaultWarning = (message: string, event: string) => void;
+
+/** How long a recipe's failure counts as current, in milliseconds. Recipes retry sooner. */
+const RETRIED_CURRENT_MS = 2_000;
+
+/** The error that describes a failure of a stream. */
+export function problemError({ failure, address }: Problem): ZklError {
+  return failureError(historyOfRead(undefined), failure, address);
+}
+
+/** The reports of one client. No method throws. */
+export class Diagnostics {
+  /** The client's `timeoutMs`, after which a failing wait is reported. */
+  readonly timeoutMs: number;
+  readonly #logger: ClientLogger | undefined;
+  readonly #defaultWarning: DefaultWarning | undefined;
+  /** The streams that are needed and not served, each with the time of its first failure. */
+  readonly #failing = new Map<object, number>();
+  /** All streams of the client share one outage, so that it is logged once. */
+  #outage: { isLogged: boolean; isReportedAsLong: boolean } | undefined;
+  #retried: { readonly error: unknown; readonly atMs: number } | undefined;
+
+  /** @throws {@link BadArgumentsError} if `logger` is invalid. */
+  constructor(logger: unknown, timeoutMs: number, defaultWarning: DefaultWarning | undefined) {
+    const { info, warn } = Object(logger) as Partial<Record<keyof ClientLogger, unknown>>;
+    const isLogger = typeof info === 'function' && typeof warn === 'function';
+    if (!isLogger && logger !== undefined && logger !== false)
+      throw badArguments(`Invalid logger: ${show(logger)}`, 'Pass console, a pino logger, or false');
+    this.timeoutMs = timeoutMs;
+    this.#logger = isLogger ? (logger as ClientLogger) : undefined;
+    this.#defaultWarning = logger === undefined ? defaultWarning : undefined;
+  }
+
+  get hasLogger(): boolean {
+    return this.#logger !== undefined;
+  }
+
+  /** The error after which a recipe is retrying now, if any. */
+  get retriedError(): unknown {
+    const retried = this.#retried;
+    return retried && performance.now() - retried.atMs < RETRIED_CURRENT_MS ? retried.error : undefined;
+  }
+
+  /** Logs a warning with its cause. */
+  log(fields: ClientLogFields, what: string): void {
+    this.#write('warn', fields, withCause(what, fields.err));
+  }
+
+  /** Like `log`, but emits the default warning if the application has configured no logger. */
+  alert(fields: ClientLogFields, what: string): void {
+    this.log(fields, what);
+    this.#defaultWarning?.(withCause(what, fields.err), fields.event);
+  }
+
+  /**
+   * A stream that is needed has failed, and is about to be opened again.
+   *
+   * @param event - What to log. Undefined while it is too early to tell.
+   */
+  onFailure(stream: object, problem: Problem, event: 'connection_lost' | 'connection_failed' | undefined): void {
+    const outage = (this.#outage ??= { isLogged: false, isReportedAsLong: false });
+    const sinceMs = this.#failing.get(stream) ?? performance.now();
+    this.#failing.set(stream, sinceMs);
+    const { failure } = problem;
+    // A server that is throttled or out of disk space is still connected.
+    const isConnected = failure.kind === 'refused' && isOfAnyServer(failure.detail?.code ?? '');
+    if (event !== undefined && !outage.isLogged && !isConnected) {
+      outage.isLogged = true;
+      const what = event === 'connection_lost' ? 'lost its connection to zkl' : 'cannot connect to zkl';
+      this.log({ event, err: problemError(problem) }, `The client ${what}, and keeps trying`);
+    }
+    if (!outage.isReportedAsLong && performance.now() - sinceMs >= this.timeoutMs)
+      this.#reportLongWait(problemError(problem), sinceMs);
+  }
+
+  /** A stream is no longer needed. */
+  onIdle(stream: object): void {
+    this.#failing.delete(stream);
+  }
+
+  /** A stream has received a reply. This is called for every message, so it must be cheap. */
+  onServed(stream: object, serverId: number): void {
+    if (this.#outage === undefined) return;
+    this.#failing.delete(stream);
+    if (this.#failing.size > 0) return;
+    const { isLogged, isReportedAsLong } = this.#outage;
+    this.#outage = undefined;
+    if (isLogged || isReportedAsLong)
+      this.#write('info', { event: 'connection_restored' }, `The client is connected to zkl server ${serverId}`);
+  }
+
+  /** Returns the function that a recipe calls with each error after which it tries again. */
+  trackRetries(): (error: unknown) => void {
+    const sinceMs = performance.now();
+    let isReported = false;
+    return (error) => {
+      this.#retried = { error, atMs: performance.now() };
+      if (isReported || performance.now() - sinceMs < this.timeoutMs) return;
+      isReported = true;
+      if (this.#outage?.isReportedAsLong !== true) this.#reportLongWait(error, sinceMs);
+    };
+  }
+
+  #reportLongWait(err: unknown, sinceMs: number): void {
+    if (this.#outage !== undefined) this.#outage.isReportedAsLong = true;
+    const seconds = Math.round((performance.now() - sinceMs) / 100) / 10;
+    this.alert({ event: 'still_waiting', err }, `The client has waited for zkl for ${seconds} s, and keeps trying`);
+  }
+
+  #write(level: keyof ClientLogger, fields: ClientLogFields, message: string): void {
+    try {
+      this.#logger?.[level](fields, message);
+    } catch {
+      // A broken logger must not interrupt a reconnect or the expiry of a session.
+    }
+  }
+}
+
+function withCause(what: string, cause: unknown): string {
+  return cause instanceof Error ? `${what}. ${cause.message}` : what;
+}

@@ -1,0 +1,50 @@
+import { afterEach, describe, expect, it, vi } from 'vitest';
+import { withEnvironment } from './environment.js';
+import { createClient } from './index.js';
+
+afterEach(() => void vi.unstubAllEnvs());
+
+describe('the options from the environment', () => {
+  it("default to the server's default address, also if the variables are empty", () => {
+    for (const environment of [{}, { ZKL_ENDPOINTS: ' ', ZKL_TOKEN: '', ZKL_CA_FILE: '' }])
+      expect(withEnvironment({}, environment)).toEqual({ endpoints: ['127.0.0.1:7001'] });
+  });
+
+  it.each([
+    ['a:1, b:2', ['a:1', 'b:2']],
+    ['zkls://a:1,b:2/', ['https://a:1', 'https://b:2']],
+    ['https://a:1, https://b:2', ['https://a:1', 'https://b:2']],
+    ['zkl+srv://crew.test', ['zkl+srv://crew.test']],
+  ])('accept ZKL_ENDPOINTS=%s', (ZKL_ENDPOINTS, endpoints) => {
+    expect(withEnvironment({}, { ZKL_ENDPOINTS })).toEqual({ endpoints });
+  });
+
+  it('give precedence to options, then to the query, then to the other variables', () => {
+    const environment = {
+      ZKL_ENDPOINTS: 'zkls://a:1/?caFile=query.pem&timeoutMs=5&clearText=true',
+      ZKL_CA_FILE: 'variable.pem',
+      ZKL_CERT_FILE: 'own.pem',
+      ZKL_KEY_FILE: 'own.key',
+      ZKL_TOKEN: 'unused',
+      ZKL_TOKEN_FILE: 'app.token',
+    };
+    expect(withEnvironment({ timeoutMs: 7, tls: undefined }, environment)).toEqual({
+      endpoints: ['https://a:1'],
+      timeoutMs: 7,
+      tls: { caFile: 'query.pem', certFile: 'own.pem', keyFile: 'own.key' },
+      credentials: { tokenFile: 'app.token', clearText: true },
+    });
+  });
+
+  it('are read only if the application names no endpoints', async () => {
+    vi.stubEnv('ZKL_TOKEN_FILE', 'no-such-file');
+    expect(() => createClient()).toThrow('no-such-file');
+    expect(() => createClient({ logger: false })).toThrow('no-such-file');
+    await createClient({ endpoints: ['a:1'] }).close();
+  });
+
+  it('do not replace an argument that is undefined by mistake', () => {
+    expect(() => createClient(undefined)).toThrow('needs a connection string');
+    expect(() => createClient({ endpoints: undefined } as never)).toThrow('endpoints is not a valid array');
+  });
+});
