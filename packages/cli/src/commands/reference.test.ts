@@ -37,7 +37,7 @@ commands, except those marked as shell only. These options can come before or af
 
 | option | environment | meaning |
 | --- | --- | --- |
-| \`--endpoints <list>\` | \`ZKL_ENDPOINTS\` | the servers, as host:port,host:port, as a connection string such as \`zkls://host:port/?caFile=ca.pem\`, or as a DNS SRV name: zkl+srv://name; default: those of the nearest local cluster |
+| \`--endpoints <list>\` | \`ZKL_ENDPOINTS\` | the servers, as host:port,host:port, as a connection string such as \`zkls://host:port/?caFile=ca.pem\`, or as a DNS SRV name: zkl+srv://name; default: those of the nearest local cluster, or else 127.0.0.1:7001 |
 | \`--data-dir <path>\` | | directory of the local cluster, which holds the data and logs of all its servers; default: the nearest \`.zkl\`. \`--folder\` is an alias |
 ${ACCESS_FILES.map(({ flag, variable, summary }) => `| \`${flag} <path>\` | \`${variable}\` | ${summary} |`).join('\n')}
 | | \`ZKL_TOKEN\` | the bearer token itself, used if no token file is given |

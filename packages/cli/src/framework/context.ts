@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { connect, type TcpNetConnectOpts } from 'node:net';
 import { type CallOptions, type Client, createClient, type NodeClientOptions, type Session } from '@zkl/client-sdk';
 import { openProcessCluster } from '../cluster/start-process-cluster.js';
 import type { ProcessCluster } from '../cluster/process-cluster.js';
@@ -11,7 +13,7 @@ import type { Interruptions } from './interruptions.js';
 
 /** The options that every command takes. */
 export interface Settings {
-  /** Addresses of servers; undefined: those of the local cluster. */
+  /** Addresses of servers; undefined: those of the local cluster, or else the default server. */
   readonly endpoints?: readonly string[] | undefined;
   /** Directory of the local cluster; undefined: the nearest `.zkl`. */
   readonly folder?: string | undefined;
@@ -74,7 +76,7 @@ export class Connection implements AsyncDisposable {
     return made;
   }
 
-  /** @throws UsageError if there are no endpoints and no local cluster. */
+  /** @throws UsageError if there are no endpoints, no local cluster and no default server. */
   async client(): Promise<Client> {
     this.#client ??= await this.another();
     return this.#client;
@@ -87,7 +89,8 @@ export class Connection implements AsyncDisposable {
     const { server, timeoutMs } = this.settings;
     const target = await this.#target();
     if (server !== undefined) await requireMember(target, server, timeoutMs);
-    return createClient({ ...target, ...options, server, timeoutMs });
+    // Commands report outages themselves, on their own output.
+    return createClient({ ...target, ...options, server, timeoutMs, logger: false });
   }
 
   /** The current or most recent session; undefined if none was ever opened. */
@@ -154,10 +157,11 @@ export class Connection implements AsyncDisposable {
     if (endpoints) return { endpoints, ...clientAccess(access) };
     const folder = this.settings.folder ?? (await findClusterFolder(process.cwd()));
     if (folder === undefined) {
+      if (await isListening(DEFAULT_SERVER)) return { endpoints: [DEFAULT_ENDPOINT], ...clientAccess(access) };
       const hint =
         'Start a local cluster with `zkl cluster start`, or specify servers with --endpoints host:port,... or ZKL_ENDPOINTS.';
       throw new UsageError(
-        'no servers to connect to: no endpoints were given, and there is no local cluster in this directory or its parents',
+        `no servers to connect to: no endpoints were given, there is no local cluster in this directory or its parents, and nothing listens on ${DEFAULT_ENDPOINT}`,
         hint,
       );
     }
@@ -174,6 +178,21 @@ export class Connection implements AsyncDisposable {
     }
     return { endpoints: cluster.endpoints, ...clientAccess(access, cluster.tls) };
   }
+}
+
+/** Where `zkl-server` listens by default. */
+const DEFAULT_SERVER = { host: '127.0.0.1', port: 7001 };
+const DEFAULT_ENDPOINT = `${DEFAULT_SERVER.host}:${DEFAULT_SERVER.port}`;
+
+/** Lets a command without a server fail at once, where a client would retry until its timeout. */
+function isListening(address: TcpNetConnectOpts): Promise<boolean> {
+  const socket = connect(address);
+  return once(socket, 'connect')
+    .then(
+      () => true,
+      () => false,
+    )
+    .finally(() => socket.destroy());
 }
 
 /** Timeout for fetching the member list to validate `--server`. */

@@ -140,7 +140,7 @@ function groupOf(program: Command, groups: Map<string, Command>, name: string): 
 /** An empty ZKL_ENDPOINTS counts as unset, but an empty `--endpoints` is an error. */
 function endpointsOption(program: Command): Option {
   const summary =
-    'servers, as host:port,host:port, zkls://... or zkl+srv://name (default: those of the nearest local cluster)';
+    'servers, as host:port,host:port, zkls://... or zkl+srv://name (default: the nearest local cluster, or else 127.0.0.1:7001)';
   const option = new Option('--endpoints <list>', summary).argParser((text) => {
     program.setOptionValue('query', accessOfQuery(text.trim().replace(/^[^?]*/, '')));
     return parsers.endpoints(text);
