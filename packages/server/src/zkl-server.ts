@@ -1,5 +1,7 @@
-import { compareZxid, formatZxid, ZXID_ZERO, type NodeStatus } from '@zkl/consensus';
 import { LogStoreError } from '@zkl/log-store';
+import type { Client } from '@zkl/client-sdk';
+import { logStarted, warnIfUnreachable } from './log-start.js';
+import { EmbeddedClients, type EmbeddedClientOptions } from './embedded-clients.js';
 import { AdminPort } from './api/admin/admin-port.js';
 import { AccessControl } from './security/auth/access-control.js';
 import { leaveCluster } from './replica/members/leave-cluster.js';
@@ -11,7 +13,7 @@ import { toServerError } from './base/to-server-error.js';
 import { WatchedFiles } from './base/watched-files.js';
 import type { Logger } from './base/logger.js';
 import { optionWarnings } from './options/option-warnings.js';
-import { formatAddress, isLoopback, parseAddress, type MemberAddress } from './options/members.js';
+import { parseAddress, type MemberAddress } from './options/members.js';
 import { withServerId, type ServerOptions } from './options/resolve-options.js';
 import { obtainServerId } from './obtain-server-id.js';
 import { peerSecurityOf } from './peer/peer-security.js';
@@ -22,9 +24,8 @@ import { ServerRun } from './server-run.js';
 import type { ServerStatus } from './api/services/cluster-service.js';
 import { zxidFromBigint } from './base/zxid-codec.js';
 import { openStoreOf, type ServerDependencies } from './server-dependencies.js';
-import { autoAuthorityOf, withAutoCertificates } from './security/tls/auto-certificates.js';
+import { withAutoCertificates } from './security/tls/auto-certificates.js';
 import { ServerTls } from './security/tls/server-tls.js';
-import { VERSION } from './base/version.js';
 
 /** Options of `ZklServer.stop`. */
 export interface StopOptions {
@@ -45,6 +46,7 @@ export class ZklServer implements AsyncDisposable {
   /** The current run. `start` assigns it before it hands the server to any caller. */
   #run!: ServerRun;
   #port: OnePort | undefined;
+  readonly #clients = new EmbeddedClients();
   readonly #files: WatchedFiles;
   readonly #tls: ServerTls | undefined;
   #admin: AdminPort | undefined;
@@ -142,6 +144,16 @@ export class ZklServer implements AsyncDisposable {
     return this.#failed.promise;
   }
 
+  /**
+   * Creates a client of this server's cluster. It knows the members' addresses, and trusts the
+   * server's CA if TLS is on. A policy applies to it as to any client, so pass `credentials` then.
+   * `stop` closes it first, which releases its locks and leaderships.
+   */
+  client(options: EmbeddedClientOptions = {}): Promise<Client> {
+    const { members } = this.#run.parts.replica.membership;
+    return this.#clients.create(this.#context.options, this.address, members, options);
+  }
+
   /** Returns the server's current status. */
   status(): ServerStatus {
     return this.#run.parts.status();
@@ -209,8 +221,9 @@ export class ZklServer implements AsyncDisposable {
       await this.#openAdmin();
       // Listen first, because a server that its peers cannot reach must not join an election.
       this.#port = await this.#openAt(this.#context.options.host, () => this.#listen());
-      this.#warnIfUnreachable();
-      this.#logStarted(await this.#run.start());
+      warnIfUnreachable(this.#context, this.#run.parts.replica.membership.members);
+      const status = await this.#run.start();
+      logStarted(this.#context, this.#run.parts.replica.membership.members, status);
       this.#run.announce();
     } catch (error) {
       // A fatal error closes the log store, so the start then fails with a mere consequence of it.
@@ -283,36 +296,6 @@ export class ZklServer implements AsyncDisposable {
     });
   }
 
-  /**
-   * Warns if the host name resolves to loopback, where peers cannot connect. Debian maps a
-   * machine's own name to 127.0.1.1, for example.
-   */
-  #warnIfUnreachable(): void {
-    const { host, serverId } = this.#context.options;
-    const { members } = this.#run.parts.replica.membership;
-    const { address } = this;
-    const others = [...members].filter(([id]) => id !== serverId).map(([, member]) => member.host);
-    if (isLoopback(host) || !isLoopback(address.host) || others.every(isLoopback)) return;
-    this.#logger.warn(
-      { event: 'unreachable', host, address: formatAddress(address) },
-      `${host} resolves to ${address.host} on this machine, which no other machine can reach: set host to 0.0.0.0 or to this machine's network address`,
-    );
-  }
-
-  #logStarted(status: NodeStatus): void {
-    const { options } = this.#context;
-    const { members } = this.#run.parts.replica.membership;
-    const fresh = compareZxid(status.lastLogged, ZXID_ZERO) === 0;
-    const lastLogged = formatZxid(status.lastLogged);
-    const address = formatAddress(this.address);
-    const caFile = autoAuthorityOf(options);
-    const found = { dataFolder: options.dataFolder, fresh, lastLogged, tls: options.tls.mode, caFile };
-    this.#logger.info(
-      { event: 'listening', address, ...found, members: members.size, version: VERSION, pid: process.pid },
-      `listening on ${address}`,
-    );
-  }
-
   async #resync(options: ResyncOptions, onRunEnded: () => void): Promise<void> {
     await this.#started.promise;
     if (this.#isStopping()) return;
@@ -351,6 +334,8 @@ export class ZklServer implements AsyncDisposable {
     const graceMs = graceful ? this.#context.options.timing.shutdownGraceMs : 0;
     this.#ready.reject(new ServerError('INTERNAL', 'the server was stopped before it became ready'));
     this.#logger.info({ event: 'stopping', graceful }, 'stopping the server');
+    const closingClients = this.#clients.close();
+    if (graceful && closingClients !== undefined) await closingClients;
     const closePort = async (closeGraceMs: number): Promise<void> => this.#port?.close({ graceMs: closeGraceMs });
     if (this.#resyncs.underWay !== undefined) {
       if (!graceful) await closePort(0);

@@ -12,6 +12,29 @@ const PLACEHOLDERS = {
   members: '<members>',
 } as const satisfies Record<OptionDescription['kind'], string>;
 
+/** The flags that most deployments need, each with a shorter text than the reference has. */
+const COMMON_FLAGS = [
+  ['--data-dir <path>', 'where the server stores its log and snapshots'],
+  ['--host <host>', 'the address to listen on (default: 127.0.0.1)'],
+  ['--port <number>', 'the port for clients and servers (default: 7001)'],
+  ['--server-id <number>', 'the id of this server in --members'],
+  ['--members <list>', 'the initial servers, as 1=host:port,2=host:port,...'],
+  ['--join <list>', 'join the running cluster at host:port,...'],
+  ['--advertise <host:port>', 'where the other servers reach a server that joins'],
+  ['--peer-secret-file <path>', 'the secret with which servers authenticate'],
+  ['--config <file>', 'read the options from a YAML or JSON file'],
+] as const;
+
+/** The part of `zkl-server --help` that shows how to start a server. */
+export function commonOptionsHelp(): string {
+  return [
+    '\nCommon options of a server:',
+    ...COMMON_FLAGS.map(([flag, summary]) => `  ${flag.padEnd(25)}  ${summary}`),
+    '\nFor example: zkl-server --data-dir ./zkl-data',
+    'zkl-server run --help lists all options, including TLS, the policy and limits.',
+  ].join('\n');
+}
+
 /** Adds `--config` and one flag for each server option. */
 export function addOptionFlags(command: Command): Command {
   command.option('-c, --config <file>', 'YAML or JSON configuration file. ZKL_CONFIG');

@@ -12,6 +12,7 @@ import { addInspectCommand } from './inspect-command.js';
 import { addPolicyCommands } from './policy-command.js';
 import { addImportCommand, addRestoreCommand } from './restore-command.js';
 import { addRunCommand } from './run-command.js';
+import { commonOptionsHelp } from './option-flags.js';
 import { exitWith } from './exit.js';
 
 tuneV8();
@@ -20,6 +21,7 @@ const program = new Command('zkl-server')
   .description('The server of zkl, a distributed coordination service.')
   .version(VERSION)
   .showHelpAfterError('(zkl-server run --help lists the options)')
+  .addHelpText('after', commonOptionsHelp)
   .exitOverride();
 addRunCommand(program);
 addInspectCommand(program);

@@ -12,12 +12,17 @@ export function isConsolePath(path: string): boolean {
 
 export type ServeConsole = (path: string, request: HttpRequest, response: HttpResponse) => void;
 
+/** Whether the console is served. `isOpen`: everybody who reaches the port has full access. */
+export function servesConsole(option: 'auto' | 'on' | 'off', isOpen: boolean): boolean {
+  return option === 'on' || (option === 'auto' && !isOpen);
+}
+
 /**
  * Serves the web console according to the option `console`. A policy reload can change `isOpen`.
  */
 export function consoleRoute(option: 'auto' | 'on' | 'off', isOpen: () => boolean): ServeConsole {
   return (path, request, response) => {
-    if (option === 'off' || (option === 'auto' && isOpen())) {
+    if (option !== 'on' && !servesConsole(option, isOpen())) {
       response.writeHead(404, { 'content-type': 'text/plain; charset=utf-8', 'cache-control': 'no-store' });
       response.end(DISABLED[option]);
       return;

@@ -102,8 +102,8 @@ export class ServerTls {
   }
 
   /**
-   * Performs the handshake, and calls `done` exactly once. `head` is the part of the ClientHello
-   * that was already read.
+   * Performs the handshake, and calls `done` once unless it is cancelled. `head` is the part of the
+   * ClientHello that was already read.
    */
   accept(role: RemoteRole, socket: Socket, head: Buffer, done: (result: HandshakeResult) => void): void {
     const address = socket.remoteAddress ?? '';
@@ -115,6 +115,11 @@ export class ServerTls {
       }
       done(result);
     });
+  }
+
+  /** Forgets the handshake on a socket that this server closes, so that no failure is reported. */
+  cancel(socket: Socket): void {
+    for (const acceptor of Object.values(this.#acceptors)) acceptor.cancel(socket);
   }
 
   async #check(material: TlsMaterial, before?: TlsMaterial): Promise<void> {

@@ -72,8 +72,8 @@ export class TlsAcceptor {
   }
 
   /**
-   * Performs the handshake on a paused socket, and calls `done` exactly once. `head` is the part of
-   * the ClientHello that was already read.
+   * Performs the handshake on a paused socket, and calls `done` once unless it is cancelled. `head`
+   * is the part of the ClientHello that was already read.
    */
   accept(socket: Socket, head: Buffer, done: (result: HandshakeResult) => void): void {
     // Sockets from node:http are half-open by default, and would stay open after the remote side
@@ -88,6 +88,11 @@ export class TlsAcceptor {
       handshake.timer = this.#limit(socket, 'handshake', HANDSHAKE_MS);
       this.#queue.add(socket);
     });
+  }
+
+  /** Forgets the handshake on this socket, if there is one. */
+  cancel(socket: Socket): void {
+    if (this.#handshakes.has(socket)) this.#take(socket);
   }
 
   #limit(socket: Socket, what: string, timeoutMs: number): NodeJS.Timeout {
