@@ -9,21 +9,19 @@ import { PATIENCE_MS, until } from '../support/until.js';
 import { Clients } from '../upgrade/clients.js';
 import { MixedCluster, type ServerProgram } from '../upgrade/mixed-cluster.js';
 import { thisRelease } from '../upgrade/programs.js';
-import { isInHistory, ReleaseSource } from '../upgrade/release-source.js';
+import { isInHistory, RELEASE_0_2, ReleaseSource } from '../upgrade/release-source.js';
 import { changeServer } from '../upgrade/trial.js';
 import { untilMembers } from './member-list.js';
 
-/** The last release whose members are fixed. */
-const RELEASE_0_2 = '04a1b83';
 const SECRET = ['--peer-secret', 'the secret of this test'];
 const WRITES_PER_SECOND = 200;
 
-describe.skipIf(!isInHistory(RELEASE_0_2))('a cluster of release 0.2', () => {
+describe.skipIf(!isInHistory(RELEASE_0_2.commit))('a cluster of release 0.2', () => {
   let source: ReleaseSource;
   let old: ServerProgram;
 
   beforeAll(async () => {
-    source = await ReleaseSource.of(RELEASE_0_2);
+    source = await ReleaseSource.of(RELEASE_0_2.commit);
     const file = await source.program('server', 'packages/server/src/bin/zkl-server.ts');
     old = { release: '0.2', namesHistory: true, file };
   }, 120_000);

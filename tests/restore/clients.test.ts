@@ -6,8 +6,8 @@ import { describe, it } from 'vitest';
 import { CutProxy } from '../sdk/cut-proxy.js';
 import { Cleanup } from '../support/cleanup.js';
 import { PATIENCE_MS, until } from '../support/until.js';
-import { LastRelease } from '../upgrade/programs.js';
-import { isInHistory, LAST_RELEASE } from '../upgrade/release-source.js';
+import { BuiltRelease } from '../upgrade/programs.js';
+import { isInHistory, RELEASE_0_1 } from '../upgrade/release-source.js';
 import { Site } from './support.js';
 
 describe.concurrent('clients across a restore', () => {
@@ -141,9 +141,9 @@ describe.concurrent('clients across a restore', () => {
     expect(await beside.list()).toEqual(['/kept']);
   });
 
-  it.skipIf(!isInHistory(LAST_RELEASE.commit))('a client that knows no histories goes on', async ({ expect }) => {
+  it.skipIf(!isInHistory(RELEASE_0_1.commit))('a client that knows no histories goes on', async ({ expect }) => {
     await using cleanup = new Cleanup();
-    const release = await LastRelease.build();
+    const release = await BuiltRelease.build(RELEASE_0_1);
     cleanup.add(() => release.remove());
     const site = await Site.of(cleanup, 1);
     await site.serve([1]);

@@ -5,15 +5,15 @@ import { verifyBackup } from '@zkl/server/backup';
 import { expect, it } from 'vitest';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { MixedCluster } from './mixed-cluster.js';
-import { LastRelease, thisRelease } from './programs.js';
-import { isInHistory, LAST_RELEASE } from './release-source.js';
+import { BuiltRelease, thisRelease } from './programs.js';
+import { isInHistory, RELEASE_0_1 } from './release-source.js';
 
-it.skipIf(!isInHistory(LAST_RELEASE.commit))(
-  `a cluster of release ${LAST_RELEASE.name} can be saved as soon as one server is upgraded`,
+it.skipIf(!isInHistory(RELEASE_0_1.commit))(
+  `a cluster of release ${RELEASE_0_1.name} can be saved as soon as one server is upgraded`,
   async () => {
     await using cleanup = new Cleanup();
     const file = join(await temporaryDirectory(cleanup), 'old.zklb');
-    const release = await LastRelease.build();
+    const release = await BuiltRelease.build(RELEASE_0_1);
     cleanup.add(() => release.remove());
     await using cluster = await MixedCluster.start(release.server);
     await using client = createClient({ endpoints: cluster.endpoints, timeoutMs: 60_000 });

@@ -1,19 +1,38 @@
+import { spawnSync } from 'node:child_process';
+import { openDataFolder } from '@zkl/log-store';
 import { expect } from 'vitest';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import type { Sdk } from './clients.js';
-import { thisRelease, type LastRelease } from './programs.js';
+import { thisRelease, type BuiltRelease } from './programs.js';
 import { changeReleases } from './trial.js';
 
 const WRITES_PER_SECOND = 500;
 
 /** Upgrades three servers under load, downgrades and upgrades them again. No call may fail. */
-export async function expectRollingUpgrade(last: LastRelease, sdk: Sdk): Promise<void> {
+export async function expectRollingUpgrade(last: BuiltRelease, sdk: Sdk): Promise<void> {
   const current = thisRelease(process.env['ZKL_SERVER_PROGRAM'] as string);
   const releases = [last.server, current, last.server, current];
   const report = await changeReleases({ releases, sdk, rate: WRITES_PER_SECOND });
   expect(report.faults).toEqual([]);
   expect(report.writes).toBeGreaterThan(WRITES_PER_SECOND);
   expect(report.equalStates).toBe(true);
-  expect(report.histories).toHaveLength(2);
+  expect(report.histories).toHaveLength(last.server.namesHistory ? 3 : 2);
   expect(new Set(report.histories).size).toBe(1);
   expect(report.changes.map(({ exitCode }) => exitCode)).toEqual(Array(9).fill(0));
+}
+
+/** Runs the server of an earlier release on an empty data directory of the given format. */
+export async function startOnFormat(
+  release: BuiltRelease,
+  format: number,
+): Promise<{ status: number | null; output: string }> {
+  await using cleanup = new Cleanup();
+  const directory = await temporaryDirectory(cleanup);
+  const store = await openDataFolder(directory, { clusterId: 'zkl', serverId: 1 });
+  await store.open();
+  await store.raiseFormat(format);
+  await store.close();
+  const args = [release.server.file, '--data-folder', directory, '--port', '0', '--log-format', 'json'];
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8', timeout: 60_000 });
+  return { status, output: stdout + stderr };
 }

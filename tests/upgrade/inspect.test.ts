@@ -5,19 +5,16 @@ import { expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { PATIENCE_MS, until } from '../support/until.js';
 import { MixedCluster } from './mixed-cluster.js';
-import { thisRelease } from './programs.js';
-import { isInHistory, ReleaseSource } from './release-source.js';
+import { BuiltRelease, thisRelease } from './programs.js';
+import { isInHistory, RELEASE_0_2 } from './release-source.js';
 
-const RELEASE = { name: '0.2.0', commit: '04a1b83' };
-
-it.skipIf(!isInHistory(RELEASE.commit))(
+it.skipIf(!isInHistory(RELEASE_0_2.commit))(
   'inspects a cluster whose other servers run release 0.2',
   async () => {
     await using cleanup = new Cleanup();
-    const source = await ReleaseSource.of(RELEASE.commit);
-    cleanup.add(() => source.remove());
-    const file = await source.program('server', 'packages/server/src/bin/zkl-server.ts');
-    const cluster = cleanup.use(await MixedCluster.start({ release: RELEASE.name, namesHistory: true, file }));
+    const release = await BuiltRelease.build(RELEASE_0_2);
+    cleanup.add(() => release.remove());
+    const cluster = cleanup.use(await MixedCluster.start(release.server));
     const leader = await cluster.leader();
     const upgraded = (leader % 3) + 1;
     await cluster.stop(upgraded);
@@ -32,7 +29,7 @@ it.skipIf(!isInHistory(RELEASE.commit))(
       return found.leaderId !== 0 && found.members.every(({ connected }) => connected) && found;
     });
     expect(overview.members.filter(({ serverId }) => serverId !== upgraded)).toMatchObject(
-      [1, 2].map(() => ({ absence: 'earlierRelease', version: RELEASE.name, status: undefined })),
+      [1, 2].map(() => ({ absence: 'earlierRelease', version: '0.2.0', status: undefined })),
     );
 
     // The earlier release ignores the client's name and the option of the watch.

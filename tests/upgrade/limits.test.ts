@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { membersOf } from '../support/ports.js';
 
-const LAST_RELEASE = { peerVersions: { min: 1, max: 1 } };
+const AS_RELEASE_0_1 = { peerVersions: { min: 1, max: 1 } };
 const OTHER_LIMITS = { limits: { valueBytesMax: 2_048 } };
 
 it('a server with other limits does not slip in by a leader of the last release, which compares none', async () => {
@@ -18,7 +18,7 @@ it('a server with other limits does not slip in by a leader of the last release,
     dataFolder: join(folder, `${serverId}`),
     logger: false as const,
   });
-  const old = await createServerIn(LAST_RELEASE, optionsOf(3));
+  const old = await createServerIn(AS_RELEASE_0_1, optionsOf(3));
   cleanup.add(() => old.stop({ graceful: false }));
   const first = await createServer(optionsOf(1));
   cleanup.add(() => first.stop({ graceful: false }));

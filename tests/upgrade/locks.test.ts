@@ -1,51 +1,54 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { contend, faultsOf, LockPrograms, type Held } from './lock-trial.js';
 import { MixedCluster, type ServerProgram } from './mixed-cluster.js';
-import { LastRelease, thisRelease } from './programs.js';
-import { isInHistory, LAST_RELEASE } from './release-source.js';
+import { BuiltRelease, thisRelease } from './programs.js';
+import { isInHistory, PREVIOUS_RELEASE, RELEASE_0_1 } from './release-source.js';
 
 const TIMEOUT_MS = 600_000;
 
-describe.skipIf(!isInHistory(LAST_RELEASE.commit))(`clients of release ${LAST_RELEASE.name} and this one`, () => {
-  let last: LastRelease;
-  let now: ServerProgram;
-  let programs: LockPrograms;
+describe.skipIf(!isInHistory(RELEASE_0_1.commit)).each([RELEASE_0_1, PREVIOUS_RELEASE])(
+  'clients of release $name and of this release',
+  (release) => {
+    let last: BuiltRelease;
+    let now: ServerProgram;
+    let programs: LockPrograms;
 
-  beforeAll(async () => {
-    [last, programs] = await Promise.all([LastRelease.build(), LockPrograms.build()]);
-    now = thisRelease(process.env['ZKL_SERVER_PROGRAM'] as string);
-  });
-  afterAll(async () => {
-    await last.remove();
-    await programs[Symbol.asyncDispose]();
-  });
+    beforeAll(async () => {
+      [last, programs] = await Promise.all([BuiltRelease.build(release), LockPrograms.build()]);
+      now = thisRelease(process.env['ZKL_SERVER_PROGRAM'] as string);
+    });
+    afterAll(async () => {
+      await last.remove();
+      await programs[Symbol.asyncDispose]();
+    });
 
-  it(
-    'have one holder of one lock at a time while leaders and holders are killed',
-    async () => {
-      await using cluster = await MixedCluster.start(now);
-      const sdks = [last.sdkModule, programs.sdk, last.sdkModule, programs.sdk];
-      const all = await contend({ cluster, server: now, programs, sdks, kills: 3, holdingsAfter: 100 });
-      expect(faultsOf(all)).toEqual([]);
-      expect(all.length).toBeGreaterThan(700);
-      expect(new Set(all.map(({ pid }) => pid)).size).toBe(sdks.length + 3);
-    },
-    TIMEOUT_MS,
-  );
+    it(
+      'have one holder of one lock at a time while leaders and holders are killed',
+      async () => {
+        await using cluster = await MixedCluster.start(now);
+        const sdks = [last.sdkModule, programs.sdk, last.sdkModule, programs.sdk];
+        const all = await contend({ cluster, server: now, programs, sdks, kills: 3, holdingsAfter: 100 });
+        expect(faultsOf(all)).toEqual([]);
+        expect(all.length).toBeGreaterThan(700);
+        expect(new Set(all.map(({ pid }) => pid)).size).toBe(sdks.length + 3);
+      },
+      TIMEOUT_MS,
+    );
 
-  it(
-    'would be noticed with two holders, if every end of a place counted as that of the first',
-    async () => {
-      await using cluster = await MixedCluster.start(now);
-      const sdks = [last.sdkModule, programs.sdk, programs.sdk];
-      const faulty = { cluster, server: now, programs, sdks, isFaulty: true, kills: 0, holdingsAfter: 300 };
-      let faults: readonly string[] = [];
-      for (let tries = 0; faults.length === 0 && tries < 5; tries += 1) faults = faultsOf(await contend(faulty));
-      expect(faults).not.toEqual([]);
-    },
-    TIMEOUT_MS,
-  );
-});
+    it(
+      'would be noticed with two holders, if every end of a place counted as that of the first',
+      async () => {
+        await using cluster = await MixedCluster.start(now);
+        const sdks = [last.sdkModule, programs.sdk, programs.sdk];
+        const faulty = { cluster, server: now, programs, sdks, isFaulty: true, kills: 0, holdingsAfter: 300 };
+        let faults: readonly string[] = [];
+        for (let tries = 0; faults.length === 0 && tries < 5; tries += 1) faults = faultsOf(await contend(faulty));
+        expect(faults).not.toEqual([]);
+      },
+      TIMEOUT_MS,
+    );
+  },
+);
 
 it('two holders at a time and a token that does not grow are faults, a hand-over is none', () => {
   const held = (token: bigint, beginMs: number, endMs: number): Held => ({ token, pid: 1, beginMs, endMs });

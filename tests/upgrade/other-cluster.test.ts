@@ -3,22 +3,22 @@ import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { until } from '../support/until.js';
 import { MixedCluster } from './mixed-cluster.js';
-import { LastRelease } from './programs.js';
-import { isInHistory, LAST_RELEASE } from './release-source.js';
+import { BuiltRelease } from './programs.js';
+import { isInHistory, RELEASE_0_1 } from './release-source.js';
 
 const WRITES = 100;
 /** Six processes, of a program that is built first. */
 const STARTED_WITHIN_MS = 300_000;
 
-describe.skipIf(!isInHistory(LAST_RELEASE.commit))(
-  `clusters of release ${LAST_RELEASE.name}, which name no history`,
+describe.skipIf(!isInHistory(RELEASE_0_1.commit))(
+  `clusters of release ${RELEASE_0_1.name}, which name no history`,
   () => {
-    let release: LastRelease;
+    let release: BuiltRelease;
     let inside: MixedCluster;
     let outside: MixedCluster;
 
     beforeAll(async () => {
-      release = await LastRelease.build();
+      release = await BuiltRelease.build(RELEASE_0_1);
       inside = await MixedCluster.start(release.server);
       outside = await MixedCluster.start(release.server);
     }, STARTED_WITHIN_MS);

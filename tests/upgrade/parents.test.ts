@@ -6,19 +6,16 @@ import { connectTo, detailOf } from '../server/clients.js';
 import { Cleanup } from '../support/cleanup.js';
 import { PATIENCE_MS, until } from '../support/until.js';
 import { MixedCluster } from './mixed-cluster.js';
-import { thisRelease } from './programs.js';
-import { isInHistory, ReleaseSource } from './release-source.js';
+import { BuiltRelease, thisRelease } from './programs.js';
+import { isInHistory, RELEASE_0_2 } from './release-source.js';
 
-const RELEASE = { name: '0.2.0', commit: '04a1b83' };
-
-it.skipIf(!isInHistory(RELEASE.commit))(
+it.skipIf(!isInHistory(RELEASE_0_2.commit))(
   'put and parents work through an upgraded server, and release 0.2 rejects them cleanly',
   async () => {
     await using cleanup = new Cleanup();
-    const source = await ReleaseSource.of(RELEASE.commit);
-    cleanup.add(() => source.remove());
-    const file = await source.program('server', 'packages/server/src/bin/zkl-server.ts');
-    const cluster = cleanup.use(await MixedCluster.start({ release: RELEASE.name, namesHistory: true, file }));
+    const release = await BuiltRelease.build(RELEASE_0_2);
+    cleanup.add(() => release.remove());
+    const cluster = cleanup.use(await MixedCluster.start(release.server));
     const leader = await cluster.leader();
     const upgraded = (leader % 3) + 1;
     await cluster.stop(upgraded);

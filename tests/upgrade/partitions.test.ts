@@ -3,18 +3,16 @@ import { expect, it } from 'vitest';
 import { TestWorkers } from '../sdk/partition-workers.js';
 import { Cleanup } from '../support/cleanup.js';
 import { MixedCluster } from './mixed-cluster.js';
-import { isInHistory, ReleaseSource } from './release-source.js';
+import { BuiltRelease } from './programs.js';
+import { isInHistory, RELEASE_0_2 } from './release-source.js';
 
-const RELEASE = { name: '0.2.0', commit: '04a1b83' };
-
-it.skipIf(!isInHistory(RELEASE.commit))(
+it.skipIf(!isInHistory(RELEASE_0_2.commit))(
   'shares partitions on servers of release 0.2',
   async () => {
     await using cleanup = new Cleanup();
-    const source = await ReleaseSource.of(RELEASE.commit);
-    cleanup.add(() => source.remove());
-    const file = await source.program('server', 'packages/server/src/bin/zkl-server.ts');
-    const cluster = cleanup.use(await MixedCluster.start({ release: RELEASE.name, namesHistory: true, file }));
+    const release = await BuiltRelease.build(RELEASE_0_2);
+    cleanup.add(() => release.remove());
+    const cluster = cleanup.use(await MixedCluster.start(release.server));
     await using client = createClient({ endpoints: cluster.endpoints });
     await using group = new TestWorkers('/app/orders');
 

@@ -1,10 +1,10 @@
 import { VERSION } from '@zkl/server';
 import type { Sdk } from './clients.js';
 import type { ServerProgram } from './mixed-cluster.js';
-import { LAST_RELEASE, ReleaseSource } from './release-source.js';
+import { RELEASE_0_1, ReleaseSource, type Release } from './release-source.js';
 
-/** What the last release is, built from its source in git. */
-export class LastRelease {
+/** The server and the SDK of an earlier release, built from its source in git. */
+export class BuiltRelease {
   readonly server: ServerProgram;
   readonly sdk: Sdk;
   /** The same as a file, for programs of their own. */
@@ -18,15 +18,15 @@ export class LastRelease {
     this.sdkModule = sdkModule;
   }
 
-  static async build(): Promise<LastRelease> {
-    const source = await ReleaseSource.of(LAST_RELEASE.commit);
+  static async build(release: Release): Promise<BuiltRelease> {
+    const source = await ReleaseSource.of(release.commit);
     const [file, module] = await Promise.all([
       source.program('server', 'packages/server/src/bin/zkl-server.ts'),
       source.module('client-sdk', ['@zkl/client-sdk', '@zkl/client-sdk/recipes/lock']),
     ]);
-    return new LastRelease(
+    return new BuiltRelease(
       source,
-      { release: LAST_RELEASE.name, namesHistory: false, file },
+      { release: release.name, namesHistory: release !== RELEASE_0_1, file },
       (await import(module)) as Sdk,
       module,
     );

@@ -14,8 +14,12 @@ export interface Release {
   readonly commit: string;
 }
 
-/** The one before this one: what operators upgrade from. */
-export const LAST_RELEASE: Release = { name: '0.1', commit: '1beb875a0e754db9c9321ce2b1a4f1597ecba5cc' };
+export const RELEASE_0_1: Release = { name: '0.1', commit: '1beb875a0e754db9c9321ce2b1a4f1597ecba5cc' };
+export const RELEASE_0_2: Release = { name: '0.2', commit: '04a1b83' };
+export const RELEASE_0_3: Release = { name: '0.3', commit: 'aa637197' };
+
+/** The release from which operators upgrade. The rolling upgrade that gates a merge starts here. */
+export const PREVIOUS_RELEASE = RELEASE_0_3;
 
 /** Whether git has a commit: a shallow clone does not have those of the past. */
 export function isInHistory(commit: string): boolean {

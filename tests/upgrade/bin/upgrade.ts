@@ -3,17 +3,17 @@ import { parseArgs } from 'node:util';
 import { createClient } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { buildProgram } from '../../build/build-program.js';
-import { LastRelease, thisRelease } from '../programs.js';
-import { isInHistory, LAST_RELEASE } from '../release-source.js';
+import { BuiltRelease, thisRelease } from '../programs.js';
+import { isInHistory, PREVIOUS_RELEASE } from '../release-source.js';
 import { changeReleases, type Change } from '../trial.js';
 
 const USAGE = `usage:
-  npm run upgrade                 three servers of release ${LAST_RELEASE.name} become this one, go back, and become it again
+  npm run upgrade                 three servers of release ${PREVIOUS_RELEASE.name} become this one, go back, and become it again
   npm run upgrade -- --times 20   so often, each time with a new cluster
 
 options:
   --rate <n>    writes a second; default 5000
-  --old-sdk     the clients are of release ${LAST_RELEASE.name} too
+  --old-sdk     the clients are of release ${PREVIOUS_RELEASE.name} too
 `;
 
 const { values } = parseArgs({
@@ -36,7 +36,10 @@ function median(numbers: readonly number[]): number {
 }
 
 async function main(): Promise<void> {
-  const [last, built] = await Promise.all([LastRelease.build(), buildProgram('@zkl/server', 'zkl-server')]);
+  const [last, built] = await Promise.all([
+    BuiltRelease.build(PREVIOUS_RELEASE),
+    buildProgram('@zkl/server', 'zkl-server'),
+  ]);
   const gaps: number[] = [];
   try {
     const now = thisRelease(built.program);
@@ -62,8 +65,10 @@ async function main(): Promise<void> {
 // Else the servers would go on without this program.
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1));
 if (values.help) console.log(USAGE);
-else if (isInHistory(LAST_RELEASE.commit)) await main();
+else if (isInHistory(PREVIOUS_RELEASE.commit)) await main();
 else {
-  console.error(`git does not have release ${LAST_RELEASE.name} (${LAST_RELEASE.commit}): fetch the whole history`);
+  console.error(
+    `git does not have release ${PREVIOUS_RELEASE.name} (${PREVIOUS_RELEASE.commit}): fetch the whole history`,
+  );
   process.exitCode = 1;
 }

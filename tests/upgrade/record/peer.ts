@@ -104,7 +104,7 @@ function keep(folder: string, connections: readonly Tapped[]): void {
     const asked = framesOf(Buffer.concat(there).subarray(MAGIC_BYTES));
     const answered = framesOf(Buffer.concat(back));
     // No connection between servers, or one that ended before it was let in.
-    if (asked[0]?.readUInt8(4) !== 1 || answered[1]?.readUInt8(4) !== 4) continue;
+    if (asked[0]?.readUInt8(4) !== 1 || !answered.some((frame) => frame.readUInt8(4) === 4)) continue;
     const isHandshake = (frame: Buffer): boolean => frame.readUInt8(4) <= HANDSHAKE_KINDS_MAX;
     const dialler = asked.filter(isHandshake).map(base64);
     const acceptor = answered.filter(isHandshake).map(base64);

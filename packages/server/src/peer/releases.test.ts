@@ -2,10 +2,12 @@ import type * as crypto from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it, vi } from 'vitest';
 import { FrameCursor } from './frame-cursor.js';
+import { FRAME } from './frame.js';
 import type { FrameSocket } from './frame-socket.js';
 import { decodeChallenge, decodeHello, decodeHelloVersions } from './handshake-codec.js';
 import { acceptHandshake, dialHandshake, PEER_PROTOCOL_VERSIONS, type LocalIdentity } from './handshake.js';
 import { EMPTY_HANDSHAKE_HOOKS } from './empty-handshake-hooks.js';
+import { PEER_MAGIC } from './peer-magic.js';
 import { meaningOf } from './test-frame-meaning.js';
 
 const releases = new URL('../../testdata/releases/', import.meta.url);
@@ -41,9 +43,16 @@ function playBack(frames: readonly string[]): { readonly socket: FrameSocket; re
   const socket = {
     binding: Buffer.alloc(0),
     nextFrame: async () => left.shift(),
-    write: (pieces: readonly Buffer[]) => said.push((pieces.at(-1) as Buffer).subarray(4).toString('base64')),
+    write: (pieces: readonly Buffer[]) => {
+      for (const piece of pieces) if (!piece.equals(PEER_MAGIC)) said.push(piece.subarray(4).toString('base64'));
+    },
   };
   return { socket: socket as unknown as FrameSocket, said };
+}
+
+/** The handshake info describes a running server, so a replay compares only its position. */
+function withoutInfo(frames: readonly string[]): string[] {
+  return frames.map((frame) => (Buffer.from(frame, 'base64')[4] === FRAME.handshakeInfo ? 'info' : frame));
 }
 
 describe.each(readdirSync(releases))('servers of release %s', (release) => {
@@ -69,7 +78,7 @@ describe.each(readdirSync(releases))('servers of release %s', (release) => {
       const newcomer = await acceptHandshake(socket, local);
       newcomer?.welcome();
       expect(newcomer).toMatchObject({ id: hello.from, version: challenge.version, purpose: hello.purpose });
-      expect(said).toEqual(handshake.acceptor);
+      expect(withoutInfo(said)).toEqual(withoutInfo(handshake.acceptor));
     }
   });
 
@@ -86,7 +95,7 @@ describe.each(readdirSync(releases))('servers of release %s', (release) => {
       chance.next = hello.nonce;
       const remote = await dialHandshake(socket, local, handshake.to, hello.purpose);
       expect(remote).toMatchObject({ id: challenge.server, version: challenge.version });
-      expect(said).toEqual(handshake.dialler);
+      expect(withoutInfo(said)).toEqual(withoutInfo(handshake.dialler));
     }
   });
 

@@ -1,3 +1,5 @@
+import { decodeControlMessage } from './control-codec.js';
+import { decodeDigestMessage } from './digest-codec.js';
 import { decodeForwardReplies, decodeForwards } from './forward-codec.js';
 import { FRAME } from './frame.js';
 import { FrameCursor } from './frame-cursor.js';
@@ -25,6 +27,15 @@ export function meaningOf(frame: Buffer): unknown {
       return decodeTouchAck(cursor);
     case FRAME.sessionMoved:
       return decodeMoved(cursor);
+    case FRAME.dataLimit:
+      return { bytes: cursor.u53() };
+    case FRAME.stateMark:
+    case FRAME.stateMarkAnswer:
+    case FRAME.resync:
+      return decodeDigestMessage(cursor);
+    case FRAME.control:
+      // The fields are Protobuf, whose compatibility `buf breaking` checks.
+      return { case: decodeControlMessage(cursor)?.case };
     case FRAME.snapshotChunk:
       return decodeSnapshotChunk(cursor);
     case FRAME.snapshotEnd:
