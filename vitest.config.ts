@@ -2,7 +2,8 @@
 import { availableParallelism } from 'node:os';
 import { defineConfig } from 'vitest/config';
 import { plantedBugs } from './packages/consensus/src/testing/planted/vite-plugin.mjs';
-import { SummaryReporter } from './tools/test-reporter.js';
+import { BUNDLED_FILES, bundledPackages } from './tools/test-bundle.js';
+import { QuietReporter, SummaryReporter } from './tools/test-reporter.js';
 import { findTestFiles, projectOf, tierOf, TIERS, type Project } from './tools/test-tiers.js';
 
 /** Tests run on the sources: this condition comes first in the `exports` of every package. */
@@ -13,22 +14,39 @@ const shared = {
   ssr: { resolve: { conditions } },
 };
 
+declare module 'vitest' {
+  interface ProvidedContext {
+    /** True in `npm test`: a sweep or a property test then takes a smaller sample. */
+    isShortRun: boolean;
+  }
+}
+
 export default defineConfig(({ mode }) => {
   const tier = TIERS.find((name) => name === mode);
+  // `.ci/run` sets the variable, so that its `npm test` also runs the variants and full samples.
+  const isShortRun = tier === 'quick' && process.env['ALL_VARIANTS'] !== '1';
   const files = findTestFiles()
     .filter((path) => tier === undefined || tierOf(path) === tier)
     .map((path) => ({ path, project: projectOf(path) }));
 
+  // Single files, watch mode and coverage use the sources, which need no build.
+  const usesBundle = tier !== undefined && !process.argv.includes('--coverage');
+  const bundle = bundledPackages();
+
   const project = (name: Project) => ({
     ...shared,
-    plugins: name === 'integration' ? [] : [plantedBugs],
+    plugins: [usesBundle && name !== 'mocking' ? bundle : plantedBugs],
     test: {
       name,
       include: files.filter((file) => file.project === name).map(({ path }) => path),
-      isolate: name === 'isolated',
-      globalSetup: name === 'unit' ? [] : ['tests/build/programs.ts'],
+      isolate: name === 'isolated' || name === 'mocking',
+      // A larger young generation saves about a tenth of the CPU time.
+      execArgv: name === 'isolated' ? [] : ['--max-semi-space-size=64'],
+      globalSetup: name === 'unit' || name === 'mocking' ? [] : ['tests/build/programs.ts'],
+      server: { deps: { external: [BUNDLED_FILES] } },
       setupFiles: ['tools/test-clock.ts'],
-      tags: [{ name: 'stepped-clock' }],
+      tags: [{ name: 'stepped-clock' }, { name: 'variant', skip: isShortRun }],
+      provide: { isShortRun },
       unstubEnvs: true,
       // These limits only catch tests that hang. A busy machine must not reach them.
       testTimeout: 300_000,
@@ -43,8 +61,8 @@ export default defineConfig(({ mode }) => {
       // More workers than two cores, because many tests wait for elections and timeouts.
       maxWorkers: Math.max(4, availableParallelism()),
       // Projects start in alphabetical order, so the short unit tests fill the end of the run.
-      projects: [project('integration'), project('isolated'), project('unit')],
-      reporters: ['default', 'json', new SummaryReporter()],
+      projects: [project('integration'), project('isolated'), project('mocking'), project('unit')],
+      reporters: [tier === undefined ? 'default' : new QuietReporter(), 'json', new SummaryReporter()],
       outputFile: { json: `reports/vitest${tier === undefined || tier === 'quick' ? '' : `-${tier}`}.json` },
       coverage: {
         include: ['packages/*/src/**/*.ts'],

@@ -1,7 +1,14 @@
 import { relative } from 'node:path';
-import type { Reporter, TestModule } from 'vitest/node';
+import { DefaultReporter, type Reporter, type TestModule } from 'vitest/node';
 
-const SLOWEST_FILES = 20;
+const SLOWEST_FILES = 10;
+
+/** Vitest's default reporter without its lines for the files that pass. */
+export class QuietReporter extends DefaultReporter {
+  protected override printTestModule(module: TestModule): void {
+    if (module.state() === 'failed') super.printTestModule(module);
+  }
+}
 
 /**
  * Ends a test run with its slowest files. With `FAIL_ON_SKIP=1` it also fails the run if any test
@@ -10,6 +17,7 @@ const SLOWEST_FILES = 20;
 export class SummaryReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[]): void {
     if (modules.length > SLOWEST_FILES) printSlowest(modules);
+    countVariants(modules);
     if (process.env['FAIL_ON_SKIP'] === '1') failOnSkips(modules);
   }
 }
@@ -25,6 +33,13 @@ function printSlowest(modules: readonly TestModule[]): void {
   for (const { path, seconds } of files.sort((a, b) => b.seconds - a.seconds).slice(0, SLOWEST_FILES)) {
     console.log(`${seconds.toFixed(1).padStart(7)} s  ${path}`);
   }
+}
+
+function countVariants(modules: readonly TestModule[]): void {
+  const skipped = modules.flatMap((module) => [...module.children.allTests('skipped')]);
+  const { length } = skipped.filter(({ tags }) => tags.includes('variant'));
+  if (length > 0)
+    console.log(`${length} skipped tests are variants of others. ALL_VARIANTS=1 and .ci/run include them.`);
 }
 
 function failOnSkips(modules: readonly TestModule[]): void {

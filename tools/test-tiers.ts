@@ -11,7 +11,7 @@ const ROOT = fileURLToPath(new URL('..', import.meta.url));
 /** `quick` is `npm test`, `ci` is what `.ci/run` adds, and `nightly` is `npm run test:nightly`. */
 export const TIERS = ['quick', 'ci', 'nightly'] as const;
 export type Tier = (typeof TIERS)[number];
-export type Project = 'unit' | 'integration' | 'isolated';
+export type Project = 'unit' | 'integration' | 'isolated' | 'mocking';
 
 /** Files that are too slow for every change. */
 export const NIGHTLY_FILES: readonly string[] = [
@@ -58,7 +58,7 @@ export const NIGHTLY_FILES: readonly string[] = [
   'tests/upgrade/inspect.test.ts',
   'tests/upgrade/limits.test.ts',
   'tests/upgrade/locks.test.ts',
-  'tests/upgrade/old-clients.test.ts',
+  'tests/upgrade/old-releases.test.ts',
   'tests/upgrade/other-cluster.test.ts',
   'tests/upgrade/parents.test.ts',
   'tests/upgrade/partitions.test.ts',
@@ -69,37 +69,55 @@ export const NIGHTLY_FILES: readonly string[] = [
   'tests/zookeeper/leader-kills.test.ts',
 ];
 
+/** Slow files that test the project's own tools, run the compiler, or vary what others prove. */
+const CI_PATHS = [
+  /^tools\/(?:course|release|site)\//,
+  /^benchmarks\/src\/counted\//,
+  /^packages\/lab\//,
+  /^tests\/(?:server\/plain-grpc|sdk\/large-writes)\.test\.ts$/,
+  /^packages\/simulator\/.*\/(?:planted-bugs|minimi[sz]e|run-events)\.test\.ts$/,
+  /\/(?:plant|examples)\.test\.ts$/,
+];
+
 /** @param path - Relative to the repository's root, with forward slashes. */
 export function tierOf(path: string): Tier {
   if (NIGHTLY_FILES.includes(path)) return 'nightly';
   // Chromium is expensive, so only one short file of the console's tests runs for every change.
   if (/^tests\/console\/(?!smoke\.)/.test(path)) return 'nightly';
-  if (/^packages\/simulator\/.*\/planted-bugs\.test\.ts$/.test(path)) return 'ci';
+  if (CI_PATHS.some((pattern) => pattern.test(path))) return 'ci';
   return /^tests\/(?!(?:server|sdk|support)\/)/.test(path) ? 'ci' : 'quick';
 }
 
 /** These replace the global timers or measure the heap, so other files' leftovers disturb them. */
 const ISOLATED_PATHS =
   /^(?:packages\/simulator\/src\/(?:core|node|world)\/|benchmarks\/src\/counted\/|tests\/fuzz\/fuzz\.)/;
-/** Module mocks, V8 flags and OpenTelemetry's global providers would leak into the next file. */
-const ISOLATED_CODE = /\bvi\.(?:mock|doMock)\(|\bsetFlagsFromString\(|from '@opentelemetry\/sdk/;
+/** V8 flags and OpenTelemetry's global providers would leak into the next file. */
+const ISOLATED_CODE = /\bsetFlagsFromString\(|from '@opentelemetry\/sdk/;
 
 /**
  * Files of `unit` and `integration` share worker processes, because loading the server's modules
- * takes longer than most tests do. Each file of `isolated` gets a new process.
+ * takes longer than most tests do. Each file of `isolated` gets a new process. So does each
+ * file of `mocking`, which loads the sources instead of the bundle, as a module mock requires.
  */
 export function projectOf(path: string): Project {
-  if (ISOLATED_PATHS.test(path) || ISOLATED_CODE.test(readFileSync(join(ROOT, path), 'utf8'))) return 'isolated';
+  const code = readFileSync(join(ROOT, path), 'utf8');
+  if (/\bvi\.(?:mock|doMock)\(/.test(code)) return 'mocking';
+  if (ISOLATED_PATHS.test(path) || ISOLATED_CODE.test(code)) return 'isolated';
   return path.startsWith('tests/') ? 'integration' : 'unit';
 }
 
 const GENERATED_DIRECTORY = /^(?:\..*|node_modules|dist|coverage|reports|_site|course-work)$/;
 
-/** All test files, relative to the repository's root. */
-export function findTestFiles(directory = ''): string[] {
+/** The files whose paths match the pattern, relative to the repository's root. */
+export function findFiles(pattern: RegExp, directory = ''): string[] {
   return readdirSync(join(ROOT, directory), { withFileTypes: true }).flatMap((entry) => {
     const path = directory + entry.name;
-    if (entry.isDirectory()) return GENERATED_DIRECTORY.test(entry.name) ? [] : findTestFiles(`${path}/`);
-    return /\.test\.[cm]?[jt]sx?$/.test(path) ? [path] : [];
+    if (entry.isDirectory()) return GENERATED_DIRECTORY.test(entry.name) ? [] : findFiles(pattern, `${path}/`);
+    return pattern.test(path) ? [path] : [];
   });
+}
+
+/** All test files, relative to the repository's root. */
+export function findTestFiles(): string[] {
+  return findFiles(/\.test\.[cm]?[jt]sx?$/);
 }

@@ -100,13 +100,17 @@ async function holdThroughTokens(channel: ChannelName, path: string, expiresInMs
   return [...states];
 }
 
-it('holds a lock through tokens of 2 s on every channel, and no call fails', { timeout: 120_000 }, async () => {
-  const onAll = (name: string, expiresInMs: number) =>
-    Promise.all(CHANNELS.map((channel, n) => holdThroughTokens(channel, `/team/app/${name}-${n}`, expiresInMs)));
-  // The second kind is refused after 2 s. A busy machine may miss that moment, and then reconnects.
-  const [states] = await Promise.all([onAll('tolerated', 2000), onAll('strict', 2000 - TOLERANCE_MS)]);
-  expect(states.flat()).not.toContain('suspended');
-});
+it(
+  'holds a lock through tokens of 2 s on every channel, and no call fails',
+  { tags: 'variant', timeout: 120_000 },
+  async () => {
+    const onAll = (name: string, expiresInMs: number) =>
+      Promise.all(CHANNELS.map((channel, n) => holdThroughTokens(channel, `/team/app/${name}-${n}`, expiresInMs)));
+    // The second kind is refused after 2 s. A busy machine may miss that moment, and then reconnects.
+    const [states] = await Promise.all([onAll('tolerated', 2000), onAll('strict', 2000 - TOLERANCE_MS)]);
+    expect(states.flat()).not.toContain('suspended');
+  },
+);
 
 it('goes on with the old token while servers refuse the new ones', { timeout: 120_000 }, async () => {
   const trials = CHANNELS.map(async (channel) => {
@@ -131,7 +135,7 @@ it('names the refusal when watches and sessions end after a revocation', async (
   expect(String(session.signal.reason)).toContain('refused with CREDENTIALS_REFUSED');
 });
 
-it('ends `zkl watch` and `zkl elect` when the token is wrong', async () => {
+it('ends `zkl watch` and `zkl elect` when the token is wrong', { tags: 'variant' }, async () => {
   const environment = { ZKL_ENDPOINTS: cluster.endpoints.join(), ZKL_TOKEN: 'a-wrong-one' };
   for (const command of ['watch', 'elect']) {
     const { code, stderr } = await zkl([command, '/team/app', '--', 'true'], { environment, timeoutMs: 30_000 });

@@ -3,7 +3,7 @@ import type { Transport } from '@connectrpc/connect';
 import { createConnectTransport, createGrpcTransport, Http2SessionManager } from '@connectrpc/connect-node';
 import { createClient, type Client } from '@zkl/client-sdk';
 import { drawWorldBounds, Random } from '@zkl/simulator';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, inject, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { startServer } from '../support/cluster.js';
 import { until } from '../support/until.js';
@@ -40,7 +40,7 @@ async function writeAndRead(client: Client, random: Random): Promise<bigint[]> {
 }
 
 describe('with every queue as small as the seed has it, real streams lose nothing and stand still for nobody', () => {
-  it.each(SEEDS)('seed %i', async (seed) => {
+  it.each(inject('isShortRun') ? SEEDS.slice(0, 2) : SEEDS)('seed %i', async (seed) => {
     await using cleanup = new Cleanup();
     const random = new Random(seed);
     const { server: bounds, writesInFlightMax, readsInFlightMax } = drawWorldBounds(seed);

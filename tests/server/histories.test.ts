@@ -46,7 +46,7 @@ function isListening(cluster: Cluster, id: number): Promise<boolean> {
 }
 
 describe.concurrent('one cluster has one history', () => {
-  it('a folder that was left over when the cluster began anew does not join', async () => {
+  it('a folder that was left over when the cluster began anew does not join', { tags: 'variant' }, async () => {
     await using cleanup = new Cleanup();
     const cluster = await planCluster(cleanup, 3, quickExit());
     await cluster.serve([1, 2, 3]);
@@ -83,7 +83,7 @@ describe.concurrent('one cluster has one history', () => {
     expect(cluster.log.events('log_repaired', 3)).not.toEqual([]);
   });
 
-  it('new disks do not begin a history beside a server that still reads its data', async () => {
+  it('new disks do not begin a history beside a server that still reads its data', { tags: 'variant' }, async () => {
     await using cleanup = new Cleanup();
     const cluster = await planCluster(cleanup, 3, quickExit());
     await cluster.serve([1, 2, 3]);
@@ -151,7 +151,7 @@ describe.concurrent('new servers', () => {
     await cluster.log.untilLoggedBy('serving', 1, 2, 3);
   });
 
-  it('without members serve nobody beside the cluster that counts on them, and end', async () => {
+  it('without members serve nobody beside the cluster that counts on them, and end', { tags: 'variant' }, async () => {
     await using cleanup = new Cleanup();
     const cluster = await planCluster(cleanup, 3, quickExit());
     await cluster.serve([1, 2]);
@@ -169,29 +169,33 @@ describe.concurrent('new servers', () => {
     await write(cluster, '/a');
   });
 
-  it('do not begin without the data that they have seen when the last server with data is stopped', async () => {
-    await using cleanup = new Cleanup();
-    const cluster = await planCluster(cleanup, 3, quickExit());
-    await cluster.serve([1, 2, 3]);
-    await write(cluster, '/a');
-    await cluster.untilConverged([1, 2, 3]);
-    await cluster.stop([1, 2, 3]);
-    await cluster.wipe([1, 2]);
-    cluster.log.clear();
-    await Promise.all([1, 2, 3].map((id) => cluster.start(id)));
-    await cluster.log.untilLoggedBy('begins_nothing', 1, 2);
-    await cluster.stop([1, 2, 3]);
-    await Promise.all([1, 2].map((id) => cluster.start(id)));
-    await until('they refuse each other', () => cluster.log.events('peer_refused').length > 0);
-    expect(cluster.log.events('serving')).toEqual([]);
-    // As the docs say: the data are lost to two of three, and the third one has them.
-    await cluster.stop([1, 2]);
-    await cluster.wipe([1]);
-    await Promise.all([cluster.start(3), cluster.start(1, { initialClusterState: 'always' })]);
-    await cluster.log.untilLoggedBy('serving', 1, 3);
-    await cluster.start(2);
-    await cluster.untilConverged([1, 2, 3]);
-  });
+  it(
+    'do not begin without the data that they have seen when the last server with data is stopped',
+    { tags: 'variant' },
+    async () => {
+      await using cleanup = new Cleanup();
+      const cluster = await planCluster(cleanup, 3, quickExit());
+      await cluster.serve([1, 2, 3]);
+      await write(cluster, '/a');
+      await cluster.untilConverged([1, 2, 3]);
+      await cluster.stop([1, 2, 3]);
+      await cluster.wipe([1, 2]);
+      cluster.log.clear();
+      await Promise.all([1, 2, 3].map((id) => cluster.start(id)));
+      await cluster.log.untilLoggedBy('begins_nothing', 1, 2);
+      await cluster.stop([1, 2, 3]);
+      await Promise.all([1, 2].map((id) => cluster.start(id)));
+      await until('they refuse each other', () => cluster.log.events('peer_refused').length > 0);
+      expect(cluster.log.events('serving')).toEqual([]);
+      // As the docs say: the data are lost to two of three, and the third one has them.
+      await cluster.stop([1, 2]);
+      await cluster.wipe([1]);
+      await Promise.all([cluster.start(3), cluster.start(1, { initialClusterState: 'always' })]);
+      await cluster.log.untilLoggedBy('serving', 1, 3);
+      await cluster.start(2);
+      await cluster.untilConverged([1, 2, 3]);
+    },
+  );
 });
 
 describe.concurrent('servers without data that start ahead of the one that has them', () => {
@@ -214,7 +218,7 @@ describe.concurrent('servers without data that start ahead of the one that has t
 });
 
 describe.concurrent('servers that are set up differently', () => {
-  it('another cluster that has the address of one server by mistake does not end it', async () => {
+  it('another cluster that has the address of one server by mistake does not end it', { tags: 'variant' }, async () => {
     await using cleanup = new Cleanup();
     const [cluster, other] = [await planCluster(cleanup, 3, quickExit()), await planCluster(cleanup, 3, quickExit())];
     await cluster.serve([1, 2, 3]);

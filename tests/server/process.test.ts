@@ -31,7 +31,7 @@ describe('zkl-server run', () => {
     expect(await (await third.client()).read({})).toMatchObject({ version: 2, value: bytes('2') });
   });
 
-  it('ends at once at a second signal', async () => {
+  it('ends at once at a second signal', { tags: 'variant' }, async () => {
     await using cleanup = new Cleanup();
     const folder = await temporaryDirectory(cleanup);
     const server = zklServer(cleanup, '--port', '0', '--data-folder', folder, '--timing-shutdown-grace-ms', '600000');
@@ -78,17 +78,21 @@ describe('zkl-server run', () => {
     expect(server.status().serving).toBe(true);
   });
 
-  it('waits for an address that this machine does not have yet, says so, and stops when it is asked to', async () => {
-    await using cleanup = new Cleanup();
-    const folder = await temporaryDirectory(cleanup);
-    // Of the block for documentation: no machine has it, and listening there sends nothing.
-    const server = zklServer(cleanup, '--host', '203.0.113.7', '--port', '7001', '--data-folder', folder);
-    expect(await server.event('waits_for_address')).toMatchObject({ level: 40, host: '203.0.113.7' });
-    server.child.kill('SIGTERM');
-    expect(await endOf(server)).toMatchObject({ code: 0, stderr: '' });
-    expect(server.lines().map(({ event }) => event)).toContain('stopped');
-    expect(await readdir(folder)).not.toContain('lock');
-  });
+  it(
+    'waits for an address that this machine does not have yet, says so, and stops when it is asked to',
+    { tags: 'variant' },
+    async () => {
+      await using cleanup = new Cleanup();
+      const folder = await temporaryDirectory(cleanup);
+      // Of the block for documentation: no machine has it, and listening there sends nothing.
+      const server = zklServer(cleanup, '--host', '203.0.113.7', '--port', '7001', '--data-folder', folder);
+      expect(await server.event('waits_for_address')).toMatchObject({ level: 40, host: '203.0.113.7' });
+      server.child.kill('SIGTERM');
+      expect(await endOf(server)).toMatchObject({ code: 0, stderr: '' });
+      expect(server.lines().map(({ event }) => event)).toContain('stopped');
+      expect(await readdir(folder)).not.toContain('lock');
+    },
+  );
 
   it('exits with 4 when what it may have acknowledged is unreadable, and inspect shows where', async () => {
     await using cleanup = new Cleanup();
@@ -191,7 +195,7 @@ describe('zkl-server config', () => {
     });
   });
 
-  it('prints the warnings that a start would log', async () => {
+  it('prints the warnings that a start would log', { tags: 'variant' }, async () => {
     await using cleanup = new Cleanup();
     const file = join(await temporaryDirectory(cleanup), 'zkl.yaml');
     await writeFile(file, '# nothing\n');

@@ -230,7 +230,7 @@ describe('the same calls have the same answers', () => {
     expected = await answersOfStream('/tree-0');
   });
 
-  it.each(WAYS)('by a session stream and by %s', async (way, transport) => {
+  it.each(WAYS)('by a session stream and by %s', { tags: 'variant' }, async (way, transport) => {
     const tree = `/tree-${1 + WAYS.findIndex(([name]) => name === way)}`;
     expect(await answersOfUnary(transport(), tree)).toEqual(expected);
   });

@@ -35,7 +35,7 @@ async function launch({ dependencies, telemetry, ...options }: TestServerOptions
     return machine;
   };
   // The default change history has 64 MiB, and allocating that triggers a full garbage collection.
-  const limits = { historyBytesMax: 8 << 20, ...options.limits };
+  const limits = { historyBytesMax: 8 << 20, logSegmentBytes: 256 << 10, ...options.limits };
   const server = await createServerIn({ telemetry, ...dependencies, aroundState }, { ...options, limits });
   server.ready.catch(() => undefined);
   featureLevels.set(server, () => featureLevel());

@@ -1,7 +1,7 @@
 import { BlockMaker, pattern } from '@zkl/consensus/testing';
 import { compareZxid, endOf, sameZxid, ZXID_ZERO, type LogWrite, type Zxid } from '@zkl/consensus';
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, inject, it } from 'vitest';
 import type { MemoryDisk } from './disk/memory-disk.js';
 import { check, type Step, trace } from './testing/test-crash.js';
 import { storeOn, TINY } from './test-store.js';
@@ -60,7 +60,7 @@ describe('a crash', () => {
     const points = await trace(scenario());
     expect(points.length).toBeGreaterThan(200);
     for (const [at, point] of points.entries()) {
-      for (let seed = 0; seed < 4; seed += 1) {
+      for (let seed = 0; seed < (inject('isShortRun') ? 1 : 4); seed += 1) {
         const device = point.device.fork({});
         device.crash(seeded(at * 31 + seed));
         await check(device, point, `crash ${at}, seed ${seed}`);
@@ -79,7 +79,7 @@ describe('a crash', () => {
   it('during recovery from an earlier crash still leaves a valid state', async () => {
     const points = await trace(scenario());
     for (const [at, point] of points.entries()) {
-      if (at % 7 !== 0) continue;
+      if (at % (inject('isShortRun') ? 37 : 7) !== 0) continue;
       const first = point.device.fork({});
       first.crash(seeded(at));
       for (const second of await recoveryPoints(first)) {
@@ -89,21 +89,28 @@ describe('a crash', () => {
     }
   });
 
-  it('during a random sequence of operations leaves the state before or after one of them', async () => {
-    const steps = fc.array(fc.record({ dice: fc.nat(99), size: fc.nat(900), count: fc.integer({ min: 1, max: 4 }) }), {
-      minLength: 1,
-      maxLength: 12,
-    });
-    await fc.assert(
-      fc.asyncProperty(steps, fc.integer(), async (dice, seed) => {
-        for (const point of await trace(stepsFrom(dice))) {
-          point.device.crash(seeded(seed));
-          await check(point.device, point, 'random steps');
-        }
-      }),
-      { numRuns: 15 },
-    );
-  });
+  it(
+    'during a random sequence of operations leaves the state before or after one of them',
+    { tags: 'variant' },
+    async () => {
+      const steps = fc.array(
+        fc.record({ dice: fc.nat(99), size: fc.nat(900), count: fc.integer({ min: 1, max: 4 }) }),
+        {
+          minLength: 1,
+          maxLength: 12,
+        },
+      );
+      await fc.assert(
+        fc.asyncProperty(steps, fc.integer(), async (dice, seed) => {
+          for (const point of await trace(stepsFrom(dice))) {
+            point.device.crash(seeded(seed));
+            await check(point.device, point, 'random steps');
+          }
+        }),
+        { numRuns: 15 },
+      );
+    },
+  );
 });
 
 async function recoveryPoints(device: MemoryDisk): Promise<MemoryDisk[]> {

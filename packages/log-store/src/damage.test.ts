@@ -1,10 +1,13 @@
 import { compareZxid } from '@zkl/consensus';
 import { BlockMaker, type ComparableBlock } from '@zkl/consensus/testing';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, inject, it } from 'vitest';
 import { HARD_STATE_FILE, sequenceOf, SEGMENT_HEADER_BYTES, snapshotZxidOf } from './base/format.js';
 import { MemoryDisk } from './disk/memory-disk.js';
 import { Tally } from './test-tally.js';
 import { type Contents, fillDirectory, DIRECTORY, openAndRead } from './test-store.js';
+
+/** `npm test` tries every ninth position: an odd stride still flips each of the eight bits. */
+const STRIDE = inject('isShortRun') ? 9 : 1;
 
 describe('one flipped bit', () => {
   it('in any file is harmless or reported as damage, and never yields wrong data', async () => {
@@ -13,7 +16,7 @@ describe('one flipped bit', () => {
     const tally = new Tally('flip-every-byte');
     for (const path of device.files) {
       const bytes = device.contents(path);
-      for (let at = 0; at < bytes.byteLength; at += 1) {
+      for (let at = 0; at < bytes.byteLength; at += STRIDE) {
         // In zeroed space, flip only every 13th byte, unless `ZKL_CRASH=all` asks for all of them.
         if (process.env['ZKL_CRASH'] !== 'all' && bytes[at] === 0 && at % 13 !== 0) continue;
         const copy = device.fork();
@@ -24,10 +27,10 @@ describe('one flipped bit', () => {
     }
     tally.write();
     // Both outcomes must occur, or the test would pass without checking anything.
-    expect(tally.of('log', 'refused')).toBeGreaterThan(1000);
-    expect(tally.of('log', 'same')).toBeGreaterThan(100);
+    expect(tally.of('log', 'refused')).toBeGreaterThan(1000 / STRIDE);
+    expect(tally.of('log', 'same')).toBeGreaterThan(100 / STRIDE);
     expect(tally.of('hard', 'refused')).toBe(0);
-    expect(tally.of('snapshot', 'same')).toBeGreaterThan(100);
+    expect(tally.of('snapshot', 'same')).toBeGreaterThan(100 / STRIDE);
   }, 3_600_000);
 
   it('in each of the two hard state copies is reported as damage', async () => {
@@ -96,13 +99,13 @@ describe('a log that ends early', () => {
       ) as string;
       const bytes = device.contents(path);
       let shortest = before.blocks.length;
-      for (let at = bytes.byteLength; at >= SEGMENT_HEADER_BYTES; at -= 1) {
+      for (let at = bytes.byteLength; at >= SEGMENT_HEADER_BYTES; at -= STRIDE) {
         const copy = device.fork();
         copy.plant(path, how === 'cut' ? bytes.slice(0, at) : Uint8Array.from(bytes).fill(0, at));
         const { recovered, blocks, store } = await openAndRead(copy);
         expect(recovered.damage, `at ${at}`).toBeUndefined();
         expect(blocks).toEqual(before.blocks.slice(0, blocks.length));
-        // Each further byte that is cut off loses at most one more block.
+        // Each step, which is shorter than a block, loses at most one more block.
         expect(blocks.length).toBeLessThanOrEqual(shortest);
         expect(blocks.length).toBeGreaterThanOrEqual(shortest - 1);
         shortest = blocks.length;

@@ -1,6 +1,6 @@
 // over 400 lines: the shapes of all commands, which two properties share.
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, inject, it } from 'vitest';
 import {
   encodeCommand,
   LEVEL_OF_MEMBERS,
@@ -573,7 +573,7 @@ describe('the state machine against a plain model', () => {
         expect(restored.digest).toBe(machine.digest);
         expectSame(restored, model);
       }),
-      { numRuns: 100 },
+      { numRuns: inject('isShortRun') ? 25 : 100 },
     );
   });
 });
@@ -631,7 +631,7 @@ describe('a snapshot', () => {
           expect(copy.digest).toBe(feeder.machine.digest);
         },
       ),
-      { numRuns: 100 },
+      { numRuns: inject('isShortRun') ? 25 : 100 },
     );
   });
 });

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, inject, it } from 'vitest';
 import { seedBase } from './seed-base.js';
 import type { CommonSettings, Level, Outcome, Run } from '../shared/level.js';
 import { describeAgain } from '../shared/report.js';
@@ -8,7 +8,7 @@ import { runSeed } from '../shared/run-seed.js';
 export interface LevelTest {
   /** Seeds that are run twice, to check that they are deterministic. */
   readonly twice: readonly number[];
-  /** How long random seeds are run. At least `seedsMin` are run, however long they take. */
+  /** How long `.ci/run` runs random seeds. Every run does at least `seedsMin`. */
   readonly budgetMs: number;
   readonly seedsMin: number;
   /** The kinds of events that must occur, so that the runs are known to have tested them. */
@@ -22,9 +22,10 @@ export function testLevel<S extends CommonSettings, R extends Run<S>, O extends 
   level: Level<S, R, O>,
   { twice, budgetMs, seedsMin, reached, committedMin, operationsMin }: LevelTest,
 ): void {
+  const isShortRun = inject('isShortRun');
   describe(`the simulation at the ${level.name} level`, () => {
     it('gives the same trace for the same seed, and a different trace for another seed', async () => {
-      for (const seed of twice) {
+      for (const seed of isShortRun ? twice.slice(0, 1) : twice) {
         const [first, second] = [await runSeed(level, seed), await runSeed(level, seed)];
         expect(second.traceHash).toBe(first.traceHash);
         expect(second.events).toBe(first.events);
@@ -34,7 +35,7 @@ export function testLevel<S extends CommonSettings, R extends Run<S>, O extends 
     });
 
     it('satisfies every property on seeds derived from the git commit', async () => {
-      const until = performance.now() + budgetMs;
+      const until = performance.now() + (isShortRun ? 0 : budgetMs);
       const missing = new Set(reached);
       let done = 0;
       const totals = await runMany(level, {

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, inject, it } from 'vitest';
 import { compareZxids, type Command, type TransactionOperation, type Zxid } from '@zkl/wire';
 import { ChangeHistory } from './change-history.js';
 import { ChangeView } from './change-view.js';
@@ -147,7 +147,7 @@ describe('the history of changes', () => {
           }
         },
       ),
-      { numRuns: 300 },
+      { numRuns: inject('isShortRun') ? 50 : 300 },
     );
   });
 

@@ -1,6 +1,6 @@
 import { compareZxids, ZXID_ZERO, type Command } from '@zkl/wire';
 import fc from 'fast-check';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, inject, it, vi } from 'vitest';
 import {
   CONNECTION_LOSS,
   ERROR,
@@ -103,7 +103,7 @@ describe('the order of a connection', () => {
         checkOrder(received, changeCounters);
         expect(changeCounters).toHaveLength(schedule.filter((one) => one === 'set' || one === 'native').length);
       }),
-      { numRuns: 150 },
+      { numRuns: inject('isShortRun') ? 30 : 150 },
     );
   });
 
