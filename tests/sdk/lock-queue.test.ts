@@ -16,7 +16,9 @@ let c: Session;
 
 beforeAll(async () => {
   // The deletion of an empty lock parent would be a write between those of a test.
-  cluster = await Cluster.start(3, { timing: { emptyContainerMs: NEVER_MS } });
+  const timing = { emptyContainerMs: NEVER_MS };
+  // These tests cover waiting with watches; `lock-turns.test.ts` covers `awaitTurn`.
+  cluster = await Cluster.start(3, { timing, dependencies: { bounds: { supportsAwaitTurn: false } } });
   client = createClient({ endpoints: cluster.endpoints });
 });
 

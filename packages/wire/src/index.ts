@@ -168,6 +168,7 @@ export {
 } from './levels.js';
 export { appendClientWrite, appendEncodedWrite, appendOperation, appendWrite } from './operation-codec.js';
 export {
+  CLASS_AWAIT_TURN,
   CLASS_CANCEL_WATCH,
   CLASS_PROGRESS,
   CLASS_READ,
@@ -213,6 +214,7 @@ export type {
 export { nameHash, nameHashStep, PathScanner, type Name } from './path-scanner.js';
 export { isValidPath } from './paths.js';
 export { checkKeyPair, pemBlocks, pemText, readCertificates, readPrivateKey } from './pem.js';
+export { LOCK_ENTRY_PREFIX } from './replies.js';
 export type {
   ChildrenReply,
   CountReply,
@@ -225,6 +227,7 @@ export type {
   RegisterReply,
   Reply,
   SingleReply,
+  TurnReply,
   WatchingReply,
 } from './replies.js';
 export { appendEncodedResult, appendReply, decodeReplies, decodeReply } from './reply-codec.js';

@@ -40,7 +40,7 @@ const watch: fc.Arbitrary<WatchOptions> = fc.record({
 const operation: fc.Arbitrary<StreamOperation> = fc.oneof(
   fc.record({ kind: fc.constant('read' as const), query, linearizable: fc.boolean(), atLeast: zxid }),
   fc.record({ kind: fc.constant('watch' as const), watch }),
-  fc.record({ kind: fc.constantFrom('cancelWatch' as const, 'progress' as const), id: u32 }),
+  fc.record({ kind: fc.constantFrom('cancelWatch' as const, 'progress' as const, 'awaitTurn' as const), id: u32 }),
   fc.record({ kind: fc.constant('sync' as const) }),
 );
 type Item = StreamOperation | { readonly kind: 'write'; readonly bytes: Uint8Array };
@@ -112,6 +112,8 @@ function itemOf(reader: OperationReader): Item {
       return { kind: 'watch', watch: watchOf(reader) };
     case o.CLASS_CANCEL_WATCH:
       return { kind: 'cancelWatch', id: reader.watchId };
+    case o.CLASS_AWAIT_TURN:
+      return { kind: 'awaitTurn', id: reader.watchId };
     case o.CLASS_PROGRESS:
       return { kind: 'progress', id: reader.watchId };
     default:

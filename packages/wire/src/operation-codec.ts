@@ -57,6 +57,10 @@ export function appendOperation(operation: StreamOperation, writer: ByteWriter):
       writer.u8(operation.kind === 'progress' ? o.CLASS_PROGRESS : o.CLASS_CANCEL_WATCH);
       writer.varint(checkedCount(operation.id));
       break;
+    case 'awaitTurn':
+      writer.u8(o.CLASS_AWAIT_TURN);
+      writer.varint(checkedCount(operation.id));
+      break;
     case 'sync':
       writer.u8(o.CLASS_SYNC);
       break;

@@ -14,6 +14,7 @@ import { countCodePoints, readUtf8 } from './utf8.js';
  *            cancel watch (3):  varint id
  *            sync (4):          nothing
  *            progress (5):      varint id
+ *            await turn (6):    varint id; only if the welcome has `supports_await_turn`
  * query      1 byte kind, then
  *            get (1), exists (2), count (4), quota (5):  text path
  *            children (3):      text path, varint page size, 1 byte flags, text start after
@@ -32,6 +33,7 @@ export const CLASS_WATCH = 2;
 export const CLASS_CANCEL_WATCH = 3;
 export const CLASS_SYNC = 4;
 export const CLASS_PROGRESS = 5;
+export const CLASS_AWAIT_TURN = 6;
 
 export const CONSISTENCY_LINEARIZABLE = 1;
 export const CONSISTENCY_LOCAL = 2;
@@ -174,6 +176,7 @@ export class OperationReader {
         return this.#readWatch();
       case CLASS_CANCEL_WATCH:
       case CLASS_PROGRESS:
+      case CLASS_AWAIT_TURN:
         this.watchId = cursor.uint32();
         return;
       case CLASS_SYNC:

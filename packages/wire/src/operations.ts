@@ -85,6 +85,11 @@ export type StreamOperation =
   | ({ readonly kind: 'read'; readonly query: Query } & ReadGuarantee)
   | { readonly kind: 'watch'; readonly watch: WatchOptions }
   | { readonly kind: 'cancelWatch'; readonly id: number }
+  /**
+   * Asks for a `turn` reply about the lock queue entry that the preceding write creates. It is
+   * answered with `watching` if that reply will follow, and otherwise with `done`.
+   */
+  | { readonly kind: 'awaitTurn'; readonly id: number }
   /** Asks for a progress mark of a watch. */
   | { readonly kind: 'progress'; readonly id: number }
   /**

@@ -90,5 +90,18 @@ export interface DoneReply extends At {
   readonly kind: 'done';
 }
 
+/** The name of an exclusive lock's queue entry, without its sequence number. */
+export const LOCK_ENTRY_PREFIX = 'lock-';
+
+/** Ends the wait of an `awaitTurn`. It may come between any two replies, out of order. */
+export interface TurnReply extends At {
+  readonly kind: 'turn';
+  readonly id: number;
+  /** The zxid that created the entry. */
+  readonly czxid: Zxid;
+  /** True if the entry exists, and none is ahead of it. False if the server cannot tell. */
+  readonly isFirst: boolean;
+}
+
 /** The reply to one operation of a session stream: the result of a write or a read, or an error. */
-export type Reply = Result | SingleReply | RegisterReply | MultiReply | WatchingReply | DoneReply;
+export type Reply = Result | SingleReply | RegisterReply | MultiReply | WatchingReply | DoneReply | TurnReply;

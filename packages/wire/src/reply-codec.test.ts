@@ -62,6 +62,7 @@ const reply: fc.Arbitrary<Reply> = zxid.chain((at) => {
       hits: u53,
     }),
     fc.record({ kind: fc.constant('multi' as const), ...common, answers: fc.array(single(at), { maxLength: 4 }) }),
+    fc.record({ kind: fc.constant('turn' as const), ...common, id: fc.nat(), czxid: zxid, isFirst: fc.boolean() }),
     fc.record({ kind: fc.constantFrom('watching' as const, 'done' as const), ...common }),
   );
 });

@@ -42,6 +42,7 @@ const KIND_MULTI = 70;
 const KIND_REFUSED = 71;
 const KIND_WATCHING = 72;
 const KIND_DONE = 73;
+const KIND_TURN = 74;
 
 const CHILD_BYTES_MIN = 5;
 const CHILD_HAS_STAT = 1;
@@ -61,6 +62,7 @@ const KINDS: Readonly<Record<Answer['kind'], number>> = {
   refused: KIND_REFUSED,
   watching: KIND_WATCHING,
   done: KIND_DONE,
+  turn: KIND_TURN,
 };
 
 function isAnswer(reply: Reply): reply is Answer {
@@ -119,6 +121,10 @@ function writeFields(reply: Answer, writer: ByteWriter): void {
       writer.u8(reply.path === undefined ? 0 : 1);
       if (reply.path !== undefined) writeText(writer, reply.path);
       return;
+    case 'turn':
+      writer.u32(reply.id);
+      writeZxid(writer, reply.czxid);
+      return writer.u8(reply.isFirst ? 1 : 0);
     case 'watching':
     case 'done':
       return;
@@ -198,6 +204,8 @@ function readAnswer(reader: ByteReader, kind: number, zxid: Zxid): Answer | unde
       return readMulti(reader, zxid);
     case KIND_WATCHING:
       return { kind: 'watching', zxid };
+    case KIND_TURN:
+      return { kind: 'turn', zxid, id: reader.u32(), czxid: readZxid(reader), isFirst: readFlag(reader) };
     case KIND_DONE:
       return { kind: 'done', zxid };
     default:

@@ -184,6 +184,7 @@ const reply: fc.Arbitrary<Reply> = fc.oneof(
       answers: fc.array(single(fc.constant(at)), { maxLength: 4 }) as fc.Arbitrary<never[]>,
     }),
   ),
+  fc.record({ kind: fc.constant('turn' as const), zxid, id: u32, czxid: zxid, isFirst: fc.boolean() }),
   fc.record({ kind: fc.constantFrom('watching' as const, 'done' as const), zxid }),
 );
 
@@ -235,7 +236,7 @@ const watch = fc.record({
 const operation: fc.Arbitrary<StreamOperation> = fc.oneof(
   fc.record({ kind: fc.constant('read' as const), query, linearizable: fc.boolean(), atLeast: zxid }),
   fc.record({ kind: fc.constant('watch' as const), watch }),
-  fc.record({ kind: fc.constantFrom('cancelWatch' as const, 'progress' as const), id: u32 }),
+  fc.record({ kind: fc.constantFrom('cancelWatch' as const, 'progress' as const, 'awaitTurn' as const), id: u32 }),
   fc.record({ kind: fc.constant('sync' as const) }),
 );
 const operations = fc.array(fc.oneof(operation, encodedCommand), { maxLength: 5 }).map((list) => {

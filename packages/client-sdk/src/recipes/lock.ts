@@ -3,7 +3,7 @@
  *
  * This is ZooKeeper's lock recipe. Each contender creates an ephemeral sequential znode (a queue
  * entry) under the lock's path. The entry with the lowest sequence number holds the lock, and every
- * other contender watches the entry just ahead of its own. Releasing the lock deletes the entry,
+ * other contender waits for the entries ahead of its own. Releasing the lock deletes the entry,
  * and so does the expiry of the holder's session. `contender.ts` implements the queue; this file
  * adds the public API and re-entrancy.
  *

@@ -280,6 +280,7 @@ const registry = /*@__PURE__*/ describeOutline({
       writeBytesMax: 13,
       endsWithConnectionMs: 13,
       tokenHoldsMs: 13,
+      supportsAwaitTurn: 8,
     },
     WatchBatch: {
       watchIds: [1,13,"repeated"],

@@ -17,6 +17,8 @@ export interface ServerBounds {
    * How long a write that joins a contended lock's queue waits to be batched with another write.
    */
   readonly joinWaitMs?: number;
+  /** False makes lock waiters use watches, as they do with servers before release 0.4. */
+  readonly supportsAwaitTurn?: boolean;
   /** How long a stream of an older SDK is rejected after it presents a zxid that is lost. */
   readonly rollbackDelayMs?: number;
   /** The limits and timeouts of peer connections. */

@@ -54,6 +54,7 @@ export function drawWorldBounds(seed: number): WorldBounds {
       snapshotPieceBytes: random.pick([1, 1_000, server.snapshotPieceBytes]),
       touchesMax: random.pick([1, 2, server.touchesMax]),
       joinWaitMs: new Random(seed, 2_301).pick([1, 5, 200]),
+      supportsAwaitTurn: new Random(seed, 2_303).chance(0.7),
       rollbackDelayMs: new Random(seed, 2_302).pick([2_000, 3_000]),
       peers: {
         forwardsMax: random.pick([1, 3, undefined]),

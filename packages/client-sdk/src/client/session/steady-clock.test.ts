@@ -7,7 +7,8 @@ import { SteadyClock } from './steady-clock.js';
  * since its start.
  */
 function machine(stepMs: number) {
-  const at = { awakeMs: 5_000.5, asleepMs: 777_000, askMs: 0 };
+  const at = { awakeMs: 5_000.5, asleepMs: 777_000, askMs: 0, wallSetMs: 0 };
+  vi.spyOn(Date, 'now').mockImplementation(() => Math.floor(at.awakeMs + at.asleepMs + at.wallSetMs));
   vi.spyOn(performance, 'now').mockImplementation(() => (at.awakeMs += at.askMs));
   vi.spyOn(os, 'uptime').mockImplementation(() => (Math.floor((at.awakeMs + at.asleepMs) / stepMs) * stepMs) / 1_000);
   return at;
@@ -27,6 +28,34 @@ describe('the steady clock', () => {
     expect(Math.abs(slept - 60_000)).toBeLessThanOrEqual(stepMs);
     at.awakeMs += 2_500;
     expect(clock.nowMs() - before - 37).toBeCloseTo(slept + 2_500, 3);
+  });
+
+  it('reads the uptime ten times a second, however often it is called', () => {
+    const at = machine(10);
+    const clock = new SteadyClock();
+    for (let calls = 0; calls < 9_999; calls += 1) {
+      at.awakeMs += 0.1;
+      clock.nowMs();
+    }
+    expect(os.uptime).toHaveBeenCalledTimes(10);
+  });
+
+  it('does not count a step of the wall clock as sleep', () => {
+    const at = machine(10);
+    const clock = new SteadyClock();
+    const before = clock.nowMs();
+    at.wallSetMs += 60_000;
+    expect(clock.nowMs()).toBe(before);
+  });
+
+  it('counts a sleep that a step of the wall clock hides, within 100 ms', () => {
+    const at = machine(10);
+    const clock = new SteadyClock();
+    const before = clock.nowMs();
+    at.asleepMs += 60_000;
+    at.wallSetMs -= 60_000;
+    at.awakeMs += 100;
+    expect(clock.nowMs() - before).toBeCloseTo(60_100, 3);
   });
 
   it('neither jumps nor drifts while the machine is awake', () => {

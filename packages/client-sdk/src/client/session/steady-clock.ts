@@ -25,6 +25,13 @@ const COARSE_STEP_MS = 1_000;
 const FINE_STEP_MS = 20;
 const ASK_MS_MAX = 5;
 const TRIES_MAX = 5;
+/**
+ * Reading the uptime opens a file on Linux, so it is read only if the wall clock has moved against
+ * `performance.now()` by more than its rounding, as it does in every sleep. It is also read at this
+ * interval, in case the wall clock was set back by exactly the length of a sleep.
+ */
+const WALL_ROUNDING_MS = 2;
+const UPTIME_INTERVAL_MS = 100;
 
 /**
  * A monotonic clock in milliseconds that keeps running during system sleep. On most systems
@@ -36,12 +43,19 @@ export class SteadyClock {
   /** The uptime minus `performance.now()`. It grows by the length of each sleep. */
   #aheadMs: number | undefined;
   #stepMs = COARSE_STEP_MS;
+  /** At the last reading of the uptime: `performance.now()`, and the wall clock minus that. */
+  #readAtMs = -Infinity;
+  #wallAheadMs = 0;
 
   constructor() {
     this.nowMs();
   }
 
   nowMs(): number {
+    const nowMs = performance.now();
+    const wallAheadMs = Date.now() - nowMs;
+    const hasShifted = Math.abs(wallAheadMs - this.#wallAheadMs) > WALL_ROUNDING_MS;
+    if (!hasShifted && nowMs - this.#readAtMs < UPTIME_INTERVAL_MS) return nowMs + this.#sleptMs;
     for (let tries = 0; tries < TRIES_MAX; tries += 1) {
       const beforeMs = performance.now();
       const bootMs = sinceBootMs();
@@ -49,6 +63,9 @@ export class SteadyClock {
       // If the process was descheduled between the readings, they cannot be compared: try again.
       if (afterMs - beforeMs > ASK_MS_MAX) continue;
       this.#compare(bootMs, afterMs);
+      // Taken before the uptime, so that a sleep in between causes another reading.
+      this.#readAtMs = nowMs;
+      this.#wallAheadMs = wallAheadMs;
       break;
     }
     return performance.now() + this.#sleptMs;

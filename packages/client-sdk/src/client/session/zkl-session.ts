@@ -16,6 +16,7 @@ import type { CallOptions } from '../../base/api/call-options.js';
 import type { HistoryChange } from '../../engine/cluster/histories.js';
 import type { PipelineSession } from '../../engine/stream/pipeline-session.js';
 import type { ClientObserver } from '../../engine/shared/client-observer.js';
+import type { Turn } from '../../engine/stream/stream-turns.js';
 import { ExpiryClock } from './expiry-clock.js';
 import { pingDelayMs } from './ping-delay.js';
 import type { Session, SessionState } from '../api/session.js';
@@ -81,6 +82,11 @@ export class ZklSession extends ZklCalls implements Session {
   /** The client's telemetry, for use by recipes. */
   get observer(): ClientObserver | undefined {
     return this.#clusterAccess.options.observer;
+  }
+
+  /** For use by recipes: see `OperationPipeline.awaitTurn`. */
+  awaitTurn(): Turn | undefined {
+    return this.caller.pipeline.awaitTurn();
   }
 
   get state(): SessionState {

@@ -37,6 +37,7 @@ import { helloOf } from './make-hello.js';
 import type { StreamConnectionEvents, PipelineDependencies } from './pipeline-dependencies.js';
 import { WriteIdentity } from './write-identity.js';
 import { StreamWatches } from './stream-watches.js';
+import { StreamTurns, type Turn } from './stream-turns.js';
 import { ExchangeStream } from './exchange-stream.js';
 import { controlOperation, noOperation, Operation, type OperationBody, type ToResult } from '../shared/operation.js';
 import { OperationQueue } from './operation-queue.js';
@@ -85,6 +86,8 @@ export class OperationPipeline implements StreamConnectionEvents {
   });
   /** Set only for a pipeline that carries nothing but watches. */
   readonly #watchRequests: WatchRequests | undefined;
+  /** Set while a stream is open whose server supports `awaitTurn`. */
+  #turns: StreamTurns | undefined;
   #flushing = false;
   #full = false;
   #moving = false;
@@ -156,6 +159,14 @@ export class OperationPipeline implements StreamConnectionEvents {
     });
   }
 
+  /**
+   * Asks the server to report when the lock queue entry that the last call creates is the first.
+   * Returns undefined if the current stream cannot do that.
+   */
+  awaitTurn(): Turn | undefined {
+    return this.#gap === undefined ? this.#turns?.request() : undefined;
+  }
+
   /** Registers a watch on the current stream and on every later one, until it is removed. */
   addWatch(watch: StreamWatch): void {
     if (this.#final !== undefined) {
@@ -163,10 +174,12 @@ export class OperationPipeline implements StreamConnectionEvents {
       queueMicrotask(() => watch.onEnd(error));
       return;
     }
-    preferLeaderForWatch(this.#options, () => this.reroute());
+    this.#preferLeader();
     this.#watches.add(watch);
     this.#keepAlive();
   }
+
+  readonly #preferLeader = (): void => preferLeaderForWatch(this.#options, () => this.reroute());
 
   /** Unregisters a watch. */
   removeWatch(watch: StreamWatch): void {
@@ -224,6 +237,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     for (const operation of this.#queue.takeAll()) {
       if (!operation.settled) this.#callers.reject(operation, error(operation));
     }
+    this.#endTurns();
     this.#watchRequests?.close();
     this.#watches.end(error(noOperation()));
   }
@@ -308,6 +322,10 @@ export class OperationPipeline implements StreamConnectionEvents {
     const sizes = sizesOf(welcome);
     this.#writer.sizes = this.#watchRequests === undefined ? sizes : { ...sizes, message: Infinity };
     this.#full = this.#moving = this.#flushing = false;
+    // An `Exchange` request ends with its last reply, so it could not carry a later one.
+    if (welcome.supportsAwaitTurn && !(this.#connection.open instanceof ExchangeStream)) {
+      this.#turns = new StreamTurns((operation, onReply) => this.#control(operation, onReply), this.#preferLeader);
+    }
     for (const operation of this.#queue.tooLate(performance.now())) this.#onDue(operation);
     this.#keepAlive();
     this.#options.session?.onAttached(welcome.endsWithConnectionMs);
@@ -323,6 +341,12 @@ export class OperationPipeline implements StreamConnectionEvents {
     const { open, origin } = this.#connection;
     const { seen } = this.#options;
     for (const reply of replies) {
+      if (reply.kind === 'turn') {
+        seen.note(reply.zxid);
+        this.#seenHere.note(reply.zxid);
+        this.#turns?.settle(reply.id, reply);
+        continue;
+      }
       const held = this.#gap?.held;
       const operation = held === undefined ? this.#queue.inFlight.first : held.next;
       if (operation === undefined) return this.#connection.garbled('There are more replies than operations');
@@ -368,7 +392,13 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.#options.session?.onLost();
   }
 
+  #endTurns(): void {
+    this.#turns?.end();
+    this.#turns = undefined;
+  }
+
   onDown(isServed: boolean): void {
+    this.#endTurns();
     this.#queue.onDown();
     this.#closeGap();
     this.#forgetGivenUp();
@@ -493,6 +523,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   }
 
   #onControlRefused(control: StreamOperation, at: Operation, refusal: Refusal): void {
+    if (control.kind === 'awaitTurn') this.#turns?.settle(control.id);
     if (control.kind !== 'watch') return;
     if (this.#watches.onRefused(control.watch.id, this.#refusalError(at, refusal))) this.#connection.leave(refusal);
   }

@@ -1,4 +1,7 @@
+import { LOCK_ENTRY_PREFIX } from '@zkl/wire';
 import { isZklError, makeError } from '../../base/api/zkl-error.js';
+import { toBigint } from '../../base/zxid.js';
+import type { Turn } from '../../engine/stream/stream-turns.js';
 import type { Session } from '../../client/api/session.js';
 import { SessionHolding, type AcquireOptions, type Holding } from './holding.js';
 import { observedHolding, observedWait } from './observed-locks.js';
@@ -26,8 +29,11 @@ type End =
 
 /**
  * One entry in a queue of ephemeral sequential znodes, as in ZooKeeper's lock recipe. Entries are
- * served in order, and each waiter watches only the entry that blocks it, so a release does not
- * wake the whole queue.
+ * served in order, and a release wakes only the next waiter.
+ *
+ * The waiter of an exclusive lock asks its server, together with the join, to report when its entry
+ * is the first. If the server cannot, or the connection is lost, the waiter watches the entry that
+ * blocks it, as do all other kinds of entries. The rest of this comment describes that case.
  *
  * Stale reads are safe: entries are only added at the end of the queue, and never come back once
  * deleted. Any state that contains our entry therefore contains every entry that can ever block it,
@@ -55,6 +61,7 @@ export class Contender implements OwnZnode {
   readonly czxid: bigint;
   /** The length of the queue before this entry was added. */
   readonly #countBefore: number;
+  readonly #turn: Turn | undefined;
   /** The zxid of a state in which this entry existed. */
   #seenAt: bigint;
   /** No entry is ahead of this one. Once true, it stays true. */
@@ -71,6 +78,7 @@ export class Contender implements OwnZnode {
     this.czxid = own.czxid;
     this.#seenAt = own.czxid;
     this.#countBefore = own.countBefore;
+    this.#turn = own.turn;
     this.#isFirst = own.countBefore === 0;
     this.#ahead = new PlacesAhead(session, terms.folder, own, terms.waitsFor);
   }
@@ -78,10 +86,17 @@ export class Contender implements OwnZnode {
   /**
    * Adds an entry to the queue. If the signal is aborted first, the entry is deleted as soon as its
    * name is known, so that it does not block other contenders.
+   *
+   * @param mayAwaitTurn - The entry is one of an exclusive lock, and `untilFree` will be called.
    */
-  static async join(session: Session, terms: QueueTerms, signal: AbortSignal | undefined): Promise<Contender> {
+  static async join(
+    session: Session,
+    terms: QueueTerms,
+    signal: AbortSignal | undefined,
+    mayAwaitTurn = false,
+  ): Promise<Contender> {
     signal?.throwIfAborted();
-    const joining = takePlace(session, terms).then((own) => new Contender(session, terms, own));
+    const joining = takePlace(session, terms, mayAwaitTurn).then((own) => new Contender(session, terms, own));
     try {
       return await untilAborted(joining, signal);
     } catch (error) {
@@ -99,6 +114,7 @@ export class Contender implements OwnZnode {
 
   /** Waits until no entry blocks this one. False if another client deleted this entry meanwhile. */
   async untilFree(signal: AbortSignal | undefined): Promise<boolean> {
+    if (!this.#isFirst && this.#turn !== undefined) await this.#untilTurn(this.#turn, signal);
     while (!this.#isFirst) {
       const guess = this.#hasWaited ? undefined : this.#ahead.guess(this.#countBefore);
       this.#hasWaited = true;
@@ -155,6 +171,17 @@ export class Contender implements OwnZnode {
     }
   }
 
+  async #untilTurn(turn: Turn, signal: AbortSignal | undefined): Promise<void> {
+    const reply = await untilAborted(untilAborted(turn, this.#session.signal), signal);
+    this.#session.signal.throwIfAborted();
+    // The server reports on the write that it answered before the request. Comparing the czxid
+    // makes sure that this write was our join.
+    this.#isFirst = reply?.isFirst === true && toBigint(reply.czxid) === this.czxid;
+    if (reply !== undefined && this.#isFirst) this.#seenAt = toBigint(reply.zxid);
+    // The queue may have changed a lot since the join, so read it instead of guessing.
+    else this.#hasWaited = true;
+  }
+
   async #look(): Promise<Ahead | undefined> {
     const ahead = await this.#ahead.look();
     this.#session.signal.throwIfAborted();
@@ -172,7 +199,7 @@ export class Contender implements OwnZnode {
     const events = this.#session.watch(path, { types: ['deleted'], from, stat: true })[Symbol.asyncIterator]();
     try {
       if (isGuess && !(await untilAborted(this.#ahead.isThere(path), signal))) return 'isUnknown';
-      const next = await untilAborted(untilAborted(events.next(), endOf(this.#session)), signal);
+      const next = await untilAborted(untilAborted(events.next(), this.#session.signal), signal);
       if (next.done === true) throw closedError();
       const event = next.value;
       if (event.type === 'reset') return 'isUnknown';
@@ -187,15 +214,6 @@ export class Contender implements OwnZnode {
   }
 }
 
-const ends = new WeakMap<Session, AbortSignal>();
-
-/** Returns the session's signal from a cache, because reading `session.signal` reads the clock. */
-function endOf(session: Session): AbortSignal {
-  const end = ends.get(session) ?? session.signal;
-  ends.set(session, end);
-  return end;
-}
-
 /**
  * Joins a queue and waits until no entry blocks ours. On abort or timeout it rejects immediately,
  * and deletes the entry in the background. If another client deletes the entry during the wait, it
@@ -208,8 +226,9 @@ export function untilFirst(session: Session, terms: QueueTerms, options: Acquire
 async function queue(session: Session, terms: QueueTerms, options: AcquireOptions): Promise<Contender> {
   using limit = limitIfAny('acquire', terms.folder, options, session);
   const signal = limit?.signal;
+  const isExclusive = terms.prefix === LOCK_ENTRY_PREFIX && terms.waitsFor === undefined;
   for (;;) {
-    const contender = await Contender.join(session, terms, signal);
+    const contender = await Contender.join(session, terms, signal, isExclusive);
     try {
       if (await contender.untilFree(signal)) return contender;
     } catch (error) {

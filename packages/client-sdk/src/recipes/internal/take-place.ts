@@ -1,6 +1,7 @@
 import type { Session } from '../../client/api/session.js';
 import type { Transaction, TransactionResult } from '../../base/api/transaction.js';
 import { isZklError } from '../../base/api/zkl-error.js';
+import type { Turn } from '../../engine/stream/stream-turns.js';
 import { explainMissing, foldersAbove, PATIENTLY, type OwnZnode } from './own-znode.js';
 import { placeOf, type Place } from './places.js';
 
@@ -18,6 +19,8 @@ export interface PlaceTerms {
 export interface OwnPlace extends Place, OwnZnode {
   /** The length of the queue before this entry was added. */
   readonly countBefore: number;
+  /** Set if the server was asked to report when this entry is the first. */
+  readonly turn: Turn | undefined;
 }
 
 /** A per-session cache of znodes that were seen to exist. They may have been deleted since. */
@@ -26,6 +29,10 @@ interface Known {
   readonly parents: Set<string>;
   /** The queues' parent znodes, each with the time at which a join last found it. */
   readonly folders: Map<string, number>;
+  /** The queues that had other entries at their last join. */
+  readonly busy: Set<string>;
+  /** Whether the session's last join found its queue empty. */
+  wasFree: boolean;
 }
 
 const knownBy = new WeakMap<Session, Known>();
@@ -41,21 +48,35 @@ const SEQUENTIAL = { mode: 'ephemeralSequential' } as const;
  * Appends an entry to a queue with one transaction, which also creates missing ancestors. Existing
  * ancestors are left out of the transaction, because the caller needs write permission on every
  * path in it.
+ *
+ * @param mayAwaitTurn - The caller will wait until the entry is the first.
  */
-export async function takePlace(session: Session, terms: PlaceTerms): Promise<OwnPlace> {
+export async function takePlace(session: Session, terms: PlaceTerms, mayAwaitTurn: boolean): Promise<OwnPlace> {
   const { folder } = terms;
   const parent = folder.slice(0, folder.lastIndexOf('/'));
-  const known: Known = knownBy.get(session) ?? { parents: new Set(), folders: new Map() };
+  const known: Known = knownBy.get(session) ?? {
+    parents: new Set(),
+    folders: new Map(),
+    busy: new Set(),
+    wasFree: false,
+  };
   knownBy.set(session, known);
-  const { parents, folders } = known;
+  const { parents, folders, busy } = known;
   let missing = parents.has(parent) ? [] : await missingAbove(session, folder);
   for (let isRecent = performance.now() < (folders.get(folder) ?? -Infinity) + RECENT_MS; ; isRecent = false) {
     try {
-      const result = await joining(session, terms, isRecent ? undefined : missing).commit(PATIENTLY);
-      for (const each of [parents, folders]) if (each.size === KNOWN_MAX) each.clear();
+      const joined = joining(session, terms, isRecent ? undefined : missing).commit(PATIENTLY);
+      // Asking is wasted on a free lock, so a session that finds its locks free does not ask.
+      const turn = mayAwaitTurn && (!known.wasFree || busy.has(folder)) ? awaitTurn(session) : undefined;
+      const result = await joined;
+      for (const each of [parents, folders, busy]) if (each.size === KNOWN_MAX) each.clear();
       parents.add(parent);
       if (result.results[0]?.kind === 'existed') folders.set(folder, performance.now());
-      return placeIn(result, terms);
+      const place = placeIn(result, terms, turn);
+      known.wasFree = place.countBefore === 0;
+      if (known.wasFree) busy.delete(folder);
+      else busy.add(folder);
+      return place;
     } catch (error) {
       folders.delete(folder);
       if (isRecent && isZklError(error, 'NO_NODE')) continue;
@@ -69,6 +90,11 @@ export async function takePlace(session: Session, terms: PlaceTerms): Promise<Ow
       missing = await missingAbove(session, folder);
     }
   }
+}
+
+/** The method is not part of `Session`, so a session that an application wraps may lack it. */
+function awaitTurn(session: Session): Turn | undefined {
+  return (session as { awaitTurn?: () => Turn | undefined }).awaitTurn?.();
 }
 
 /**
@@ -101,11 +127,15 @@ function joining(session: Session, terms: PlaceTerms, missing: readonly string[]
   return steps.exists(folder).create(path, data, SEQUENTIAL);
 }
 
-function placeIn({ results, zxid }: TransactionResult, { folder, prefix }: PlaceTerms): OwnPlace {
+function placeIn(
+  { results, zxid }: TransactionResult,
+  { folder, prefix }: PlaceTerms,
+  turn: Turn | undefined,
+): OwnPlace {
   const [found, created] = [results[0], results.at(-1)];
   const place = created?.kind === 'created' ? placeOf(created.path.slice(folder.length + 1)) : undefined;
   if (created?.kind !== 'created' || place === undefined)
     throw new Error(`The server did not return the new queue entry under ${folder}`);
   const countBefore = found?.kind === 'existed' ? (found.stat?.numChildren ?? Infinity) : 0;
-  return { name: place.name, prefix, number: place.number, path: created.path, czxid: zxid, countBefore };
+  return { name: place.name, prefix, number: place.number, path: created.path, czxid: zxid, countBefore, turn };
 }

@@ -13,7 +13,7 @@ import { feedExchange, feedRequest } from '../services/attach-service.js';
 import { goodbyeMessage, stepMessage, welcomeMessage, type OutboxContext } from '../rpc/attach-messages.js';
 import { SessionStream } from '../../coordination/stream/session-stream.js';
 import type { SessionStreamDependencies } from '../../coordination/stream/stream-dependencies.js';
-import type { StreamPort, StreamStep, WelcomeTimes } from '../../coordination/stream/stream-output.js';
+import type { StreamPort, StreamStep, StreamWelcome } from '../../coordination/stream/stream-output.js';
 import { operationsOf, repliesFrame } from './attach-frames.js';
 import { eventsFrame } from './events-frame.js';
 import { frameOf } from './grpc-body.js';
@@ -116,8 +116,8 @@ class RpcPort implements StreamPort {
     return this.#rpc.writable;
   }
 
-  welcome(zxid: Zxid, times: WelcomeTimes): void {
-    this.#send(welcomeMessage(this.#context, zxid, times));
+  welcome(zxid: Zxid, fields: StreamWelcome): void {
+    this.#send(welcomeMessage(this.#context, zxid, fields));
   }
 
   step(whole: StreamStep): void {

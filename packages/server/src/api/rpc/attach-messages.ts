@@ -5,7 +5,7 @@ import { ERROR_CODES } from '@zkl/wire';
 import { errorDetail } from './connect-error.js';
 import type { Failure } from '../../base/failure.js';
 import { STREAM_LAYOUT } from '../../coordination/stream/stream-attachment.js';
-import type { StreamStep, WelcomeTimes } from '../../coordination/stream/stream-output.js';
+import type { StreamStep, StreamWelcome } from '../../coordination/stream/stream-output.js';
 
 /** The server state that the welcome and goodbye messages of a session stream report. */
 export interface OutboxContext {
@@ -17,11 +17,11 @@ export interface OutboxContext {
 }
 
 /** Builds the first message that the server sends on a session stream. */
-export function welcomeMessage(context: OutboxContext, zxid: Zxid, times: WelcomeTimes): AttachResponse {
+export function welcomeMessage(context: OutboxContext, zxid: Zxid, fields: StreamWelcome): AttachResponse {
   const { header, valueBytesMax, writeBytesMax } = context;
   const bounds = { valueBytesMax, writeBytesMax };
   return create(AttachResponseSchema, {
-    welcome: { header: header(zxid), ...times, layout: STREAM_LAYOUT, ...bounds },
+    welcome: { header: header(zxid), ...fields, layout: STREAM_LAYOUT, ...bounds },
   });
 }
 

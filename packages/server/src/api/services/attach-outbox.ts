@@ -2,7 +2,7 @@ import type { Zxid } from '@zkl/consensus';
 import type { AttachResponse } from '@zkl/protocol';
 import type { Failure } from '../../base/failure.js';
 import { goodbyeMessage, stepMessage, welcomeMessage, type OutboxContext } from '../rpc/attach-messages.js';
-import type { StreamPort, StreamStep, WelcomeTimes } from '../../coordination/stream/stream-output.js';
+import type { StreamPort, StreamStep, StreamWelcome } from '../../coordination/stream/stream-output.js';
 
 /**
  * Limits on the messages queued for Connect. At either limit the session stream stops producing
@@ -47,8 +47,8 @@ export class AttachOutbox implements StreamPort {
     return this.#ended && this.#messages.length === 0;
   }
 
-  welcome(zxid: Zxid, times: WelcomeTimes): void {
-    this.#push(welcomeMessage(this.#context, zxid, times), SMALL_BYTES);
+  welcome(zxid: Zxid, fields: StreamWelcome): void {
+    this.#push(welcomeMessage(this.#context, zxid, fields), SMALL_BYTES);
   }
 
   step(step: StreamStep): void {

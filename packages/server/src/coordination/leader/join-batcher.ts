@@ -1,6 +1,6 @@
 import type { ConsensusNode } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
-import { CommandReader, KIND_EXISTS, KIND_MASK, KIND_TRANSACTION, readUtf8, tagOf } from '@zkl/wire';
+import { CommandReader, KIND_EXISTS, KIND_MASK, KIND_TRANSACTION, LOCK_ENTRY_PREFIX, readUtf8, tagOf } from '@zkl/wire';
 import type { Propose } from '../session/session-endings.js';
 
 /**
@@ -24,7 +24,7 @@ const QUEUE_LENGTH_MIN = 2;
  * Name prefix of an exclusive lock's queue entries. Readers use another prefix and are never
  * delayed, because they may get the lock immediately.
  */
-const QUEUE_ENTRY_PREFIX = '/lock-';
+const QUEUE_ENTRY_PREFIX = `/${LOCK_ENTRY_PREFIX}`;
 
 /** Exposes whether the leader has a replication round scheduled or in progress. */
 export type Rounds = Pick<ConsensusNode<unknown>, 'round'>;

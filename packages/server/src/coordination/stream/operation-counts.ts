@@ -32,6 +32,7 @@ const NAMES: Readonly<Record<number, string>> = {
   [QUERIES + w.QUERY_MULTI]: 'multi',
   [CLASSES + w.CLASS_WATCH]: 'watch',
   [CLASSES + w.CLASS_CANCEL_WATCH]: 'cancelWatch',
+  [CLASSES + w.CLASS_AWAIT_TURN]: 'awaitTurn',
   [CLASSES + w.CLASS_SYNC]: 'sync',
   [CLASSES + w.CLASS_PROGRESS]: 'progress',
 };

@@ -2,6 +2,7 @@ import { compareZxid, type Zxid } from '@zkl/consensus';
 import {
   appendEncodedResult,
   appendReply,
+  CLASS_AWAIT_TURN,
   CLASS_CANCEL_WATCH,
   CLASS_PROGRESS,
   CLASS_READ,
@@ -11,6 +12,7 @@ import {
   OperationReader,
   type ErrorCode,
   type Reply,
+  type Result,
 } from '@zkl/wire';
 import type { Permit } from '../../security/auth/permit.js';
 import { answerQuery, refusedReply } from '../request/answer-query.js';
@@ -44,11 +46,18 @@ export class OperationReplier {
   repliedCode: ErrorCode | undefined;
   readonly #dependencies: SessionStreamDependencies;
   readonly #stream: ReplierStream;
+  /** The result of the most recent reply, if that was a write's. An `awaitTurn` refers to it. */
+  #lastResult: Result | Uint8Array | undefined;
   #stopWaiting: (() => void) | undefined;
 
   constructor(dependencies: SessionStreamDependencies, stream: ReplierStream) {
     this.#dependencies = dependencies;
     this.#stream = stream;
+  }
+
+  /** Call it when the queue is empty, so that an idle stream does not retain a large result. */
+  onIdle(): void {
+    this.#lastResult = undefined;
   }
 
   end(): void {
@@ -80,6 +89,7 @@ export class OperationReplier {
     }
     if (!this.#hasApplied(operation.zxid!)) return false;
     this.repliedCode = operation.resultCode;
+    this.#lastResult = result;
     if (ArrayBuffer.isView(result)) appendEncodedResult(result, this.#stream.output.replies);
     else appendReply(result, this.#stream.output.replies);
     return true;
@@ -113,6 +123,9 @@ export class OperationReplier {
       case CLASS_WATCH:
         this.#reply(this.#stream.watches.open(reader));
         return true;
+      case CLASS_AWAIT_TURN:
+        this.#reply(this.#stream.watches.awaitTurn(reader.watchId, this.#lastResult));
+        return true;
       case CLASS_CANCEL_WATCH:
       case CLASS_PROGRESS:
         this.#reply(this.#stream.watches.control(reader));
@@ -125,6 +138,7 @@ export class OperationReplier {
   }
 
   #reply(reply: Reply): void {
+    this.#lastResult = undefined;
     this.repliedCode = reply.kind === 'refused' ? reply.code : undefined;
     appendReply(reply, this.#stream.output.replies);
   }

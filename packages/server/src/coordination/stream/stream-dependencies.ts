@@ -4,6 +4,7 @@ import type { SessionTouch } from '../../peer/touch-codec.js';
 import type { LevelGate } from '../../replica/levels/level-gate.js';
 import type { Admission } from '../request/admission.js';
 import type { SessionTimeouts } from '../session/granted-timeout.js';
+import type { LockTurns } from '../watch/lock-turns.js';
 import type { WatchHub } from '../watch/watch-hub.js';
 import type { Attachments } from './attachments.js';
 import type { OperationCounts } from './operation-counts.js';
@@ -15,6 +16,8 @@ import type { WritePipelineDependencies } from './write-pipeline.js';
 export interface SessionStreamDependencies extends AttachmentDependencies, WritePipelineDependencies {
   readonly state: ZnodeStateMachine;
   readonly hub: WatchHub;
+  /** Undefined if lock waiters must use watches. */
+  readonly turns: LockTurns | undefined;
   readonly attachments: Attachments;
   readonly admission: Admission;
   readonly levelGate: Pick<LevelGate, 'refusal'>;

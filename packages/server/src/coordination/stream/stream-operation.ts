@@ -6,7 +6,7 @@ export type StreamOperation =
   | StreamWrite
   | {
       /**
-       * A read, watch, cancel, progress or sync request. It runs when all earlier operations have
+       * Any request but a write, such as a read or a watch. It runs when all earlier operations have
        * completed. `bytes` holds its encoding, including the length prefix.
        */
       readonly kind: 'other';

@@ -31,11 +31,12 @@ export interface StepLeader {
   readonly history?: Uint8Array;
 }
 
-/** The timeouts that the server sends in its welcome message: `AttachWelcome` in the proto. */
-export interface WelcomeTimes {
+/** The stream's own fields of the welcome message: `AttachWelcome` in the proto. */
+export interface StreamWelcome {
   readonly timeoutMs: number;
   readonly endsWithConnectionMs: number;
   readonly tokenHoldsMs: number;
+  readonly supportsAwaitTurn: boolean;
 }
 
 /**
@@ -52,7 +53,7 @@ export interface StreamPort {
   readonly protocol?: string;
   /** True only for the ZooKeeper front end: other clients could forge auth IDs. */
   readonly acceptsGuardedWrites?: boolean;
-  welcome(zxid: Zxid, times: WelcomeTimes): void;
+  welcome(zxid: Zxid, fields: StreamWelcome): void;
   step(step: StreamStep): void;
   /**
    * Sends the last message, with the reason for closing. Undefined if the client closed the stream.

@@ -1,4 +1,4 @@
-import { CLASS_PROGRESS, type OperationReader, type Reply } from '@zkl/wire';
+import { CLASS_PROGRESS, type OperationReader, type Reply, type Result } from '@zkl/wire';
 import { rejected } from '../../base/failure.js';
 import type { Permit } from '../../security/auth/permit.js';
 import { refusedReply } from '../request/answer-query.js';
@@ -6,25 +6,33 @@ import { openWatch } from '../watch/open-watch.js';
 import type { Watcher } from '../watch/watcher.js';
 import type { SessionStreamDependencies } from './stream-dependencies.js';
 import type { StreamOutput } from './stream-output.js';
+import { StreamTurns } from './stream-turns.js';
 import { watchStartOf } from './watch-operation.js';
 
-type Dependencies = Pick<SessionStreamDependencies, 'hub' | 'state' | 'view' | 'limits'>;
+type Dependencies = Pick<SessionStreamDependencies, 'hub' | 'turns' | 'state' | 'view' | 'limits'>;
 
-/** The watches of one stream. A watch that lags holds back the stream's replies. */
+/**
+ * The watches of one stream, and its lock waiters, which count as watches against the limits. A
+ * watch that lags holds back the stream's replies.
+ */
 export class StreamWatches {
+  /** Created for the first lock waiter, because most streams never have one. */
+  turns: StreamTurns | undefined;
   readonly #dependencies: Dependencies;
   readonly #output: StreamOutput;
   readonly #permit: Permit | undefined;
+  readonly #onTurnDue: () => void;
   readonly #watchers = new Map<number, Watcher>();
   /** Watches that lag behind the applied state, or have a progress notification pending. */
   readonly #behind = new Set<Watcher>();
   /** Caches, until the next `pump` or `open`, that no lagging watch holds back the replies. */
   #watchesCaughtUp = false;
 
-  constructor(dependencies: Dependencies, output: StreamOutput, permit: Permit | undefined) {
+  constructor(dependencies: Dependencies, output: StreamOutput, permit: Permit | undefined, onTurnDue: () => void) {
     this.#dependencies = dependencies;
     this.#output = output;
     this.#permit = permit;
+    this.#onTurnDue = onTurnDue;
   }
 
   /** Whether every watch has queued the events of all changes that `pump` has seen. */
@@ -60,15 +68,14 @@ export class StreamWatches {
 
   /** Runs a watch operation. */
   open(reader: OperationReader): Reply {
-    const { hub, state, view, limits } = this.#dependencies;
+    const { hub, state, view } = this.#dependencies;
     const start = watchStartOf(reader);
     const known = this.#watchers.get(reader.watchId);
     if (known?.state === 'ended') this.#watchers.delete(reader.watchId);
-    const isAtLimit = this.#watchers.size >= limits.watchesPerStreamMax;
     const watcher =
       start === undefined || this.#watchers.has(reader.watchId)
         ? rejected('BAD_ARGUMENTS')
-        : openWatch(hub, { ...start, sink: this.#output }, this.#permit, this.#onWatchRevoked, isAtLimit);
+        : openWatch(hub, { ...start, sink: this.#output }, this.#permit, this.#onWatchRevoked, this.#isAtLimit);
     if ('code' in watcher) return refusedReply(watcher.code, state.appliedZxid, view.leaderId, watcher.path);
     this.#watchers.set(watcher.id, watcher);
     if (watcher.state !== 'synced') this.#behind.add(watcher);
@@ -86,7 +93,20 @@ export class StreamWatches {
     return { kind: 'done', zxid: state.appliedZxid };
   }
 
+  /** Runs an `awaitTurn` operation. `join` is the result of the write just before it, if any. */
+  awaitTurn(id: number, join: Result | Uint8Array | undefined): Reply {
+    const { hub, state } = this.#dependencies;
+    this.turns ??= new StreamTurns(this.#dependencies, this.#permit, this.#onTurnDue);
+    const isWaiting = join !== undefined && !this.#isAtLimit && !hub.isFull && this.turns.add(id, join);
+    return { kind: isWaiting ? 'watching' : 'done', zxid: state.appliedZxid };
+  }
+
+  get #isAtLimit(): boolean {
+    return this.#watchers.size + (this.turns?.size ?? 0) >= this.#dependencies.limits.watchesPerStreamMax;
+  }
+
   end(): void {
+    this.turns?.end();
     for (const watcher of this.#watchers.values()) this.#dependencies.hub.remove(watcher);
   }
 

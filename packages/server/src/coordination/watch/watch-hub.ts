@@ -18,6 +18,8 @@ export interface WatchHubDependencies {
   /** Whether a zxid was lost in a rollback. A watch that starts from such a zxid is reset. */
   readonly isLost: (zxid: Zxid) => boolean;
   readonly limits: SnapshotLimits & { readonly watchesMax: number };
+  /** The lock waiters, which count against `watchesMax` too. */
+  readonly waiters?: { readonly size: number } | undefined;
 }
 
 /** The parameters for opening a watch. */
@@ -71,6 +73,7 @@ export class WatchHub {
   readonly #tree: SnapshotState;
   readonly #isLost: (zxid: Zxid) => boolean;
   readonly #watchesMax: number;
+  readonly #waiters: WatchHubDependencies['waiters'];
   readonly #snapshots: SharedSnapshots;
   /** Delivers new changes to the watches that are up to date. */
   readonly #live: ChangeDispatcher;
@@ -84,11 +87,12 @@ export class WatchHub {
   #workDue = false;
   #pumping = false;
 
-  constructor({ source, tree, isLost, limits }: WatchHubDependencies) {
+  constructor({ source, tree, isLost, limits, waiters }: WatchHubDependencies) {
     this.#source = source;
     this.#tree = tree;
     this.#isLost = isLost;
     this.#watchesMax = limits.watchesMax;
+    this.#waiters = waiters;
     this.#snapshots = new SharedSnapshots(source, tree, limits);
     const onDelivered = (watcher: Watcher, changes: number): void => {
       this.counts.events += changes;
@@ -124,6 +128,10 @@ export class WatchHub {
     return this.#all.size;
   }
 
+  get isFull(): boolean {
+    return this.#all.size + (this.#waiters?.size ?? 0) >= this.#watchesMax;
+  }
+
   /** The number of watches that are catching up or being reset, and so receive no live events. */
   get behind(): number {
     return this.#all.size - this.#live.index.size;
@@ -140,7 +148,7 @@ export class WatchHub {
    * lagging.
    */
   add(start: WatchStart, onRemoved?: () => void): Watcher | undefined {
-    if (this.#all.size >= this.#watchesMax) return undefined;
+    if (this.isFull) return undefined;
     this.pump();
     const watcher = new Watcher({
       spec: start.spec,

@@ -112,6 +112,7 @@ export const CLASS_NEEDS: ReadonlyMap<number, Requirement> = new Map<number, Req
   [w.CLASS_WRITE, { method: 'Write' }],
   [w.CLASS_READ, { method: 'Read' }],
   [w.CLASS_WATCH, { method: 'Watch' }],
+  [w.CLASS_AWAIT_TURN, { method: 'AwaitTurn' }],
   [w.CLASS_CANCEL_WATCH, { method: 'CancelWatch' }],
   [w.CLASS_PROGRESS, { method: 'Progress' }],
   [w.CLASS_SYNC, { method: 'Sync', need: 'any grant' }],
