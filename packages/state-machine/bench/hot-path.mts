@@ -1,11 +1,11 @@
 /**
- * The hot path in the small:
+ * A microbenchmark of the state machine's hot path:
  *
- *     node --expose-gc --import tsx -C @zkl/source packages/state-machine/bench/hot-path.mts
- * [znodes [children a folder [history]]]
+ *     node --expose-gc --import tsx -C @zkl/source packages/state-machine/bench/hot-path.mts \
+ *       [znodes [children-per-parent [history]]]
  *
- * Prints operations a second by the middle block (so that what else the machine does hardly
- * counts), bytes a znode, the longest pauses, and the slices of a snapshot under load.
+ * It prints operations per second (from the median block, to exclude noise from other processes),
+ * bytes per znode, the longest pauses, and the duration of snapshot steps under load.
  */
 import { encodeCommand, type Command, type WriteId } from '@zkl/wire';
 import { blockOf } from '../src/testing/blocks.js';
@@ -13,7 +13,7 @@ import { ChangeHistory } from '../src/history/change-history.js';
 import { ZnodeStateMachine } from '../src/znode-state-machine.js';
 
 const total = Number(process.argv[2] ?? 1_000_000);
-const perFolder = Number(process.argv[3] ?? 1_000);
+const perParent = Number(process.argv[3] ?? 1_000);
 const batch = 64;
 const value = new Uint8Array(256).map((_, i) => i);
 const history = process.argv[4] === 'history' ? new ChangeHistory() : undefined;
@@ -24,8 +24,8 @@ let timeMs = 1_700_000_000_000;
 const collect = (globalThis as { gc?: () => void }).gc ?? (() => undefined);
 
 /**
- * Times of single calls. One counts as the smaller of its wall time and the CPU time of the process: the first is too long when
- * the machine is busy with others, the second when threads of the engine work beside.
+ * Records the durations of calls. Each counts as the smaller of its wall time, which other
+ * processes inflate, and its CPU time, which V8's background threads inflate.
  */
 class Pauses {
   readonly timesMs: number[] = [];
@@ -43,7 +43,7 @@ class Pauses {
     this.timesMs.push(Math.min(wallMs, (cpu.user + cpu.system) / 1000));
   }
 
-  /** The time that a share of the calls stays below. */
+  /** Returns the given quantile (0 to 1) of the durations. */
   at(share: number): number {
     const sorted = [...this.timesMs].sort((a, b) => a - b);
     return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? 0;
@@ -56,10 +56,12 @@ class Pauses {
 }
 
 function pathOf(i: number): string {
-  return `/bench/folder-${String(Math.floor(i / perFolder)).padStart(6, '0')}/node-${String(i % perFolder).padStart(8, '0')}`;
+  return `/bench/folder-${String(Math.floor(i / perParent)).padStart(6, '0')}/node-${String(i % perParent).padStart(8, '0')}`;
 }
 
-/** Runs `count` writes through `apply` in blocks; what it takes to make them is not counted, and the longest gap is. */
+/**
+ * Applies `count` writes in blocks, and prints their rate and pauses. Encoding them is not timed.
+ */
 function run(label: string, count: number, make: (i: number) => Uint8Array, between?: () => void): void {
   const pauses = new Pauses();
   for (let done = 0; done < count;) {
@@ -90,7 +92,7 @@ function encode(command: Command, writeId?: WriteId): Uint8Array {
   return encodeCommand(command, { writeId });
 }
 
-/** Random but the same in each run. */
+/** The state of a seeded random number generator, so that every run is the same. */
 let state = 42;
 function random(below: number): number {
   state = (Math.imul(state, 1_103_515_245) + 12_345) & 0x7fff_ffff;
@@ -99,8 +101,8 @@ function random(below: number): number {
 
 const before = memory();
 run('make folders', 1, () => encode({ kind: 'create', path: '/bench', data: null, mode: 'persistent' }));
-run('make folders', Math.ceil(total / perFolder), (i) =>
-  encode({ kind: 'create', path: pathOf(i * perFolder).slice(0, 20), data: null, mode: 'persistent' }),
+run('make folders', Math.ceil(total / perParent), (i) =>
+  encode({ kind: 'create', path: pathOf(i * perParent).slice(0, 20), data: null, mode: 'persistent' }),
 );
 run('create, 256 bytes', total, (i) => encode({ kind: 'create', path: pathOf(i), data: value, mode: 'persistent' }));
 const after = memory();
@@ -178,7 +180,7 @@ run('set, any node, during a snapshot', 200_000, setAny, () => {
   slices.end();
   if (step.done === true) return;
   bytes += step.value.length;
-  // Its memory is used for the next one.
+  // Copy the chunk, because the snapshot reuses its memory for the next one.
   chunks.push(step.value.slice());
 });
 for (const chunk of snapshot) {

@@ -6,7 +6,9 @@ export class StateMachineFault extends Error {
   override readonly name = 'StateMachineFault';
 }
 
-/** Stays on in production. */
+/**
+ * Throws a `StateMachineFault` if the condition is false. Assertions stay enabled in production.
+ */
 export function assert(condition: boolean, message: string): asserts condition {
   if (!condition) throw new StateMachineFault(message);
 }

@@ -13,7 +13,7 @@ export interface CommittedBlock {
   readonly payload: Uint8Array;
 }
 
-/** The offset after the write whose length stands at `at`, or -1 when the payload ends before it. */
+/** Returns the end offset of the write whose length prefix is at `at`, or -1 if it is truncated. */
 export function endOfWrite(payload: Uint8Array, at: number): number {
   if (at + 4 > payload.length) return -1;
   const length = payload[at]! + payload[at + 1]! * 0x100 + payload[at + 2]! * 0x1_0000 + payload[at + 3]! * 0x100_0000;

@@ -7,7 +7,7 @@ import { blockOf, bytesOf } from './testing/blocks.js';
 
 const SEED = 7;
 const NAME = bytesOf('abcd');
-/** The first word of that node's record. */
+/** The first 32-bit word of the record of the znode `/abcd`, which the prefetch reads. */
 const WORD = new Int32Array(NAME.slice().buffer)[0]!;
 
 /** A tree of the root and `/abcd`. */
@@ -27,14 +27,14 @@ function setUp(znodesMin: number): { look: (payload: Uint8Array, count: number) 
 const set = (path: string): Uint8Array => encodeCommand({ kind: 'set', path, data: null, expectedVersion: -1 });
 const payloadOf = (paths: readonly string[]): Uint8Array => blockOf(paths.map(set)).payload;
 
-describe('a look ahead', () => {
-  it('comes to the records of the nodes that are written, and to nothing of those that are not there', () => {
+describe("the prefetch of a block's znodes", () => {
+  it('reads the records of the written znodes that exist, and nothing for missing ones', () => {
     const { look } = setUp(1);
     expect(look(payloadOf(['/abcd', '/none', '/none/abcd', '/', '/abcd/x']), 5)).toBe(WORD);
     expect(look(payloadOf(['/none', '/none', '/none', '/none']), 4)).toBe(0);
   });
 
-  it('goes so many writes ahead, and no further than what is well-formed', () => {
+  it('covers at most LOOKAHEAD_WRITES writes, and stops at a malformed write', () => {
     const { look } = setUp(1);
     const many = payloadOf(new Array<string>(LOOKAHEAD_WRITES + 1).fill('/abcd'));
     expect(look(many, LOOKAHEAD_WRITES + 1)).toBe(0);
@@ -47,7 +47,7 @@ describe('a look ahead', () => {
     expect(look(new Uint8Array(0), 8)).toBe(0);
   });
 
-  it('is left out for a small tree', () => {
+  it('is skipped for a small tree', () => {
     const { look } = setUp(3);
     expect(look(payloadOf(['/abcd', '/none', '/none', '/none', '/none']), 5)).toBe(0);
   });

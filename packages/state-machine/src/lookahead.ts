@@ -4,20 +4,26 @@ import { endOfWrite } from './committed-block.js';
 import type { StateLimits } from './limits.js';
 import { NO_SLOT } from './store/slot-index.js';
 
-/** Writes that are looked at ahead at a time: more than the misses that a processor waits for at once, and few enough that none is evicted again. */
+/**
+ * The number of writes to prefetch at a time: more than the cache misses that a CPU can overlap,
+ * but few enough that the data is still cached when it is needed.
+ */
 export const LOOKAHEAD_WRITES = 32;
-/** Below this many znodes the tree is in the cache anyhow, with its rows and records of some 100 bytes and more; and looking ahead has its price. */
+/** A tree with fewer znodes fits into the CPU cache, so prefetching would only add work. */
 const ZNODES_MIN = 1 << 14;
-/** Fewer are not worth it. */
+/** Prefetching is not worthwhile for fewer writes than this. */
 const WRITES_MIN = 4;
 
 /**
- * Reads ahead what the next writes of a block need of a large tree, and changes nothing. To find a node takes three reads, each of which says where the
- * next is: of the index, the row, the record. When they miss the cache, a write that does them by itself waits three times, and that is a third of
- * what it costs. Here they are done for many writes side by side, so that the processor waits for all of them at once.
+ * Prefetches into the CPU cache the memory that the next writes of a block will need, without
+ * changing the state. Finding a znode takes three dependent reads: the index, the row and the
+ * record. In a large tree each is a cache miss, which is a third of the cost of a write. Doing
+ * these reads for many writes together lets the CPU overlap the misses.
  */
 export class Lookahead {
-  /** Something of what was read: without a use, reading it would be left out when this is compiled. */
+  /**
+   * A value derived from the prefetched memory, so that the JIT compiler cannot remove the reads.
+   */
   seen = 0;
   readonly #store: ColumnStore;
   readonly #znodesMin: number;
@@ -27,14 +33,14 @@ export class Lookahead {
   readonly #hashes = new Int32Array(LOOKAHEAD_WRITES);
   #parent = NO_SLOT;
 
-  /** Nothing is looked at while there are fewer than `znodesMin` znodes. */
+  /** @param znodesMin - Prefetching is skipped while the tree has fewer znodes than this. */
   constructor(store: ColumnStore, limits: StateLimits, seed: number, znodesMin = ZNODES_MIN) {
     this.#store = store;
     this.#znodesMin = znodesMin;
     this.#scanner = new PathScanner(seed, limits.pathBytesMax);
   }
 
-  /** `count` writes, or the first LOOKAHEAD_WRITES of them, from offset `start` of a block's payload. */
+  /** Prefetches for up to LOOKAHEAD_WRITES of the `count` writes at offset `start` of a payload. */
   look(payload: Uint8Array, start: number, count: number): void {
     if (count < WRITES_MIN || this.#store.count < this.#znodesMin) return;
     const reader = this.#reader;
@@ -43,16 +49,22 @@ export class Lookahead {
     for (let i = 0, at = start; i < writes; i++) {
       const end = endOfWrite(payload, at);
       if (end < 0 || !reader.read(payload, at + 4, end)) break;
-      if ((reader.kind === KIND_SET || reader.kind === KIND_PUT || reader.kind === KIND_DELETE) && this.#aim(reader)) {
-        this.#hashes[found++] = this.#store.filedUnder(this.#parent, this.#name);
+      if (
+        (reader.kind === KIND_SET || reader.kind === KIND_PUT || reader.kind === KIND_DELETE) &&
+        this.#findParent(reader)
+      ) {
+        this.#hashes[found++] = this.#store.indexHash(this.#parent, this.#name);
       }
       at = end;
     }
     this.seen = this.#store.touch(this.#hashes, found);
   }
 
-  /** Finds the parent of the node that a write is about: other writes have nearly always had it too. What writes before this one make is not seen. */
-  #aim({ bytes, pathStart, pathEnd }: CommandReader): boolean {
+  /**
+   * Looks up the parent of a write's znode, which is usually cached already. A parent that an
+   * earlier write of the block creates is not found.
+   */
+  #findParent({ bytes, pathStart, pathEnd }: CommandReader): boolean {
     const scanner = this.#scanner;
     if (!scanner.scan(bytes, pathStart, pathEnd, false) || scanner.count === 0) return false;
     const last = scanner.count - 1;

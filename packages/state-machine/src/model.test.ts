@@ -1,4 +1,4 @@
-// over 400 lines: the shapes of all commands, which two properties share.
+// This file is over 400 lines because two property tests share its generators of all commands.
 import fc from 'fast-check';
 import { describe, expect, inject, it } from 'vitest';
 import {
@@ -55,7 +55,7 @@ const badPaths = [
   '/zkl/',
 ];
 
-/** Few names, so that most writes find what they look for. */
+/** Generates paths from only a few names, so that most writes find an existing znode. */
 const pathArbitrary = fc.oneof(
   {
     weight: 20,
@@ -189,7 +189,7 @@ const quotaArbitrary = fc.option(
   { nil: null },
 );
 
-/** A command, or what is made into one when it is known which sessions and nodes there are. */
+/** A generated command, or a template that becomes one once the sessions and znodes are known. */
 type Plan =
   | { readonly kind: 'command'; readonly command: Command }
   | {
@@ -304,7 +304,9 @@ const writeIdArbitrary: fc.Arbitrary<WriteId> = fc.record({
   answeredThrough: fc.constantFrom(0, 0, 0, 0, 0, 0, 1, 2, 4),
 });
 
-/** What every sequence begins with: without it most writes would find nothing. */
+/**
+ * The writes that start every generated sequence. Without them, most writes would find no znode.
+ */
 const prelude = (level: number, { valueBytesMax, sessionsMax }: StateLimits): PlannedWrite[] =>
   [
     { kind: 'raiseLevel' as const, level, limits: { valueBytesMax, sessionsMax }, history: { id: new Uint8Array(16) } },
@@ -319,7 +321,7 @@ const prelude = (level: number, { valueBytesMax, sessionsMax }: StateLimits): Pl
 
 const levelArbitrary = fc.constantFrom(0, LEVEL_OF_ZOOKEEPER, LEVEL_OF_ZOOKEEPER);
 
-/** A write whose session is chosen when it is known which there are: mostly one that is open. */
+/** A generated write whose session is chosen when it is applied, usually from the open ones. */
 interface PlannedWrite {
   readonly plan: Plan;
   readonly writeId: WriteId | undefined;
@@ -334,7 +336,7 @@ const writeArbitrary: fc.Arbitrary<PlannedWrite> = fc.record({
   session: fc.option(fc.nat(20), { nil: undefined, freq: 4 }),
 });
 
-/** Makes plans into writes: remembers every session that was opened. */
+/** Turns generated plans into concrete writes, and tracks the sessions that were opened. */
 class Planner {
   readonly sessions: SessionId[] = [];
 
@@ -342,7 +344,7 @@ class Planner {
     const tags = { writeId, ordered: ordered && writeId !== undefined };
     const owner = session === undefined ? undefined : this.#session(session, machine);
     const command = this.#command(plan, machine);
-    // A close names its session; without any there is nothing to close.
+    // A close must name a session, so use a non-existent one if none was opened.
     const required = this.#session(session ?? 0, machine) ?? { epoch: 9, counter: 9 };
     if (plan.kind === 'guarded' && command === plan.command) {
       const attachment = Math.abs((machine.session(required)?.attachment ?? 0) - Number(plan.isStale));
@@ -355,7 +357,7 @@ class Planner {
     for (const result of results) if (result.kind === 'sessionOpened') this.sessions.push(result.session);
   }
 
-  /** Mostly the newest that is open, else one of the last three. */
+  /** Picks a session: usually the newest open one, and otherwise one of the last three. */
   #session(pick: number, machine: ZnodeStateMachine): SessionId | undefined {
     const open = this.sessions.filter((id) => machine.session(id) !== undefined);
     if (pick < 17) return open.at(-1);
@@ -376,7 +378,7 @@ class Planner {
       const sessions = plan.picks.map((pick) => this.#session(pick, machine) ?? { epoch: 3, counter: pick });
       return { kind: 'sessionsExpire', sessions };
     }
-    // What may be reaped, and what may not: other nodes, and nodes that another write made.
+    // Mix znodes that are due for reaping with ones that are not, or that have a different czxid.
     const refs = [...machine.emptyContainers(3), ...machine.expiredTtl(clockAt(machine.timeMs), 3)];
     const others = plan.picks.map((pick) => {
       const path = `/${names[pick % names.length]}`;
@@ -482,25 +484,25 @@ function expectSameCounts(machine: ZnodeStateMachine, model: Model): void {
   expect(new Set(machine.emptyContainers(1000).map(({ path }) => path))).toEqual(
     new Set(emptied.map(([path]) => path)),
   );
-  const isOver = ({
+  const isExpired = ({
     kind,
     children,
     stat,
     ttlMs,
   }: typeof model.nodes extends Map<string, infer N> ? N : never): boolean =>
     kind === 'ttl' && children.size === 0 && model.timeMs - stat.mtimeMs >= ttlMs;
-  // One with children is looked at again a second later, so what was asked for a moment ago may lack some.
-  const over = new Set([...model.nodes].filter(([, node]) => isOver(node)).map(([path]) => path));
+  // An expired znode with children is rechecked only a second later, so `expiredTtl` may omit some.
+  const over = new Set([...model.nodes].filter(([, node]) => isExpired(node)).map(([path]) => path));
   for (const { path } of machine.expiredTtl(clockAt(machine.timeMs), 1000)) expect(over).toContain(path);
 }
 
-/** The history tells what the model tells, zxid by zxid; within one in another order where the order is free. */
+/** Checks that the change history matches the model's changes, in any order within one zxid. */
 function expectSameChanges(history: ChangeHistory, model: Model): void {
   const view = new ChangeView();
-  const told: ModelChange[] = [];
+  const recorded: ModelChange[] = [];
   for (let position = history.first; history.read(position, view); position++) {
     const { type, path, zxid, stat, acl, parentAcl } = view;
-    told.push({
+    recorded.push({
       type,
       path,
       zxid,
@@ -510,10 +512,11 @@ function expectSameChanges(history: ChangeHistory, model: Model): void {
       data: view.data?.slice() ?? null,
       previousData: view.previousData?.slice() ?? null,
     });
-    expect(view.index).toBe(told.filter((one) => keyOf(one.zxid) === keyOf(zxid)).length - 1);
+    expect(view.index).toBe(recorded.filter((one) => keyOf(one.zxid) === keyOf(zxid)).length - 1);
   }
-  // Which of several children went first shows in the numbers of a parent that goes after them, and in nothing else.
-  expect(sorted(told)).toEqual(sorted(model.changes));
+  // Sort the changes, because the order in which siblings are deleted within one zxid is
+  // unspecified.
+  expect(sorted(recorded)).toEqual(sorted(model.changes));
 }
 
 function sorted(changes: readonly ModelChange[]): unknown[] {
@@ -528,14 +531,15 @@ function sorted(changes: readonly ModelChange[]): unknown[] {
     .sort((a, b) => (a.key < b.key ? -1 : 1));
 }
 
-describe('the state machine against a plain model', () => {
+describe('the state machine compared with a reference model', () => {
   it('gives the same results, the same changes and the same state, for any sequence of blocks, however they are split', async () => {
     await fc.assert(
       fc.asyncProperty(levelArbitrary, blocks, async (level, sequence) => {
         const history = new ChangeHistory({ changesMax: 5_000, bytesMax: 1 << 20 });
         const machine = new ZnodeStateMachine({ limits, history });
         const twin = new ZnodeStateMachine({ limits, hashSeed: 0xdead_beef, lookaheadZnodesMin: 1 });
-        // Nobody wants its results, nor its digest before the end.
+        // This machine builds no results, and its digest is read only at the end, like a
+        // follower's.
         const quietHistory = new ChangeHistory({ changesMax: 5_000, bytesMax: 1 << 20 });
         const quiet = new ZnodeStateMachine({ limits, history: quietHistory });
         const splitHistory = new ChangeHistory({ changesMax: 5_000, bytesMax: 1 << 20 });
@@ -567,7 +571,8 @@ describe('the state machine against a plain model', () => {
         expectSameChanges(history, model);
         expectSameChanges(quietHistory, model);
         expectSameChanges(splitHistory, model);
-        // Restoring computes the digest from nothing, and checks it against the one that was kept up to date.
+        // A restore computes the digest from scratch, and checks it against the incrementally
+        // updated one.
         const restored = new ZnodeStateMachine({ limits, hashSeed: 77 });
         await restored.restore(stream(machine.snapshot()));
         expect(restored.digest).toBe(machine.digest);
@@ -586,7 +591,7 @@ const plannedBlocks = fc.array(fc.array(writeArbitrary, { minLength: 1, maxLengt
 });
 
 describe('a snapshot', () => {
-  it('is the state at the cut, whatever is applied between its steps', async () => {
+  it('holds the state at its start, whatever is applied between its steps', async () => {
     await fc.assert(
       fc.asyncProperty(
         plannedBlocks,
@@ -623,7 +628,8 @@ describe('a snapshot', () => {
           expect(copy.digest).toBe(cut.digest);
           expect(copy.appliedZxid).toEqual(cut.zxid);
           expect(dump(copy)).toEqual(cut.nodes);
-          // What comes after the cut gives the same on the copy, forgotten clients, kept replies, sessions and all.
+          // Replaying the later blocks on the restored copy must lead to the same state, including
+          // clients, stored replies and sessions.
           const follower = new Feeder({}, copy);
           follower.counter = cut.zxid.counter;
           follower.timeMs = copy.timeMs;

@@ -15,7 +15,7 @@ function write(clientId: string, requestId: number): Uint8Array {
   );
 }
 
-it('runs a callback between two writes of one block, with the state and history up to date', () => {
+it('an ordering barrier runs between two writes of one block, with the state and history up to date', () => {
   const history = new ChangeHistory({ changesMax: 10 });
   const machine = new ZnodeStateMachine({ history });
   const barriers = new OrderingBarriers(machine);
@@ -32,7 +32,7 @@ it('runs a callback between two writes of one block, with the state and history 
   expect(machine.appliedZxid.counter).toBe(5);
 });
 
-it('waits for the retry of a write that has overtaken its predecessor', () => {
+it('an ordering barrier waits for the retry of a write that arrived before its predecessor', () => {
   const machine = new ZnodeStateMachine();
   const barriers = new OrderingBarriers(machine);
   const seen: number[] = [];
@@ -42,7 +42,7 @@ it('waits for the retry of a write that has overtaken its predecessor', () => {
   expect(seen).toEqual([2]);
 });
 
-it('finds a write that names its caller, and skips a barrier that was removed', () => {
+it('an ordering barrier matches a write with a caller, and does not run once it is removed', () => {
   const feeder = new Feeder();
   feeder.raiseLevel(LEVEL_OF_CALLERS);
   const barriers = new OrderingBarriers(feeder.machine);
@@ -54,7 +54,7 @@ it('finds a write that names its caller, and skips a barrier that was removed', 
   expect([kept.mock.calls.length, removed.mock.calls.length]).toEqual([1, 0]);
 });
 
-it('gives the same results and digest wherever barriers are, also in a damaged block', () => {
+it('ordering barriers change neither results nor the digest, even in a malformed block', () => {
   const id = fc.tuple(fc.constantFrom('a', 'b'), fc.integer({ min: 1, max: 3 }));
   const anyWrite = fc.oneof(
     { weight: 5, arbitrary: id.map((one) => write(...one)) },

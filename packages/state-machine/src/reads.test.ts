@@ -27,7 +27,7 @@ describe('get and exists', () => {
     expect(machine.exists('/a/b')).toEqual({ kind: 'exists', stat: undefined });
   });
 
-  it('hands out data that later writes do not change, and whose change changes nothing', () => {
+  it('get returns a copy of the data, which is independent of later writes', () => {
     const feeder = new Feeder();
     for (const size of [3, 100, 20_000]) {
       feeder.create(`/a${size}`, 'x'.repeat(size));
@@ -40,7 +40,7 @@ describe('get and exists', () => {
     }
   });
 
-  it('read the same while values grow and shrink', () => {
+  it('get returns the latest value while values grow and shrink', () => {
     const feeder = new Feeder();
     const model = new Map<string, string>();
     for (let i = 0; i < 400; i++) {
@@ -58,7 +58,7 @@ describe('get and exists', () => {
 });
 
 describe('children', () => {
-  it("come in the order of their names' UTF-8 bytes", () => {
+  it('are sorted by the UTF-8 bytes of their names', () => {
     const names = fc.uniqueArray(
       fc.string({
         unit: fc.constantFrom('a', 'b', 'z', 'é', '中', '\uffef', ' ', '~', '\uf900'),
@@ -89,7 +89,7 @@ describe('children', () => {
     expect(after('\u0000')).toMatchObject({ children: [{ name: '000000' }, { name: '000001' }] });
   });
 
-  it('carry data and stat when asked, and neither when not', () => {
+  it('include data and stat only if requested', () => {
     const feeder = family(2, 'abc');
     expect(feeder.machine.children('/f')).toMatchObject({
       children: [{ name: '000000', stat: undefined, data: undefined }, { name: '000001' }],
@@ -99,7 +99,7 @@ describe('children', () => {
     expect(full).toMatchObject({ children: [{ stat: { dataLength: 3 }, data: new Uint8Array(3) }, {}] });
   });
 
-  it('a page ends before it outgrows maxBytes, but holds at least one child', () => {
+  it('a page stays within maxBytes, but holds at least one child', () => {
     const feeder = family(10, 'x'.repeat(100));
     const page = feeder.machine.children('/f', { withData: true, maxBytes: 400 });
     expect(page).toMatchObject({ children: [{}, {}, {}], more: true });
@@ -109,7 +109,7 @@ describe('children', () => {
     });
   });
 
-  it('refuses limits that are out of bounds', () => {
+  it('an out-of-range limit, maxBytes or startAfter fails with BAD_ARGUMENTS', () => {
     const { machine } = family(1);
     for (const options of [
       { limit: 0 },
@@ -123,7 +123,7 @@ describe('children', () => {
     expect(machine.children('/none')).toEqual({ kind: 'error', code: 'NO_NODE', path: '/none' });
   });
 
-  it('many of one node: a page is quick, also between creates (100,000 of them in bench/hot-path.mts)', () => {
+  it('a page of a znode with 20,000 children reads few rows, even between creates', () => {
     const feeder = family(20_000);
     for (let i = 0; i < 50; i++) {
       feeder.create(`/f/${i}-new`);

@@ -22,9 +22,9 @@ export interface ExistsAnswer {
 
 export interface ChildEntry {
   readonly name: string;
-  /** Set if it was requested. */
+  /** The child's stat, if `withStat` was set. */
   readonly stat: Stat | undefined;
-  /** Set if it was requested. A copy, which the caller may keep. */
+  /** A copy of the child's data, if `withData` was set. */
   readonly data: Uint8Array | null | undefined;
 }
 
@@ -47,7 +47,7 @@ export interface ChildrenOptions {
 
 export interface ChildrenAnswer {
   readonly kind: 'children';
-  /** Sorted by the UTF-8 bytes of their names. */
+  /** The children, sorted by the UTF-8 bytes of their names. */
   readonly children: readonly ChildEntry[];
   /** True if there are more children. */
   readonly more: boolean;

@@ -7,14 +7,14 @@ import { ZnodeStateMachine } from './znode-state-machine.js';
 
 const releases = new URL('../testdata/releases/', import.meta.url);
 
-/** A block with what came of it: bytes in base64. */
+/** A recorded block with its results and the digest after it. Bytes are in base64. */
 interface Recorded extends Omit<CommittedBlock, 'payload'> {
   readonly payload: string;
   readonly results: readonly string[];
   readonly digest: string;
 }
 
-describe.each(readdirSync(releases))('what release %s recorded', (release) => {
+describe.each(readdirSync(releases))('the test data recorded by release %s', (release) => {
   const log = JSON.parse(readFileSync(new URL(`${release}/log.json`, releases), 'utf8')) as Recorded[];
   const snapshot = readFileSync(new URL(`${release}/snapshot.bin`, releases));
 
@@ -32,11 +32,11 @@ describe.each(readdirSync(releases))('what release %s recorded', (release) => {
     return machine;
   }
 
-  it('is a log that gives the same results, and the same digest after every block', () => {
+  it('has a log that still gives the same results, and the same digest after every block', () => {
     expect(replayed().znodeCount).toBeGreaterThan(20);
   });
 
-  it('is a snapshot of the same state', async () => {
+  it('has a snapshot that restores to the same state as its log', async () => {
     const machine = new ZnodeStateMachine();
     await machine.restore(stream([snapshot]));
     expect(machine.digest).toBe(log.at(-1)?.digest);
@@ -46,7 +46,7 @@ describe.each(readdirSync(releases))('what release %s recorded', (release) => {
 });
 
 describe('a server that must be able to go back to release 0.1', () => {
-  it('takes the snapshot that 0.1 takes of the same log', () => {
+  it('writes byte for byte the snapshot that release 0.1 writes for the same log', () => {
     const machine = new ZnodeStateMachine();
     const log = JSON.parse(readFileSync(new URL('0.1/log.json', releases), 'utf8')) as Recorded[];
     for (const { payload, ...block } of log) machine.apply({ ...block, payload: Buffer.from(payload, 'base64') });

@@ -4,7 +4,7 @@ import { DEFAULT_LIMITS } from './limits.js';
 import { Feeder } from './testing/blocks.js';
 import { namesOf } from './testing/dump.js';
 
-/** Every line of the checklist that concerns the tree; the names of the tests are the lines. */
+/** docs/reference/semantics.md refers to the tests in this file by their titles. */
 
 function statOf(feeder: Feeder, path: string): Stat {
   const answer = feeder.machine.get(path);
@@ -23,7 +23,7 @@ function codeOf(result: { kind: string; code?: string }): string {
 }
 
 describe('Paths', () => {
-  it("'' and 'a' are BAD_ARGUMENTS", () => {
+  it("the paths '' and 'a' fail with BAD_ARGUMENTS", () => {
     const feeder = withNodes('/a');
     for (const path of ['', 'a', '/a/', '/a//b', '/a/..', '/\u0000']) {
       expect(feeder.create(path)).toMatchObject({ kind: 'error', code: 'BAD_ARGUMENTS', path });
@@ -36,18 +36,18 @@ describe('Paths', () => {
     expect(feeder.createSequential('')).toMatchObject({ code: 'BAD_ARGUMENTS' });
   });
 
-  it('creating / is NODE_EXISTS', () => {
+  it('creating the root fails with NODE_EXISTS', () => {
     expect(new Feeder().create('/')).toMatchObject({ kind: 'error', code: 'NODE_EXISTS', path: '/' });
   });
 
-  it("zkl differs: getData('') is refused; a path is validated before anything is looked up", () => {
+  it("unlike in ZooKeeper, reading the path '' fails, and paths are validated before any lookup", () => {
     const feeder = new Feeder();
     expect(feeder.machine.get('')).toMatchObject({ code: 'BAD_ARGUMENTS' });
     expect(feeder.create('/missing/..')).toMatchObject({ code: 'BAD_ARGUMENTS' });
     expect(feeder.set('/missing/', 'x')).toMatchObject({ code: 'BAD_ARGUMENTS' });
   });
 
-  it('a path that is too long is refused, and not repeated in the answer', () => {
+  it('a path that is too long is rejected, and is not echoed in the error', () => {
     const path = `/${'x'.repeat(DEFAULT_LIMITS.pathBytesMax)}`;
     expect(new Feeder().create(path)).toMatchObject({ code: 'BAD_ARGUMENTS', path: undefined });
   });
@@ -73,12 +73,12 @@ describe('Create', () => {
     expect(feeder.create('/a')).toMatchObject({ code: 'NODE_EXISTS', path: '/a' });
   });
 
-  it('a sequential create whose name is there is NODE_EXISTS, with the full path', () => {
+  it('a sequential create whose name is taken fails with NODE_EXISTS and the full path', () => {
     const feeder = withNodes('/a', '/a/x0000000001');
     expect(feeder.createSequential('/a/x')).toMatchObject({ code: 'NODE_EXISTS', path: '/a/x0000000001' });
   });
 
-  it('null data and empty data are different and both are kept', () => {
+  it('null data and empty data are stored as different values', () => {
     const feeder = new Feeder();
     feeder.create('/null', null);
     feeder.create('/empty', '');
@@ -90,7 +90,7 @@ describe('Create', () => {
     expect(feeder.machine.get('/null')).toMatchObject({ data: new Uint8Array(0) });
   });
 
-  it('a value of the limit is taken, one byte more is VALUE_TOO_LARGE on that request alone', () => {
+  it('a value at the size limit is accepted, and one byte more fails only that request', () => {
     const feeder = new Feeder();
     const largest = 'x'.repeat(DEFAULT_LIMITS.valueBytesMax);
     expect(feeder.create('/a', largest).kind).toBe('created');
@@ -101,7 +101,7 @@ describe('Create', () => {
 });
 
 describe('Stat and versions', () => {
-  it('new node: version = cversion = aversion = 0, czxid = mzxid = pzxid', () => {
+  it('a new znode has all versions 0, and the same czxid, mzxid and pzxid', () => {
     const feeder = new Feeder();
     const result = feeder.create('/a', 'abc');
     const zxid = { epoch: 1, counter: 1 };
@@ -122,7 +122,7 @@ describe('Stat and versions', () => {
     expect(statOf(feeder, '/a')).toEqual(stat);
   });
 
-  it('setData: version + 1, mzxid, mtime; nothing on the parent', () => {
+  it('a set updates version, mzxid and mtime, and does not change the parent', () => {
     const feeder = withNodes('/a', '/a/b');
     const [parent, before] = [statOf(feeder, '/a'), statOf(feeder, '/a/b')];
     const result = feeder.set('/a/b', 'hello');
@@ -132,21 +132,21 @@ describe('Stat and versions', () => {
     expect(statOf(feeder, '/a')).toEqual(parent);
   });
 
-  it("child create: the parent's cversion + 1 and pzxid", () => {
+  it("creating a child increments the parent's cversion and sets its pzxid", () => {
     const feeder = withNodes('/a');
     const before = statOf(feeder, '/a');
     feeder.create('/a/b');
     expect(statOf(feeder, '/a')).toEqual({ ...before, cversion: 1, numChildren: 1, pzxid: { epoch: 1, counter: 2 } });
   });
 
-  it("child delete: the parent's cversion + 1 as shown, and pzxid", () => {
+  it("deleting a child increments the parent's cversion and sets its pzxid", () => {
     const feeder = withNodes('/a', '/a/b');
     const before = statOf(feeder, '/a');
     feeder.delete('/a/b');
     expect(statOf(feeder, '/a')).toEqual({ ...before, cversion: 2, numChildren: 0, pzxid: { epoch: 1, counter: 3 } });
   });
 
-  it("a child's setData and any grandchild's change leave the (grand)parent alone", () => {
+  it("setting a child's data, or changing a grandchild, does not change a znode's stat", () => {
     const feeder = withNodes('/a', '/a/b');
     const before = statOf(feeder, '/a');
     feeder.set('/a/b', 'x');
@@ -166,7 +166,7 @@ describe('Stat and versions', () => {
     expect(feeder.delete('/a', 2)).toMatchObject({ kind: 'deleted' });
   });
 
-  it('delete: the version is checked before emptiness; non-empty is NOT_EMPTY', () => {
+  it('deleting a znode with children fails with NOT_EMPTY, after the version is checked', () => {
     const feeder = withNodes('/a', '/a/b');
     expect(feeder.delete('/a', 7)).toMatchObject({ code: 'BAD_VERSION' });
     expect(feeder.delete('/a', 0)).toMatchObject({ code: 'NOT_EMPTY', path: '/a' });
@@ -174,14 +174,14 @@ describe('Stat and versions', () => {
     expect(codeOf(feeder.delete('/a'))).toBe('deleted');
   });
 
-  it('delete: / is BAD_ARGUMENTS; a missing node is NO_NODE', () => {
+  it('deleting the root fails with BAD_ARGUMENTS, and deleting a missing znode with NO_NODE', () => {
     const feeder = new Feeder();
     expect(feeder.delete('/')).toMatchObject({ code: 'BAD_ARGUMENTS', path: '/' });
     expect(feeder.delete('/a', 3)).toMatchObject({ code: 'NO_NODE', path: '/a' });
     expect(feeder.set('/a', 'x', 3)).toMatchObject({ code: 'NO_NODE', path: '/a' });
   });
 
-  it('the root has data like any other node, and all its stat is zero before the first write', () => {
+  it('the root can hold data, and its zxids are zero before the first write', () => {
     const feeder = new Feeder();
     const zero = { epoch: 0, counter: 0 };
     expect(feeder.machine.get('/')).toMatchObject({
@@ -193,7 +193,7 @@ describe('Stat and versions', () => {
 });
 
 describe('Sequential names', () => {
-  it("the suffix is %010d of the parent's counter of creates: all children, shared by all prefixes", () => {
+  it('the suffix has ten digits, and counts all children ever created under the parent', () => {
     const feeder = withNodes('/q', '/q/plain');
     expect(feeder.createSequential('/q/a-')).toMatchObject({ path: '/q/a-0000000001' });
     expect(feeder.createSequential('/q/b-')).toMatchObject({ path: '/q/b-0000000002' });
@@ -203,13 +203,13 @@ describe('Sequential names', () => {
     expect(feeder.machine.exists('/q/.0000000004')).toMatchObject({ stat: { version: 0 } });
   });
 
-  it('deletes do not lower it; 2 creates and 1 delete: the next is 0000000002', () => {
+  it('deleting a child does not lower the next sequence number', () => {
     const feeder = withNodes('/q', '/q/a', '/q/b');
     feeder.delete('/q/a');
     expect(feeder.createSequential('/q/n')).toMatchObject({ path: '/q/n0000000002' });
   });
 
-  it("a failed create does not use it up; the parent's setData does not touch it", () => {
+  it('neither a failed create nor a set of the parent consumes a sequence number', () => {
     const feeder = withNodes('/q', '/q/a');
     feeder.create('/q/a');
     feeder.create('/q/..');
@@ -217,7 +217,7 @@ describe('Sequential names', () => {
     expect(feeder.createSequential('/q/n')).toMatchObject({ path: '/q/n0000000001' });
   });
 
-  it('a node that is deleted and created again begins at 0', () => {
+  it('the sequence restarts at 0 when the parent is deleted and created again', () => {
     const feeder = withNodes('/q', '/q/a');
     feeder.delete('/q/a');
     feeder.delete('/q');
@@ -227,7 +227,7 @@ describe('Sequential names', () => {
 });
 
 describe('zxid', () => {
-  it('reads use none; every write uses one, a failed write included', () => {
+  it('every write uses one zxid, even if it fails, and reads use none', () => {
     const feeder = withNodes('/a');
     feeder.machine.get('/a');
     feeder.machine.children('/a');
@@ -240,7 +240,7 @@ describe('zxid', () => {
     expect(feeder.machine.appliedZxid).toEqual({ epoch: 1, counter: 4 });
   });
 
-  it('the writes of a block have consecutive ones and one time; a later epoch begins at 1', () => {
+  it('the writes of a block have consecutive zxids and one timestamp, and a new epoch starts at 1', () => {
     const feeder = new Feeder();
     const [one, two] = feeder.applyAll([
       { command: { kind: 'create', path: '/a', data: null, mode: 'persistent' } },
@@ -253,7 +253,7 @@ describe('zxid', () => {
     expect(feeder.set('/a', 'x')).toMatchObject({ stat: { mzxid: { epoch: 4_000_000_000, counter: 1 } } });
   });
 
-  it('the time of the log never goes back', () => {
+  it("znode timestamps never go backwards, even if the leader's clock does", () => {
     const feeder = withNodes('/a');
     feeder.timeMs = 500;
     expect(feeder.set('/a', 'x')).toMatchObject({ stat: { mtimeMs: 1001 } });

@@ -6,10 +6,10 @@ import { highWord, lowWord } from './store/node-fields.js';
 import { Register } from './rules/register.js';
 import { Rules } from './rules/rules.js';
 
-/** Tells the digest of the counters from those of nodes, clients and replies. */
+/** Distinguishes the hash of the counters from the hashes of other parts of the state. */
 const COUNTERS_TAG = 101;
 
-/** Everything that is replicated, in one place: what a snapshot holds, and what restoring replaces. */
+/** All replicated state: what a snapshot contains, and what a restore replaces. */
 export class State {
   readonly rules: Rules;
   readonly store: ColumnStore;
@@ -17,7 +17,7 @@ export class State {
   readonly exactlyOnce: ExactlyOnce;
   epoch = 0;
   counter = 0;
-  /** The time of the log. */
+  /** The highest block timestamp applied so far, in milliseconds since the Unix epoch. */
   timeMs = 0;
   readonly #counters = new Int32Array(10);
   readonly #hasher = new WordHasher();
@@ -29,7 +29,10 @@ export class State {
     this.exactlyOnce = new ExactlyOnce(this.rules.limits, seed);
   }
 
-  /** The sum of all parts, of which only the counters are hashed here. */
+  /**
+   * Returns the state's digest: the sum of the incrementally kept digests and a hash of the
+   * counters.
+   */
   digest(): DigestLanes {
     const { store, register, exactlyOnce, rules } = this;
     const { clients, replies } = exactlyOnce;

@@ -51,9 +51,12 @@ export interface ImportedSession {
 export interface ImportedState {
   readonly zxid: Zxid;
   readonly timeMs: number;
-  /** They must include the owner of every ephemeral znode. */
+  /** The open sessions. They must include the owner of every ephemeral znode. */
   readonly sessions: Iterable<ImportedSession>;
-  /** Undefined for an open znode. Each distinct object is encoded only once. */
+  /**
+   * Returns a znode's ACL, or undefined for the open ACL. Each distinct object is encoded only
+   * once.
+   */
   aclOf(node: number): Acl | undefined;
   lifetimeOf(node: number): ImportedLifetime | undefined;
 }
@@ -171,7 +174,7 @@ export class TreeBuilder {
     return { czxid, mzxid, pzxid, ctimeMs, mtimeMs, version, aversion, creates: this.#store.creates(node) | 0 };
   }
 
-  /** The times must be safe integers, and not negative. */
+  /** Sets a znode's stat. The times must be non-negative safe integers. */
   setStat(node: number, stat: ImportedStat): void {
     const { rows } = this.#store.table;
     const row = rows.chunk(node);
@@ -240,7 +243,7 @@ export class TreeBuilder {
     table.digestA = table.digestB = 0;
     for (let node = 0; node < table.rows.end; node++) {
       if (!table.isLive(node)) continue;
-      // Each create and each delete of a child has counted once.
+      // cversion counts every create and delete of a child, and deletes are creates minus children.
       table.rows.set(node, f.CVERSION, 2 * this.#store.creates(node) - this.childCount(node));
       table.digestNode(node, 1);
       const acl = imported.aclOf(node);
@@ -255,8 +258,9 @@ export class TreeBuilder {
 
   #setLifetime(node: number, lifetime: ImportedLifetime): void {
     const store = this.#store;
-    if (lifetime.kind === 'ephemeral') store.endow(node, MODE_EPHEMERAL, lifetime.owner.epoch, lifetime.owner.counter);
-    else if (lifetime.kind === 'container') store.endow(node, MODE_CONTAINER, 0, 0);
-    else store.endow(node, MODE_TTL, f.lowWord(lifetime.ttlMs), f.highWord(lifetime.ttlMs));
+    if (lifetime.kind === 'ephemeral')
+      store.setMode(node, MODE_EPHEMERAL, lifetime.owner.epoch, lifetime.owner.counter);
+    else if (lifetime.kind === 'container') store.setMode(node, MODE_CONTAINER, 0, 0);
+    else store.setMode(node, MODE_TTL, f.lowWord(lifetime.ttlMs), f.highWord(lifetime.ttlMs));
   }
 }

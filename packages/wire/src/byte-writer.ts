@@ -1,6 +1,5 @@
 import type { Zxid } from './stat.js';
 import { utf8Length, writeUtf8 } from './utf8.js';
-import { varintLength, writeVarint, zigzag } from './varint.js';
 
 /** Beyond what is asked for: what ends a large part must not make the buffer grow again. */
 const SPARE_BYTES = 64;
@@ -186,4 +185,28 @@ export class ByteReader {
     this.at += count;
     return true;
   }
+}
+
+/** Returns the encoded length of a varint: an integer from 0 to 2^53 - 1, seven bits per byte. */
+function varintLength(value: number): number {
+  let length = 1;
+  for (let rest = value; rest >= 128; rest = Math.floor(rest / 128)) length++;
+  return length;
+}
+
+/**
+ * Writes a varint, low bits first, and returns the offset after it. It uses the shortest form,
+ * the only one that readers accept, so that each value has exactly one encoding.
+ */
+function writeVarint(value: number, target: Uint8Array, offset: number): number {
+  let at = offset;
+  let rest = value;
+  for (; rest >= 128; rest = Math.floor(rest / 128)) target[at++] = (rest % 128) | 128;
+  target[at++] = rest;
+  return at;
+}
+
+/** Maps an int32 to an unsigned integer, so that small values of either sign stay small. */
+function zigzag(value: number): number {
+  return ((value << 1) ^ (value >> 31)) >>> 0;
 }

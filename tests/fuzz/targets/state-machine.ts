@@ -170,10 +170,15 @@ const snapshot = writes.map((payload) => {
   return snapshotOf(machine);
 });
 
-/** After the frame of the chunk; the counts of slots, nodes, clients and sessions end the header. */
+/**
+ * After the frame of the chunk; the counts of slots, nodes, clients and sessions end the header.
+ */
 const HEADER_SLOTS_AT = 8 + HEADER_BYTES - 4 * 4;
 
-/** Puts all into one chunk, with its checksum. The number of slots stays small: it is the leader's, whose checksum stands for it. */
+/**
+ * Puts all into one chunk, with its checksum. The number of slots stays small: it is the leader's,
+ * whose checksum stands for it.
+ */
 function sealSnapshot(input: Uint8Array): Uint8Array {
   const body = input.length > 8 ? input.length - 8 : 0;
   const words = new Int32Array(((body + 3) >> 2) + 2);
@@ -190,7 +195,7 @@ function sealSnapshot(input: Uint8Array): Uint8Array {
 
 const restore: FuzzTarget = {
   name: 'state-snapshot',
-  covers: ['snapshot-reader', 'frame-reader', 'node-restorer', 'acl-restorer'].map(
+  covers: ['snapshot-reader', 'frame-reader', 'node-restorer'].map(
     (file) => `packages/state-machine/src/snapshot/${file}.ts`,
   ),
   valid: snapshot,

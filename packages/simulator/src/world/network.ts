@@ -72,10 +72,6 @@ export class Wire {
     this.#ends.set(party, end);
   }
 
-  isOpenAt(party: Party): boolean {
-    return this.#open.has(party);
-  }
-
   /** Whether the connection has died silently, and this end has not noticed yet. */
   isSilentAt(party: Party): boolean {
     return this.#isSilent && this.#open.has(party);

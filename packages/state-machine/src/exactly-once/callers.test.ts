@@ -13,7 +13,9 @@ function atLevel(level: number, options?: ZnodeStateMachineOptions): Feeder {
   return feeder;
 }
 
-/** Without a caller it comes from a server that enforces no policy. */
+/**
+ * Applies a write as `caller`. Without a caller, it comes from a server that has no access policy.
+ */
 function write(
   feeder: Feeder,
   caller: string | undefined,
@@ -31,7 +33,7 @@ async function restored(chunks: Iterable<Uint8Array>): Promise<Feeder> {
   return Object.assign(new Feeder({}, machine), machine.appliedZxid);
 }
 
-it('gives a kept answer to its caller alone, and lets no other drop it', () => {
+it('only the caller that owns a client id can read or acknowledge its stored replies', () => {
   const feeder = atLevel(2);
   const first = write(feeder, 'app');
   for (const other of ['ops', 'ap', 'apple', '']) {
@@ -42,16 +44,19 @@ it('gives a kept answer to its caller alone, and lets no other drop it', () => {
   expect(feeder.machine.get('/')).toMatchObject({ stat: { version: 1 } });
 });
 
-it.each([undefined, ''])('applies a write once that began as %j and is repeated with a name', (before) => {
-  const feeder = atLevel(2);
-  const first = write(feeder, before);
-  expect(write(feeder, 'app')).toEqual(first);
-  expect(write(feeder, undefined)).toEqual(first);
-  expect(write(feeder, 'other')).toMatchObject(REFUSED);
-  expect(feeder.machine.clientCount).toBe(1);
-});
+it.each([undefined, ''])(
+  'a write first sent as caller %j is not applied again when a named caller retries it',
+  (before) => {
+    const feeder = atLevel(2);
+    const first = write(feeder, before);
+    expect(write(feeder, 'app')).toEqual(first);
+    expect(write(feeder, undefined)).toEqual(first);
+    expect(write(feeder, 'other')).toMatchObject(REFUSED);
+    expect(feeder.machine.clientCount).toBe(1);
+  },
+);
 
-it('has the owner in the digest, and nothing for an id without one', () => {
+it('the owner of a client id changes the digest, unless the caller is anonymous', () => {
   const digests = [undefined, '', 'app', 'ops'].map((caller) => {
     const feeder = atLevel(2);
     write(feeder, caller);
@@ -61,9 +66,9 @@ it('has the owner in the digest, and nothing for an id without one', () => {
   expect(new Set(digests).size).toBe(3);
 });
 
-it('keeps owners in a snapshot as they were at its cut', async () => {
+it('a snapshot has the owners of client ids as of the moment it started', async () => {
   const feeder = atLevel(2);
-  // So many that the ends of chunks cut some records.
+  // Use enough clients that some of their records span two snapshot chunks.
   for (let id = 0; id < 5_000; id++) write(feeder, 'n'.repeat(id % 65), 1, 0, String(id));
   const { digest } = feeder.machine;
   const snapshot = feeder.machine.snapshot();
@@ -75,7 +80,7 @@ it('keeps owners in a snapshot as they were at its cut', async () => {
   expect((await restored(feeder.machine.snapshot())).machine.digest).toBe(feeder.machine.digest);
 });
 
-it('forgets the owner with the client', () => {
+it('a client id loses its owner when the client expires', () => {
   const feeder = atLevel(2, { limits: { clientRetentionMs: 10 } });
   write(feeder, 'app');
   feeder.timeMs += 100;
@@ -84,13 +89,13 @@ it('forgets the owner with the client', () => {
   expect(feeder.machine.clientCount).toBe(1);
 });
 
-it('takes `as` below its level for malformed, as servers do that do not know it', () => {
+it('a write with a caller is malformed below feature level 2, as on older servers', () => {
   const [knowing, unknowing] = [atLevel(1), atLevel(1)];
   expect([write(knowing, 'app')]).toEqual(unknowing.applyBytes([Uint8Array.of(31)]));
   expect(knowing.machine.digest).toBe(unknowing.machine.digest);
 });
 
-it('takes no `as` that is nested, cut off, too long, or without a write id', () => {
+it('a caller prefix is malformed if it is nested, truncated, too long, or has no write id', () => {
   const name = bytesOf('app');
   const plain = encodeCommand(SET, { writeId: { clientId: 'id', requestId: 1, answeredThrough: 0 } });
   const named = asCaller(name, plain);

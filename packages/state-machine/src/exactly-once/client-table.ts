@@ -5,56 +5,61 @@ import { copyBytes } from '../store/node-table.js';
 import { Rows } from '../store/rows.js';
 import { NO_SLOT, SlotIndex } from '../store/slot-index.js';
 
-/** Fields of a client's row. Links are slots + 1; 0 for none. */
+/** The fields of a row in the client table. Links are stored as slot + 1, and 0 means none. */
 const REF = 0;
 const HASH = 1;
-/** Bytes of the id; 0 in a free row. */
+/** The length of the client id in bytes, or 0 in a free row. */
 export const ID_LENGTH = 2;
 export const ID_A = 3;
 export const ID_B = 4;
-/** The order of last writes, oldest first. */
+/** The links of the list of clients in order of their last write, oldest first. */
 const OLDER = 5;
 const NEWER = 6;
-/** Kept replies: how many, and the ends of their list in the order of request ids. */
+/** The number of the client's stored replies, and the ends of their list, sorted by request id. */
 export const KEPT = 7;
 export const FIRST = 8;
 export const LAST = 9;
-/** From here on a part of the digest. */
+/**
+ * The highest request id that the client has acknowledged. The digest covers the six words from
+ * here.
+ */
 export const ANSWERED_LOW = 10;
 export const ANSWERED_HIGH = 11;
-/** The last write of the client: its time and its zxid. */
+/** The time and the zxid of the client's last write. */
 export const SEEN_LOW = 12;
 export const SEEN_HIGH = 13;
 export const SEEN_EPOCH = 14;
 export const SEEN_COUNTER = 15;
-/** The last snapshot that has this client's image. */
+/** The number of the last snapshot that has saved this row. */
 export const SAVED = 16;
-/** What the client's row adds to the digest. */
+/** The row's current contribution to the state digest. */
 const DIGEST_A = 17;
 const DIGEST_B = 18;
 const STRIDE = 19;
 const DIGEST_WORDS = 6;
 
-/** The caller that a client id belongs to, and what its name adds to the digest of the row. */
+/** The caller that owns a client id, with the hash of its name for the state digest. */
 interface Owner extends DigestLanes {
   readonly name: Uint8Array;
 }
 
-/** The clients that are remembered: their ids, their rows, and the order in which they wrote last. */
+/** The clients in the exactly-once table, indexed by client id and ordered by their last write. */
 export class ClientTable {
   readonly rows = new Rows(STRIDE);
   readonly #arena = new Arena((slot, ref) => this.rows.set(slot, REF, ref));
   readonly #index = new SlotIndex();
   readonly #hasher = new WordHasher();
-  /** By slot. A client without one has the digest that it has in every earlier release. */
+  /** The owners by slot. A client without an owner has the same digest as in earlier releases. */
   readonly #owners = new Map<number, Owner>();
   readonly #seed: number;
-  /** Slots + 1. */
+  /** The two ends of the list of clients, as slot + 1. */
   #oldest = 0;
   #newest = 0;
-  /** The client that was found last: nearly always the one that is looked for next. */
+  /**
+   * Caches the result of the last lookup, because consecutive writes usually come from one client.
+   */
   #found = NO_SLOT;
-  /** The client whose row has changed since it was taken into the digest; all others are in it as they are. */
+  /** The one client whose latest change is not yet in the digest, or NO_SLOT. */
   #changed = NO_SLOT;
   #digestA = 0;
   #digestB = 0;
@@ -67,7 +72,7 @@ export class ClientTable {
     return this.rows.count;
   }
 
-  /** The client that wrote longest ago, or NO_SLOT. */
+  /** The slot of the least recently active client, or NO_SLOT. */
   get oldest(): number {
     return this.#oldest - 1;
   }
@@ -88,7 +93,7 @@ export class ClientTable {
   }
 
   find(bytes: Uint8Array, start: number, end: number): number {
-    // One that is gone has no id, and one that took its place has another.
+    // The cached slot may have been freed or reused, but then its id does not match.
     if (this.#found !== NO_SLOT && this.#hasId(this.#found, bytes, start, end)) return this.#found;
     const hash = finish(nameHash(bytes, start, end, this.#seed));
     for (let slot = this.#index.first(hash); slot !== NO_SLOT; slot = this.#index.next()) {
@@ -119,12 +124,12 @@ export class ClientTable {
     return this.#arena.offset(this.rows.get(slot, REF));
   }
 
-  /** A row for a new client: no replies, not yet in the order or the digest. */
+  /** Allocates a row for a new client, which is not yet in the activity list or the digest. */
   allocate(): number {
     return this.rows.allocate();
   }
 
-  /** Gives a new row its id. */
+  /** Initializes a new row with its client id, and adds it to the index. */
   name(slot: number, bytes: Uint8Array, start: number, end: number): void {
     const length = end - start;
     const words = (length + 3) >> 2;
@@ -146,12 +151,12 @@ export class ClientTable {
     this.#index.add(row[at + HASH]!, slot);
   }
 
-  /** The name of the caller that the client's id belongs to, if it belongs to one. */
+  /** Returns the name of the caller that owns the client id, if any. */
   ownerOf(slot: number): Uint8Array | undefined {
     return this.#owners.get(slot)?.name;
   }
 
-  /** Gives a client's id to the caller whose name is in these bytes. */
+  /** Records that the client id belongs to the caller whose name is in these bytes. */
   setOwner(slot: number, bytes: Uint8Array, start: number, length: number): void {
     const name = Uint8Array.from(bytes.subarray(start, start + length));
     this.#hasher.hash(Int32Array.from(name), 0, length, length, 0, 0);
@@ -159,7 +164,7 @@ export class ClientTable {
     this.noteChange(slot);
   }
 
-  /** Forgets a client whose replies are gone. */
+  /** Removes a client. Its stored replies must have been removed first. */
   free(slot: number): void {
     this.#index.remove(this.rows.get(slot, HASH), slot);
     this.#replaceDigest(this.rows.chunk(slot), this.rows.at(slot), 0, 0);
@@ -171,7 +176,7 @@ export class ClientTable {
     this.rows.free(slot);
   }
 
-  /** Makes a client the newest. */
+  /** Marks a client as the most recently active. */
   touch(slot: number): void {
     if (this.#newest === slot + 1) return;
     this.#unlink(slot);
@@ -182,7 +187,7 @@ export class ClientTable {
     this.#newest = slot + 1;
   }
 
-  /** Takes a client out of the order; one that is in no order yet has no links, and stays as it is. */
+  /** Removes a client from the activity list. Does nothing if it is not in the list yet. */
   #unlink(slot: number): void {
     const older = this.rows.get(slot, OLDER);
     const newer = this.rows.get(slot, NEWER);
@@ -192,7 +197,10 @@ export class ClientTable {
     else if (this.#newest === slot + 1) this.#newest = older;
   }
 
-  /** A client's row has changed. It is taken into the digest, in place of what it was before, once another's has too or somebody asks. */
+  /**
+   * Records that a client's row has changed. The digest is updated lazily, when another client
+   * changes or the digest is read.
+   */
   noteChange(slot: number): void {
     if (this.#changed === slot) return;
     this.#digestChanged();
@@ -219,7 +227,7 @@ export class ClientTable {
     row[at + DIGEST_B] = b;
   }
 
-  /** After restoring: puts all clients in the order of their last writes. */
+  /** Rebuilds the activity list after a restore, from the zxid of each client's last write. */
   restoreOrder(): void {
     const slots: number[] = [];
     for (let slot = 0; slot < this.rows.end; slot++) if (this.isLive(slot)) slots.push(slot);

@@ -20,8 +20,8 @@ function codeOf(result: Result): string {
   return result.kind === 'error' ? result.code : result.kind;
 }
 
-describe('A write with (client id, request id) is applied exactly once', () => {
-  it('however often it is retried; the answer of the first time is given again, with its zxid', () => {
+describe('exactly-once writes', () => {
+  it('a retried write is not applied again, and returns its original result and zxid', () => {
     const feeder = feederWith();
     const first = feeder.create('/a', 'x', id('c', 1));
     const set = feeder.set('/a', 'y', -1, id('c', 2));
@@ -32,7 +32,7 @@ describe('A write with (client id, request id) is applied exactly once', () => {
     expect(feeder.machine.appliedZxid).toEqual({ epoch: 1, counter: 4 });
   });
 
-  it('through a change of leader and of epoch', () => {
+  it('a retry returns the original result after a change of leader and epoch', () => {
     const feeder = feederWith();
     const first = feeder.writeRegister('v', id('c', 1));
     const guess = feeder.guessRegister('v', id('c', 2));
@@ -44,7 +44,7 @@ describe('A write with (client id, request id) is applied exactly once', () => {
     expect(feeder.machine.register()).toMatchObject({ version: 1, guesses: 1, hits: 1 });
   });
 
-  it('errors are remembered as well: a BAD_VERSION repeated is the same answer', () => {
+  it('a retry of a failed write returns the original error, even if it would now succeed', () => {
     const feeder = feederWith();
     feeder.create('/a');
     const first = feeder.set('/a', 'x', 5, id('c', 1));
@@ -55,7 +55,7 @@ describe('A write with (client id, request id) is applied exactly once', () => {
     expect(version(feeder, '/a')).toBe(5);
   });
 
-  it('within one block too', () => {
+  it('a retry in the same block as the original is not applied again', () => {
     const feeder = feederWith();
     const command = { kind: 'create', path: '/n-', data: null, mode: 'persistentSequential' } as const;
     const results = feeder.applyAll([
@@ -67,19 +67,19 @@ describe('A write with (client id, request id) is applied exactly once', () => {
     expect(results[2]).toMatchObject({ path: '/n-0000000001' });
   });
 
-  it('whatever the order in which the requests come', () => {
+  it('retries return their original results when request ids arrive out of order', () => {
     const feeder = feederWith();
     const order = [5, 1, 9, 3, 7, 2, 8];
     const first = order.map((request) => feeder.createSequential('/n', null, id('c', request)));
     expect(order.map((request) => feeder.createSequential('/n', null, id('c', request)))).toEqual(first);
-    // 1, 2, 3 and 5 are answered: 7, 8 and 9 are kept.
+    // The client acknowledges requests up to 6, so only the replies to 7, 8 and 9 stay stored.
     expect(codeOf(feeder.createSequential('/n', null, id('c', 6, 6)))).toBe('STALE_REQUEST');
     expect(feeder.createSequential('/n', null, id('c', 7, 6))).toEqual(first[4]);
     expect(feeder.createSequential('/n', null, id('c', 9, 6))).toEqual(first[2]);
     expect(codeOf(feeder.createSequential('/n', null, id('c', 5, 6)))).toBe('STALE_REQUEST');
   });
 
-  it('client ids are told apart to the byte, and odd ones are ordinary', () => {
+  it('client ids are compared byte for byte, and names like __proto__ are not special', () => {
     const feeder = feederWith();
     feeder.create('/r');
     for (const client of ['c', 'C', 'c ', '__proto__', 'constructor', 'é', '😀'.repeat(64)]) {
@@ -89,7 +89,7 @@ describe('A write with (client id, request id) is applied exactly once', () => {
     expect(feeder.machine.clientCount).toBe(7);
   });
 
-  it('request ids up to 2^53 - 1', () => {
+  it('request ids up to 2^53 - 1 are supported', () => {
     const feeder = feederWith();
     const largest = Number.MAX_SAFE_INTEGER;
     const first = feeder.create('/a', '', id('c', largest));
@@ -98,7 +98,7 @@ describe('A write with (client id, request id) is applied exactly once', () => {
   });
 });
 
-describe('what was answered is forgotten', () => {
+describe('acknowledged replies', () => {
   it('a request at or below answeredThrough is STALE_REQUEST, and is not applied', () => {
     const feeder = feederWith();
     feeder.create('/a', '', id('c', 1));
@@ -109,7 +109,7 @@ describe('what was answered is forgotten', () => {
     expect(version(feeder, '/a')).toBe(1);
   });
 
-  it('answeredThrough never goes back', () => {
+  it('a lower answeredThrough does not undo an earlier acknowledgement', () => {
     const feeder = feederWith();
     feeder.create('/a', '', id('c', 5));
     feeder.set('/a', '', -1, id('c', 9, 6));
@@ -117,21 +117,21 @@ describe('what was answered is forgotten', () => {
   });
 });
 
-describe('bounds', () => {
-  it('more kept replies than fit are TOO_MANY_REQUESTS: not applied, not remembered, and applied once there is room', () => {
+describe('the limits of the exactly-once table', () => {
+  it('a write beyond repliesPerClientMax fails with TOO_MANY_REQUESTS, and can be retried later', () => {
     const feeder = feederWith({ repliesPerClientMax: 3 });
     feeder.create('/a');
     for (let request = 1; request <= 3; request++) feeder.set('/a', 'x', -1, id('c', request));
     expect(feeder.set('/a', 'x', -1, id('c', 4))).toMatchObject({ code: 'TOO_MANY_REQUESTS' });
     expect(version(feeder, '/a')).toBe(3);
-    // A retry of what was applied is answered all the same.
+    // A retry of an applied write still gets its stored reply.
     expect(codeOf(feeder.set('/a', 'x', -1, id('c', 3)))).toBe('set');
     expect(codeOf(feeder.set('/a', 'x', -1, id('d', 1)))).toBe('set');
     expect(codeOf(feeder.set('/a', 'x', -1, id('c', 4, 1)))).toBe('set');
     expect(version(feeder, '/a')).toBe(5);
   });
 
-  it('a full table refuses new clients with TOO_MANY_CLIENTS and forgets nobody', () => {
+  it('a full table rejects new clients with TOO_MANY_CLIENTS, and evicts no existing client', () => {
     const feeder = feederWith({ clientsMax: 2 });
     feeder.create('/a');
     const first = feeder.set('/a', 'x', -1, id('c', 1));
@@ -143,7 +143,7 @@ describe('bounds', () => {
     expect(codeOf(feeder.set('/a', 'x'))).toBe('set');
   });
 
-  it('too many bytes of replies refuse new clients, and all but one reply of the others', () => {
+  it('above replyBytesMax, new clients are rejected and existing ones may store only one reply', () => {
     const feeder = feederWith({ replyBytesMax: 300 });
     feeder.create('/a');
     for (let request = 1; request <= 3; request++)
@@ -154,7 +154,7 @@ describe('bounds', () => {
     expect(codeOf(feeder.set('/a', 'x', -1, id('d', 1)))).toBe('set');
   });
 
-  it('malformed write ids are MARSHALLING_ERROR and make no client', () => {
+  it('a malformed write id fails with MARSHALLING_ERROR, and adds no client', () => {
     const feeder = feederWith();
     const withId = (length: number, ...rest: number[]): Uint8Array => new Uint8Array([0x90, length, ...rest]);
     const results = feeder.applyBytes([
@@ -169,8 +169,8 @@ describe('bounds', () => {
   });
 });
 
-describe('clients that were silent too long', () => {
-  it('are dropped by the time of the log, and told so: CLIENT_FORGOTTEN', () => {
+describe('the expiry of idle clients', () => {
+  it('drops a client after clientRetentionMs, and its next write gets CLIENT_FORGOTTEN', () => {
     const feeder = feederWith({ clientRetentionMs: 1000 });
     feeder.create('/a');
     feeder.set('/a', 'x', -1, id('c', 1));
@@ -180,11 +180,11 @@ describe('clients that were silent too long', () => {
     expect(feeder.set('/a', 'x', -1, id('c', 2, 1))).toMatchObject({ code: 'CLIENT_FORGOTTEN', path: '/a' });
     expect(version(feeder, '/a')).toBe(1);
     expect(feeder.machine.clientCount).toBe(0);
-    // A new client with this id may begin.
+    // The same client id can then be used by a new client.
     expect(codeOf(feeder.set('/a', 'x', -1, id('c', 1)))).toBe('set');
   });
 
-  it('are not those whose leader has its wall clock set an hour ahead, or back: a retry is applied once', () => {
+  it("is not triggered when the leader's clock jumps an hour ahead or back", () => {
     const feeder = feederWith();
     feeder.create('/a');
     const first = feeder.set('/a', 'x', -1, id('c', 1));
@@ -197,11 +197,11 @@ describe('clients that were silent too long', () => {
     expect(codeOf(feeder.set('/a', 'x', -1, id('c', 2, 1)))).toBe('set');
   });
 
-  it('an unknown client that says it had answers is CLIENT_FORGOTTEN', () => {
+  it('returns CLIENT_FORGOTTEN to an unknown client that acknowledges earlier replies', () => {
     expect(codeOf(feederWith().create('/a', '', id('c', 2, 1)))).toBe('CLIENT_FORGOTTEN');
   });
 
-  it('go oldest first, a few for each write, and make room for new ones', () => {
+  it('drops the oldest clients first, a few per write, which makes space for new ones', () => {
     const feeder = feederWith({ clientRetentionMs: 1000, clientsMax: 20 });
     feeder.create('/a');
     for (let i = 0; i < 20; i++) feeder.set('/a', 'x', -1, id(`c${i}`, 1));
@@ -212,13 +212,13 @@ describe('clients that were silent too long', () => {
     expect(feeder.machine.clientCount).toBe(16);
     expect(codeOf(feeder.set('/a', 'x', -1, id('new', 1)))).toBe('set');
     expect(feeder.machine.clientCount).toBe(13);
-    // c0 wrote last, and so goes last.
+    // Client c0 wrote most recently, so it is dropped last.
     for (let i = 0; i < 2; i++) feeder.set('/a', 'x');
     expect(feeder.machine.clientCount).toBe(5);
     expect(codeOf(feeder.set('/a', 'x', -1, id('c19', 2, 1)))).toBe('CLIENT_FORGOTTEN');
   });
 
-  it('are dropped by writes without a write id too, and never while they write', () => {
+  it('also runs on writes without a write id, and never drops an active client', () => {
     const feeder = feederWith({ clientRetentionMs: 10 });
     feeder.create('/a');
     for (let request = 1; request < 50; request++) {

@@ -97,7 +97,7 @@ export class ExactlyOnce {
     this.#client = client;
     this.#beforeChange?.(client);
     if (owner === undefined) this.#claim(client, reader);
-    this.#hear(client, reader.answeredThrough, moment);
+    this.#recordActivity(client, reader.answeredThrough, moment);
     const { requestId } = reader;
     const answered = this.answeredThrough(client);
     if (requestId <= answered) return 'STALE_REQUEST';
@@ -108,7 +108,7 @@ export class ExactlyOnce {
     if (reply !== NO_SLOT) return this.#recall(reply);
     // An ordered write must directly follow the highest request that was applied or acknowledged.
     if (reader.ordered && requestId !== Math.max(answered, newest) + 1) return 'OUT_OF_ORDER';
-    return this.#hasRoom(client) ? 'apply' : 'TOO_MANY_REQUESTS';
+    return this.#canStoreReply(client) ? 'apply' : 'TOO_MANY_REQUESTS';
   }
 
   /** Stores the result of the write that was just admitted. */
@@ -123,7 +123,7 @@ export class ExactlyOnce {
     const client = this.#client;
     const { rows } = this.clients;
     const reply = this.replies.addSet(rows.get(client, c.ID_A), rows.get(client, c.ID_B), requestId, words);
-    this.#file(client, requestId, reply + 1);
+    this.#insertReply(client, requestId, reply + 1);
   }
 
   /**
@@ -153,7 +153,7 @@ export class ExactlyOnce {
     this.#beforeChange?.(client);
     this.clients.name(client, reader.bytes, reader.clientStart, reader.clientEnd);
     this.#claim(client, reader);
-    this.#hear(client, 0, moment);
+    this.#recordActivity(client, 0, moment);
     this.#client = client;
     return 'apply';
   }
@@ -166,7 +166,7 @@ export class ExactlyOnce {
   /**
    * Marks the client as the most recently active, and drops the replies that it has acknowledged.
    */
-  #hear(client: number, answeredThrough: number, moment: Moment): void {
+  #recordActivity(client: number, answeredThrough: number, moment: Moment): void {
     const row = this.clients.rows.chunk(client);
     const at = this.clients.rows.at(client);
     row[at + c.SEEN_LOW] = lowWord(this.steadyMs);
@@ -218,7 +218,7 @@ export class ExactlyOnce {
     return replies;
   }
 
-  #hasRoom(client: number): boolean {
+  #canStoreReply(client: number): boolean {
     const kept = this.clients.rows.get(client, c.KEPT);
     if (kept >= this.#limits.repliesPerClientMax) return false;
     // One reply is always allowed, so that a client which sends one write at a time makes progress
@@ -238,11 +238,11 @@ export class ExactlyOnce {
     const { rows } = this.clients;
     const idA = rows.get(client, c.ID_A);
     const reply = this.replies.add(idA, rows.get(client, c.ID_B), requestId, bytes, start, length);
-    this.#file(client, requestId, reply + 1);
+    this.#insertReply(client, requestId, reply + 1);
   }
 
   /** Inserts a reply, given as its slot + 1, into its client's list. */
-  #file(client: number, requestId: number, reply: number): void {
+  #insertReply(client: number, requestId: number, reply: number): void {
     const { replies } = this;
     const row = this.clients.rows.chunk(client);
     const at = this.clients.rows.at(client);

@@ -5,7 +5,7 @@ import { copyBytes } from '../store/node-table.js';
 import { highWord, joinWords, lowWord } from '../store/node-fields.js';
 import { Rows } from '../store/rows.js';
 
-/** Fields of a kept reply's row. Links are slots + 1; 0 for none. */
+/** The fields of a row in the reply table. Links are stored as slot + 1, and 0 means none. */
 const REF = 0;
 const REQUEST_LOW = 1;
 const REQUEST_HIGH = 2;
@@ -16,15 +16,21 @@ const DIGEST_A = 6;
 const DIGEST_B = 7;
 const STRIDE = 8;
 
-/** What a reply is charged beyond its bytes against `replyBytesMax`. */
+/** The overhead that each stored reply counts against `replyBytesMax`, in addition to its bytes. */
 const REPLY_CHARGE_BYTES = 64;
 
-/** Kept replies. Each is the bytes of a result. Lists per client, in the order of request ids, are linked here; their ends are the client's. */
+/**
+ * Stores the encoded results that a retry may still need. Each client's replies form a linked list,
+ * sorted by request id, whose ends are in the client's row.
+ */
 export class ReplyTable {
-  /** The sum of the digests of all kept replies. */
+  /** The sum of the digests of all stored replies. */
   digestA = 0;
   digestB = 0;
-  /** Bytes charged for all of them: a function of the state alone, the same on all servers. */
+  /**
+   * The total size counted against `replyBytesMax`. It is deterministic, so all servers agree on
+   * it.
+   */
   chargedBytes = 0;
   readonly #rows = new Rows(STRIDE);
   readonly #arena = new Arena((slot, ref) => this.#rows.set(slot, REF, ref));
@@ -34,7 +40,10 @@ export class ReplyTable {
     return this.#rows.count;
   }
 
-  /** Keeps `length` bytes from `start` as the reply to a request that has none; `idA` and `idB` name the client in the digest. */
+  /**
+   * Stores an encoded result as the reply to a request, and returns its slot. `idA` and `idB` are
+   * the hash of the client id, for the digest.
+   */
   add(idA: number, idB: number, requestId: number, bytes: Uint8Array, start: number, length: number): number {
     const slot = this.#make(requestId, length);
     const ref = this.#rows.get(slot, REF);
@@ -43,7 +52,7 @@ export class ReplyTable {
     return slot;
   }
 
-  /** As `add`, of a set's result given as the words that `packSetResult` takes. */
+  /** Like `add`, for the result of a set in the form that `packSetResult` takes. */
   addSet(idA: number, idB: number, requestId: number, words: Int32Array): number {
     const slot = this.#make(requestId, SET_RESULT_BYTES);
     const ref = this.#rows.get(slot, REF);
@@ -52,7 +61,9 @@ export class ReplyTable {
     return slot;
   }
 
-  /** A row with room for `length` bytes, of which the last word is zero. */
+  /**
+   * Allocates a reply of `length` bytes. Its last word is zeroed, because whole words are hashed.
+   */
   #make(requestId: number, length: number): number {
     const slot = this.#rows.allocate();
     const words = (length + 3) >> 2;
@@ -68,7 +79,7 @@ export class ReplyTable {
     return slot;
   }
 
-  /** Takes a reply whose bytes are there into the digest and the charge. */
+  /** Adds a completely written reply to the digest and to `chargedBytes`. */
   #seal(slot: number, idA: number, idB: number): void {
     const hasher = this.#hasher;
     const row = this.#rows.chunk(slot);
@@ -102,7 +113,7 @@ export class ReplyTable {
     return joinWords(row[at + REQUEST_LOW]!, row[at + REQUEST_HIGH]!);
   }
 
-  /** Slot + 1 of the neighbour in the client's list. */
+  /** Returns the next reply of the same client as slot + 1, or 0 if there is none. */
   next(slot: number): number {
     return this.#rows.get(slot, NEXT);
   }
@@ -111,7 +122,9 @@ export class ReplyTable {
     return this.#rows.get(slot, PREVIOUS);
   }
 
-  /** Makes two replies, given as slots + 1 or 0, neighbours. */
+  /**
+   * Links two replies in a client's list. Each is given as slot + 1, or 0 for the end of the list.
+   */
   join(before: number, after: number): void {
     if (before !== 0) this.#rows.set(before - 1, NEXT, after);
     if (after !== 0) this.#rows.set(after - 1, PREVIOUS, before);

@@ -1,7 +1,8 @@
 import { assert } from '../assert.js';
 
 /**
- * A ring of bytes. A *mark* is how much was written until then, modulo 2^32: what was written from a mark on stands until `size` bytes in all came after it.
+ * A ring buffer of bytes. A *mark* is the total number of bytes written so far, modulo 2^32. The
+ * data written at a mark stays valid until `size` bytes have been written since that mark.
  */
 export class ByteRing {
   readonly size: number;
@@ -9,14 +10,17 @@ export class ByteRing {
   #offset = 0;
   #mark = 0;
 
-  /** @param size - At most 2^30, so that marks tell what is older. Memory is taken as it is first used. */
+  /**
+   * @param size - At most 2^30, so that marks can be compared despite wrapping. The operating
+   *   system commits the memory on first use.
+   */
   constructor(size: number) {
     assert(size >= 1 && size <= 2 ** 30, 'the size of a ring buffer must be from 1 to 2^30 bytes');
     this.size = size;
     this.bytes = new Uint8Array(size);
   }
 
-  /** Where the next bytes go, unless they do not fit before the ring's end. */
+  /** The offset for the next allocation, unless it has to wrap around to the start. */
   get offset(): number {
     return this.#offset;
   }
@@ -25,12 +29,12 @@ export class ByteRing {
     return this.#mark;
   }
 
-  /** Bytes written since a mark, with what stays empty at the ring's end. */
+  /** Returns the bytes written since a mark, including space skipped at the end of the buffer. */
   since(mark: number): number {
     return (this.#mark - mark) >>> 0;
   }
 
-  /** Takes the place of the next bytes, in one piece, at most `size`: the offset of the first. */
+  /** Allocates `length` contiguous bytes, at most `size`, and returns their offset. */
   take(length: number): number {
     const rest = this.size - this.#offset;
     if (length > rest) {
@@ -43,8 +47,8 @@ export class ByteRing {
     return from;
   }
 
-  /** Gives back what was taken since the ring had this offset and mark. */
-  goBack(offset: number, mark: number): void {
+  /** Undoes all allocations since the ring had this offset and mark. */
+  rewind(offset: number, mark: number): void {
     this.#offset = offset;
     this.#mark = mark;
   }

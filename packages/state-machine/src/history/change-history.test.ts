@@ -6,7 +6,7 @@ import { ChangeView } from './change-view.js';
 import { bytesOf, Feeder } from '../testing/blocks.js';
 import { stream } from '../testing/dump.js';
 
-interface Told {
+interface ChangeSummary {
   readonly type: string;
   readonly path: string;
   readonly zxid: Zxid;
@@ -19,22 +19,22 @@ function textOf(data: Uint8Array | null): string | null {
   return data === null ? null : String.fromCharCode(...data);
 }
 
-function tellFrom(history: ChangeHistory, from: number): Told[] {
+function changesFrom(history: ChangeHistory, from: number): ChangeSummary[] {
   const view = new ChangeView();
-  const told: Told[] = [];
+  const recorded: ChangeSummary[] = [];
   for (let position = from; history.read(position, view); position++) {
     const { type, path, zxid, index } = view;
     if (textOf(view.pathBytes) !== path) throw new Error(`the bytes of ${path} are others`);
-    told.push({ type, path, zxid, index, data: textOf(view.data), previous: textOf(view.previousData) });
+    recorded.push({ type, path, zxid, index, data: textOf(view.data), previous: textOf(view.previousData) });
   }
-  return told;
+  return recorded;
 }
 
 function zxid(counter: number): Zxid {
   return { epoch: 1, counter };
 }
 
-/** What a step of a random history does to one of four nodes. */
+/** Converts a randomly generated step into a command on one of four znodes. */
 function commandOf({
   kind,
   node,
@@ -60,8 +60,8 @@ function commandOf({
   return { kind: 'transaction', compares: [], then: then as readonly TransactionOperation[], else: [] };
 }
 
-describe('the history of changes', () => {
-  it('tells what was changed, in order, without what failed and without what was rolled back', () => {
+describe('the change history', () => {
+  it('lists changes in order, without failed writes and rolled-back transactions', () => {
     const history = new ChangeHistory();
     const feeder = new Feeder({ history });
     feeder.create('/a', 'one');
@@ -81,7 +81,7 @@ describe('the history of changes', () => {
       ],
     });
     feeder.writeRegister('r');
-    expect(tellFrom(history, history.first)).toEqual([
+    expect(changesFrom(history, history.first)).toEqual([
       { type: 'created', path: '/a', zxid: zxid(1), index: 0, data: 'one', previous: null },
       { type: 'set', path: '/a', zxid: zxid(3), index: 0, data: 'two', previous: 'one' },
       { type: 'created', path: '/a/s0000000000', zxid: zxid(4), index: 0, data: null, previous: null },
@@ -95,7 +95,7 @@ describe('the history of changes', () => {
     expect(history.floor).toEqual({ epoch: 0, counter: 0 });
   });
 
-  it('gives the stat after a change, and before a deletion, with the owner of an ephemeral', () => {
+  it('records the stat after a change or before a deletion, including the ephemeral owner', () => {
     const history = new ChangeHistory();
     const feeder = new Feeder({ history });
     const session = feeder.open();
@@ -113,7 +113,7 @@ describe('the history of changes', () => {
     expect(view.zxid).toEqual(zxid(4));
   });
 
-  it('is complete after its floor, whatever falls out of the ring, and positions only grow', () => {
+  it('has every change after its floor whatever is evicted, and positions only increase', () => {
     const step = fc.record({
       kind: fc.constantFrom('set', 'set', 'set', 'rollback', 'transaction', 'remake'),
       node: fc.nat(3),
@@ -132,17 +132,17 @@ describe('the history of changes', () => {
           const feeders = [all, few].map((history) => new Feeder({ history }));
           for (let i = 0; i < 4; i++) for (const feeder of feeders) feeder.create(`/n${i}`, null);
           let end = 0;
-          const everything: Told[] = [];
+          const everything: ChangeSummary[] = [];
           for (const steps of blocks) {
             for (const feeder of feeders) feeder.applyAll(steps.map((one) => ({ command: commandOf(one) })));
             expect(few.end).toBeGreaterThanOrEqual(end);
             expect(few.end - few.first).toBeLessThanOrEqual(changesMax);
             end = few.end;
-            everything.push(...tellFrom(all, everything.length));
+            everything.push(...changesFrom(all, everything.length));
             const expected = everything.filter((one) => compareZxids(one.zxid, few.floor) > 0);
             const from = few.positionAfter(few.floor);
             expect(from).toBeDefined();
-            expect(tellFrom(few, from!)).toEqual(expected);
+            expect(changesFrom(few, from!)).toEqual(expected);
             expect(few.last).toEqual(all.last);
           }
         },
@@ -151,36 +151,38 @@ describe('the history of changes', () => {
     );
   });
 
-  it('keeps changes of equal size for at least three quarters of its bytes', () => {
+  it('uses at least three quarters of bytesMax for changes of equal size', () => {
     const history = new ChangeHistory({ bytesMax: 1 << 16 });
     const feeder = new Feeder({ history });
     feeder.create('/a');
     const data = 'x'.repeat(100);
     for (let i = 0; i < 2_000; i++) feeder.set('/a', data);
-    // Each takes its write, with the length before it, and nothing for the data that it replaced.
+    // Each change takes the size of its write plus a length prefix. The replaced data is not
+    // copied.
     expect(history.end - history.first).toBeGreaterThanOrEqual((0.74 * (1 << 16)) / 112);
   });
 
-  it('an event is neither dropped nor told twice at the edge of the retained history', () => {
+  it('neither drops nor repeats a change when a transaction is partly evicted', () => {
     const history = new ChangeHistory({ changesMax: 4 });
     const feeder = new Feeder({ history });
     feeder.create('/a');
     const pair = [1, 2].map(() => ({ kind: 'set', path: '/a', data: null, expectedVersion: -1 }) as const);
     feeder.transact({ then: pair });
     feeder.transact({ then: pair });
-    // Four changes are kept: both transactions whole.
+    // The history holds four changes, which are both transactions in full.
     expect(history.floor).toEqual(zxid(1));
-    expect(tellFrom(history, history.positionAfter(zxid(1))!).map((one) => one.zxid.counter)).toEqual([2, 2, 3, 3]);
+    expect(changesFrom(history, history.positionAfter(zxid(1))!).map((one) => one.zxid.counter)).toEqual([2, 2, 3, 3]);
     feeder.set('/a', 'x');
-    // Half of the first is gone: a watcher from before it is told so, and not given the other half.
+    // Half of the first transaction is evicted. A watcher from before it learns that it is too far
+    // behind, instead of receiving the other half.
     expect(history.floor).toEqual(zxid(2));
     expect(history.positionAfter(zxid(1))).toBeUndefined();
-    expect(tellFrom(history, history.positionAfter(zxid(2))!).map((one) => one.zxid.counter)).toEqual([3, 3, 4]);
+    expect(changesFrom(history, history.positionAfter(zxid(2))!).map((one) => one.zxid.counter)).toEqual([3, 3, 4]);
     const stale = history.first - 1;
     expect(history.read(stale, new ChangeView())).toBe(false);
   });
 
-  it('a zxid in the future has the position of what comes next', () => {
+  it('maps a future zxid to the position of the next change', () => {
     const history = new ChangeHistory();
     const feeder = new Feeder({ history });
     feeder.create('/a');
@@ -189,7 +191,7 @@ describe('the history of changes', () => {
     expect(history.positionAfter(zxid(0))).toBe(0);
   });
 
-  it('begins anew with the zxid of a snapshot that is restored; positions go on, and the end of before is none of them', async () => {
+  it('restarts at the zxid of a restored snapshot, and invalidates all earlier positions', async () => {
     const history = new ChangeHistory();
     const feeder = new Feeder({ history });
     feeder.create('/a');
@@ -199,18 +201,18 @@ describe('the history of changes', () => {
     await feeder.machine.restore(stream(other.machine.snapshot()));
     expect(history.floor).toEqual(zxid(5));
     expect(history.last).toEqual(zxid(5));
-    // One position is left out: who had read to the end finds out that it was replaced.
+    // One position is skipped, so that a reader that was at the end notices the reset.
     expect(history.first).toBeGreaterThan(2);
     expect(history.end).toBe(history.first);
     expect(history.positionAfter(zxid(4))).toBeUndefined();
     feeder.counter = 5;
     feeder.delete('/o0');
-    expect(tellFrom(history, history.positionAfter(zxid(5))!)).toMatchObject([
+    expect(changesFrom(history, history.positionAfter(zxid(5))!)).toMatchObject([
       { type: 'deleted', path: '/o0', zxid: zxid(6) },
     ]);
   });
 
-  it('refuses sizes it cannot have', () => {
+  it('rejects invalid size limits', () => {
     expect(() => new ChangeHistory({ changesMax: 0 })).toThrow('must hold at least one change');
     expect(() => new ChangeHistory({ bytesMax: 2 ** 31 })).toThrow('must be from 1 to 2^30 bytes');
   });

@@ -4,8 +4,10 @@ import type { ColumnStore } from '../store/column-store.js';
 import * as f from '../store/node-fields.js';
 import type { Moment } from '../store/znode-store.js';
 
-/** Spells out the path of a node from the names above it. What it answers with holds until the next call. */
-export class PathSpeller {
+/**
+ * Builds a znode's path from the names of its ancestors. The result is valid until the next call.
+ */
+export class PathBuilder {
   readonly #store: ColumnStore;
   readonly #bytes = new Uint8Array(PATH_BYTES_MAX);
 
@@ -13,7 +15,7 @@ export class PathSpeller {
     this.#store = store;
   }
 
-  spell(node: number): PathBytes {
+  build(node: number): PathBytes {
     const { table } = this.#store;
     const bytes = this.#bytes;
     const end = bytes.length;
@@ -34,11 +36,11 @@ const NO_DATA: DataBytes = { bytes: new Uint8Array(0), start: 0, length: -1 };
 
 type Writable<T> = { -readonly [K in keyof T]: T[K] };
 
-/** Tells the history what the rules do to nodes. */
+/** Records each create, set and delete of a znode in the change history. */
 export class ChangeRecorder {
   readonly #history: ChangeHistory;
   readonly #store: ColumnStore;
-  /** Used again for each change. */
+  /** Reused for every change, to avoid allocations. */
   readonly #data: Writable<DataBytes> = { ...NO_DATA };
   readonly #previous: Writable<DataBytes> = { ...NO_DATA };
 
@@ -47,23 +49,28 @@ export class ChangeRecorder {
     this.#store = store;
   }
 
-  /** After a node was made with `length` bytes of data from `start`. */
+  /**
+   * Records a create. Call it after the znode was inserted with `length` bytes of data from
+   * `start`.
+   */
   created(node: number, path: PathBytes, bytes: Uint8Array, start: number, length: number, moment: Moment): void {
     this.#history.append('created', moment.epoch, moment.counter, path, this.#dataAt(bytes, start, length), NO_DATA, 0);
     this.#note(node);
   }
 
-  /** Before a node's data are replaced by `length` bytes from `start`. */
+  /**
+   * Records a set. Call it before the znode's data is replaced with `length` bytes from `start`.
+   */
   beforeSet(node: number, path: PathBytes, bytes: Uint8Array, start: number, length: number, moment: Moment): void {
     this.#replaces('set', node, path, this.#dataAt(bytes, start, length), moment);
   }
 
-  /** After they were. */
+  /** Completes the record of a set with the new stat. Call it after the data was replaced. */
   set(node: number): void {
     this.#note(node);
   }
 
-  /** Before a node is removed. */
+  /** Records a delete. Call it before the znode is removed. */
   beforeRemove(node: number, path: PathBytes, moment: Moment): void {
     this.#replaces('deleted', node, path, NO_DATA, moment);
     this.#describe(node);
@@ -94,7 +101,9 @@ export class ChangeRecorder {
     this.#history.append(type, moment.epoch, moment.counter, path, data, previous, known);
   }
 
-  /** The newest change has written the node's data. */
+  /**
+   * Links the znode to the newest change, which wrote its data, and fills in that change's stat.
+   */
   #note(node: number): void {
     this.#store.table.rows.set(node, f.CHANGE, (this.#history.end - 1) | 0);
     this.#describe(node);

@@ -36,8 +36,8 @@ const textOf = (data: Uint8Array | null): string | null => data && Buffer.from(d
 const shown = ({ versions }: { readonly versions: readonly PastVersion[] }): unknown[] =>
   versions.map(({ zxid, stat, data }) => [zxid.counter, stat?.version, textOf(data)]);
 
-describe('what a node held before', () => {
-  it('comes from the newest to its creation, deletions included', () => {
+describe('pastVersions', () => {
+  it("lists a znode's versions from the newest back to its creation, including deletions", () => {
     const tree = new Tree();
     for (const command of [create('/a', 'x'), create('/ab', '-'), set('/a', 'y'), remove('/a'), create('/a', '')])
       tree.apply(command);
@@ -52,7 +52,7 @@ describe('what a node held before', () => {
     expect(tree.versions('/none')).toEqual({ versions: [], more: false });
   });
 
-  it('is the last of several changes by one transaction', () => {
+  it('shows only the last of several changes in one transaction', () => {
     const tree = new Tree();
     tree.apply(create('/a', 'x'));
     tree.apply({ kind: 'transaction', compares: [], then: [set('/a', 'hidden'), set('/a', 'y')], else: [] });
@@ -62,7 +62,7 @@ describe('what a node held before', () => {
     ]);
   });
 
-  it('comes in pages', () => {
+  it('returns pages that are limited by count and by bytes', () => {
     const tree = new Tree();
     tree.apply(create('/a', 'x'));
     for (const text of ['1', '2', '3']) tree.apply(set('/a', text));
@@ -71,7 +71,7 @@ describe('what a node held before', () => {
     expect(tree.versions('/a', { until: at(2), limit: 2 }).more).toBe(false);
   });
 
-  it('ends with what the oldest change replaced, and is the present state where none is kept', () => {
+  it('ends with the version that the oldest change replaced, or the current one if none is recorded', () => {
     const tree = new Tree({ changesMax: 2 });
     for (const command of [create('/a', 'x'), create('/b', '-'), set('/a', 'y'), set('/a', 'z')]) tree.apply(command);
     expect(shown(tree.versions('/a'))).toEqual([
@@ -80,11 +80,12 @@ describe('what a node held before', () => {
       [0, 0, 'x'],
     ]);
     expect(shown(tree.versions('/b'))).toEqual([[2, 0, '-']]);
-    // It did not exist yet, or differently: whoever asks is told how far back this is.
+    // The history does not reach back to that zxid. Its floor tells the caller how far it does
+    // reach.
     expect([shown(tree.versions('/b', { until: at(1) })), tree.history.floor]).toEqual([[], at(2)]);
   });
 
-  it('is what reads have shown at every zxid that is remembered, however small the history', () => {
+  it('matches what reads returned at every retained zxid, however small the history is', () => {
     const step = fc.record({
       path: fc.constantFrom('/a', '/ab', '/c'),
       kind: fc.constantFrom('set', 'set', 'create', 'delete'),

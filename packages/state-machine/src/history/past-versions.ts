@@ -58,7 +58,7 @@ export function pastVersions(
     history.read(at, view);
     oldest = at;
     const { zxid } = view;
-    // What came before it within one transaction nobody has ever seen.
+    // Skip intermediate versions within one transaction, because no client could see them.
     const isHidden = newer !== undefined && compareZxids(zxid, newer) === 0;
     newer = zxid;
     if (isHidden || !isWanted(zxid)) continue;
@@ -79,13 +79,13 @@ function presentVersion(present: Pick<PastVersion, 'stat' | 'data'> | undefined)
   return { zxid: present.stat.mzxid, stat: present.stat, data: copyOf(present.data) };
 }
 
-/** What was there before the oldest change that is kept. */
+/** Returns the version that the oldest recorded change of a znode replaced. */
 function replacedBy(history: Pick<ChangeHistory, 'read'>, oldest: number, view: ChangeView): PastVersion | undefined {
   history.read(oldest, view);
   const { type, stat, previousData } = view;
   if (type === 'created') return undefined;
   const data = copyOf(previousData);
-  // Of a deleted node the stat is the last one that it had.
+  // A deletion records the last stat that the znode had, so this version is known exactly.
   if (type === 'deleted') return { zxid: stat.mzxid, stat, data };
   const before = { mzxid: ZXID_ZERO, mtimeMs: 0, version: stat.version - 1, dataLength: data?.length ?? 0 };
   return { zxid: ZXID_ZERO, stat: { ...stat, ...before }, data };

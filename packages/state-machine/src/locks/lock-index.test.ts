@@ -34,7 +34,9 @@ function setUp(changesMax = 100_000, weightMax?: number) {
     };
     return index.list({ ...all, ...query });
   };
-  /** Such as `/a: read read < write`, with the holders before the `<`. */
+  /**
+   * Formats each lock like `/a: read read < write`, with holders before the `<` and waiters after.
+   */
   const brief = (query?: Partial<LockQuery>): string[] =>
     list(query).locks.map(({ path, holders, waiters }) =>
       [`${path}:`, ...holders.map(({ mode }) => mode), '<', ...waiters.map(({ mode }) => mode)].join(' '),
@@ -44,7 +46,7 @@ function setUp(changesMax = 100_000, weightMax?: number) {
 
 const numbered = (prefix: string, number: number): string => prefix + String(number).padStart(10, '0');
 
-describe.each(['scanned', 'replayed'])('entries that are %s', (how) => {
+describe.each(['scanned', 'replayed'])('lock entries that the index has %s', (how) => {
   it.each<[string, string[], string]>([
     ['a mutex of Curator', [`${CURATOR}lock-`, `${CURATOR}lock-`], 'exclusive < exclusive'],
     ['a leader latch of Curator', [`${CURATOR}latch-`], 'exclusive <'],
@@ -61,7 +63,7 @@ describe.each(['scanned', 'replayed'])('entries that are %s', (how) => {
       ['leases/@lease-', 'locks/@lock-', 'leases/@lease-'].map((name) => name.replace('@', CURATOR)),
       'permit < permit',
     ],
-  ])('form %s', (_, names, expected) => {
+  ])('are recognized as %s', (_, names, expected) => {
     const { add, brief } = setUp();
     if (how === 'replayed') brief();
     names.forEach((name, at) => add(numbered(`/x/${name}`, at)));
@@ -69,7 +71,7 @@ describe.each(['scanned', 'replayed'])('entries that are %s', (how) => {
   });
 });
 
-it('joins a semaphore of kazoo with its queue, unless the caller may not read that', () => {
+it('the lock index joins a kazoo semaphore with its queue, unless the caller may not read the queue', () => {
   const { add, brief } = setUp();
   add(numbered(`/pool-__lock__/${KAZOO}__lock__`, 0));
   add(`/pool/${KAZOO}`);
@@ -77,7 +79,7 @@ it('joins a semaphore of kazoo with its queue, unless the caller may not read th
   expect(brief({ path: '/pool', mayRead: () => false })).toEqual(['/pool: permit <']);
 });
 
-it('ignores other znodes', () => {
+it('the lock index ignores znodes that are not lock entries', () => {
   const { add, brief, feeder } = setUp();
   for (const path of [`/services/${KAZOO}`, numbered('/barrier/m-', 1), numbered('/a/block-', 1), '/a/lock-1'])
     add(path);
@@ -85,7 +87,7 @@ it('ignores other znodes', () => {
   expect(brief()).toEqual([]);
 });
 
-it('orders a queue by sequence number, and filters and pages by path', () => {
+it('the lock index orders a queue by sequence number, and filters and pages by path', () => {
   const { add, list, brief } = setUp();
   for (const lock of ['/a', '/a-b', '/a/c', '/b']) add(numbered(`${lock}/lock-`, 5));
   for (const number of [9, 3, 7]) add(numbered('/a/c/write-', number));
@@ -98,33 +100,36 @@ it('orders a queue by sequence number, and filters and pages by path', () => {
   expect(list({ path: '/a', cursor: '/a/c/' })).toMatchObject({ locks: [{ path: '/a/c' }], next: '' });
 });
 
-it.each([100_000, 50])('is exact after writes during its scan, with a history of %i changes', (changesMax) => {
-  const { add, list, feeder, index, history } = setUp(changesMax);
-  const expected = new Set<string>();
-  const pathOf = (number: number): string => numbered(`/l/${number}/lock-`, 0);
-  for (let number = 0; number < 2_000; number++) {
-    add(pathOf(number));
-    expected.add(`/l/${number}`);
-  }
-  for (let round = 0; round < 3; round++) {
-    expect(index.advance(history.end)).toBe('working');
-    // The new znodes take the rows of the deleted ones, before and behind the scan's cursor.
-    for (let number = round; number < 2_000; number += 50) {
-      feeder.delete(pathOf(number));
-      expected.delete(`/l/${number}`);
-      add(pathOf(number + 2_000));
-      expected.add(`/l/${number + 2_000}`);
+it.each([100_000, 50])(
+  'the lock index is exact after writes during its scan, with a history of %i changes',
+  (changesMax) => {
+    const { add, list, feeder, index, history } = setUp(changesMax);
+    const expected = new Set<string>();
+    const pathOf = (number: number): string => numbered(`/l/${number}/lock-`, 0);
+    for (let number = 0; number < 2_000; number++) {
+      add(pathOf(number));
+      expected.add(`/l/${number}`);
     }
-  }
-  const found: string[] = [];
-  for (let page = list(); ; page = list({ cursor: page.next })) {
-    found.push(...page.locks.map(({ path }) => path));
-    if (page.next === '') break;
-  }
-  expect(found.sort()).toEqual([...expected].sort());
-});
+    for (let round = 0; round < 3; round++) {
+      expect(index.advance(history.end)).toBe('working');
+      // The new znodes take the rows of the deleted ones, before and behind the scan's cursor.
+      for (let number = round; number < 2_000; number += 50) {
+        feeder.delete(pathOf(number));
+        expected.delete(`/l/${number}`);
+        add(pathOf(number + 2_000));
+        expected.add(`/l/${number + 2_000}`);
+      }
+    }
+    const found: string[] = [];
+    for (let page = list(); ; page = list({ cursor: page.next })) {
+      found.push(...page.locks.map(({ path }) => path));
+      if (page.next === '') break;
+    }
+    expect(found.sort()).toEqual([...expected].sort());
+  },
+);
 
-it('limits the entries of a page, and its own size', () => {
+it('the lock index limits the entries of a page, and its own size', () => {
   const { add, list, index, history } = setUp(100_000, 700);
   for (let number = 0; number < 600; number++) add(numbered(`/l/${number % 3}/lock-`, number));
   expect(list({ entriesMax: 250 })).toMatchObject({ locks: [{ path: '/l/0' }, { path: '/l/1' }], next: '/l/2/' });
@@ -132,7 +137,7 @@ it('limits the entries of a page, and its own size', () => {
   expect([index.advance(history.end), index.advance(history.end)]).toContain('tooLarge');
 });
 
-describe('with paths of 4,000 characters', () => {
+describe('a lock index with paths of 4,000 characters', () => {
   const parent = `/${'p'.repeat(4_000)}`;
 
   it('reaches its size limit with fewer entries', () => {
@@ -150,10 +155,10 @@ describe('with paths of 4,000 characters', () => {
   });
 });
 
-describe('an index that is too large', () => {
+describe('a lock index that is too large', () => {
   const pathOf = (number: number): string => numbered('/l/lock-', number);
 
-  it('says so without another scan, until enough entries are deleted', () => {
+  it('reports tooLarge without scanning again, until enough entries are deleted', () => {
     const { add, catchUp, list, feeder, index, history } = setUp(100_000, 700);
     for (let number = 0; number < 1_000; number++) add(pathOf(number));
     expect(catchUp()).toBe('tooLarge');
@@ -162,7 +167,7 @@ describe('an index that is too large', () => {
     expect(list().locks).toMatchObject([{ holders: [{ sequence: 400 }], waiterCount: 599 }]);
   });
 
-  it('stops growing', () => {
+  it('stops growing when more entries are created', () => {
     const { add, catchUp, list } = setUp(100_000, 700);
     expect(catchUp()).toBe('ready');
     for (let number = 0; number < 2_000; number++) add(pathOf(number));

@@ -16,7 +16,7 @@ export interface LockQuery {
   readonly locksMax: number;
   /** The number of holders, and of waiters, that are listed for each lock. */
   readonly entriesMax: number;
-  /** Asked for the queue of a semaphore, which may lie outside of `path`. */
+  /** Whether the caller may read a semaphore's queue, which may lie outside of `path`. */
   readonly mayRead: (path: string) => boolean;
 }
 
@@ -29,13 +29,15 @@ export interface LockAnswer {
   readonly waiterCount: number;
 }
 
-/** The work of one `advance`, each about a millisecond. */
+/** The limits on the work of one `advance` call. Each takes about a millisecond. */
 const STEP_CHANGES = 16_384;
 const STEP_EPHEMERALS = 64;
-/** The total weight of the locks that one page examines. */
+/** The maximum total weight (see `weightOf`) of the locks that one page examines. */
 const PAGE_WEIGHT_MAX = 20_000;
 const PAGE_ENTRIES_MAX = 500;
-/** The total weight of the entries, which limits the memory of the index to about 100 MB. */
+/**
+ * The maximum total weight of all entries, which limits the memory of the index to about 100 MB.
+ */
 const WEIGHT_MAX = 250_000;
 /**
  * An index that is too large is kept until it exceeds the limit by this factor. Dropping it at the
@@ -58,9 +60,9 @@ export class LockIndex {
   /** The same queues, by key. Inserting into it is cheaper than sorting it for each listing. */
   #sorted: LockQueue[] = [];
   #weight = 0;
-  /** The next change to replay. */
+  /** The position in the change history of the next change to replay. */
   #position = -1;
-  /** Undefined once the scan is complete. */
+  /** The cursor of the scan of ephemeral znodes. Undefined once the scan is complete. */
   #scanCursor: number | undefined;
 
   constructor(
@@ -74,7 +76,7 @@ export class LockIndex {
   }
 
   /**
-   * Does a limited amount of work.
+   * Updates the index by a limited amount of work.
    *
    * @param until - A position in the change history.
    * @returns `ready` once the index includes all changes before `until`.
@@ -175,7 +177,7 @@ export class LockIndex {
     this.#scanCursor = 0;
   }
 
-  /** Returns false if the step ended before the change history did. */
+  /** Replays a limited number of changes. Returns false if more remain. */
   #replay(): boolean {
     const view = this.#view;
     const end = Math.min(this.#history.end, this.#position + STEP_CHANGES);

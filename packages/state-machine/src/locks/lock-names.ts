@@ -27,7 +27,7 @@ const KAZOO_QUEUE = '-__lock__';
 export function lockModeOf(parent: string, name: string, exists: (path: string) => boolean): LockMode | undefined {
   const match = QUEUE_NAME.exec(name);
   if (match !== null) return MODES[match[1] ?? match[2]!] ?? 'exclusive';
-  // Such a name alone says little, so look for the semaphore's queue too.
+  // A name of 32 hexadecimal digits could be anything, so also require kazoo's semaphore queue.
   return KAZOO_LEASE_NAME.test(name) && exists(parent + KAZOO_QUEUE) ? 'permit' : undefined;
 }
 

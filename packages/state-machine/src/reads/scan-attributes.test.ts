@@ -1,9 +1,9 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { ColumnStore } from '../store/column-store.js';
 import { Feeder } from '../testing/blocks.js';
-import { create, removeAll } from '../testing/words.js';
+import { create, removeAll } from '../testing/shorthands.js';
 
-test('a scan finds each znode with attributes once, in steps, even if its cursor is deleted', () => {
+test('scanAttributes finds each znode with attributes once, in steps, even if its cursor is deleted', () => {
   const feeder = new Feeder();
   const expected = ['/app'];
   feeder.make('/app', 'container');
@@ -31,7 +31,7 @@ test('a scan finds each znode with attributes once, in steps, even if its cursor
   expect(machine.scanAttributes('/missing', undefined)).toEqual({ found: [], next: undefined });
 });
 
-test('a scan continues from a deep cursor with one lookup for each of its components', () => {
+test('scanAttributes continues from a deep cursor with one lookup for each path component', () => {
   const feeder = new Feeder();
   const paths = Array.from({ length: 50 }, (_, index) => '/a'.repeat(index + 1));
   feeder.applyAll(paths.map((path) => ({ command: create(path) })));

@@ -2,7 +2,7 @@ import { MODE_CONTAINER, PATH_BYTES_MAX, utf8Length, writeUtf8, type Zxid } from
 import type { ColumnStore } from '../store/column-store.js';
 import type { TreeReader } from './tree-reader.js';
 
-/** What the stat of a znode does not show. */
+/** The properties of a znode that its stat does not show. */
 interface Attributes {
   readonly path: string;
   readonly czxid: Zxid;
@@ -28,7 +28,7 @@ const CHILDREN_AT_ONCE = 64;
 /** A znode whose children are being visited. */
 interface Level {
   readonly node: number;
-  /** Its path with a trailing slash. */
+  /** The znode's path with a trailing slash. */
   readonly prefix: string;
   /** The name of the last child that was fetched. */
   after: string;

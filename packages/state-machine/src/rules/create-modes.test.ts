@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import type { Result } from '@zkl/wire';
 import { clockAt, Feeder } from '../testing/blocks.js';
-import { statOf, codesOf, isThere, create, remove, NOBODY } from '../testing/words.js';
+import { statOf, codesOf, isThere, create, remove, NOBODY } from '../testing/shorthands.js';
 
-/** Lines of the checklist; the names of the tests are the lines. */
+/** docs/reference/semantics.md refers to these tests by their titles. */
 
 describe('Create', () => {
-  it('order of checks: session, flags and TTL, path, parent, suffix, NODE_EXISTS, NO_CHILDREN_FOR_EPHEMERALS, quota', () => {
+  it('checks in order: session, flags and TTL, path, parent, suffix, NODE_EXISTS, NO_CHILDREN_FOR_EPHEMERALS, quota', () => {
     const feeder = new Feeder();
     const session = feeder.open();
     feeder.make('/e', 'ephemeral', session);
@@ -21,7 +21,7 @@ describe('Create', () => {
     expect(feeder.make('/f', 'persistent')).toMatchObject({ code: 'QUOTA_EXCEEDED', path: '/f' });
   });
 
-  it('TTL is 1 .. 2^40-1 ms', () => {
+  it('a TTL must be from 1 to 2^40 - 1 ms', () => {
     const feeder = new Feeder();
     for (const ttlMs of [0, 2 ** 40])
       expect(feeder.make('/t', 'ttl', undefined, { ttlMs })).toMatchObject({ code: 'BAD_ARGUMENTS' });
@@ -29,7 +29,7 @@ describe('Create', () => {
       expect(feeder.make(`/t${ttlMs}`, 'ttl', undefined, { ttlMs }).kind).toBe('created');
   });
 
-  it('containers and TTL nodes show ephemeralOwner 0, an ephemeral its session', () => {
+  it('ephemeralOwner is the session for an ephemeral znode, and 0 for containers and TTL znodes', () => {
     const feeder = new Feeder();
     const session = feeder.open();
     feeder.make('/c', 'container');
@@ -40,13 +40,13 @@ describe('Create', () => {
     expect(statOf(feeder, '/e').ephemeralOwner).toEqual(session);
   });
 
-  it('an ephemeral needs a session', () => {
+  it('an ephemeral znode without a session fails with BAD_ARGUMENTS', () => {
     const feeder = new Feeder();
     expect(feeder.make('/e', 'ephemeral')).toMatchObject({ code: 'BAD_ARGUMENTS' });
     expect(feeder.make('/e-', 'ephemeralSequential')).toMatchObject({ code: 'BAD_ARGUMENTS' });
   });
 
-  it('containers are removed once they had a child and have none', () => {
+  it('a container can be reaped once it has had a child and is empty again', () => {
     const feeder = new Feeder();
     const made = feeder.make('/c', 'container');
     const czxid = made.zxid;
@@ -56,7 +56,8 @@ describe('Create', () => {
     expect(feeder.machine.emptyContainers(10)).toEqual([]);
     feeder.delete('/c/x');
     expect(feeder.machine.emptyContainers(10)).toEqual([{ path: '/c', czxid }]);
-    // It is looked at again when the reap is applied: a child came in between, or it is another node of that name.
+    // A reap checks again when it is applied: the container may have a new child, or be a different
+    // znode with the same path.
     feeder.create('/c/y');
     expect(feeder.send({ kind: 'reap', nodes: [{ path: '/c', czxid }] })).toMatchObject({ count: 0 });
     feeder.delete('/c/y');
@@ -67,7 +68,7 @@ describe('Create', () => {
     expect(feeder.machine.emptyContainers(10)).toEqual([]);
   });
 
-  it('a TTL node goes when it has no children and was not modified for its TTL', () => {
+  it('a TTL znode can be reaped once it has no children and was not modified for its TTL', () => {
     const feeder = new Feeder();
     const { zxid: czxid } = feeder.make('/t', 'ttl', undefined, { ttlMs: 50 });
     const dueMs = feeder.machine.timeMs + 50;
@@ -83,13 +84,13 @@ describe('Create', () => {
     expect(reap()).toMatchObject({ count: 0 });
     expect(feeder.machine.expiredTtl(clockAt(feeder.timeMs), 10)).toEqual([]);
     feeder.delete('/t/child');
-    // Looked at with a child, it is looked at again a second later.
+    // An expired znode that had a child at the last check is checked again a second later.
     expect(feeder.machine.expiredTtl(clockAt(feeder.timeMs + 1000), 10)).toMatchObject([{ path: '/t', czxid }]);
     expect(reap()).toMatchObject({ count: 1 });
     expect(isThere(feeder, '/t')).toBe(false);
   });
 
-  it('finds thousands of TTL nodes in the order of their ends, some of them some deleted', () => {
+  it('expiredTtl finds exactly the expired ones among thousands of updated and deleted TTL znodes', () => {
     const feeder = new Feeder();
     const dueMs = new Map<string, number>();
     for (let i = 0; i < 3000; i++) {
@@ -114,7 +115,7 @@ describe('Create', () => {
     }
   });
 
-  it('if absent: answers with the node that is there; not for sequential nodes', () => {
+  it('ifAbsent returns the existing znode, and is rejected for sequential znodes', () => {
     const feeder = new Feeder();
     expect(feeder.make('/a', 'persistent', undefined, { ifAbsent: true })).toMatchObject({ created: true });
     const again = feeder.make('/a', 'persistent', undefined, { ifAbsent: true });
@@ -128,7 +129,7 @@ describe('Create', () => {
 });
 
 describe('Sequential names', () => {
-  it('a rolled-back transaction gives it back; a failed create does not use it up', () => {
+  it('a rolled-back transaction or a failed create does not consume a sequence number', () => {
     const feeder = new Feeder();
     feeder.create('/q');
     const sequential = { ...create('/q/n-'), mode: 'persistentSequential' as const };
@@ -142,7 +143,7 @@ describe('Sequential names', () => {
     expect(statOf(feeder, '/q').cversion).toBe(1);
   });
 
-  it('a create that is retried gives the same name', () => {
+  it('a retried sequential create returns the same name', () => {
     const feeder = new Feeder();
     const session = feeder.open();
     const writeId = { clientId: 'c', requestId: 1, answeredThrough: 0 };
@@ -157,7 +158,7 @@ describe('Sequential names', () => {
   });
 });
 
-it('a register below an ephemeral is refused, not made', () => {
+it('a register write fails if /zkl is an ephemeral znode', () => {
   const feeder = new Feeder();
   feeder.make('/zkl', 'ephemeral', feeder.open());
   expect(feeder.writeRegister('x')).toMatchObject({ code: 'NO_CHILDREN_FOR_EPHEMERALS' });

@@ -66,7 +66,7 @@ function setUp(options: ZnodeStateMachineOptions = {}, level = LEVEL_OF_ZOOKEEPE
 const bytesOf = (machine: ZnodeStateMachine): Buffer =>
   Buffer.concat(Array.from(machine.snapshot(), (chunk) => chunk.slice()));
 
-describe('a guarded write', () => {
+describe('a guarded write (from a ZooKeeper connection)', () => {
   it('is malformed below feature level 4, as it is for earlier releases', () => {
     const { feeder, machine, session, write } = setUp({}, LEVEL_OF_MEMBERS);
     expect(write(create('/a'))).toBe('MARSHALLING_ERROR');
@@ -91,7 +91,7 @@ describe('a guarded write', () => {
     expect(write(set('/a/b'), [])).toBe('set');
   });
 
-  it('matches the address of the connection against a network', () => {
+  it("matches the client's IP address against a network in the ACL", () => {
     const { write } = setUp();
     write(create('/a', [{ permissions: PERMISSION_ALL, scheme: 'ip', id: '10.1.0.0/16' }]));
     const from = (id: string): string => write(set('/a'), [{ scheme: 'ip', id }]);
@@ -166,7 +166,7 @@ describe('a guarded transaction', () => {
   });
 });
 
-describe('the state', () => {
+describe('the state with ACLs', () => {
   it('stores equal ACLs once, in memory and in snapshots, and frees them with their last znode', async () => {
     const { machine, write } = setUp();
     const paths = ['/a', '/b', '/c'];

@@ -2,8 +2,8 @@ import * as f from '../store/node-fields.js';
 import type { NodeTable } from '../store/node-table.js';
 
 /**
- * How many nodes there are from `top` down, and the bytes of their data; undefined when there are
- * more than `max`.
+ * Counts the znodes in the subtree at `top`, and their data bytes. Undefined if there are over
+ * `max`.
  */
 export function measureSubtree(
   { rows }: NodeTable,

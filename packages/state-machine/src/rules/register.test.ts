@@ -4,11 +4,11 @@ import { Feeder, bytesOf } from '../testing/blocks.js';
 const zero = { epoch: 0, counter: 0 };
 
 describe('the register', () => {
-  it('is absent, with version 0, while nothing was ever written', () => {
+  it('has no value and version 0 before its first write', () => {
     expect(new Feeder().machine.register()).toEqual({ value: undefined, version: 0, mzxid: zero, guesses: 0, hits: 0 });
   });
 
-  it('has version 1 after the first write, and lies on /zkl/register', () => {
+  it('has version 1 after the first write, and is stored in /zkl/register', () => {
     const feeder = new Feeder();
     expect(feeder.writeRegister('one')).toEqual({
       kind: 'registerWritten',
@@ -43,7 +43,7 @@ describe('the register', () => {
     expect(feeder.machine.get('/zkl/register')).toEqual(before);
   });
 
-  it('a guess when nothing was written does not match, not even an empty one', () => {
+  it('a guess before the first write does not match, even if it is empty', () => {
     const feeder = new Feeder();
     expect(feeder.guessRegister('')).toMatchObject({ matched: false, version: 0 });
     feeder.writeRegister('');
@@ -64,7 +64,7 @@ describe('the register', () => {
     expect(digests.size).toBe(3);
   });
 
-  it('is a znode like any other: a set through the tree is a write of it, and null data match no guess', () => {
+  it('is an ordinary znode that set and delete also change, and null data matches no guess', () => {
     const feeder = new Feeder();
     feeder.writeRegister('one');
     feeder.set('/zkl/register', 'two');

@@ -12,7 +12,9 @@ const NO_BYTES = new Uint8Array(0);
 const REGISTER_PARENT = pathBytes(REGISTER_PARENT_PATH);
 const REGISTER = pathBytes(REGISTER_PATH);
 
-/** The register: one value, on a znode like any other, and the counters of guesses and hits beside the tree. */
+/**
+ * The register: one value that is stored in an ordinary znode, plus counters of guesses and hits.
+ */
 export class Register {
   guesses = 0;
   hits = 0;
@@ -26,7 +28,10 @@ export class Register {
     this.#name = lastComponent(REGISTER_PATH, seed);
   }
 
-  /** Replaces the value; the first write makes the znodes. Answers with the register's version after it, or why it is refused. */
+  /**
+   * Replaces the value, creating the znodes on the first write. Returns the new version or an
+   * error.
+   */
   write(
     bytes: Uint8Array,
     start: number,
@@ -58,7 +63,10 @@ export class Register {
     return parent;
   }
 
-  /** The znodes may have been made by others, and stand under a quota. */
+  /**
+   * Returns why the write must fail, if so: a quota may apply, or a client may have made the parent
+   * ephemeral.
+   */
   #refusal(parent: number, node: number, length: number): ErrorCode | undefined {
     const store = this.#store;
     const { quotas } = store;
@@ -70,7 +78,7 @@ export class Register {
     return quotas.exceeds(parent, 1, length) ? 'QUOTA_EXCEEDED' : undefined;
   }
 
-  /** Whether the register holds these bytes. Counts the guess. */
+  /** Returns whether the register holds these bytes, and counts the guess. */
   guess(bytes: Uint8Array, start: number, length: number): boolean {
     const node = this.#find();
     const matched = node !== NO_SLOT && this.#store.hasData(node, bytes, start, length);
@@ -79,7 +87,7 @@ export class Register {
     return matched;
   }
 
-  /** 1 after the first write; 0 while there is none. */
+  /** Returns the register's version: 1 after the first write, and 0 while it has no value. */
   version(): number {
     const node = this.#find();
     return node === NO_SLOT ? 0 : (this.#store.version(node) + 1) >>> 0;

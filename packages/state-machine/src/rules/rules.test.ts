@@ -17,20 +17,21 @@ async function copyOf(machine: ZnodeStateMachine, options: ZnodeStateMachineOpti
   return copy;
 }
 
-/** The format that a snapshot says it has. */
+/** Returns the format version in the header of the machine's snapshot. */
 function formatOf(machine: ZnodeStateMachine): number {
   const [first] = Array.from(machine.snapshot(), (chunk) => chunk.slice());
   return new DataView(first!.buffer, first!.byteOffset).getUint32(12, true);
 }
 
-describe('the rules of a cluster at level 0', () => {
+describe('the cluster settings at feature level 0', () => {
   it('change neither the digest nor the format of snapshots', async () => {
     const feeder = new Feeder();
     const plain = new Feeder();
     feeder.apply({ kind: 'nameHistory', id: ID, parent: OTHER_ID });
     feeder.apply({ kind: 'planLevel', plan: 'hold' });
     expect(feeder.apply({ kind: 'setLimits', sessionsMax: 1 })).toMatchObject({ code: 'UNIMPLEMENTED' });
-    // What release 0.1 makes of them: writes that cannot be read.
+    // Release 0.1 treats these commands as malformed writes, so apply three of those for
+    // comparison.
     plain.applyBytes([new Uint8Array([31]), new Uint8Array([31])]);
     plain.applyBytes([new Uint8Array([31])]);
     feeder.timeMs = plain.timeMs = 2000;
@@ -44,14 +45,14 @@ describe('the rules of a cluster at level 0', () => {
     expect(copy.rules).toMatchObject({ historyId: ID, parentId: undefined, plan: 'hold' });
   });
 
-  it('are kept when a snapshot is taken in that does not have them', async () => {
+  it('survive restoring a snapshot that does not contain them', async () => {
     const feeder = new Feeder();
     feeder.apply({ kind: 'nameHistory', id: ID });
     await feeder.machine.restore(stream(new ZnodeStateMachine().snapshot()));
     expect(feeder.machine.rules.historyId).toEqual(ID);
   });
 
-  it('have the first name that a log gives, until a history goes on from that one', () => {
+  it('keep the first cluster UUID in the log, unless a later one names it as its parent', () => {
     const feeder = new Feeder();
     const third = new Uint8Array(16).fill(3);
     for (const id of [ID, OTHER_ID]) feeder.apply({ kind: 'nameHistory', id });
@@ -61,7 +62,7 @@ describe('the rules of a cluster at level 0', () => {
     expect(feeder.machine.rules).toMatchObject({ historyId: third, parentId: ID });
   });
 
-  it('refuse a snapshot that was made under other limits, and name both', async () => {
+  it('reject a snapshot taken with different limits, and name both values', async () => {
     const { machine } = new Feeder({ limits: { valueBytesMax: 2048 } });
     const error = await copyOf(machine).catch((reason: unknown) => reason);
     expect(error).toBeInstanceOf(OtherLimitsError);
@@ -77,8 +78,8 @@ describe('the rules of a cluster at level 0', () => {
   });
 });
 
-describe('the rules of a cluster from level 1 on', () => {
-  it('count from the write that raises the level, whatever the options say', () => {
+describe('the cluster settings from feature level 1 on', () => {
+  it("apply from the write that raises the level, and override the server's options", () => {
     const one = new Feeder({ limits: { valueBytesMax: 5 } });
     const other = new Feeder({ limits: { sessionsMax: 1 } });
     for (const feeder of [one, other]) {
@@ -96,7 +97,7 @@ describe('the rules of a cluster from level 1 on', () => {
     expect(one.machine.digest).toBe(other.machine.digest);
   });
 
-  it('change for every write after the one that sets them', () => {
+  it('change with setLimits for all later writes, even in the same block', () => {
     const feeder = new Feeder();
     feeder.apply(RAISE);
     const large = 'x'.repeat(5000);
@@ -117,7 +118,7 @@ describe('the rules of a cluster from level 1 on', () => {
     expect(feeder.machine.rules.limits).toEqual({ valueBytesMax: 5000, sessionsMax: 2 });
   });
 
-  it('are in the digest, one by one', () => {
+  it('each affect the digest', () => {
     const digests = [
       RAISE,
       { ...RAISE, history: { id: OTHER_ID } },
@@ -134,7 +135,7 @@ describe('the rules of a cluster from level 1 on', () => {
     expect(new Set([...digests, held.machine.digest]).size).toBe(6);
   });
 
-  it('do not depend on what was recalled or planned before', () => {
+  it('do not depend on the settings that recall() supplied', () => {
     const feeder = new Feeder();
     const other = new Feeder();
     other.machine.recall({ historyId: OTHER_ID, plan: 'hold' });
@@ -146,7 +147,7 @@ describe('the rules of a cluster from level 1 on', () => {
     expect(other.machine.rules).toEqual(feeder.machine.rules);
   });
 
-  it('are raised once, and never lowered', () => {
+  it('ignore a raiseLevel to the same or a lower level', () => {
     const feeder = new Feeder();
     feeder.apply(RAISE);
     feeder.apply({ ...RAISE, limits: { valueBytesMax: 9, sessionsMax: 9 }, history: { id: OTHER_ID } });
@@ -154,12 +155,12 @@ describe('the rules of a cluster from level 1 on', () => {
     expect(feeder.machine.rules).toMatchObject({ level: 1, limits: LIMITS, historyId: ID });
   });
 
-  it('end the run when the log rises to a level that nobody here knows', () => {
+  it('throw StateMachineFault if the log raises the level beyond what this release supports', () => {
     const feeder = new Feeder();
     expect(() => feeder.apply({ ...RAISE, level: 5 })).toThrow(StateMachineFault);
   });
 
-  it('come with a snapshot, also to a server of other options, and with values above a limit that was lowered', async () => {
+  it('are restored from a snapshot, whatever the options, even with values above a lowered limit', async () => {
     const feeder = new Feeder({ limits: { sessionsMax: 7 } });
     feeder.apply({ ...RAISE, history: { id: ID, parent: OTHER_ID } });
     feeder.create('/a', 'x'.repeat(100));

@@ -21,8 +21,8 @@ const NO_DIGEST: DigestLanes = { a: 0, b: 0 };
 /** The cluster-wide settings that all servers apply. */
 export interface ClusterRules {
   /**
-   * The feature level, which determines what the log and snapshots may contain. See `levels.ts` of
-   * @zkl/wire.
+   * The feature level, which determines what the log and snapshots may contain. See `levels.ts` in
+   * `@zkl/wire`.
    */
   readonly level: number;
   /**

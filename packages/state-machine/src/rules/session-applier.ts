@@ -7,7 +7,10 @@ import { NO_SLOT } from '../store/slot-index.js';
 import { errorAt, zxidOf, type TreeWriter } from './tree-writer.js';
 import type { Moment } from '../store/znode-store.js';
 
-/** The rules of what begins and ends: sessions with their ephemerals, and nodes that go by themselves. */
+/**
+ * Applies the commands that open, close and expire sessions, and that reap containers and TTL
+ * znodes.
+ */
 export class SessionApplier {
   readonly #store: ColumnStore;
   readonly #limits: StateLimits;
@@ -31,13 +34,13 @@ export class SessionApplier {
     return { kind: 'sessionOpened', zxid, session: zxid, timeoutMs };
   }
 
-  /** The session was looked up before: it is open. */
+  /** Closes a session and deletes its ephemeral znodes. The caller has checked that it is open. */
   close(reader: CommandReader, moment: Moment): Result {
     const session = this.#store.extras.sessions.find(reader.sessionEpoch, reader.sessionCounter);
     return { kind: 'sessionClosed', zxid: zxidOf(moment), deleted: this.#end(session, moment) };
   }
 
-  /** The session must be open. */
+  /** Increments a session's attachment number. The caller has checked that the session is open. */
   attach(reader: CommandReader, moment: Moment): Result {
     const { sessions } = this.#store.extras;
     const attachment = sessions.attach(sessions.find(reader.sessionEpoch, reader.sessionCounter));
@@ -59,7 +62,10 @@ export class SessionApplier {
     return { kind: 'sessionsExpired', zxid: zxidOf(moment), count };
   }
 
-  /** Removes a session and what it owns, the first made first: the same order on every server, also after a restore. */
+  /**
+   * Removes a session and its ephemeral znodes. They are deleted in order of creation, so that the
+   * order is the same on every server, even after a restore.
+   */
   #end(session: number, moment: Moment): number {
     const { extras } = this.#store;
     const nodes = this.#store.inOrderOfCreation(extras.ephemerals(session));
@@ -79,16 +85,16 @@ export class SessionApplier {
       const epoch = cursor.uint32();
       const counter = cursor.uint32();
       if (node === undefined || node === NO_SLOT || !this.#store.wasCreatedBy(node, epoch, counter)) continue;
-      if (!this.#isOver(node, nowMs)) continue;
+      if (!this.#isExpired(node, nowMs)) continue;
       this.#writer.removeNode(node, moment);
       count++;
     }
     return { kind: 'reaped', zxid: zxidOf(moment), count };
   }
 
-  #isOver(node: number, nowMs: number): boolean {
+  #isExpired(node: number, nowMs: number): boolean {
     const { extras } = this.#store;
     const mode = extras.mode(node);
-    return (mode === MODE_CONTAINER && extras.isEmptied(node)) || (mode === MODE_TTL && extras.isOver(node, nowMs));
+    return (mode === MODE_CONTAINER && extras.isEmptied(node)) || (mode === MODE_TTL && extras.isExpired(node, nowMs));
   }
 }

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { Feeder } from '../testing/blocks.js';
 import { stream } from '../testing/dump.js';
-import { statOf, codeOf, digestAfter, create, set, remove, removeAll, NOBODY } from '../testing/words.js';
+import { statOf, codeOf, digestAfter, create, set, remove, removeAll, NOBODY } from '../testing/shorthands.js';
 import { ZnodeStateMachine } from '../znode-state-machine.js';
 
-/** Lines of the checklist; the names of the tests are the lines. */
+/** docs/reference/semantics.md refers to tests by their titles. */
 
 describe('Sessions', () => {
-  it('all the ephemerals of a session go in one zxid; closing does the same at once', () => {
+  it('expiring or closing a session deletes all its ephemeral znodes in one zxid', () => {
     for (const close of [true, false]) {
       const feeder = new Feeder();
       const [mine, other] = [feeder.open(), feeder.open()];
@@ -25,7 +25,7 @@ describe('Sessions', () => {
     }
   });
 
-  it('a write that names a session that is gone is refused before all else, and changes nothing', async () => {
+  it('a write in an expired session fails before any other check, and changes nothing', async () => {
     const feeder = new Feeder();
     const session = feeder.open();
     feeder.send({ kind: 'sessionsExpire', sessions: [session] });
@@ -37,7 +37,7 @@ describe('Sessions', () => {
     expect(feeder.machine.digest).toBe(digest);
   });
 
-  it('a close that is retried gives the first answer, not SESSION_EXPIRED', () => {
+  it('a retried close returns its original result, not SESSION_EXPIRED', () => {
     const feeder = new Feeder();
     const session = feeder.open();
     feeder.make('/e', 'ephemeral', session);
@@ -47,7 +47,7 @@ describe('Sessions', () => {
     expect(feeder.send({ kind: 'sessionClose' }, { session, writeId })).toEqual(first);
   });
 
-  it('are bounded, and a timeout has bounds', () => {
+  it('are limited in number, and their timeout must be in range', () => {
     const feeder = new Feeder({ limits: { sessionsMax: 2 } });
     const secretHash = new Uint8Array(32);
     for (const timeoutMs of [0, 86_400_001]) {
@@ -60,7 +60,7 @@ describe('Sessions', () => {
     expect(feeder.send({ kind: 'sessionOpen', timeoutMs: 5, secretHash }).kind).toBe('sessionOpened');
   });
 
-  it('keep the hash of the secret, also over a snapshot', async () => {
+  it('keep the hash of their secret across a snapshot', async () => {
     const feeder = new Feeder();
     const secretHash = new Uint8Array(32).map((_, i) => 7 * i + 200);
     const opened = feeder.send({ kind: 'sessionOpen', timeoutMs: 4321, secretHash });
@@ -78,13 +78,13 @@ describe('Sessions', () => {
   });
 });
 
-describe('Order: per client FIFO, pipelined ones included', () => {
+describe("the order of a client's pipelined writes", () => {
   const ordered = (requestId: number, answeredThrough = 0) => ({
     writeId: { clientId: 'c', requestId, answeredThrough },
     ordered: true,
   });
 
-  it('a write that overtook another is refused (OUT_OF_ORDER), and applied when it is sent again after it', () => {
+  it('a write that arrives before its predecessor fails with OUT_OF_ORDER, and succeeds on a retry', () => {
     const feeder = new Feeder();
     expect(feeder.send(create('/2'), ordered(2))).toMatchObject({ code: 'OUT_OF_ORDER', path: '/2' });
     expect(feeder.send(create('/1'), ordered(1)).kind).toBe('created');
@@ -93,14 +93,14 @@ describe('Order: per client FIFO, pipelined ones included', () => {
     expect(feeder.send(create('/3'), ordered(3)).kind).toBe('created');
   });
 
-  it('a repeated one gets its first answer, also when later ones were applied', () => {
+  it('a retried write gets its original result, even after later writes were applied', () => {
     const feeder = new Feeder();
     const first = feeder.send({ ...create('/n-'), mode: 'persistentSequential' }, ordered(1));
     feeder.send({ ...create('/n-'), mode: 'persistentSequential' }, ordered(2));
     expect(feeder.send({ ...create('/n-'), mode: 'persistentSequential' }, ordered(1))).toEqual(first);
   });
 
-  it('goes on when all earlier answers are known to have come', () => {
+  it('is still enforced after the client has acknowledged all earlier replies', () => {
     const feeder = new Feeder();
     feeder.send(create('/1'), ordered(1));
     feeder.send(create('/2'), ordered(2));
@@ -109,7 +109,7 @@ describe('Order: per client FIFO, pipelined ones included', () => {
     expect(feeder.send(create('/4'), ordered(4, 3)).kind).toBe('created');
   });
 
-  it('an error is an answer like any other: what comes after it is applied', () => {
+  it('a failed write does not block the writes after it', () => {
     const feeder = new Feeder();
     expect(feeder.send(remove('/none'), ordered(1))).toMatchObject({ code: 'NO_NODE' });
     expect(feeder.send(create('/a'), ordered(2)).kind).toBe('created');
@@ -117,7 +117,7 @@ describe('Order: per client FIFO, pipelined ones included', () => {
 });
 
 describe('Quotas', () => {
-  it('a hard bound refuses what goes beyond it, anywhere below; a soft one does not', () => {
+  it('a hard limit rejects writes that exceed it anywhere in the subtree, and a soft limit does not', () => {
     const feeder = new Feeder();
     feeder.create('/q', '12');
     feeder.create('/q/a', '3');
@@ -152,7 +152,7 @@ describe('Quotas', () => {
     expect(feeder.machine.softQuotasExceeded()).toEqual([]);
   });
 
-  it('hold for the register too', () => {
+  it('also apply to writes of the register', () => {
     const feeder = new Feeder();
     feeder.send({ kind: 'setQuota', path: '/', quota: { countHard: 2 } });
     expect(feeder.writeRegister('x')).toMatchObject({ code: 'QUOTA_EXCEEDED' });
@@ -162,7 +162,7 @@ describe('Quotas', () => {
     expect(feeder.writeRegister('xx')).toMatchObject({ code: 'QUOTA_EXCEEDED' });
   });
 
-  it('go with their node', () => {
+  it('are removed together with their znode', () => {
     const feeder = new Feeder({ limits: { quotasMax: 1 } });
     feeder.create('/q');
     feeder.send({ kind: 'setQuota', path: '/q', quota: {} });

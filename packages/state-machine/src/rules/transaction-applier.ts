@@ -33,10 +33,15 @@ import { errorAt, zxidOf, type TreeWriter } from './tree-writer.js';
 import { UndoLog } from '../store/undo-log.js';
 import type { Moment } from '../store/znode-store.js';
 
-/** What an operation is charged against `transactionBytesMax` beyond the data it answers with. */
+/**
+ * The overhead that each operation counts against `transactionBytesMax`, besides its result data.
+ */
 const OPERATION_CHARGE_BYTES = 128;
 
-/** The rules of transactions: compare, then do all of one list of operations, or nothing. */
+/**
+ * Applies transactions: evaluates the comparisons, and then applies one branch completely or not at
+ * all.
+ */
 export class TransactionApplier {
   readonly #store: ColumnStore;
   readonly #limits: StateLimits;
@@ -44,7 +49,7 @@ export class TransactionApplier {
   readonly #history: ChangeHistory | undefined;
   readonly #compare = new CompareReader();
   readonly #operation = new CommandReader();
-  /** Of the transaction under way. */
+  /** The undo log of the transaction that is being applied. */
   #undo: UndoLog;
   #answeredBytes = 0;
 
@@ -80,7 +85,7 @@ export class TransactionApplier {
     return { kind: 'transaction', zxid: zxidOf(moment), branch: holds ? 'then' : 'else', committed, results: shown };
   }
 
-  /** All paths are checked, whichever comparison fails first. */
+  /** Whether all comparisons hold. Every path is validated, even after a comparison has failed. */
   #holdsAll(reader: CommandReader, moment: Moment): boolean | ErrorResult {
     const compare = this.#compare;
     const { bytes } = reader;
@@ -98,14 +103,17 @@ export class TransactionApplier {
     return holds;
   }
 
-  /** Whether the comparison read last holds for a node, which may be NO_SLOT. */
+  /** Whether the current comparison holds for a znode. `node` is NO_SLOT if it does not exist. */
   #holds(node: number): boolean {
     const { target, operator, number } = this.#compare;
     if (target === TARGET_EXISTS) return isIn(operator, (node === NO_SLOT ? 0 : 1) - number);
     return node !== NO_SLOT && isIn(operator, this.#difference(node));
   }
 
-  /** Negative, 0 or positive, as a node's field is less than, equal to or greater than the operand. */
+  /**
+   * Compares the znode's field with the comparison's operand, and returns the sign of the
+   * difference.
+   */
   #difference(node: number): number {
     const { target, number, epoch, counter, bytes, valueStart, valueLength } = this.#compare;
     const store = this.#store;
@@ -117,7 +125,10 @@ export class TransactionApplier {
     return store.compareData(node, bytes, valueStart, valueLength);
   }
 
-  /** The results up to the first error, which is the last of them. */
+  /**
+   * Executes a branch's operations until one fails, and returns their results, including that
+   * error.
+   */
   #executeAll(reader: CommandReader, start: number, count: number, moment: Moment): OperationResult[] {
     const operation = this.#operation;
     const results: OperationResult[] = [];
@@ -145,12 +156,12 @@ export class TransactionApplier {
       case KIND_DELETE_RECURSIVE:
         return writer.deleteRecursive(operation, moment, this.#limits.transactionBytesMax);
       default:
-        return this.#look(operation, moment);
+        return this.#executeRead(operation, moment);
     }
   }
 
-  /** Operations that change nothing. */
-  #look(operation: CommandReader, moment: Moment): OperationResult {
+  /** Executes a read-only operation: `get`, `exists`, `check` or `checkAbsent`. */
+  #executeRead(operation: CommandReader, moment: Moment): OperationResult {
     const store = this.#store;
     const zxid = zxidOf(moment);
     const node = this.#writer.find(operation.bytes, operation.pathStart, operation.pathEnd);
@@ -177,7 +188,10 @@ export class TransactionApplier {
     return { kind: 'got', zxid: zxidOf(moment), data: this.#store.data(node), stat: this.#store.stat(node) };
   }
 
-  /** OK for the operations before the one that failed, its error, RUNTIME_INCONSISTENCY after it. */
+  /**
+   * Builds the results of a failed transaction, as ZooKeeper does: OK for the operations before the
+   * failed one, then its error, and RUNTIME_INCONSISTENCY for the rest.
+   */
   #failed(
     reader: CommandReader,
     start: number,

@@ -2,13 +2,24 @@ import { describe, expect, it } from 'vitest';
 import { encodeCommand } from '@zkl/wire';
 import { bytesOf, Feeder } from '../testing/blocks.js';
 import { namesOf, stream } from '../testing/dump.js';
-import { statOf, codesOf, isThere, digestAfter, create, set, remove, check, removeAll, get } from '../testing/words.js';
+import {
+  statOf,
+  codesOf,
+  isThere,
+  digestAfter,
+  create,
+  set,
+  remove,
+  check,
+  removeAll,
+  get,
+} from '../testing/shorthands.js';
 import { ZnodeStateMachine } from '../znode-state-machine.js';
 
-/** Lines of the checklist; the names of the tests are the lines. */
+/** docs/reference/semantics.md refers to these tests by their titles. */
 
 describe('zxid', () => {
-  it('a transaction of n ops uses one, and all its nodes share that czxid and mzxid; a failed one uses one too', () => {
+  it('a transaction uses one zxid for all its operations, even if it fails', () => {
     const feeder = new Feeder();
     const result = feeder.transact({ then: [create('/a'), create('/a/b'), set('/a')] });
     for (const path of ['/a', '/a/b']) expect(statOf(feeder, path).czxid).toEqual(result.zxid);
@@ -17,7 +28,7 @@ describe('zxid', () => {
     expect(feeder.create('/c').zxid.counter).toBe(3);
   });
 
-  it('session create and close use one each', () => {
+  it('opening and closing a session each use one zxid', () => {
     const feeder = new Feeder();
     const session = feeder.open();
     expect(session).toEqual({ epoch: 1, counter: 1 });
@@ -26,7 +37,7 @@ describe('zxid', () => {
 });
 
 describe('Transactions', () => {
-  it('later ops see earlier ones: create, then create its child; check after set', () => {
+  it('an operation sees the effects of earlier operations in the same transaction', () => {
     const feeder = new Feeder();
     const then = [
       create('/a'),
@@ -45,7 +56,7 @@ describe('Transactions', () => {
     });
   });
 
-  it('on failure the result lists OK before, the error at the op that failed, RUNTIME_INCONSISTENCY after', async () => {
+  it('a failed transaction reports OK, then the error, then RUNTIME_INCONSISTENCY for its operations', async () => {
     const feeder = new Feeder();
     feeder.create('/a');
     const digest = await digestAfter(feeder, 1);
@@ -55,7 +66,7 @@ describe('Transactions', () => {
     expect(feeder.machine.digest).toBe(digest);
   });
 
-  it('an empty one is OK', () => {
+  it('an empty transaction succeeds', () => {
     expect(new Feeder().transact({})).toMatchObject({
       kind: 'transaction',
       committed: true,
@@ -64,7 +75,7 @@ describe('Transactions', () => {
     });
   });
 
-  it('compare, then, else: version, zxid, value, existence; on a node that does not exist only existence can hold', () => {
+  it('comparisons of version, zxid, value and existence select the branch, also for a missing znode', () => {
     const feeder = new Feeder();
     feeder.create('/a', 'm');
     const branch = (compare: object): unknown =>
@@ -90,7 +101,7 @@ describe('Transactions', () => {
     });
   });
 
-  it('create-if-absent, check-absent and recursive delete inside', () => {
+  it('a transaction supports create-if-absent, check-absent and recursive delete', () => {
     const feeder = new Feeder();
     feeder.create('/a');
     feeder.create('/a/b');
@@ -107,7 +118,7 @@ describe('Transactions', () => {
     expect(statOf(feeder, '/a').numChildren).toBe(0);
   });
 
-  it('takes back removals of ephemerals, containers, TTL nodes, quotas and whole subtrees, to the last field', async () => {
+  it('a rollback fully restores deleted ephemerals, containers, TTL znodes, quotas and subtrees', async () => {
     const feeder = new Feeder();
     const session = feeder.open();
     feeder.create('/top', 'top');
@@ -134,7 +145,7 @@ describe('Transactions', () => {
     expect(feeder.send({ kind: 'sessionClose' }, { session })).toMatchObject({ deleted: 1 });
   });
 
-  it('is bounded: operations, bytes of answers, bytes of what is replaced', () => {
+  it('a transaction is limited in its operations, its result bytes and the bytes that it replaces', () => {
     const feeder = new Feeder({
       limits: { transactionOperationsMax: 3, transactionBytesMax: 2000, recursiveNodesMax: 3 },
     });
@@ -156,7 +167,7 @@ describe('Transactions', () => {
   });
 });
 
-it('a write that is cut off is MARSHALLING_ERROR, of every kind', () => {
+it('a transaction that is truncated at any byte fails with MARSHALLING_ERROR', () => {
   const feeder = new Feeder();
   const session = feeder.open();
   const bytes = encodeCommand(

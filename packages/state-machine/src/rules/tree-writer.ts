@@ -24,7 +24,7 @@ import {
   type Result,
   type Zxid,
 } from '@zkl/wire';
-import { PathSpeller, type ChangeRecorder } from '../history/change-recorder.js';
+import { PathBuilder, type ChangeRecorder } from '../history/change-recorder.js';
 import type { StoredAcl } from '../store/acl-table.js';
 import type { ColumnStore } from '../store/column-store.js';
 import type { StateLimits } from '../limits.js';
@@ -34,41 +34,44 @@ import { NO_SLOT } from '../store/slot-index.js';
 import type { Moment } from '../store/znode-store.js';
 import type { AclGuard } from './acl-guard.js';
 
-/** Digits of a sequential suffix: `%010d`. */
+/** The number of digits in a sequential znode's suffix, which is formatted like `%010d`. */
 const SUFFIX_DIGITS = 10;
 const ANY_VERSION = -1;
-/** The length that stands for null data. */
+/** The data length that represents null data. */
 const NULL_DATA = -1;
 
-/** What a write of the tree, alone or in a transaction, gives. */
+/** The result of a write to the tree, whether it runs alone or in a transaction. */
 type TreeResult = Extract<OperationResult, Result>;
 
-/** The rules of the writes of the tree: what is checked, in which order, and what changes. */
+/**
+ * Validates and applies creates, sets and deletes. The order of its checks determines which error a
+ * client gets.
+ */
 export class TreeWriter {
   /** Set while a guarded write is applied. ACLs do not apply to other writes. */
   guard: AclGuard | undefined;
   readonly #store: ColumnStore;
   readonly #limits: StateLimits;
   readonly #scanner: PathScanner;
-  readonly #speller: PathSpeller;
+  readonly #pathBuilder: PathBuilder;
   readonly #recorder: ChangeRecorder | undefined;
   readonly #name: Name = { bytes: new Uint8Array(0), start: 0, end: 0, hash: 0 };
-  /** A sequential path, spelled out. */
-  readonly #spelled = new Uint8Array(PATH_BYTES_MAX + SUFFIX_DIGITS);
-  /** The path of the node that is written. */
-  readonly #path = { bytes: this.#spelled, start: 0, end: 0 };
+  /** A buffer for the full path of a sequential znode, including its suffix. */
+  readonly #sequentialPath = new Uint8Array(PATH_BYTES_MAX + SUFFIX_DIGITS);
+  /** The path of the znode that is being written. The object is reused to avoid allocations. */
+  readonly #path = { bytes: this.#sequentialPath, start: 0, end: 0 };
 
   constructor(store: ColumnStore, limits: StateLimits, seed: number, recorder: ChangeRecorder | undefined) {
     this.#store = store;
     this.#limits = limits;
     this.#scanner = new PathScanner(seed, limits.pathBytesMax);
-    this.#speller = new PathSpeller(store);
+    this.#pathBuilder = new PathBuilder(store);
     this.#recorder = recorder;
   }
 
   /**
-   * Order of checks: flags and TTL, path, size, parent, its ACL, suffix, NODE_EXISTS,
-   * NO_CHILDREN_FOR_EPHEMERALS, quota.
+   * Creates a znode. The checks run in this order: flags and TTL, path, size, parent, its ACL,
+   * suffix, NODE_EXISTS, NO_CHILDREN_FOR_EPHEMERALS, quota.
    */
   create(reader: CommandReader, moment: Moment, sessionEpoch: number, sessionCounter: number): TreeResult {
     const { bytes, dataLength, mode } = reader;
@@ -91,7 +94,7 @@ export class TreeWriter {
     this.#scanner.component(last, bytes, name);
     let pathStart = reader.pathStart;
     if (reader.sequential) {
-      this.#spell(reader, this.#store.creates(parent));
+      this.#buildSequentialPath(reader, this.#store.creates(parent));
       pathStart = 0;
     }
     const path = readUtf8(name.bytes, pathStart, name.end);
@@ -102,7 +105,7 @@ export class TreeWriter {
     const refusal = this.#refusalBelow(parent, 1, dataLength);
     if (refusal !== undefined) return errorAt(moment, refusal, path);
     const node = this.#store.insert(parent, name, bytes, reader.dataStart, dataLength, moment);
-    if (mode !== MODE_PERSISTENT) this.#endow(node, reader, sessionEpoch, sessionCounter);
+    if (mode !== MODE_PERSISTENT) this.#setMode(node, reader, sessionEpoch, sessionCounter);
     if (reader.aclEnd !== 0) this.#store.acls.set(node, this.#aclOf(reader));
     this.#recorder?.created(
       node,
@@ -159,7 +162,10 @@ export class TreeWriter {
     return this.#store.acls.internEncoded(bytes, aclStart, aclEnd);
   }
 
-  /** As in ZooKeeper, this changes no zxid of the znode and triggers no watch. */
+  /**
+   * Replaces a znode's ACL. As in ZooKeeper, this changes no zxid of the znode and triggers no
+   * watch.
+   */
   setAcl(reader: CommandReader, moment: Moment): TreeResult {
     const node = this.find(reader.bytes, reader.pathStart, reader.pathEnd);
     if (node === undefined) return this.#badPath(reader, moment);
@@ -179,28 +185,28 @@ export class TreeWriter {
     return store.quotas.exceeds(parent, count, Math.max(0, dataLength)) ? 'QUOTA_EXCEEDED' : undefined;
   }
 
-  #endow(node: number, { mode, ttlMs }: CommandReader, sessionEpoch: number, sessionCounter: number): void {
-    if (isEphemeralMode(mode)) this.#store.endow(node, MODE_EPHEMERAL, sessionEpoch, sessionCounter);
-    else if (mode === MODE_CONTAINER) this.#store.endow(node, MODE_CONTAINER, 0, 0);
-    else if (mode >= MODE_TTL) this.#store.endow(node, MODE_TTL, lowWord(ttlMs), highWord(ttlMs));
+  #setMode(node: number, { mode, ttlMs }: CommandReader, sessionEpoch: number, sessionCounter: number): void {
+    if (isEphemeralMode(mode)) this.#store.setMode(node, MODE_EPHEMERAL, sessionEpoch, sessionCounter);
+    else if (mode === MODE_CONTAINER) this.#store.setMode(node, MODE_CONTAINER, 0, 0);
+    else if (mode >= MODE_TTL) this.#store.setMode(node, MODE_TTL, lowWord(ttlMs), highWord(ttlMs));
   }
 
   #found(node: number, path: string, moment: Moment): TreeResult {
     return { kind: 'created', zxid: zxidOf(moment), path, stat: this.#store.stat(node), created: false };
   }
 
-  /** Spells out the path of a sequential node; `#name` is then its last component. */
-  #spell(reader: CommandReader, counter: number): void {
+  /** Builds the full path of a sequential znode, and points `#name` at its last component. */
+  #buildSequentialPath(reader: CommandReader, counter: number): void {
     const name = this.#name;
-    const spelled = this.#spelled;
+    const sequentialPath = this.#sequentialPath;
     const prefixLength = reader.pathEnd - reader.pathStart;
-    copyBytes(reader.bytes, reader.pathStart, prefixLength, spelled, 0);
+    copyBytes(reader.bytes, reader.pathStart, prefixLength, sequentialPath, 0);
     const end = prefixLength + SUFFIX_DIGITS;
     for (let at = end - 1, rest = counter; at >= prefixLength; at--, rest = Math.floor(rest / 10)) {
-      spelled[at] = 0x30 + (rest % 10);
+      sequentialPath[at] = 0x30 + (rest % 10);
     }
-    for (let at = prefixLength; at < end; at++) name.hash = nameHashStep(name.hash, spelled[at]!);
-    name.bytes = spelled;
+    for (let at = prefixLength; at < end; at++) name.hash = nameHashStep(name.hash, sequentialPath[at]!);
+    name.bytes = sequentialPath;
     name.start -= reader.pathStart;
     name.end = end;
   }
@@ -210,12 +216,12 @@ export class TreeWriter {
     return typeof node === 'number' ? this.resultOfSet(node, moment) : node;
   }
 
-  /** What `set` answers with for a node that it has just set. */
+  /** Builds the result of a successful set from the znode's current stat. */
   resultOfSet(node: number, moment: Moment): TreeResult {
     return { kind: 'set', zxid: zxidOf(moment), stat: this.#store.stat(node) };
   }
 
-  /** As `set`, and answers with the node: of its row a result can be made, by who wants one. */
+  /** Like `set`, but returns the znode's slot, so that the result is built only if it is needed. */
   setNode(reader: CommandReader, moment: Moment): number | ErrorResult {
     const { bytes, dataStart, dataLength } = reader;
     if (!this.#scanner.scan(bytes, reader.pathStart, reader.pathEnd, false)) return this.#badPath(reader, moment);
@@ -239,7 +245,7 @@ export class TreeWriter {
     return node;
   }
 
-  /** The version is checked before emptiness. */
+  /** Deletes a znode. BAD_VERSION takes precedence over NOT_EMPTY. */
   delete(reader: CommandReader, moment: Moment): TreeResult {
     const node = this.#findForRemoval(reader, moment);
     if (typeof node !== 'number') return node;
@@ -249,7 +255,9 @@ export class TreeWriter {
     return { kind: 'deleted', zxid: zxidOf(moment) };
   }
 
-  /** Removes a node and all below it, the lowest first; or nothing, when there are more nodes than the limit, or bytes than `bytesMax`. */
+  /**
+   * Deletes a subtree, children first. Deletes nothing if it exceeds the znode limit or `bytesMax`.
+   */
   deleteRecursive(reader: CommandReader, moment: Moment, bytesMax: number): TreeResult {
     const top = this.#findForRemoval(reader, moment);
     if (typeof top !== 'number') return top;
@@ -279,13 +287,16 @@ export class TreeWriter {
     return this.#hasVersion(node, reader.expectedVersion) ? node : this.refuse('BAD_VERSION', reader, moment);
   }
 
-  /** Removes a node that has no children, whoever asked for it. */
+  /** Removes a childless znode without any check, and records the change. */
   removeNode(node: number, moment: Moment): void {
-    if (this.#recorder !== undefined) this.#recorder.beforeRemove(node, this.#speller.spell(node), moment);
+    if (this.#recorder !== undefined) this.#recorder.beforeRemove(node, this.#pathBuilder.build(node), moment);
     this.#store.remove(node, moment);
   }
 
-  /** The node at a path given as bytes, or NO_SLOT; undefined when the path is not allowed. */
+  /**
+   * Returns the slot of the znode at a path, NO_SLOT if it is missing, or undefined for an invalid
+   * path.
+   */
   find(bytes: Uint8Array, start: number, end: number): number | undefined {
     if (!this.#scanner.scan(bytes, start, end, false)) return undefined;
     return this.#walk(bytes, this.#scanner.count);
@@ -295,7 +306,7 @@ export class TreeWriter {
     return expected === ANY_VERSION || expected === this.#store.version(node);
   }
 
-  /** The node at the first `count` components of the path scanned last, or NO_SLOT. */
+  /** Returns the znode at the first `count` components of the last scanned path, or NO_SLOT. */
   #walk(bytes: Uint8Array, count: number): number {
     let node = this.#store.root;
     for (let i = 0; i < count && node !== NO_SLOT; i++) {
@@ -318,7 +329,9 @@ export class TreeWriter {
     return isText ? this.refuse('BAD_ARGUMENTS', reader, moment) : errorAt(moment, 'MARSHALLING_ERROR');
   }
 
-  /** An error that speaks of the command's path; one that is too long, or no text, is left out. */
+  /**
+   * Builds an error result with the command's path, unless that is too long or is not valid UTF-8.
+   */
   refuse(code: ErrorCode, reader: CommandReader, moment: Moment): ErrorResult {
     const { hasPath, bytes, pathStart, pathEnd } = reader;
     const isShown = hasPath && pathEnd - pathStart <= this.#limits.pathBytesMax;
@@ -327,7 +340,10 @@ export class TreeWriter {
   }
 }
 
-/** An ephemeral has a session, a TTL lies within its bounds, and a sequential node cannot be absent. */
+/**
+ * Whether a create's flags are valid: an ephemeral znode needs a session, a TTL must be in range,
+ * and `ifAbsent` cannot be combined with a sequential name.
+ */
 function hasAllowedFlags({ mode, ttlMs, ifAbsent, sequential }: CommandReader, sessionCounter: number): boolean {
   if (ifAbsent && sequential) return false;
   if (isEphemeralMode(mode)) return sessionCounter !== 0;

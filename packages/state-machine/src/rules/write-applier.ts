@@ -107,10 +107,7 @@ export class WriteApplier {
     return this.#tree.resultOfSet(node, moment);
   }
 
-  /**
-   * The same result in the form that `packSetResult` takes. The words are valid until the next
-   * call.
-   */
+  /** Returns a set's result in the form that `packSetResult` takes, valid until the next call. */
   wordsOfSet(node: number, moment: Moment): Int32Array {
     const words = this.#words;
     words[0] = moment.epoch;

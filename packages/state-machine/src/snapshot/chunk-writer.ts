@@ -2,22 +2,27 @@ import { WordHasher } from '../store/hash.js';
 import { copyBytes } from '../store/node-table.js';
 import { CHUNK_BYTES_MAX, FRAME_BYTES } from './snapshot-format.js';
 
-/** More are let go. A value of a mebibyte fills four at once. */
+/** The maximum number of chunk buffers to keep for reuse. A 1 MiB value fills four at once. */
 const SPARE_MAX = 8;
 
-/** Cuts a stream of bytes into checksummed chunks. The memory of one that was taken is used again from the next `take` on. */
+/**
+ * Splits a stream of bytes into checksummed chunks. A chunk's buffer is reused after the next
+ * `take`.
+ */
 export class ChunkWriter {
   readonly #hasher = new WordHasher();
   readonly #sealed: Uint8Array[] = [];
   #taken = 0;
-  /** Of the chunk taken last, and of some that were taken before. */
+  /**
+   * The buffer of the chunk that was taken last. Earlier buffers are kept in `#spare` for reuse.
+   */
   #given: ArrayBuffer | undefined;
   readonly #spare: ArrayBuffer[] = [];
   #buffer = new ArrayBuffer(CHUNK_BYTES_MAX);
   #bytes = new Uint8Array(this.#buffer);
   #length = FRAME_BYTES;
 
-  /** True when a whole chunk waits to be taken. */
+  /** True if a complete chunk is ready to be taken. */
   get hasChunk(): boolean {
     return this.#taken < this.#sealed.length;
   }
@@ -34,11 +39,11 @@ export class ChunkWriter {
     }
   }
 
-  /** Ends the chunk under way, however short. */
+  /** Finishes the current chunk, even if it is not full. */
   seal(): void {
     const body = this.#length - FRAME_BYTES;
     const view = new DataView(this.#buffer);
-    // The last word is hashed whole.
+    // Zero the padding, because the checksum covers whole words.
     this.#bytes.fill(0, this.#length, (this.#length + 3) & ~3);
     this.#hasher.hash(new Int32Array(this.#buffer), FRAME_BYTES >> 2, (body + 3) >> 2, body, 0, 0);
     view.setUint32(0, body, true);
@@ -49,7 +54,10 @@ export class ChunkWriter {
     this.#length = FRAME_BYTES;
   }
 
-  /** The oldest chunk that waits; there is one. Its bytes are good until the next call. */
+  /**
+   * Removes and returns the oldest finished chunk, which must exist. It is valid until the next
+   * call.
+   */
   take(): Uint8Array {
     const chunk = this.#sealed[this.#taken++]!;
     if (this.#given !== undefined && this.#spare.length < SPARE_MAX) this.#spare.push(this.#given);

@@ -1,7 +1,10 @@
 import { WordHasher } from '../store/hash.js';
 import { CHUNK_BYTES_MAX, FRAME_BYTES, SnapshotDamagedError } from './snapshot-format.js';
 
-/** Puts the chunks of a snapshot together again, however they were cut on the way, and checks each. */
+/**
+ * Reassembles a snapshot's chunks from bytes that may be split anywhere, and verifies each
+ * checksum.
+ */
 export class FrameReader {
   readonly #hasher = new WordHasher();
   readonly #words = new Int32Array(CHUNK_BYTES_MAX >> 2);
@@ -9,7 +12,7 @@ export class FrameReader {
   readonly #view = new DataView(this.#words.buffer);
   #length = 0;
 
-  /** Takes bytes in, and gives each body that is whole now to `onBody`, which must not keep it. */
+  /** Consumes bytes, and passes each completed chunk body to `onBody`, which must not retain it. */
   push(bytes: Uint8Array, onBody: (body: Uint8Array) => void): void {
     let at = 0;
     while (at < bytes.length) {
@@ -22,7 +25,7 @@ export class FrameReader {
     }
   }
 
-  /** True when nothing was left over. */
+  /** True if no partial chunk is buffered. */
   get isEmpty(): boolean {
     return this.#length === 0;
   }

@@ -5,7 +5,7 @@ import * as f from '../store/node-fields.js';
 import { NO_SLOT } from '../store/slot-index.js';
 import { SnapshotDamagedError } from './snapshot-format.js';
 
-/** No row numbers above this: a forged header must not make the reader take all memory. */
+/** The maximum number of znode slots, so that a forged header cannot exhaust the memory. */
 const SLOTS_MAX = 1 << 28;
 const FIXED_BYTES = 12 + 4 * f.IMAGE_WORDS;
 
@@ -17,8 +17,9 @@ interface Special {
 }
 
 /**
- * Takes nodes from a snapshot into an empty store, in any order and at the slots they had. A node is filed at once; its path's hash, and
- * so its digest, wait until its ancestors have come.
+ * Loads a snapshot's znodes into an empty store, in any order and into their original slots. A
+ * znode is indexed immediately, but its path hash and digest must wait until its ancestors are
+ * loaded.
  */
 export class NodeRestorer {
   readonly #store: ColumnStore;
@@ -26,11 +27,13 @@ export class NodeRestorer {
   readonly #image = new Int32Array(f.IMAGE_WORDS);
   #end = 0;
   #valueBytesMax = 0;
-  /** 1 for slots whose path is known. */
+  /** Holds 1 for each slot whose path hash has been computed. */
   #known = new Uint8Array(0);
-  /** What nodes are beyond plain ones, by slot: taken in last, when sessions and children are there. */
+  /**
+   * The modes and quotas by slot. They are applied last, once all sessions and children are loaded.
+   */
   readonly #specials = new Map<number, Special>();
-  /** Nodes that wait, by the parent they wait for. */
+  /** The znodes whose path hash is still pending, keyed by the slot of their parent. */
   readonly #waiting = new Map<number, number[]>();
 
   constructor(store: ColumnStore, limits: StateLimits) {
@@ -38,7 +41,10 @@ export class NodeRestorer {
     this.#limits = limits;
   }
 
-  /** All slots are below `end`, and no value is larger than `valueBytesMax`. */
+  /**
+   * Starts the restore with the limits from the header: on slots (`end`), and on the size of
+   * values.
+   */
   begin(end: number, valueBytesMax: number): void {
     if (end < 1 || end > SLOTS_MAX) throw new SnapshotDamagedError('the snapshot has an invalid znode count');
     this.#end = end;
@@ -46,7 +52,7 @@ export class NodeRestorer {
     this.#known = new Uint8Array(end);
   }
 
-  /** Reads what follows the kind of a record; false when it is not whole. */
+  /** Reads a znode record after its kind byte. Returns false if the record is incomplete. */
   read(reader: ByteReader, isSpecial: boolean): boolean {
     if (reader.end - reader.at < FIXED_BYTES) return false;
     const slot = reader.u32();
@@ -91,10 +97,10 @@ export class NodeRestorer {
     rows.chunk(slot).set(this.#image, rows.at(slot) + f.IMAGE);
     table.makeRecord(slot, bytes, nameStart, nameStart + nameLength, dataLength);
     table.putValue(slot, bytes, dataStart, dataLength);
-    if (slot === f.ROOT_SLOT) this.#know(slot);
+    if (slot === f.ROOT_SLOT) this.#completePath(slot);
     else {
       this.#store.linkRestored(slot, parent);
-      if (this.#known[parent] === 1) this.#know(slot);
+      if (this.#known[parent] === 1) this.#completePath(slot);
       else this.#wait(slot, parent);
     }
   }
@@ -105,8 +111,10 @@ export class NodeRestorer {
     else others.push(slot);
   }
 
-  /** The path of a node is known now, and so are those of all that waited below it. */
-  #know(first: number): void {
+  /**
+   * Computes the path hash and digest of a znode, and of all descendants that were waiting for it.
+   */
+  #completePath(first: number): void {
     const { table } = this.#store;
     const slots = [first];
     for (let slot = slots.pop(); slot !== undefined; slot = slots.pop()) {
@@ -123,7 +131,7 @@ export class NodeRestorer {
     }
   }
 
-  /** After the last node: every one has all its ancestors. */
+  /** Completes the restore after the last record. Throws if a znode lacks an ancestor. */
   finish(): void {
     if (this.#known[f.ROOT_SLOT] !== 1 || this.#waiting.size > 0)
       throw new SnapshotDamagedError('the snapshot contains znodes without a parent');
@@ -140,7 +148,7 @@ export class NodeRestorer {
         throw new SnapshotDamagedError('a znode in the snapshot has an invalid kind');
       const isOwned = mode !== MODE_EPHEMERAL || extras.sessions.find(a >>> 0, b >>> 0) !== NO_SLOT;
       if (!isOwned) throw new SnapshotDamagedError('the snapshot contains an ephemeral znode without its session');
-      extras.endow(slot, mode, a, b);
+      extras.setMode(slot, mode, a, b);
     }
     if (quota !== undefined) quotas.set(slot, quota);
   }

@@ -3,28 +3,33 @@ import type { StateLimits } from '../limits.js';
 /**
  * The layout of a snapshot. Numbers are little-endian.
  *
+ * A snapshot is a sequence of chunks of at most 256 KiB: a uint32 body length, a uint32 checksum of
+ * the body, and the body. The concatenated bodies are the header, the records in any order, and the
+ * end record. A record may span chunks. Znodes keep their slots, so a parent may follow its
+ * children.
+ *
  * ```
- * chunks    each: uint32 length of the body, uint32 checksum of the body, the body; at most 256 KiB in all
- * bodies    one after the other: the header, records in any order, the end
- * header    HEADER_BYTES, see SnapshotWriter; from format 4 on RULES_BYTES follow: uint32 level, uint32 place of the plan in
- *           LEVEL_PLANS, and 4 when the history has an id, 8 when it has a parent, 16 bytes id, 16 bytes id of the parent
- * node      1 byte RECORD_NODE, uint32 slot, parent's slot, length of the name, the row's image (IMAGE_WORDS words), name, value
- * special   1 byte RECORD_SPECIAL_NODE, as a node; after the image uint32 mode and its two parameters (owner or TTL), uint32 bits of the
- *           quota's bounds (-1 for no quota), for each bit a uint53
- * session   1 byte RECORD_SESSION, uint32 epoch, counter, SESSION_WORDS words: timeout in milliseconds, hash of the secret
- * client    1 byte RECORD_CLIENT, uint32 length of the id, kept replies, CLIENT_WORDS words, id,
- *           then for each reply: uint53 request id, uint32 length, the bytes of the result
- * owned     from level 2 on: 1 byte RECORD_OWNED_CLIENT, 1 byte length, the name of the caller that
- *           the id belongs to; then as a client
- * attached  from level 4 on: 1 byte RECORD_ATTACHED_SESSION, as a session, then uint32 attachment
- * acl       from level 4 on: 1 byte RECORD_ACL, uint32 length, the encoded ACL
- * node acl  from level 4 on: 1 byte RECORD_NODE_ACL, uint32 slot, uint32 index of an acl record
+ * header    HEADER_BYTES (see SnapshotWriter). From format 4 on, RULES_BYTES follow:
+ *           uint32 feature level; uint32 index of the plan in LEVEL_PLANS, plus 4 if there is a
+ *           cluster UUID and 8 if it has a parent; 16 bytes UUID; 16 bytes parent UUID
+ * node      1 byte RECORD_NODE; uint32 slot, parent's slot and name length; IMAGE_WORDS words of
+ *           the row; the name; the value
+ * special   1 byte RECORD_SPECIAL_NODE; like a node, with these after the row's words: uint32 mode
+ *           and its two parameters (owner or TTL); uint32 bit mask of the quota's limits (-1 for
+ *           no quota); a uint53 for each bit that is set
+ * session   1 byte RECORD_SESSION; uint32 epoch and counter; SESSION_WORDS words with the timeout
+ *           in milliseconds and the hash of the secret
+ * client    1 byte RECORD_CLIENT; uint32 id length and reply count; CLIENT_WORDS words; the id;
+ *           for each reply, a uint53 request id, a uint32 length and the encoded result
+ * owned     from level 2 on: 1 byte RECORD_OWNED_CLIENT; 1 byte length and the name of the caller
+ *           that owns the id; then like a client
+ * attached  from level 4 on: 1 byte RECORD_ATTACHED_SESSION; like a session; uint32 attachment
+ * acl       from level 4 on: 1 byte RECORD_ACL; uint32 length; the encoded ACL
+ * node acl  from level 4 on: 1 byte RECORD_NODE_ACL; uint32 slot; uint32 index of an acl record
  * end       1 byte RECORD_END
  * ```
  *
- * A cluster of level 0 writes format 3, which release 0.1 reads; from level 1 on it is format 4.
- *
- * A record may be cut by the end of a chunk. Slots of nodes are kept as they are, so parents may come after their children.
+ * A cluster at feature level 0 writes format 3, which release 0.1 reads. Later levels use format 4.
  */
 export const MAGIC = 0x736c_6b7a; // "zkls"
 export const FORMAT_LEVEL_0 = 3;
@@ -45,10 +50,10 @@ export const RECORD_OWNED_CLIENT = 6;
 export const RECORD_ATTACHED_SESSION = 7;
 export const RECORD_ACL = 8;
 export const RECORD_NODE_ACL = 9;
-/** From ANSWERED_LOW to SEEN_COUNTER. */
+/** The number of words of a client's row that a snapshot stores: ANSWERED_LOW to SEEN_COUNTER. */
 export const CLIENT_WORDS = 6;
 
-/** The order in which the header has the limits. */
+/** The limits, in the order in which a snapshot's header stores them. */
 export const LIMITS_IN_ORDER: readonly (keyof StateLimits)[] = [
   'valueBytesMax',
   'pathBytesMax',

@@ -1,10 +1,13 @@
 import {
+  ACL_BYTES_MAX,
   ByteReader,
   CALLER_BYTES_MAX,
   CLIENT_ID_CHARS_MAX,
   countCodePoints,
+  decodeAcl,
   decodeResult,
   HISTORY_ID_BYTES,
+  isOpenAcl,
   LEVEL_MAX,
   LEVEL_OF_CALLERS,
   LEVEL_OF_ZOOKEEPER,
@@ -15,7 +18,6 @@ import {
 } from '@zkl/wire';
 import * as c from '../exactly-once/client-table.js';
 import { ColumnStore } from '../store/column-store.js';
-import { AclRestorer } from './acl-restorer.js';
 import { FrameReader } from './frame-reader.js';
 import type { StateLimits } from '../limits.js';
 import { NodeRestorer } from './node-restorer.js';
@@ -47,16 +49,22 @@ import type { DigestLanes } from '../store/hash.js';
 import { SESSION_WORDS } from '../store/session-table.js';
 import { NO_SLOT } from '../store/slot-index.js';
 import { State } from '../state.js';
+import { StoredAcl } from '../store/acl-table.js';
 
-/** What the header promises, to be held against what came. */
-interface Promised {
+/**
+ * The digest and the record counts that the snapshot's header declares, to be verified at the end.
+ */
+interface Declared {
   readonly digest: DigestLanes;
   readonly nodes: number;
   readonly clients: number;
   readonly sessions: number;
 }
 
-/** Makes a state from the chunks of a snapshot. Everything is checked: chunk by chunk, record by record, and the digest of the whole. */
+/**
+ * Builds a state from a snapshot's chunks. It verifies every chunk, every record and the final
+ * digest.
+ */
 export class SnapshotReader {
   readonly #state: State;
   readonly #frames = new FrameReader();
@@ -64,7 +72,7 @@ export class SnapshotReader {
   readonly #acls: AclRestorer;
   #pending = new Uint8Array(1 << 16);
   #pendingLength = 0;
-  #promised: Promised | undefined;
+  #declared: Declared | undefined;
   #isEnded = false;
 
   constructor(limits: StateLimits, seed: number) {
@@ -77,22 +85,24 @@ export class SnapshotReader {
     this.#frames.push(chunk, (body) => this.#onBody(body));
   }
 
-  /** The state, when the snapshot was whole. */
+  /**
+   * Returns the restored state. Throws if the snapshot is incomplete or does not match its digest.
+   */
   finish(): State {
-    const promised = this.#promised;
-    if (!this.#isEnded || promised === undefined || !this.#frames.isEmpty)
+    const declared = this.#declared;
+    if (!this.#isEnded || declared === undefined || !this.#frames.isEmpty)
       throw new SnapshotDamagedError('the snapshot is truncated');
     this.#nodes.finish();
     this.#acls.finish();
     const state = this.#state;
     state.exactlyOnce.clients.restoreOrder();
     const isWhole =
-      state.store.count === promised.nodes &&
-      state.exactlyOnce.clients.count === promised.clients &&
-      state.store.extras.sessions.count === promised.sessions;
+      state.store.count === declared.nodes &&
+      state.exactlyOnce.clients.count === declared.clients &&
+      state.store.extras.sessions.count === declared.sessions;
     if (!isWhole) throw new SnapshotDamagedError('snapshot records are missing');
     const { a, b } = state.digest();
-    if (a !== promised.digest.a || b !== promised.digest.b)
+    if (a !== declared.digest.a || b !== declared.digest.b)
       throw new SnapshotDamagedError("the restored state does not match the snapshot's digest");
     return state;
   }
@@ -119,10 +129,10 @@ export class SnapshotReader {
     this.#pendingLength = needed;
   }
 
-  /** Takes one record in; false when it is not whole yet, or none is left. */
+  /** Reads one record. Returns false if the record is incomplete, or if none is left. */
   #readRecord(reader: ByteReader): boolean {
     if (this.#isEnded) return false;
-    if (this.#promised === undefined) return this.#readHeader(reader);
+    if (this.#declared === undefined) return this.#readHeader(reader);
     if (reader.at >= reader.end) return false;
     switch (reader.u8()) {
       case RECORD_NODE:
@@ -161,7 +171,7 @@ export class SnapshotReader {
     const hasRules = version !== FORMAT_LEVEL_0;
     if (hasRules && reader.end - reader.at < HEADER_BYTES - 8 + RULES_BYTES) return false;
     const made = readLimits(reader);
-    // What the cluster has set is not held against the options of one server.
+    // Limits that the cluster has set override this server's options, so they need not match.
     const own = hasRules ? { ...state.rules.limits, ...pick(made) } : state.rules.limits;
     if (LIMITS_IN_ORDER.some((key) => made[key] !== own[key])) throw new OtherLimitsError(made, own);
     state.epoch = reader.u32();
@@ -172,9 +182,9 @@ export class SnapshotReader {
     state.register.guesses = reader.u53();
     state.register.hits = reader.u53();
     const digest = { a: reader.u32() | 0, b: reader.u32() | 0 };
-    // A limit may have been lowered below what a value had already.
+    // A stored value may exceed the current limit, because the limit can be lowered.
     this.#nodes.begin(reader.u32(), hasRules ? VALUE_BYTES_LIMIT_MAX : made.valueBytesMax);
-    this.#promised = { digest, nodes: reader.u32(), clients: reader.u32(), sessions: reader.u32() };
+    this.#declared = { digest, nodes: reader.u32(), clients: reader.u32(), sessions: reader.u32() };
     if (hasRules) state.rules.set(readRules(reader, made));
     if (reader.failed) throw new SnapshotDamagedError('the snapshot header is malformed');
     return true;
@@ -207,19 +217,22 @@ export class SnapshotReader {
     return client !== NO_SLOT;
   }
 
-  /** The slot of the client; NO_SLOT when its record is not whole yet. */
+  /**
+   * Reads a client record, and returns the client's slot, or NO_SLOT if the record is incomplete.
+   */
   #readClient(reader: ByteReader): number {
     const idLength = reader.u32();
     const kept = reader.u32();
     const words = Array.from({ length: CLIENT_WORDS }, () => reader.u32());
     if (reader.failed) return NO_SLOT;
-    // Before anything is waited for: all that comes until the record is whole is kept in memory.
+    // Check the sizes first, because an incomplete record is buffered in memory until its end
+    // arrives.
     const isPossible = idLength <= 4 * CLIENT_ID_CHARS_MAX && kept <= this.#state.rules.limits.repliesPerClientMax;
     if (!isPossible)
       throw new SnapshotDamagedError('a client in the snapshot has an invalid id or too many stored replies');
     const idStart = reader.skip(idLength);
     const repliesStart = reader.at;
-    // The record is taken in only once it is whole.
+    // Skip over the replies first, to change nothing unless the whole record has arrived.
     for (let i = 0; i < kept && !reader.failed; i++) {
       reader.u53();
       reader.skip(reader.u32());
@@ -295,4 +308,49 @@ function readRules(reader: ByteReader, limits: ClusterLimits): ClusterRules {
 function readId(reader: ByteReader): Uint8Array {
   const start = reader.skip(HISTORY_ID_BYTES);
   return reader.bytes.slice(start, start + HISTORY_ID_BYTES);
+}
+
+/** Loads the ACL records of a snapshot. Each `read` method returns false for a partial record. */
+class AclRestorer {
+  readonly #state: State;
+  readonly #acls: StoredAcl[] = [];
+  /** Pairs of a znode's slot and an index into `#acls`. */
+  readonly #assignments: number[] = [];
+
+  constructor(state: State) {
+    this.#state = state;
+  }
+
+  readAcl(reader: ByteReader): boolean {
+    const length = reader.u32();
+    if (length > ACL_BYTES_MAX) throw new SnapshotDamagedError('an ACL in the snapshot exceeds the maximum size');
+    const start = reader.skip(length);
+    if (reader.failed) return false;
+    const bytes = reader.bytes.subarray(start, start + length);
+    const entries = decodeAcl(bytes);
+    if (entries === undefined || isOpenAcl(entries) || this.#state.rules.current.level < LEVEL_OF_ZOOKEEPER)
+      throw new SnapshotDamagedError('the snapshot contains an invalid ACL');
+    this.#acls.push(new StoredAcl(entries, bytes));
+    return true;
+  }
+
+  readAssignment(reader: ByteReader): boolean {
+    const slot = reader.u32();
+    const index = reader.u32();
+    if (reader.failed) return false;
+    this.#assignments.push(slot, index);
+    return true;
+  }
+
+  /** Call it after all znodes are restored: the digest of an ACL depends on its znode's path. */
+  finish(): void {
+    const { table, acls } = this.#state.store;
+    for (let i = 0; i < this.#assignments.length; i += 2) {
+      const slot = this.#assignments[i]!;
+      const acl = this.#acls[this.#assignments[i + 1]!];
+      if (acl === undefined || slot >= table.rows.end || !table.isLive(slot))
+        throw new SnapshotDamagedError('the snapshot assigns an unknown ACL, or an ACL to an unknown znode');
+      acls.set(slot, acl);
+    }
+  }
 }

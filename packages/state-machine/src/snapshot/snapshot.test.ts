@@ -7,7 +7,7 @@ import { dump, stream } from '../testing/dump.js';
 import { makeRandom } from '../testing/random.js';
 import { ZnodeStateMachine } from '../znode-state-machine.js';
 
-/** A tree of some size: 3 clients, deep and wide, slots used again. */
+/** Builds a tree with reused slots, three clients with stored replies, and the register. */
 function grown(options = {}): Feeder {
   const feeder = new Feeder(options);
   for (let i = 0; i < 60; i++) {
@@ -38,7 +38,7 @@ async function restored(chunks: Iterable<Uint8Array>, options = {}): Promise<Zno
 }
 
 describe('a snapshot', () => {
-  it('is the state at the cut when most writes succeed, slots are used again and clients come and go', async () => {
+  it('holds the state at its start while slots are reused and clients are added and dropped', async () => {
     for (let seed = 1; seed <= 12; seed++) {
       const random = makeRandom(seed);
       const busy = { limits: { ...DEFAULT_LIMITS, clientRetentionMs: 12 }, snapshotSlotsPerStep: 1 + (seed % 7) };
@@ -67,7 +67,7 @@ describe('a snapshot', () => {
       copy.timeMs = copy.machine.timeMs;
       for (const block of later) copy.applyAll(block);
       expect(copy.machine.digest).toBe(feeder.machine.digest);
-      // Who is dropped next depends on the order of last writes, which the snapshot must keep.
+      // Clients expire in the order of their last writes, so the snapshot must preserve that order.
       for (let i = 0; i < 20; i++) {
         const block = [write()];
         [feeder.timeMs, copy.timeMs] = [feeder.timeMs + 3, copy.timeMs + 3];
@@ -77,7 +77,7 @@ describe('a snapshot', () => {
     }
   });
 
-  it('keeps the order in which clients are forgotten', async () => {
+  it('preserves the order in which idle clients expire', async () => {
     const feeder = new Feeder({ limits: { clientRetentionMs: 1000 } });
     feeder.create('/a');
     const touch = (i: number, requestId: number): void => {
@@ -97,7 +97,7 @@ describe('a snapshot', () => {
     }
   });
 
-  it('restores from chunks that are cut anywhere', async () => {
+  it('can be restored from bytes that are split anywhere', async () => {
     const { machine } = grown();
     const bytes = concat(Array.from(machine.snapshot(), (chunk) => chunk.slice()));
     for (const size of [1, 7, 100, 4096]) {
@@ -107,17 +107,17 @@ describe('a snapshot', () => {
     }
   });
 
-  it('restores nodes whose parents come after them', async () => {
+  it('restores znodes whose records precede those of their parents', async () => {
     const feeder = new Feeder();
     for (let i = 0; i < 10; i++) feeder.create(`/n${i}`);
     for (let i = 0; i < 10; i++) feeder.delete(`/n${i}`);
-    // The last slot freed is the first used again: the parent has a higher slot than the child.
+    // Freed slots are reused last first, so each parent gets a higher slot than its child.
     for (let i = 0; i < 10; i++) feeder.create(`/x${'/y'.repeat(i)}`, 'v');
     const copy = await restored(feeder.machine.snapshot());
     expect(dump(copy)).toEqual(dump(feeder.machine));
   });
 
-  it('keeps values of the largest size, and chunks of at most 256 KiB', async () => {
+  it('splits values of the maximum size into chunks of at most 256 KiB', async () => {
     const feeder = new Feeder();
     for (let i = 0; i < 3; i++) feeder.create(`/large${i}`, 'x'.repeat(DEFAULT_LIMITS.valueBytesMax));
     const chunks = Array.from(feeder.machine.snapshot(), (chunk) => chunk.slice());
@@ -134,7 +134,7 @@ describe('a snapshot', () => {
     expect((await restored([bytes], { hashSeed: 5 })).digest).toBe(one.machine.digest);
   });
 
-  it('needs the memory of a few chunks, however large the state is: each is good until the next is asked for', () => {
+  it('reuses a few chunk buffers, however large the state is', () => {
     const feeder = new Feeder();
     for (let i = 0; i < 12; i++) feeder.create(`/large${i}`, 'x'.repeat(DEFAULT_LIMITS.valueBytesMax));
     const memory = new Set<ArrayBufferLike>();
@@ -144,11 +144,11 @@ describe('a snapshot', () => {
       chunks += 1;
     }
     expect(chunks).toBeGreaterThan(12);
-    // A value fills several at once.
+    // One large value fills several chunks at once.
     expect(memory.size).toBeLessThanOrEqual(4 + Math.ceil(DEFAULT_LIMITS.valueBytesMax / CHUNK_BYTES_MAX));
   });
 
-  it('is one at a time, and return() ends it', async () => {
+  it('cannot start while another is in progress, and is abandoned by return()', async () => {
     const feeder = grown({ snapshotSlotsPerStep: 2 });
     const first = feeder.machine.snapshot();
     first.next();
@@ -162,7 +162,7 @@ describe('a snapshot', () => {
     expect([...feeder.machine.snapshot()].length).toBeGreaterThan(0);
   });
 
-  it('taken in a loop that is left early can be taken again', () => {
+  it('can be taken again after a for-of loop over it is left early', () => {
     const feeder = grown({ snapshotSlotsPerStep: 2 });
     for (const chunk of feeder.machine.snapshot()) {
       expect(chunk.length).toBeGreaterThan(0);
@@ -171,7 +171,7 @@ describe('a snapshot', () => {
     expect(() => [...feeder.machine.snapshot()]).not.toThrow();
   });
 
-  it('goes on over the old state when another is restored meanwhile', async () => {
+  it('in progress still yields the old state if another snapshot is restored meanwhile', async () => {
     const feeder = grown({ snapshotSlotsPerStep: 2 });
     const digest = feeder.machine.digest;
     const snapshot = feeder.machine.snapshot();
@@ -183,8 +183,8 @@ describe('a snapshot', () => {
   });
 });
 
-describe('a snapshot that is damaged', () => {
-  it('is refused when one bit is flipped, anywhere', async () => {
+describe('restoring a damaged snapshot', () => {
+  it('fails if any one bit is flipped', async () => {
     const bytes = concat(Array.from(grown().machine.snapshot(), (chunk) => chunk.slice()));
     for (let at = 0; at < bytes.length; at += 61) {
       const damaged = bytes.slice();
@@ -193,7 +193,7 @@ describe('a snapshot that is damaged', () => {
     }
   });
 
-  it('is refused when it is cut off, anywhere, and when something follows it', async () => {
+  it('fails if it is truncated anywhere, or has trailing bytes', async () => {
     const bytes = concat(Array.from(grown({ snapshotSlotsPerStep: 8 }).machine.snapshot(), (chunk) => chunk.slice()));
     for (let length = 0; length < bytes.length; length += 113) {
       await expect(restored([bytes.subarray(0, length)]), `length ${length}`).rejects.toThrow(SnapshotDamagedError);
@@ -202,7 +202,7 @@ describe('a snapshot that is damaged', () => {
     await expect(restored([bytes, new Uint8Array(1)])).rejects.toThrow(SnapshotDamagedError);
   });
 
-  it('is refused when chunks are missing, doubled or in another order', async () => {
+  it('fails if chunks are missing, repeated or reordered', async () => {
     const chunks = Array.from(grown({ snapshotSlotsPerStep: 8 }).machine.snapshot(), (chunk) => chunk.slice());
     expect(chunks.length).toBeGreaterThan(4);
     await expect(restored(chunks.toSpliced(2, 1))).rejects.toThrow(SnapshotDamagedError);
@@ -210,12 +210,12 @@ describe('a snapshot that is damaged', () => {
     await expect(restored([...chunks].reverse())).rejects.toThrow(SnapshotDamagedError);
   });
 
-  it('is refused under other limits', async () => {
+  it('fails if it was taken with different limits', async () => {
     const chunks = Array.from(grown().machine.snapshot(), (chunk) => chunk.slice());
     await expect(restored(chunks, { limits: { clientsMax: 7 } })).rejects.toThrow('different limits');
   });
 
-  it('never hangs or throws anything else on random bytes', async () => {
+  it('always fails with SnapshotDamagedError for random bytes', async () => {
     await fc.assert(
       fc.asyncProperty(fc.uint8Array({ maxLength: 300 }), async (bytes) => {
         await expect(restored([bytes])).rejects.toThrow(SnapshotDamagedError);
@@ -223,7 +223,7 @@ describe('a snapshot that is damaged', () => {
     );
   });
 
-  it('leaves the machine with the state it had', async () => {
+  it('leaves the previous state unchanged', async () => {
     const { machine } = grown();
     const digest = machine.digest;
     await expect(machine.restore(stream([new Uint8Array(9)]))).rejects.toThrow(SnapshotDamagedError);

@@ -3,14 +3,14 @@ import { ColumnStore } from '../store/column-store.js';
 import * as f from '../store/node-fields.js';
 import { nextVersion } from '../store/znode-store.js';
 
-it('versions are int32 and skip -1 when they wrap', () => {
+it('znode versions are int32, and skip -1 when they wrap around', () => {
   expect(nextVersion(0)).toBe(1);
   expect(nextVersion(0x7fff_ffff)).toBe(-0x8000_0000);
   expect(nextVersion(-3)).toBe(-2);
   expect(nextVersion(-2)).toBe(0);
 });
 
-it('a set at the last version before -1 gives 0, and the digest stays that of the state', () => {
+it('a set at version -2 wraps to version 0, and keeps the digest consistent', () => {
   const store = ColumnStore.withRoot();
   const moment = { epoch: 1, counter: 1, timeLow: 0, timeHigh: 0 };
   store.table.digestData(store.root, -1);

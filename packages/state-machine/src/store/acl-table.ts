@@ -27,13 +27,13 @@ export class StoredAcl {
   readonly entries: Acl;
   /** The encoded ACL. */
   readonly bytes: Uint8Array;
-  /** The approximate memory that it takes. */
+  /** The approximate memory that this ACL takes, in bytes. */
   readonly chargedBytes: number;
   /** A hash of `bytes` that is the same on all servers. */
   readonly digest: Int32Array;
   /** The number of znodes that have this ACL. It is in the table while this is above 0. */
   znodes = 0;
-  /** Its number in the table, from 1. Numbers differ between servers. */
+  /** The ACL's number in the table, starting at 1. Numbers differ between servers. */
   number = 0;
   /** The number of references from the change history, which may outlive those of znodes. */
   changes = 0;
@@ -159,7 +159,7 @@ export class AclTable {
     return undefined;
   }
 
-  /** Seeded, so that clients cannot choose ACLs that collide. */
+  /** Hashes an encoded ACL with a seed, so that clients cannot choose ACLs that collide. */
   #hashOf(bytes: Uint8Array, start: number, end: number): number {
     return finish(nameHash(bytes, start, end, this.#seed));
   }

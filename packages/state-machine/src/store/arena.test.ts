@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Arena, type ArenaRef } from './arena.js';
 import { makeRandom } from '../testing/random.js';
 
-/** Records with content that can be told apart, held by owners 0, 1, 2, ... */
+/** Allocates arena records for numbered owners, and fills each with its owner's number. */
 class Owners {
   readonly refs = new Map<number, ArenaRef>();
   readonly lengths = new Map<number, number>();
@@ -35,8 +35,8 @@ class Owners {
   }
 }
 
-describe('the arena', () => {
-  it('keeps what it is given through any churn, and compacts', () => {
+describe('the arena allocator', () => {
+  it('preserves its records through random allocations and frees, and compacts', () => {
     const owners = new Owners();
     const random = makeRandom(7);
     for (let i = 0; i < 100_000; i++) {
@@ -49,7 +49,7 @@ describe('the arena', () => {
     expect(owners.arena.capacityBytes).toBeLessThan(owners.arena.liveBytes * 1.4 + 4_000_000);
   });
 
-  it('gives memory back when most records are freed and a few in each slab remain', () => {
+  it('releases memory when most records are freed, even if a few remain in each slab', () => {
     const owners = new Owners();
     for (let owner = 0; owner < 60_000; owner++) owners.put(owner, 300);
     const full = owners.arena.capacityBytes;
@@ -58,7 +58,7 @@ describe('the arena', () => {
     for (let owner = 0; owner < 60_000; owner += 50) expect(owners.check(owner)).toBe(true);
   });
 
-  it('gives a large record a slab of its own, and gives that back at once', () => {
+  it('puts a large record into its own slab, and releases that slab when the record is freed', () => {
     const owners = new Owners();
     owners.put(1, 10);
     const before = owners.arena.capacityBytes;
@@ -70,7 +70,7 @@ describe('the arena', () => {
     expect(owners.check(1)).toBe(true);
   });
 
-  it('moves a few kilobytes at a time', () => {
+  it('compacts only a few kilobytes per operation', () => {
     const owners = new Owners();
     for (let owner = 0; owner < 30_000; owner++) owners.put(owner, 250);
     let most = 0;

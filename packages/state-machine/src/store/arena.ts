@@ -1,8 +1,8 @@
 import { assert } from '../assert.js';
 
 /**
- * Where a record lies: slab number << 17 | offset in units of 8 bytes, as a uint32 kept in an int32. A reference changes when
- * compaction moves the record; its owner is told.
+ * The address of an arena record: slab number << 17 | offset in units of 8 bytes, as a uint32
+ * stored in an int32. It changes when compaction moves the record, and the owner is then notified.
  */
 export type ArenaRef = number;
 
@@ -12,35 +12,39 @@ const SLABS_MAX = 1 << (32 - UNIT_BITS);
 
 const SLAB_BYTES = 1 << 20;
 const FIRST_SLAB_BYTES = 1 << 14;
-/** A record above this gets a slab of its own size. */
+/** A record larger than this gets a slab of its own. */
 const SHARED_RECORD_BYTES_MAX = 1 << 18;
-/** Emptied slabs kept for the next use. */
+/** The maximum number of empty slabs to keep for reuse. */
 const SPARE_SLABS_MAX = 8;
 
-/** Before each record: its owner, and its whole length in bytes, header included. */
+/** Each record starts with its owner and its total length in bytes, including this header. */
 const RECORD_HEADER_BYTES = 8;
 const DEAD = -1;
 
-/** Compaction begins when this share of all slabs is dead, and more than a few slabs. */
+/**
+ * Compaction starts when freed records take this fraction of the used space, and DEAD_BYTES_MIN.
+ */
 const DEAD_SHARE_MAX = 0.2;
 const DEAD_BYTES_MIN = 2 * SLAB_BYTES;
-/** Bytes compacted for each byte allocated or freed: enough to keep up at the share above. */
+/**
+ * The bytes to compact for each byte allocated or freed, which is enough to hold DEAD_SHARE_MAX.
+ */
 const COMPACTION_PACE = 5;
 const COMPACTION_STEP_BYTES = 1 << 13;
 
 export interface Slab {
   readonly bytes: Uint8Array;
   readonly words: Int32Array;
-  /** Bytes from the front that hold records, live and dead. */
+  /** The bytes at the start of the slab that are occupied by records, live or freed. */
   used: number;
-  /** Bytes of them in live records. */
+  /** The bytes of the slab that are in live records. */
   live: number;
 }
 
 /**
- * Bytes off the heap: records are appended to slabs of 1 MiB and begin on 8 bytes. A freed record is dead space until its slab
- * is empty, or is compacted: its live records are copied to the newest slab, a few kilobytes for each write, so there
- * is no pause.
+ * An allocator for variable-length records outside the JavaScript heap. Records are appended to 1
+ * MiB slabs, aligned to 8 bytes. Freed space is reclaimed when its slab is empty or is compacted.
+ * Compaction copies live records to the newest slab, a few kilobytes per write, so it never pauses.
  */
 export class Arena {
   readonly #slabs: (Slab | undefined)[] = [];
@@ -55,7 +59,7 @@ export class Arena {
   #victimAt = 0;
   #owedBytes = 0;
 
-  /** `onMove` is told where compaction has moved an owner's record to. */
+  /** @param onMove - Called with the new address when compaction moves an owner's record. */
   constructor(onMove: (owner: number, to: ArenaRef) => void) {
     this.#onMove = onMove;
   }
@@ -65,7 +69,7 @@ export class Arena {
     return this.#liveBytes;
   }
 
-  /** Bytes of all slabs. */
+  /** The total size of all slabs, in bytes. */
   get capacityBytes(): number {
     return this.#capacityBytes;
   }
@@ -74,26 +78,26 @@ export class Arena {
     return this.#slabs[ref >>> UNIT_BITS]!;
   }
 
-  /** The offset in the slab's bytes of a record's content; a multiple of 8. */
+  /** Returns the offset of a record's content within its slab. It is a multiple of 8. */
   offset(ref: ArenaRef): number {
     return ((ref & UNIT_MASK) << 3) + RECORD_HEADER_BYTES;
   }
 
-  /** Bytes of content that a record has room for. */
+  /** Returns the number of content bytes that a record can hold. */
   capacity(ref: ArenaRef): number {
     return this.slab(ref).words[((ref & UNIT_MASK) << 1) + 1]! - RECORD_HEADER_BYTES;
   }
 
-  /** A word of a record. */
-  glance(ref: ArenaRef): number {
+  /** Reads a record's first word, to prefetch the record into the CPU cache. */
+  peek(ref: ArenaRef): number {
     return this.slab(ref).words[this.offset(ref) >> 2]!;
   }
 
-  /** A record with room for `contentBytes`; what it holds is undefined. Owners are 0 or greater. */
+  /** Allocates an uninitialized record of `contentBytes`. `owner` must not be negative. */
   allocate(owner: number, contentBytes: number): ArenaRef {
     const bytes = (contentBytes + RECORD_HEADER_BYTES + 7) & ~7;
     const ref = this.#place(owner, bytes);
-    this.#owe(bytes);
+    this.#accrueCompaction(bytes);
     return ref;
   }
 
@@ -107,7 +111,7 @@ export class Arena {
     slab.live -= bytes;
     this.#liveBytes -= bytes;
     if (slab.live === 0) this.#emptied(number, slab);
-    this.#owe(bytes);
+    this.#accrueCompaction(bytes);
   }
 
   #place(owner: number, bytes: number): ArenaRef {
@@ -127,12 +131,15 @@ export class Arena {
     return (number << UNIT_BITS) | (offset >> 3);
   }
 
-  /** A slab with room for `bytes`: the new head, unless it is for one large record alone. */
+  /**
+   * Adds a slab with space for `bytes`. Later records go there too, unless it is for one large
+   * record.
+   */
   #open(bytes: number): number {
     const large = bytes > SHARED_RECORD_BYTES_MAX;
     const number = this.#freeNumbers.pop() ?? this.#slabs.length;
     assert(number < SLABS_MAX, 'the arena is full');
-    // Small states stay small: slabs grow with what there is.
+    // Slab sizes grow with the arena, so that a small state uses little memory.
     const wanted = Math.min(SLAB_BYTES, Math.max(FIRST_SLAB_BYTES, this.#capacityBytes));
     const size = large ? bytes : Math.max(wanted, bytes);
     const spare = large ? undefined : this.#takeSpare(bytes);
@@ -159,7 +166,7 @@ export class Arena {
     if (slab.bytes.length <= SLAB_BYTES && this.#spares.length < SPARE_SLABS_MAX) this.#spares.push(slab);
   }
 
-  #owe(bytes: number): void {
+  #accrueCompaction(bytes: number): void {
     const dead = this.#usedBytes - this.#liveBytes;
     if (this.#victim < 0 && (dead < DEAD_BYTES_MIN || dead < this.#usedBytes * DEAD_SHARE_MAX)) return;
     this.#owedBytes += bytes * COMPACTION_PACE;
@@ -169,7 +176,7 @@ export class Arena {
     this.#compact(budget);
   }
 
-  /** Copies live records out of the emptiest slab, going over about `budget` bytes of it. */
+  /** Moves live records out of the emptiest slab, scanning about `budget` bytes of it. */
   #compact(budget: number): void {
     if (this.#victim < 0) this.#chooseVictim();
     if (this.#victim < 0) return;

@@ -3,9 +3,9 @@ import { CHILD_ROOT, LEFT, RIGHT } from './node-fields.js';
 import type { NodeTable } from './node-table.js';
 
 /**
- * The children of each node in the order of their names' bytes: a treap whose links are fields of the rows. It is always up to date, so
- * no list ever waits for a sort, and it costs no memory but two links a node. Priorities come from slots and a seed, not from
- * names, so that no choice of names unbalances it.
+ * Keeps each znode's children sorted by the bytes of their names, in a treap whose links are fields
+ * of the rows. Listing children therefore needs no sort, and the order costs only two links per
+ * znode. Priorities derive from slots and a seed, so no choice of names can unbalance the treap.
  */
 export class ChildOrder {
   readonly #table: NodeTable;
@@ -16,7 +16,10 @@ export class ChildOrder {
     this.#seed = seed;
   }
 
-  /** Files a node that has its name, under a parent that may not be there yet. */
+  /**
+   * Inserts a named znode into its parent's treap. During a restore, the parent may not be loaded
+   * yet.
+   */
   add(parent: number, slot: number): void {
     const { rows } = this.#table;
     const bytes = this.#table.recordBytes(slot);
@@ -35,7 +38,10 @@ export class ChildOrder {
     this.#split(at, slot, bytes, start, end);
   }
 
-  /** Divides the subtree `from` by a name: what is before it hangs left of `slot`, the rest right. */
+  /**
+   * Splits the treap `from` by a name: smaller names become the left subtree of `slot`, others the
+   * right.
+   */
   #split(from: number, slot: number, bytes: Uint8Array, start: number, end: number): void {
     const { rows } = this.#table;
     let leftOwner = slot;
@@ -74,7 +80,9 @@ export class ChildOrder {
     this.#join(owner, field, rows.get(slot, LEFT), rows.get(slot, RIGHT));
   }
 
-  /** Hangs two subtrees, all of the one before all of the other, in one place. */
+  /**
+   * Merges two treaps into one link. All names in the left one must sort before those in the right.
+   */
   #join(intoOwner: number, intoField: number, fromLeft: number, fromRight: number): void {
     const { rows } = this.#table;
     let owner = intoOwner;
@@ -97,7 +105,9 @@ export class ChildOrder {
     rows.set(owner, field, left === 0 ? right : left);
   }
 
-  /** Up to `limit` children whose names come after bytes `start` to `end`; an empty name stands before all. */
+  /**
+   * Returns up to `limit` children whose names sort after the given bytes. An empty name lists all.
+   */
   after(parent: number, bytes: Uint8Array, start: number, end: number, limit: number): number[] {
     const { rows } = this.#table;
     const path: number[] = [];

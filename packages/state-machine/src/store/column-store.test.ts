@@ -12,8 +12,8 @@ function nameOf(text: string): Name {
   return { bytes, start: 0, end: bytes.length, hash: nameHash(bytes, 0, bytes.length, 0) };
 }
 
-describe('the store', () => {
-  it('keeps names and values through churn that moves and reuses everything', () => {
+describe('the column store', () => {
+  it('preserves names and values through random writes that move records and reuse slots', () => {
     const store = ColumnStore.withRoot();
     const random = makeRandom(3);
     const model = new Map<number, { slot: number; fill: number; length: number }>();
@@ -47,7 +47,7 @@ describe('the store', () => {
     expect(arena.capacityBytes).toBeLessThan(arena.liveBytes * 1.4 + 4_000_000);
   });
 
-  it('is cut consistently by a snapshot while compaction moves records', async () => {
+  it('yields a consistent snapshot while compaction moves records', async () => {
     const feeder = new Feeder({ snapshotSlotsPerStep: 500 });
     const random = makeRandom(5);
     const write = (i: number) =>

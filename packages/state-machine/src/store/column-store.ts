@@ -17,8 +17,7 @@ const NO_BYTES = new Uint8Array(0);
  * With one JavaScript object per znode, garbage collection would take longer as the tree grows.
  * This store keeps the tree in typed arrays outside the heap instead: a row of integers per znode,
  * names and values in an arena, a hash index by (parent, name), and a treap of each znode's
- * children. The garbage collector sees a few hundred large buffers, regardless of the number of
- * znodes.
+ * children. The garbage collector sees a few hundred large buffers, however large the tree is.
  */
 export class ColumnStore implements ZnodeStore {
   readonly root = f.ROOT_SLOT;
@@ -40,7 +39,7 @@ export class ColumnStore implements ZnodeStore {
     this.acls = new AclTable(this.table, this.#seed);
   }
 
-  /** A store with the root alone, which no write made: all its stat is zero. */
+  /** Creates a store that has only the root, whose stat is all zeros. */
   static withRoot(seed = 0): ColumnStore {
     const store = new ColumnStore(seed);
     const { table } = store;
@@ -55,7 +54,7 @@ export class ColumnStore implements ZnodeStore {
     return this.table.rows.count;
   }
 
-  /** Sets or ends what is called before each change of a row. */
+  /** Sets or removes the callback that runs before each change of a row. */
   observe(beforeChange: ((slot: number) => void) | undefined): void {
     this.#beforeChange = beforeChange;
   }
@@ -67,19 +66,20 @@ export class ColumnStore implements ZnodeStore {
     return slot;
   }
 
-  /** What a child of this name is filed under in the index. */
-  filedUnder(parent: number, name: Name): number {
+  /** Returns the hash under which the index stores the child with this name. */
+  indexHash(parent: number, name: Name): number {
     return this.#hashOf(parent, name.hash);
   }
 
-  /** Reads something of the index, the rows and the records of what is filed under the first `count` hashes, which it overwrites: see Lookahead. */
+  /** Prefetches the znodes of the first `count` index hashes, and overwrites the hashes. */
   touch(hashes: Int32Array, count: number): number {
     const { rows, arena } = this.table;
-    // One kind of read after the other: those of one loop do not wait for each other.
-    for (let i = 0; i < count; i++) hashes[i] = this.#index.glance(hashes[i]!);
+    // Use one loop for each kind of read, so that the reads in a loop are independent and can
+    // overlap.
+    for (let i = 0; i < count; i++) hashes[i] = this.#index.peek(hashes[i]!);
     for (let i = 0; i < count; i++) if (hashes[i] !== NO_SLOT) hashes[i] = rows.get(hashes[i]!, f.REF);
     let seen = 0;
-    for (let i = 0; i < count; i++) if (hashes[i] !== NO_SLOT) seen ^= arena.glance(hashes[i]!);
+    for (let i = 0; i < count; i++) if (hashes[i] !== NO_SLOT) seen ^= arena.peek(hashes[i]!);
     return seen;
   }
 
@@ -104,17 +104,17 @@ export class ColumnStore implements ZnodeStore {
     this.#link(slot, parent, name.hash);
     table.hashPath(slot, parent);
     table.digestNode(slot, 1);
-    this.#tellParent(parent, 1, moment);
+    this.#updateParent(parent, 1, moment);
     if (this.quotas.count !== 0) this.quotas.charge(parent, 1, Math.max(0, length));
     return slot;
   }
 
-  /** Makes the node that was inserted last an ephemeral, a container or one with a TTL: see NodeExtras.endow. */
-  endow(node: number, mode: number, a: number, b: number): void {
-    this.extras.endow(node, mode, a, b);
+  /** Makes a newly inserted znode ephemeral, a container or a TTL znode. */
+  setMode(node: number, mode: number, a: number, b: number): void {
+    this.extras.setMode(node, mode, a, b);
   }
 
-  /** Puts a quota on a node, or takes it away. */
+  /** Sets a znode's quota, or removes it if `quota` is undefined. */
   setQuota(node: number, quota: Quota | undefined): void {
     this.#beforeChange?.(node);
     this.quotas.set(node, quota);
@@ -126,7 +126,7 @@ export class ColumnStore implements ZnodeStore {
     this.acls.replace(node, acl);
   }
 
-  /** From here on changes can be taken back, until `undefined` is given. */
+  /** Records all later changes in an undo log, until it is called again with undefined. */
   journal(undo: Journal | undefined): void {
     this.#undo = undo;
   }
@@ -160,10 +160,10 @@ export class ColumnStore implements ZnodeStore {
     this.#undo?.onRemove(node, parent);
     this.take(node, parent);
     rows.set(parent, f.CHILD_COUNT, rows.get(parent, f.CHILD_COUNT) - 1);
-    this.#tellParent(parent, -1, moment);
+    this.#updateParent(parent, -1, moment);
   }
 
-  /** Takes a node out of everything but its parent's row, and frees it. */
+  /** Unlinks and frees a znode. The caller must update the row of its parent. */
   take(node: number, parent: number): void {
     const { table } = this;
     const { rows } = table;
@@ -171,7 +171,7 @@ export class ColumnStore implements ZnodeStore {
       this.quotas.set(node, undefined);
       this.quotas.charge(parent, -1, -Math.max(0, rows.get(node, f.DATA_LENGTH)));
     }
-    if (rows.get(node, f.EXTRA) !== 0) this.extras.strip(node);
+    if (rows.get(node, f.EXTRA) !== 0) this.extras.clearMode(node);
     if (this.acls.count !== 0) this.acls.set(node, undefined);
     table.digestNode(node, -1);
     this.#order.remove(parent, node);
@@ -181,27 +181,27 @@ export class ColumnStore implements ZnodeStore {
     rows.free(node);
   }
 
-  /** Files a node whose row holds its name: in the index, under its parent, and in the parent's count. */
+  /** Adds a named znode to the index and to the sorted children of its parent. */
   #link(slot: number, parent: number, hash: number): void {
     const { rows } = this.table;
-    const filed = this.#hashOf(parent, hash);
+    const indexed = this.#hashOf(parent, hash);
     rows.set(slot, f.PARENT, parent);
-    rows.set(slot, f.HASH, filed);
+    rows.set(slot, f.HASH, indexed);
     rows.set(parent, f.CHILD_COUNT, rows.get(parent, f.CHILD_COUNT) + 1);
-    this.#index.add(filed, slot);
+    this.#index.add(indexed, slot);
     this.#order.add(parent, slot);
   }
 
-  /** Takes an insert back: `family` is what the parent's row held. */
-  uninsert(slot: number, parent: number, family: readonly number[]): void {
+  /** Undoes an insert. `family` holds the parent's earlier pzxid, cversion and create counter. */
+  undoInsert(slot: number, parent: number, family: readonly number[]): void {
     const { rows } = this.table;
     this.take(slot, parent);
     rows.set(parent, f.CHILD_COUNT, rows.get(parent, f.CHILD_COUNT) - 1);
     this.#restoreFamily(parent, family);
   }
 
-  /** Takes a set back: `words` are the data fields as they were. */
-  unset(slot: number, words: readonly number[], value: Uint8Array): void {
+  /** Undoes a set. `words` holds the earlier data fields of the znode's row. */
+  undoSet(slot: number, words: readonly number[], value: Uint8Array): void {
     const { table } = this;
     const length = words[f.DATA_LENGTH - f.DATA]!;
     if (this.quotas.count !== 0) {
@@ -214,8 +214,8 @@ export class ColumnStore implements ZnodeStore {
     table.digestData(slot, 1);
   }
 
-  /** Takes a removal back: the node gets the slot it had. */
-  unremove(node: RemovedNode, parent: number, family: readonly number[]): void {
+  /** Undoes a removal, and restores the znode to its original slot. */
+  undoRemove(node: RemovedNode, parent: number, family: readonly number[]): void {
     const { table } = this;
     const { slot, name, value, image } = node;
     assertSameSlot(table.rows.allocate(), slot);
@@ -227,11 +227,11 @@ export class ColumnStore implements ZnodeStore {
     for (const field of [f.CHILD_ROOT, f.CHILD_COUNT, f.EXTRA]) table.rows.set(slot, field, 0);
     this.#link(slot, parent, nameHash(name, 0, name.length, this.#seed));
     table.digestNode(slot, 1);
-    if (node.params !== undefined) this.extras.endow(slot, node.mode, node.params[0], node.params[1]);
+    if (node.params !== undefined) this.extras.setMode(slot, node.mode, node.params[0], node.params[1]);
     this.acls.set(slot, node.acl);
     this.#restoreFamily(parent, family);
     if (node.quota !== undefined) this.quotas.set(slot, node.quota);
-    // The node counts for itself; what was below it comes back later, and counts then.
+    // Charge only this znode to the quotas. Its descendants are charged when they are restored.
     if (this.quotas.count !== 0) this.quotas.charge(slot, 1, Math.max(0, length));
   }
 
@@ -240,17 +240,17 @@ export class ColumnStore implements ZnodeStore {
     table.digestFamily(parent, -1);
     table.rows.chunk(parent).set(family, table.rows.at(parent) + f.FAMILY);
     table.digestFamily(parent, 1);
-    if (table.rows.get(parent, f.EXTRA) !== 0) this.extras.onFamily(parent);
+    if (table.rows.get(parent, f.EXTRA) !== 0) this.extras.onChildrenChanged(parent);
   }
 
-  /** Files a node that comes from a snapshot: its row holds everything but the links, and its parent's row has its place. */
+  /** Links a znode from a snapshot into the tree. The row of its parent must be reserved. */
   linkRestored(slot: number, parent: number): void {
     const { table } = this;
     const start = table.nameOffset(slot);
     this.#link(slot, parent, nameHash(table.recordBytes(slot), start, start + table.nameLength(slot), this.#seed));
   }
 
-  #tellParent(parent: number, created: 1 | -1, moment: Moment): void {
+  #updateParent(parent: number, created: 1 | -1, moment: Moment): void {
     const { table } = this;
     const row = table.rows.chunk(parent);
     const at = table.rows.at(parent);
@@ -260,7 +260,7 @@ export class ColumnStore implements ZnodeStore {
     row[at + f.PZXID_COUNTER] = moment.counter;
     if (created === 1) row[at + f.CREATES] = (row[at + f.CREATES]! + 1) | 0;
     table.digestFamily(parent, 1);
-    if (row[at + f.EXTRA] !== 0) this.extras.onFamily(parent);
+    if (row[at + f.EXTRA] !== 0) this.extras.onChildrenChanged(parent);
   }
 
   stat(node: number): Stat {
@@ -281,7 +281,7 @@ export class ColumnStore implements ZnodeStore {
     };
   }
 
-  /** The stat as `writeStat` of @zkl/wire lays it out, into `words` from `start` on. */
+  /** Writes a znode's stat into `words` from `start`, in the layout of `writeStat`. */
   statWords(node: number, words: Int32Array, start: number): void {
     const row = this.table.rows.chunk(node);
     const at = this.table.rows.at(node);
@@ -325,18 +325,18 @@ export class ColumnStore implements ZnodeStore {
     return this.table.rows.get(node, f.EXTRA) !== 0 && this.extras.mode(node) === MODE_EPHEMERAL;
   }
 
-  /** Bytes of the data; 0 for null. */
+  /** Returns the length of a znode's data in bytes, or 0 if the data is null. */
   dataLength(node: number): number {
     return Math.max(0, this.table.rows.get(node, f.DATA_LENGTH));
   }
 
-  /** Whether this write made the node. */
+  /** Whether the znode was created by the write with this zxid. */
   wasCreatedBy(node: number, epoch: number, counter: number): boolean {
     const { rows } = this.table;
     return rows.get(node, f.CZXID_EPOCH) >>> 0 === epoch && rows.get(node, f.CZXID_COUNTER) >>> 0 === counter;
   }
 
-  /** Nodes in the order in which they were made; those of one transaction by the hashes of their paths. */
+  /** Sorts znodes by czxid, and those created in one transaction by the hashes of their paths. */
   inOrderOfCreation(nodes: readonly number[]): number[] {
     const { rows } = this.table;
     const word = (node: number, field: number): number => rows.get(node, field) >>> 0;
@@ -347,7 +347,7 @@ export class ColumnStore implements ZnodeStore {
     });
   }
 
-  /** Negative, 0 or positive, as the data are before, equal to or after these bytes; null, of length -1, is before all and equal to itself. */
+  /** Compares a znode's data with the given bytes, for sorting. Null (length -1) sorts first. */
   compareData(node: number, bytes: Uint8Array, start: number, length: number): number {
     const own = this.table.rows.get(node, f.DATA_LENGTH);
     const record = this.table.recordBytes(node);
@@ -359,7 +359,7 @@ export class ColumnStore implements ZnodeStore {
     return own - length;
   }
 
-  /** A node with all below it, parents before their children; undefined when there are more than `max`. */
+  /** Returns a znode and its descendants, parents first, or undefined if they exceed `max`. */
   subtree(top: number, max: number): number[] | undefined {
     const slots = [top];
     for (let i = 0; i < slots.length; i++) {

@@ -1,8 +1,11 @@
 const POOL_BYTES = 1 << 16;
-/** Above this a copy gets a buffer of its own. */
+/** A value larger than this is copied into its own buffer. */
 const POOLED_BYTES_MAX = 1 << 13;
 
-/** Copies of small values, cut from larger buffers: a fourth of the price of a buffer each. What was handed out is never used again. */
+/**
+ * Copies small values into slices of a shared buffer, which is four times cheaper than allocating a
+ * buffer for each. A slice is never reused, so callers may keep it.
+ */
 export class CopyPool {
   #pool = new ArrayBuffer(0);
   #used = 0;

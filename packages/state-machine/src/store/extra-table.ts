@@ -1,25 +1,36 @@
 import { WordHasher } from './hash.js';
 import { Rows } from './rows.js';
 
-/** Fields of the row of a node that is more than a plain one. Links are slots + 1 of extra rows; 0 for none. */
+/**
+ * The fields of the extra row of an ephemeral, container or TTL znode. Links are stored as slot + 1
+ * of an extra row, and 0 means none.
+ */
 export const NODE = 0;
-/** ZooKeeper's number of the create mode, without its being sequential: 1 ephemeral, 4 container, 5 with a TTL; 0 for a plain node with a quota. */
+/** ZooKeeper's create mode without the sequential flag: 1 ephemeral, 4 container, 5 TTL. */
 export const MODE = 1;
-/** The owner's epoch and counter, or the TTL's low and high word. With MODE a part of the digest. */
+/**
+ * The owning session's epoch and counter, or the two words of the TTL. Part of the digest, like
+ * MODE.
+ */
 export const PARAM_A = 2;
 export const PARAM_B = 3;
-/** The owner's slot + 1 in the session table. */
+/** The owning session's slot + 1 in the session table. */
 export const SESSION = 4;
-/** The list of a session's ephemerals, or of empty containers. */
+/** The links in a session's list of ephemeral znodes, or in the list of empty containers. */
 export const NEXT = 5;
 export const PREVIOUS = 6;
-/** Of a container: 1 while it is listed as empty. Of a TTL node: its place in the heap + 1. */
+/**
+ * For a container, 1 while it is listed as empty. For a TTL znode, its index in the TTL heap + 1.
+ */
 export const PLACE = 7;
 const STRIDE = 8;
 const DIGEST_WORDS = 3;
 const EXTRA_TAG = 102;
 
-/** What few nodes have: an owner, a time to live, being a container. A plain node has no row here. */
+/**
+ * A side table for the fields of ephemeral, container and TTL znodes. Other znodes have no row
+ * here.
+ */
 export class ExtraTable {
   readonly rows = new Rows(STRIDE);
   /** The sum of the digests of all rows. */
@@ -47,7 +58,9 @@ export class ExtraTable {
     this.rows.set(slot, field, value);
   }
 
-  /** Takes a row into the digest (1) or out of it (-1), under the hash of its node's path. */
+  /**
+   * Adds a row to the digest (`sign` 1) or subtracts it (-1), seeded with its znode's path hash.
+   */
   digest(slot: number, pathA: number, pathB: number, sign: 1 | -1): void {
     const at = this.rows.at(slot) + MODE;
     this.#hasher.hash(this.rows.chunk(slot), at, DIGEST_WORDS, EXTRA_TAG, pathA, pathB);
@@ -55,7 +68,7 @@ export class ExtraTable {
     this.digestB = (this.digestB + sign * this.#hasher.b) | 0;
   }
 
-  /** Puts a row at the front of a list: answers with the list's new first. */
+  /** Inserts a row at the front of a list, and returns the list's new head. */
   link(slot: number, first: number): number {
     this.rows.set(slot, NEXT, first);
     this.rows.set(slot, PREVIOUS, 0);
@@ -63,14 +76,14 @@ export class ExtraTable {
     return slot + 1;
   }
 
-  /** Puts a row at the end of a list that is not empty. */
+  /** Appends a row to a non-empty list. */
   append(slot: number, last: number): void {
     this.rows.set(slot, NEXT, 0);
     this.rows.set(slot, PREVIOUS, last);
     this.rows.set(last - 1, NEXT, slot + 1);
   }
 
-  /** Takes a row out of its list: answers with the list's first. */
+  /** Removes a row from its list, and returns the list's new head. */
   unlink(slot: number, first: number): number {
     const next = this.rows.get(slot, NEXT);
     const previous = this.rows.get(slot, PREVIOUS);

@@ -1,25 +1,25 @@
 /**
- * Hashes for tables and digests: fast and well mixed, not cryptographic. A digest is two lanes of 32 bits with constants
- * of their own. Words are read as little-endian on every machine, so that digests agree between all servers.
+ * Fast, non-cryptographic hashes for hash tables and state digests. A digest has two 32-bit lanes
+ * with different constants. Words are always read as little-endian, so that all servers agree.
  */
 
 const LITTLE_ENDIAN = new Uint8Array(new Uint32Array([1]).buffer)[0] === 1;
 
-/** One word into lane A (the step of MurmurHash3). */
+/** Mixes one word into lane A of a hash, with the step function of MurmurHash3. */
 function mixA(hash: number, word: number): number {
   const k = Math.imul(word, 0xcc9e2d51);
   const h = hash ^ Math.imul((k << 15) | (k >>> 17), 0x1b873593);
   return (Math.imul((h << 13) | (h >>> 19), 5) + 0xe6546b64) | 0;
 }
 
-/** One word into lane B: the same shape, other constants and rotations. */
+/** Mixes one word into lane B of a hash, like `mixA` but with different constants and rotations. */
 function mixB(hash: number, word: number): number {
   const k = Math.imul(word, 0x239b961b);
   const h = hash ^ Math.imul((k << 16) | (k >>> 16), 0xab0e9789);
   return (Math.imul((h << 11) | (h >>> 21), 3) + 0x561ccd1b) | 0;
 }
 
-/** Spreads every bit of a lane over the whole of it. */
+/** Finalizes a 32-bit hash, so that every input bit affects all output bits. */
 export function finish(hash: number): number {
   let h = hash ^ (hash >>> 16);
   h = Math.imul(h, 0x85ebca6b);
@@ -36,8 +36,10 @@ function round(lane: number, word: number): number {
   return Math.imul(rotate((lane + Math.imul(word, 0x85ebca77)) | 0, 13), 0x9e3779b1);
 }
 
-/** Words from `start` on in the byte order of the format: on nearly every machine the array itself, without a question for each word. */
-function inFormat(words: Int32Array, start: number, count: number): Int32Array {
+/**
+ * Returns the words in little-endian order. On a little-endian machine that is the array itself.
+ */
+function toLittleEndian(words: Int32Array, start: number, count: number): Int32Array {
   if (LITTLE_ENDIAN) return words;
   const swapped = words.slice(0, start + count);
   for (let at = start; at < swapped.length; at++) {
@@ -47,17 +49,17 @@ function inFormat(words: Int32Array, start: number, count: number): Int32Array {
   return swapped;
 }
 
-/** Hashes runs of words into two lanes: `a` and `b` hold the result of the last call. */
+/** Hashes arrays of 32-bit words. `a` and `b` hold the two halves of the last result. */
 export class WordHasher {
   a = 0;
   b = 0;
 
   /**
-   * `count` words from `start`. `tag` tells apart what equal words stand for, or runs that end in zero bytes; the seeds chain
-   * one hash to another. Four chains at a time, as xxHash32 does.
+   * Hashes `count` words from `start`, four at a time like xxHash32. `tag` distinguishes kinds of
+   * data, or lengths that pad to the same words. The seeds chain this hash to another.
    */
   hash(stored: Int32Array, start: number, count: number, tag: number, seedA: number, seedB: number): void {
-    const words = inFormat(stored, start, count);
+    const words = toLittleEndian(stored, start, count);
     let v1 = (0x24234428 + seedA) | 0;
     let v2 = (0x85ebca77 + seedB) | 0;
     let v3 = tag | 0;

@@ -1,6 +1,5 @@
 import { MODE_CONTAINER, MODE_EPHEMERAL, MODE_TTL, type SessionId, type Zxid } from '@zkl/wire';
 import { assert } from '../assert.js';
-import { EmptyContainers } from './empty-containers.js';
 import * as x from './extra-table.js';
 import { ExtraTable } from './extra-table.js';
 import * as f from './node-fields.js';
@@ -10,20 +9,24 @@ import { NO_SLOT } from './slot-index.js';
 import type { TtlClock } from '../reads.js';
 import { TtlHeap } from './ttl-heap.js';
 
-/** A node that waits with children above it is looked at again after this long. */
+/** The delay before an expired TTL znode that still has children is checked again. */
 const TTL_RECHECK_MS = 1_000;
 /**
- * Nodes that one search looks at, at most: after a restore nothing is known of their ages, and all
- * are looked at once.
+ * The maximum number of TTL znodes that one search examines. After a restore their ages are
+ * unknown, so each must be examined once.
  */
-const TTL_LOOKS_MAX = 20_000;
+const TTL_CHECKS_MAX = 20_000;
 
 /**
- * What nodes are beyond plain ones, and who is interested: sessions know their ephemerals, empty containers and TTL nodes that may be
- * over are found without a search. Lists and heap follow from the rest of the state; they are in no digest and no snapshot.
+ * Manages ephemeral, container and TTL znodes, and indexes them so that a session's ephemerals,
+ * empty containers and expired znodes are found without a scan. These indexes are derived from the
+ * rest of the state, so they are in neither digests nor snapshots.
  */
 export class NodeExtras {
-  /** The owner's steady clock: says when a TTL node is worth a look, and decides nothing. */
+  /**
+   * The server's monotonic clock. It only schedules when TTL znodes are checked, and affects no
+   * result.
+   */
   nowMs = 0;
   readonly table = new ExtraTable();
   readonly sessions = new SessionTable();
@@ -37,19 +40,22 @@ export class NodeExtras {
     this.#empty = new EmptyContainers(this.table);
   }
 
-  /** Makes a plain node more: its row is complete, and its path's hash is known. An owner is an open session. */
-  endow(node: number, mode: number, a: number, b: number): void {
+  /**
+   * Makes a znode ephemeral, a container or a TTL znode. Its row and path hash must be complete.
+   * `a` and `b` are the id of the owning session, which must be open, or the two words of the TTL.
+   */
+  setMode(node: number, mode: number, a: number, b: number): void {
     const { rows } = this.#nodes;
     const slot = this.table.add(node, mode, a, b);
     rows.set(node, f.EXTRA, slot + 1);
     this.table.digest(slot, rows.get(node, f.PATH_A), rows.get(node, f.PATH_B), 1);
     if (mode === MODE_EPHEMERAL) this.#own(slot);
     if (mode === MODE_TTL) this.#ttl.add(slot, this.nowMs + this.#ttlMs(slot));
-    if (mode === MODE_CONTAINER) this.onFamily(node);
+    if (mode === MODE_CONTAINER) this.onChildrenChanged(node);
   }
 
-  /** Takes it back, before the node is removed. */
-  strip(node: number): void {
+  /** Undoes `setMode`, before the znode is removed. */
+  clearMode(node: number): void {
     const { rows } = this.#nodes;
     const slot = rows.get(node, f.EXTRA) - 1;
     const mode = this.table.get(slot, x.MODE);
@@ -64,26 +70,26 @@ export class NodeExtras {
     this.table.rows.free(slot);
   }
 
-  /** The children of a node that has an extra row have changed. */
-  onFamily(node: number): void {
+  /** Updates the list of empty containers after a child of this znode was created or deleted. */
+  onChildrenChanged(node: number): void {
     const { rows } = this.#nodes;
     const slot = rows.get(node, f.EXTRA) - 1;
     if (this.table.get(slot, x.MODE) !== MODE_CONTAINER) return;
     const isListed = this.#empty.has(slot);
     if (isListed === this.isEmptied(node)) return;
     if (isListed) this.#empty.remove(slot);
-    else this.#empty.add(slot, this.#isWornOut(node));
+    else this.#empty.add(slot, this.#isLowOnSequenceNumbers(node));
   }
 
   /**
-   * Whether half of the numbers for sequential children are used up. After the last one they begin
-   * anew, and then a queue would not be in its order.
+   * Whether a container has used half of its sequence numbers. It should then be removed as soon as
+   * it is empty, because numbers that wrap around would break the order of a queue.
    */
-  #isWornOut(node: number): boolean {
+  #isLowOnSequenceNumbers(node: number): boolean {
     return this.#nodes.rows.get(node, f.CREATES) < 0;
   }
 
-  /** Whether a node had children and has none. */
+  /** Whether a znode has had children, and has none now. */
   isEmptied(node: number): boolean {
     const { rows } = this.#nodes;
     return rows.get(node, f.CHILD_COUNT) === 0 && rows.get(node, f.CREATES) !== 0;
@@ -105,24 +111,26 @@ export class NodeExtras {
     return f.joinWords(this.table.get(slot, x.PARAM_A), this.table.get(slot, x.PARAM_B));
   }
 
-  /** The TTL of a node; 0 if it has none. */
+  /** Returns a znode's TTL in milliseconds, or 0 if it has none. */
   ttlMsOf(node: number): number {
     return this.mode(node) === MODE_TTL ? this.#ttlMs(this.#nodes.rows.get(node, f.EXTRA) - 1) : 0;
   }
 
-  /** The mode of a node, without its being sequential; 0 for a plain one. */
+  /** Returns a znode's create mode without the sequential flag, or 0 for a persistent znode. */
   mode(node: number): number {
     const slot = this.#nodes.rows.get(node, f.EXTRA) - 1;
     return slot < 0 ? 0 : this.table.get(slot, x.MODE);
   }
 
-  /** What stands beside the mode: see PARAM_A. */
+  /**
+   * Returns the parameters of a znode's mode: its owner's session id, or the two words of its TTL.
+   */
   params(node: number): readonly [number, number] {
     const slot = this.#nodes.rows.get(node, f.EXTRA) - 1;
     return [this.table.get(slot, x.PARAM_A), this.table.get(slot, x.PARAM_B)];
   }
 
-  /** The ephemeral node that has this row of the extra table, if there is one. */
+  /** Returns the ephemeral znode that uses this row of the extra table, if any. */
   ephemeralAt(slot: number): number | undefined {
     const { rows } = this.#nodes;
     // In a free row, NODE is the link to the next free row.
@@ -131,28 +139,30 @@ export class NodeExtras {
     return isUsed && this.table.get(slot, x.MODE) === MODE_EPHEMERAL ? node : undefined;
   }
 
-  /** The owner of an ephemeral; there is an extra row. */
+  /**
+   * Returns the session that owns a znode, if it is ephemeral. The znode must have an extra row.
+   */
   owner(node: number): SessionId | undefined {
     const slot = this.#nodes.rows.get(node, f.EXTRA) - 1;
     if (this.table.get(slot, x.MODE) !== MODE_EPHEMERAL) return undefined;
     return { epoch: this.table.get(slot, x.PARAM_A) >>> 0, counter: this.table.get(slot, x.PARAM_B) >>> 0 };
   }
 
-  /** Nodes with a TTL. */
+  /** The number of znodes with a TTL. */
   get ttlCount(): number {
     return this.#ttl.count;
   }
 
   /**
-   * Whether a TTL node has no children and was not modified for its TTL, by the time of the log.
+   * Whether a TTL znode has no children and was not modified for its TTL, by the log's timestamps.
    */
-  isOver(node: number, nowMs: number): boolean {
+  isExpired(node: number, nowMs: number): boolean {
     const slot = this.#nodes.rows.get(node, f.EXTRA) - 1;
     const isDue = nowMs - this.#mtimeMs(node) >= this.#ttlMs(slot);
     return isDue && this.#nodes.rows.get(node, f.CHILD_COUNT) === 0;
   }
 
-  /** The nodes that a session owns, the last made first; at most `limit`. */
+  /** Returns up to `limit` of a session's ephemeral znodes, the most recently added first. */
   ephemerals(session: number, limit = Infinity): number[] {
     const nodes: number[] = [];
     for (
@@ -166,30 +176,30 @@ export class NodeExtras {
   }
 
   /**
-   * Up to `limit` containers that had children and have none, and may go: those that `isDue` says
-   * are empty for long enough, by the write that removed the last child, and those without numbers.
+   * Returns up to `limit` emptied containers that can be removed: those that `isDue` accepts, given
+   * the zxid that deleted their last child, and those that are running out of sequence numbers.
    */
   emptyContainers(limit: number, isDue: (pzxid: Zxid) => boolean): number[] {
     const { rows } = this.#nodes;
     const nodes: number[] = [];
     for (const node of this.#empty.nodes()) {
       const pzxid = { epoch: rows.get(node, f.PZXID_EPOCH) >>> 0, counter: rows.get(node, f.PZXID_COUNTER) >>> 0 };
-      // Those behind it are younger.
-      if (nodes.length === limit || !(this.#isWornOut(node) || isDue(pzxid))) break;
+      // Stop at the first container that is not due, because later ones became empty more recently.
+      if (nodes.length === limit || !(this.#isLowOnSequenceNumbers(node) || isDue(pzxid))) break;
       nodes.push(node);
     }
     return nodes;
   }
 
   /**
-   * Up to `limit` TTL nodes without children whose age is their TTL. They stay where they are,
-   * until they are removed.
+   * Returns up to `limit` childless znodes whose TTL has expired. They stay listed until they are
+   * removed.
    */
-  over({ nowMs, ageMs }: TtlClock, limit: number): number[] {
+  expired({ nowMs, ageMs }: TtlClock, limit: number): number[] {
     const { rows } = this.#nodes;
     const nodes: number[] = [];
     const seen: number[] = [];
-    for (let looks = 0; this.#ttl.topKey <= nowMs && nodes.length < limit && looks < TTL_LOOKS_MAX; looks++) {
+    for (let checks = 0; this.#ttl.topKey <= nowMs && nodes.length < limit && checks < TTL_CHECKS_MAX; checks++) {
       const slot = this.#ttl.top;
       const node = this.table.get(slot, x.NODE);
       this.#ttl.remove(slot);
@@ -202,5 +212,48 @@ export class NodeExtras {
     }
     for (const slot of seen) this.#ttl.add(slot, nowMs);
     return nodes;
+  }
+}
+
+/**
+ * A linked list of the containers whose last child was deleted, longest-empty first. After a
+ * restore their order is arbitrary until each has been used again.
+ */
+class EmptyContainers {
+  readonly #table: ExtraTable;
+  /** The ends of the list, as slot + 1 in the extra table, or 0 if the list is empty. */
+  #first = 0;
+  #last = 0;
+
+  constructor(table: ExtraTable) {
+    this.#table = table;
+  }
+
+  has(slot: number): boolean {
+    return this.#table.get(slot, x.PLACE) !== 0;
+  }
+
+  /** @param isUrgent - Puts the container at the front of the list instead of the end. */
+  add(slot: number, isUrgent: boolean): void {
+    if (isUrgent || this.#last === 0) {
+      this.#first = this.#table.link(slot, this.#first);
+      if (this.#last === 0) this.#last = this.#first;
+    } else {
+      this.#table.append(slot, this.#last);
+      this.#last = slot + 1;
+    }
+    this.#table.set(slot, x.PLACE, 1);
+  }
+
+  remove(slot: number): void {
+    if (this.#last === slot + 1) this.#last = this.#table.get(slot, x.PREVIOUS);
+    this.#first = this.#table.unlink(slot, this.#first);
+    this.#table.set(slot, x.PLACE, 0);
+  }
+
+  /** Iterates over the slots of the containers' znodes, in list order. */
+  *nodes(): IterableIterator<number> {
+    for (let next = this.#first; next !== 0; next = this.#table.get(next - 1, x.NEXT))
+      yield this.#table.get(next - 1, x.NODE);
   }
 }

@@ -1,26 +1,30 @@
 /**
- * The fields of a znode's row (see Rows), all int32. A zxid is two of them, a time is its low and high 32 bits. Slots in links
- * are bare: slot 0 is the root, which is nobody's child, so 0 means none.
+ * The int32 fields of a znode's row (see `Rows`). A zxid or a timestamp takes two fields. Links are
+ * plain slots: slot 0 is the root, which is never a child, so 0 means none.
  */
 export const ROOT_SLOT = 0;
 
-/** The arena record: the name, padded to whole words with zeros, then the value, likewise. */
+/**
+ * The address of the znode's arena record: its name and then its value, each zero-padded to words.
+ */
 export const REF = 0;
 export const PARENT = 1;
-/** What the row is filed under in the index: name and parent. */
+/** The hash of the znode's name and parent, under which it is stored in the index. */
 export const HASH = 2;
-/** The treap of siblings (see ChildOrder), and the root of the children's. */
+/** The znode's links in the treap of its siblings (see `ChildOrder`), and its children's treap. */
 export const LEFT = 3;
 export const RIGHT = 4;
 export const CHILD_ROOT = 5;
 export const CHILD_COUNT = 6;
-/** Bytes of the name + 1; 0 in a free row. */
+/** The length of the name in bytes + 1, or 0 in a free row. */
 export const NAME_MARK = 7;
-/** A hash of the whole path, by which the digest knows the node. */
+/** A hash of the znode's full path, which identifies the znode in the digest. */
 export const PATH_A = 8;
 export const PATH_B = 9;
 
-/** The birth of the node: a part of the digest. Changes with the access control list. */
+/**
+ * The group of fields that a create sets. They are hashed together, and only `setAcl` changes them.
+ */
 export const BIRTH = 10;
 export const CZXID_EPOCH = 10;
 export const CZXID_COUNTER = 11;
@@ -29,45 +33,50 @@ export const CTIME_HIGH = 13;
 export const AVERSION = 14;
 export const BIRTH_WORDS = 5;
 
-/** Its data: a part of the digest. Changes with a set. */
+/** The group of fields that a set changes. They are hashed together for the digest. */
 export const DATA = 15;
 export const MZXID_EPOCH = 15;
 export const MZXID_COUNTER = 16;
 export const MTIME_LOW = 17;
 export const MTIME_HIGH = 18;
 export const VERSION = 19;
-/** -1 for null data. */
+/** The length of the znode's data, or -1 if it is null. */
 export const DATA_LENGTH = 20;
 export const VALUE_A = 21;
 export const VALUE_B = 22;
 export const DATA_WORDS = 8;
 
-/** What it knows of its children: a part of the digest. Changes when a child is created or deleted. */
+/** The group of fields that change when a child is created or deleted. They are hashed together. */
 export const FAMILY = 23;
 export const PZXID_EPOCH = 23;
 export const PZXID_COUNTER = 24;
 export const CVERSION = 25;
-/** Children ever created: the next sequential suffix. A uint32. */
+/** The number of children ever created, as a uint32. It is the next sequential suffix. */
 export const CREATES = 26;
 export const FAMILY_WORDS = 4;
 
-/** The last snapshot that has this row's image. */
+/** The number of the last snapshot that has saved this row. */
 export const SAVED = 27;
-/** An entry of a side table for what few znodes have (an ephemeral's owner, a TTL); 0 for none. */
+/**
+ * The znode's slot + 1 in the extra table, or 0 unless it is ephemeral, a container or has a TTL.
+ */
 export const EXTRA = 28;
 
-/** Where the history has the change that wrote the data: a position modulo 2^32, to be checked (see ChangeHistory.locateData). */
+/**
+ * The position, modulo 2^32, of the change that wrote the znode's data. It may be outdated, so
+ * `ChangeHistory.locateData` verifies it.
+ */
 export const CHANGE = 29;
 
 export const NODE_STRIDE = 30;
 
-/** What goes into a snapshot as it is: from the path hash to CREATES. */
+/** The range of fields that a snapshot stores verbatim, from the path hash to CREATES. */
 export const IMAGE = 8;
 export const IMAGE_WORDS = CREATES + 1 - PATH_A;
 
 const TWO_TO_32 = 4_294_967_296;
 
-/** A time or another whole number below 2^53, from its halves. */
+/** Combines two 32-bit words into an integer below 2^53, such as a timestamp. */
 export function joinWords(low: number, high: number): number {
   return (high >>> 0) * TWO_TO_32 + (low >>> 0);
 }

@@ -19,7 +19,7 @@ import {
 } from './node-fields.js';
 import { Rows } from './rows.js';
 
-/** Up to here a loop is faster than making a view for `set`. */
+/** Up to this length, a byte loop is faster than creating a subarray for `set`. */
 const LOOP_COPY_BYTES_MAX = 32;
 
 /** Copies `length` bytes from `start` of `source` to `offset` of `target`. */
@@ -34,13 +34,15 @@ function padded(length: number): number {
 }
 
 /**
- * The rows of all znodes, with their names and values in an arena, and the sum of their digests. It knows nothing of the tree's
- * rules; ColumnStore keeps those.
+ * The rows of all znodes, with their names and values in an arena, and the sum of their digests.
+ * `ColumnStore` maintains the tree structure on top of it.
  */
 export class NodeTable {
   readonly rows = new Rows(NODE_STRIDE);
   readonly arena = new Arena((slot, ref) => this.rows.set(slot, REF, ref));
-  /** The sum of the digests of all parts of all nodes: two lanes, order does not matter. */
+  /**
+   * The two lanes of the sum of all znodes' digests. A sum does not depend on the order of changes.
+   */
   digestA = 0;
   digestB = 0;
   readonly #hasher = new WordHasher();
@@ -53,7 +55,7 @@ export class NodeTable {
     return this.rows.get(slot, NAME_MARK) - 1;
   }
 
-  /** The bytes that hold the name; it begins at `nameOffset`. */
+  /** Returns the buffer that holds a znode's name and value, at `nameOffset` and `valueOffset`. */
   recordBytes(slot: number): Uint8Array {
     return this.arena.slab(this.rows.get(slot, REF)).bytes;
   }
@@ -66,7 +68,7 @@ export class NodeTable {
     return this.nameOffset(slot) + padded(this.nameLength(slot));
   }
 
-  /** Whether a node is the child of `parent` whose name is bytes `start` to `end`. */
+  /** Whether the znode in `slot` has this parent, and the name in `bytes` from `start` to `end`. */
   isChild(slot: number, parent: number, bytes: Uint8Array, start: number, end: number): boolean {
     const row = this.rows.chunk(slot);
     const at = this.rows.at(slot);
@@ -81,7 +83,10 @@ export class NodeTable {
     return true;
   }
 
-  /** Compares a node's name with bytes `start` to `end`, byte by byte: negative, 0 or positive. */
+  /**
+   * Compares a znode's name with the given bytes, and returns a negative number, 0 or a positive
+   * one.
+   */
   compareName(slot: number, bytes: Uint8Array, start: number, end: number): number {
     const ref = this.rows.get(slot, REF);
     const own = this.arena.slab(ref).bytes;
@@ -95,7 +100,7 @@ export class NodeTable {
     return ownLength - (end - start);
   }
 
-  /** Gives a new row its record: the name from bytes `start` to `end`, and room for the value. */
+  /** Allocates a new znode's record, copies its name into it, and leaves space for its value. */
   makeRecord(slot: number, bytes: Uint8Array, start: number, end: number, valueLength: number): void {
     const nameBytes = padded(end - start);
     const ref = this.arena.allocate(slot, nameBytes + padded(Math.max(0, valueLength)));
@@ -107,7 +112,10 @@ export class NodeTable {
     copyBytes(bytes, start, end - start, slab.bytes, offset);
   }
 
-  /** Puts a value of `length` bytes (-1: null) into the record, which has room for it, and hashes it. */
+  /**
+   * Copies a value into a znode's record, which must be large enough, and hashes it. Length -1 is
+   * null.
+   */
   putValue(slot: number, bytes: Uint8Array, start: number, length: number): void {
     const row = this.rows.chunk(slot);
     const at = this.rows.at(slot);
@@ -127,7 +135,10 @@ export class NodeTable {
     row[at + VALUE_B] = this.#hasher.b;
   }
 
-  /** Makes the record fit a value of `length` bytes, in place where that wastes little. The old value is lost. */
+  /**
+   * Resizes a znode's record for a value of `length` bytes, in place if that wastes little space.
+   * The old value is lost.
+   */
   resizeRecord(slot: number, length: number): void {
     const old = this.rows.get(slot, REF);
     const nameBytes = padded(this.nameLength(slot));
@@ -135,7 +146,7 @@ export class NodeTable {
     const capacity = this.arena.capacity(old);
     if (needed <= capacity && capacity <= needed + (needed >> 2) + 64) return;
     const ref = this.arena.allocate(slot, needed);
-    // Allocating may have moved the old record.
+    // Read the address again, because allocating may have compacted and moved the old record.
     const from = this.rows.get(slot, REF);
     copyBytes(
       this.arena.slab(from).bytes,
@@ -144,12 +155,12 @@ export class NodeTable {
       this.arena.slab(ref).bytes,
       this.arena.offset(ref),
     );
-    // Set before the old one is freed: freeing may compact, and move the new one.
+    // Store the new address before freeing the old record, because freeing may move the new one.
     this.rows.set(slot, REF, ref);
     this.arena.free(from);
   }
 
-  /** Hashes the path of a node from its parent's and its name. */
+  /** Computes a znode's path hash from its name and its parent's path hash. */
   hashPath(slot: number, parent: number): void {
     const ref = this.rows.get(slot, REF);
     const length = this.nameLength(slot);
@@ -167,7 +178,10 @@ export class NodeTable {
     this.rows.set(slot, PATH_B, this.#hasher.b);
   }
 
-  /** Takes a part of a node into the digest (`sign` 1), or out of it (-1): before and after every change of the part. */
+  /**
+   * Adds a group of a znode's fields to the digest (`sign` 1), or subtracts it (-1). Subtract a
+   * group before changing it, and add it afterwards.
+   */
   digestBirth(slot: number, sign: 1 | -1): void {
     this.#digestPart(slot, BIRTH, BIRTH_WORDS, sign);
   }

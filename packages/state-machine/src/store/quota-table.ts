@@ -5,7 +5,7 @@ import type { NodeTable } from './node-table.js';
 
 const QUOTA_TAG = 104;
 
-/** A quota and what the subtree uses, its top included. */
+/** A quota and the usage of its subtree, including the subtree's root. */
 interface Entry {
   readonly quota: Quota;
   count: number;
@@ -13,8 +13,9 @@ interface Entry {
 }
 
 /**
- * The quotas, by node. Usage is kept as nodes come and go, in O(depth), and only while there is any quota; it follows from the tree, and is in no
- * digest and no snapshot. Quotas are few: `limits.quotasMax` bounds them.
+ * The quotas, keyed by znode slot, up to `limits.quotasMax`. While any quota exists, each write
+ * updates the usage in O(depth). Usage is derived from the tree, so it is in neither digests nor
+ * snapshots.
  */
 export class QuotaTable {
   /** The sum of the digests of all quotas. */
@@ -37,7 +38,9 @@ export class QuotaTable {
     return this.#entries.get(node);
   }
 
-  /** Puts a quota on a node, or takes it away. What it uses is 0, and is the caller's to fill in. */
+  /**
+   * Sets or removes a znode's quota. A new quota starts with zero usage, until `fill` is called.
+   */
   set(node: number, quota: Quota | undefined): void {
     const old = this.#entries.get(node);
     if (old !== undefined) this.#digest(node, old.quota, -1);
@@ -49,7 +52,7 @@ export class QuotaTable {
     this.#digest(node, quota, 1);
   }
 
-  /** Says what a new quota's subtree uses. */
+  /** Sets the initial usage of a new quota's subtree. */
   fill(node: number, count: number, bytes: number): void {
     const entry = this.#entries.get(node);
     if (entry === undefined) return;
@@ -57,7 +60,7 @@ export class QuotaTable {
     entry.bytes = bytes;
   }
 
-  /** A node and all above it have so many more nodes and bytes below them. */
+  /** Adds znodes and bytes to the usage of every quota on this znode and on its ancestors. */
   charge(from: number, count: number, bytes: number): void {
     for (let node = from; ; node = this.#nodes.rows.get(node, f.PARENT)) {
       const entry = this.#entries.get(node);
@@ -69,7 +72,9 @@ export class QuotaTable {
     }
   }
 
-  /** Whether so many more nodes and bytes below a node go beyond a hard bound, there or above. */
+  /**
+   * Whether adding these znodes and bytes would exceed a hard limit on this znode or an ancestor.
+   */
   exceeds(from: number, count: number, bytes: number): boolean {
     if (this.#entries.size === 0) return false;
     for (let node = from; ; node = this.#nodes.rows.get(node, f.PARENT)) {
@@ -91,7 +96,7 @@ export class QuotaTable {
     }
   }
 
-  /** After a restore: counts what every node of a subtree uses into all quotas above it. */
+  /** Recomputes the usage of all quotas after a restore. */
   recount(isLive: (slot: number) => boolean, end: number): void {
     if (this.#entries.size === 0) return;
     for (let slot = 0; slot < end; slot++) {

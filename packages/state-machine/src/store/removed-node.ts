@@ -2,7 +2,7 @@ import type { Quota } from '@zkl/wire';
 import { assert } from '../assert.js';
 import type { StoredAcl } from './acl-table.js';
 
-/** Everything about a node that was removed. */
+/** Everything that is needed to restore a removed znode when a transaction is rolled back. */
 export interface RemovedNode {
   readonly slot: number;
   readonly name: Uint8Array;
@@ -14,12 +14,12 @@ export interface RemovedNode {
   readonly acl: StoredAcl | undefined;
 }
 
-/** A node came back to another slot than it had: nothing noted about it would hold. */
+/** Checks that a rollback restored a znode to its old slot, which other undo entries refer to. */
 export function assertSameSlot(slot: number, expected: number): void {
   assert(slot === expected, 'a rollback restored a znode to a different slot');
 }
 
-/** Is told of each change before it is made, so that it can be taken back. */
+/** Is notified before each change to the store, so that the change can be undone. */
 export interface Journal {
   onInsert(slot: number, parent: number): void;
   onSet(slot: number): void;

@@ -1,16 +1,17 @@
-/** Rows in a chunk: a power of two. Growth adds a chunk and copies nothing, so it never pauses. */
+/** A chunk has 2^CHUNK_BITS rows. A table grows by adding a chunk, so it never pauses to copy. */
 const CHUNK_BITS = 12;
 const ROWS_PER_CHUNK = 1 << CHUNK_BITS;
 
 /**
- * A growing table of rows of 32-bit integers, off the heap. A row is named by its slot: 0, 1, 2, ...; freed slots are used
- * again, the last freed first. Field 0 of a free row links to the next free one.
+ * A growable table of int32 rows outside the JavaScript heap. A row is identified by its slot
+ * number. Freed slots are reused, the last freed first, and field 0 of a free row links to the next
+ * one.
  */
 export class Rows {
   readonly stride: number;
   readonly #chunks: Int32Array[] = [];
   #end = 0;
-  /** The slot + 1 of the first free row; 0 for none. */
+  /** The head of the free list as slot + 1, or 0 if no row is free. */
   #free = 0;
   #freeCount = 0;
 
@@ -23,12 +24,12 @@ export class Rows {
     return this.#end;
   }
 
-  /** Rows in use. */
+  /** The number of rows in use. */
   get count(): number {
     return this.#end - this.#freeCount;
   }
 
-  /** The chunk that holds a row: the row's fields begin at `at(slot)` of it. */
+  /** Returns the array that holds a row. The row's fields start at the index `at(slot)`. */
   chunk(slot: number): Int32Array {
     return this.#chunks[slot >>> CHUNK_BITS]!;
   }
@@ -45,7 +46,7 @@ export class Rows {
     this.#chunks[slot >>> CHUNK_BITS]![(slot & (ROWS_PER_CHUNK - 1)) * this.stride + field] = value;
   }
 
-  /** A row whose fields are what the last user left, or zero. */
+  /** Allocates a row and returns its slot. A reused row still holds its old values. */
   allocate(): number {
     if (this.#free !== 0) {
       const slot = this.#free - 1;
@@ -65,14 +66,16 @@ export class Rows {
     this.#freeCount++;
   }
 
-  /** Makes room for rows up to `slot`, zeroed, without taking them into use: for restoring rows in any order. */
+  /**
+   * Allocates zeroed storage up to `slot` without marking rows as used, for restoring in any order.
+   */
   reserve(slot: number): void {
     while (this.#chunks.length <= slot >>> CHUNK_BITS) {
       this.#chunks.push(new Int32Array(ROWS_PER_CHUNK * this.stride));
     }
   }
 
-  /** After restoring rows into slots below `end`: those that `isUsed` denies become free. */
+  /** Rebuilds the free list after rows were restored into the slots below `end`. */
   adopt(end: number, isUsed: (slot: number) => boolean): void {
     if (end > 0) this.reserve(end - 1);
     this.#end = end;

@@ -3,27 +3,32 @@ import { finish, WordHasher } from './hash.js';
 import { Rows } from './rows.js';
 import { NO_SLOT, SlotIndex } from './slot-index.js';
 
-/** Fields of a session's row. */
+/** The fields of a row in the session table. */
 const EPOCH = 1;
-/** 0 in a free row. */
+/** The counter of the session's id, or 0 in a free row. */
 const COUNTER = 2;
-/** Its ephemerals: the first as a slot + 1 of the extra table, and how many. */
+/**
+ * The head of the session's list of ephemeral znodes (slot + 1 in the extra table), and their
+ * number.
+ */
 const FIRST = 3;
 const COUNT = 4;
-/** From here on a part of the digest. */
+/** The session timeout in milliseconds. The digest covers the fields from here to ATTACHMENT. */
 const TIMEOUT = 5;
 const SECRET = 6;
 const SECRET_WORDS = SECRET_HASH_BYTES >> 2;
 /** The number of `sessionAttach` commands applied. It is in the digest only if it is not 0. */
 const ATTACHMENT = SECRET + SECRET_WORDS;
-/** The last snapshot that has this session's image. */
+/** The number of the last snapshot that has saved this row. */
 export const SAVED = ATTACHMENT + 1;
 const STRIDE = SAVED + 1;
-/** What a snapshot has of a session: the timeout and the hash of the secret. */
+/**
+ * The number of words that a snapshot stores for a session's timeout and the hash of its secret.
+ */
 export const SESSION_WORDS = 1 + SECRET_WORDS;
 const SESSION_TAG = 103;
 
-/** The sessions that are open, by the zxid that made them. */
+/** The open sessions, indexed by their id, which is the zxid that created them. */
 export class SessionTable {
   readonly rows = new Rows(STRIDE);
   /** The sum of the digests of all sessions. */
@@ -39,7 +44,7 @@ export class SessionTable {
     return this.rows.count;
   }
 
-  /** Sets or ends what is called before a session is added, changed or removed. */
+  /** Sets or removes the callback that runs before a session is added, changed or removed. */
   observe(beforeChange: ((slot: number) => void) | undefined): void {
     this.#beforeChange = beforeChange;
   }
@@ -56,7 +61,10 @@ export class SessionTable {
     return NO_SLOT;
   }
 
-  /** Opens a session that is not there; `word` gives its timeout and then the words of its secret's hash. */
+  /**
+   * Adds a new session. `word(0)` is its timeout, and the following words are the hash of its
+   * secret.
+   */
   add(epoch: number, counter: number, word: (index: number) => number, attachment = 0): void {
     const slot = this.rows.allocate();
     this.#beforeChange?.(slot);
@@ -70,7 +78,7 @@ export class SessionTable {
     this.#digest(slot, 1);
   }
 
-  /** Ends a session whose ephemerals are gone. */
+  /** Removes a session. Its ephemeral znodes must have been removed first. */
   remove(slot: number): void {
     this.#beforeChange?.(slot);
     this.#digest(slot, -1);
@@ -104,12 +112,12 @@ export class SessionTable {
     return this.rows.get(slot, TIMEOUT);
   }
 
-  /** What a snapshot keeps: see SESSION_WORDS. */
+  /** Returns one of the SESSION_WORDS words that a snapshot stores for a session. */
   word(slot: number, index: number): number {
     return this.rows.get(slot, TIMEOUT + index);
   }
 
-  /** A copy of the hash of its secret. */
+  /** Returns a copy of the hash of the session's secret. */
   secretHash(slot: number): Uint8Array {
     const bytes = new Uint8Array(SECRET_HASH_BYTES);
     for (let i = 0; i < SECRET_HASH_BYTES; i++) {
@@ -118,7 +126,7 @@ export class SessionTable {
     return bytes;
   }
 
-  /** How many ephemerals it owns, and the first of their list. */
+  /** Returns the number of ephemeral znodes that the session owns. */
   ephemerals(slot: number): number {
     return this.rows.get(slot, COUNT);
   }
@@ -127,7 +135,7 @@ export class SessionTable {
     return this.rows.get(slot, FIRST);
   }
 
-  /** Sets the first of its ephemerals, of which there are `change` more. */
+  /** Sets the head of the session's list of ephemeral znodes, and adds `change` to their count. */
   setFirst(slot: number, first: number, change: 1 | -1): void {
     this.rows.set(slot, FIRST, first);
     this.rows.set(slot, COUNT, this.rows.get(slot, COUNT) + change);
@@ -144,7 +152,9 @@ export class SessionTable {
   }
 }
 
-/** The words of a secret's hash, little-endian, from bytes that begin at `start`. */
+/**
+ * Returns the little-endian word number `index` of the secret's hash that starts at `bytes[start]`.
+ */
 export function secretWord(bytes: Uint8Array, start: number, index: number): number {
   const at = start + 4 * index;
   return bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);

@@ -8,21 +8,21 @@ function slotsOf(index: SlotIndex, hash: number): number[] {
   return slots.sort((a, b) => a - b);
 }
 
-describe('the index', () => {
-  it('finds what was added and not removed, with few hashes that collide', () => {
-    // In one shard, with homes that run into each other and go round its end.
+describe('the slot index', () => {
+  it('finds exactly the entries that were added and not removed, when hashes collide', () => {
+    // These hashes fall into one shard, with probe sequences that overlap and wrap around.
     const hashes = fc.constantFrom(0, 1, 2, 6, 7, 8, 15, 16, 31);
     fc.assert(
       fc.property(fc.array(fc.tuple(hashes, fc.integer({ min: 0, max: 60 })), { maxLength: 200 }), (operations) => {
         const index = new SlotIndex();
         const model = new Map<number, number>();
         for (const [hash, slot] of operations) {
-          const filed = model.get(slot);
-          if (filed === undefined) {
+          const indexed = model.get(slot);
+          if (indexed === undefined) {
             index.add(hash, slot);
             model.set(slot, hash);
           } else {
-            index.remove(filed, slot);
+            index.remove(indexed, slot);
             model.delete(slot);
           }
           const expected = [...model].filter(([, other]) => other === hash).map(([other]) => other);
@@ -33,7 +33,7 @@ describe('the index', () => {
     );
   });
 
-  it('grows and shrinks through a hundred thousand entries', () => {
+  it('stays correct when 100,000 entries are added and half are removed', () => {
     const index = new SlotIndex();
     const hashOf = (slot: number): number => Math.imul(slot + 1, 0x9e3779b1);
     for (let slot = 0; slot < 100_000; slot++) index.add(hashOf(slot), slot);

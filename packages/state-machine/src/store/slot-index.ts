@@ -1,4 +1,4 @@
-/** What `first` and `next` answer when no more slots have the hash. */
+/** Means "not found". `first` and `next` return it when no further slot has the hash. */
 export const NO_SLOT = -1;
 
 const SHARD_BITS = 8;
@@ -6,9 +6,10 @@ const SHARDS = 1 << SHARD_BITS;
 const FIRST_CAPACITY = 8;
 
 /**
- * Finds slots by a 32-bit hash of their key; the caller compares the keys. Open addressing with linear probing, an entry is the
- * hash and the slot + 1. It is cut into shards by the hash's top bits, each of which grows by itself: with a million entries a
- * growth moves four thousand, where one table would stop the world for all.
+ * A hash index from 32-bit hashes to slots. The caller compares the actual keys. It uses open
+ * addressing with linear probing, and each entry is the hash and the slot + 1. The top bits of the
+ * hash select a shard that grows independently, so a resize at a million entries moves only about
+ * 4,000.
  */
 export class SlotIndex {
   readonly #shards: (Int32Array | undefined)[] = new Array<Int32Array | undefined>(SHARDS).fill(undefined);
@@ -17,7 +18,7 @@ export class SlotIndex {
   #probeHash = 0;
   #probeAt = 0;
 
-  /** The first slot filed under `hash`; `next` gives the others. The order means nothing. */
+  /** Returns the first slot with this hash. `next` returns the others, in no particular order. */
   first(hash: number): number {
     const shard = this.#shards[hash >>> (32 - SHARD_BITS)];
     if (shard === undefined) return NO_SLOT;
@@ -44,13 +45,16 @@ export class SlotIndex {
     }
   }
 
-  /** A slot that is perhaps filed under `hash`, or NO_SLOT: what stands first where it would be. */
-  glance(hash: number): number {
+  /**
+   * Returns the slot in the hash's first bucket without checking the hash, or NO_SLOT. For
+   * prefetching.
+   */
+  peek(hash: number): number {
     const shard = this.#shards[hash >>> (32 - SHARD_BITS)];
     return shard === undefined ? NO_SLOT : shard[((hash << 1) & (shard.length - 1)) + 1]! - 1;
   }
 
-  /** Files a slot that is not there yet. */
+  /** Adds a slot, which must not be in the index yet. */
   add(hash: number, slot: number): void {
     const number = hash >>> (32 - SHARD_BITS);
     let shard = this.#shards[number];
@@ -60,7 +64,7 @@ export class SlotIndex {
     }
     const count = this.#counts[number]! + 1;
     this.#counts[number] = count;
-    // Grows at three quarters.
+    // Grow the shard when it is three quarters full.
     if (count * 8 > shard.length * 3) {
       shard = grown(shard);
       this.#shards[number] = shard;
@@ -68,7 +72,10 @@ export class SlotIndex {
     place(shard, hash, slot + 1);
   }
 
-  /** Removes a slot that is there. Later entries of the run move up, so that no tombstones remain. */
+  /**
+   * Removes a slot, which must be in the index. Later entries shift back, so no tombstone is
+   * needed.
+   */
   remove(hash: number, slot: number): void {
     const number = hash >>> (32 - SHARD_BITS);
     const shard = this.#shards[number]!;
@@ -77,7 +84,8 @@ export class SlotIndex {
     while (shard[hole + 1] !== slot + 1) hole = (hole + 2) & mask;
     for (let at = (hole + 2) & mask; shard[at + 1] !== 0; at = (at + 2) & mask) {
       const home = (shard[at]! << 1) & mask;
-      // An entry may move into the hole unless its home lies after the hole, going round.
+      // An entry may move into the hole unless its home bucket is after the hole, allowing for
+      // wraparound.
       if (((at - home) & mask) >= ((at - hole) & mask)) {
         shard[hole] = shard[at]!;
         shard[hole + 1] = shard[at + 1]!;

@@ -3,8 +3,9 @@ import { PLACE, type ExtraTable } from './extra-table.js';
 const FIRST_CAPACITY = 64;
 
 /**
- * The nodes with a TTL, the one that may be over first on top: a binary heap of extra rows, off the heap of the engine. A key is the
- * earliest time at which the node can be over. A set makes it later without telling: who looks at the top finds out and puts it right.
+ * A binary min-heap of TTL znodes in typed arrays, keyed by the earliest time at which each can
+ * expire. A set postpones the expiry without updating the heap: the key is corrected when the znode
+ * reaches the top.
  */
 export class TtlHeap {
   count = 0;
@@ -16,12 +17,12 @@ export class TtlHeap {
     this.#extras = extras;
   }
 
-  /** The earliest key; Infinity when there is none. */
+  /** The earliest expiry time in the heap, or Infinity if it is empty. */
   get topKey(): number {
     return this.count === 0 ? Infinity : this.#keys[0]!;
   }
 
-  /** The extra row on top; there is one. */
+  /** The extra-table slot of the znode that expires first. The heap must not be empty. */
   get top(): number {
     return this.#slots[0]!;
   }
@@ -29,7 +30,7 @@ export class TtlHeap {
   add(slot: number, key: number): void {
     if (this.count === this.#slots.length) this.#grow();
     this.#put(this.count++, slot, key);
-    this.#rise(this.count - 1);
+    this.#siftUp(this.count - 1);
   }
 
   remove(slot: number): void {
@@ -38,8 +39,8 @@ export class TtlHeap {
     this.count--;
     if (at === this.count) return;
     this.#put(at, this.#slots[this.count]!, this.#keys[this.count]!);
-    this.#rise(at);
-    this.#sink(at);
+    this.#siftUp(at);
+    this.#siftDown(at);
   }
 
   #put(at: number, slot: number, key: number): void {
@@ -48,7 +49,7 @@ export class TtlHeap {
     this.#extras.set(slot, PLACE, at + 1);
   }
 
-  #rise(from: number): void {
+  #siftUp(from: number): void {
     const slot = this.#slots[from]!;
     const key = this.#keys[from]!;
     let at = from;
@@ -61,7 +62,7 @@ export class TtlHeap {
     this.#put(at, slot, key);
   }
 
-  #sink(from: number): void {
+  #siftDown(from: number): void {
     const slot = this.#slots[from]!;
     const key = this.#keys[from]!;
     let at = from;

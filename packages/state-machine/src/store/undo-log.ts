@@ -2,11 +2,11 @@ import type { ColumnStore } from './column-store.js';
 import * as f from './node-fields.js';
 import type { Journal, RemovedNode } from './removed-node.js';
 
-/** What a change is charged beyond the bytes it keeps. */
+/** The overhead that each undo entry counts against the transaction's size limit. */
 const CHANGE_CHARGE_BYTES = 128;
 const NO_BYTES = new Uint8Array(0);
 
-/** The parent's knowledge of its children, before a change of them. */
+/** A parent's pzxid, cversion and create counter before a child was created or deleted. */
 interface Family {
   readonly parent: number;
   readonly words: readonly number[];
@@ -18,11 +18,12 @@ type Change =
   | ({ readonly kind: 'removed'; readonly node: RemovedNode } & Family);
 
 /**
- * The changes of a transaction, so that they can be taken back, the last first. Slots are used again in the opposite order of their being freed, so
- * each node that comes back gets the slot it had, and what was noted about it before holds.
+ * Records the changes of a transaction, so that they can be undone in reverse order. Slots are
+ * reused last-freed first, so each restored znode gets its old slot back, and earlier entries stay
+ * valid.
  */
 export class UndoLog implements Journal {
-  /** What the log keeps, in bytes: a function of the state and the changes alone. */
+  /** The size of the undo log in bytes. It is deterministic, so all servers agree on it. */
   chargedBytes = 0;
   readonly #store: ColumnStore;
   readonly #changes: Change[] = [];
@@ -31,7 +32,7 @@ export class UndoLog implements Journal {
     this.#store = store;
   }
 
-  /** Before a node is filled in. */
+  /** Records an insert. Called before the new znode's row is filled in. */
   onInsert(slot: number, parent: number): void {
     this.#note({ kind: 'inserted', slot, parent, words: this.#words(parent, f.FAMILY, f.FAMILY_WORDS) }, 0);
   }
@@ -58,20 +59,20 @@ export class UndoLog implements Journal {
     this.#note({ kind: 'removed', node, parent, words }, node.name.length + node.value.length);
   }
 
-  /** Takes everything back. */
+  /** Undoes all recorded changes, the newest first. */
   rollback(): void {
     const store = this.#store;
     store.journal(undefined);
     for (let change = this.#changes.pop(); change !== undefined; change = this.#changes.pop()) {
       switch (change.kind) {
         case 'inserted':
-          store.uninsert(change.slot, change.parent, change.words);
+          store.undoInsert(change.slot, change.parent, change.words);
           break;
         case 'set':
-          store.unset(change.slot, change.words, change.value);
+          store.undoSet(change.slot, change.words, change.value);
           break;
         case 'removed':
-          store.unremove(change.node, change.parent, change.words);
+          store.undoRemove(change.node, change.parent, change.words);
           break;
       }
     }
@@ -82,7 +83,10 @@ export class UndoLog implements Journal {
     this.#changes.push(change);
   }
 
-  /** A plain array: a typed one of this size costs several times as much to make. */
+  /**
+   * Copies fields of a row into a plain array, which is much cheaper to create than a small typed
+   * one.
+   */
   #words(slot: number, field: number, count: number): readonly number[] {
     const { rows } = this.#store.table;
     const at = rows.at(slot) + field;

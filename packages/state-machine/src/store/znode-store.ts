@@ -1,6 +1,6 @@
 import type { Name, Stat } from '@zkl/wire';
 
-/** When a write happens: its zxid, and the time of the log in halves of 32 bits. Reused from write to write. */
+/** The zxid and the timestamp (as two 32-bit words) of the current write. The object is reused. */
 export interface Moment {
   epoch: number;
   counter: number;
@@ -9,38 +9,40 @@ export interface Moment {
 }
 
 /**
- * The tree as the rules see it. Nodes are named by slots, which stay theirs as long as they live. Callers have checked everything:
- * that the parent exists and the name is new, that the node exists and has no children. Data are a range of bytes, copied;
- * length -1 stands for null.
+ * The operations on the tree of znodes. A znode is identified by its slot, which never changes. The
+ * store validates nothing: callers check that a parent exists, that a name is new, and so on. Data
+ * is passed as a range of bytes and is copied. A length of -1 means null.
  */
 export interface ZnodeStore {
-  /** Nodes, the root included. */
+  /** The number of znodes, including the root. */
   readonly count: number;
-  /** The root, which is always there. */
+  /** The slot of the root, which always exists. */
   readonly root: number;
   /** The child with this name, or NO_SLOT. */
   child(parent: number, name: Name): number;
-  /** Makes a node, and tells its parent: cversion, pzxid, the count of creates. */
+  /** Creates a znode, and updates its parent's cversion, pzxid and create counter. */
   insert(parent: number, name: Name, bytes: Uint8Array, start: number, length: number, moment: Moment): number;
-  /** Replaces the data: version, mzxid and mtime. */
+  /** Replaces a znode's data, and updates its version, mzxid and mtime. */
   setData(node: number, bytes: Uint8Array, start: number, length: number, moment: Moment): void;
-  /** Removes a node, and tells its parent: cversion and pzxid. */
+  /** Removes a znode, and updates its parent's cversion and pzxid. */
   remove(node: number, moment: Moment): void;
   stat(node: number): Stat;
   version(node: number): number;
   childCount(node: number): number;
-  /** Children ever created, modulo 2^32. */
+  /** The number of children ever created under the znode, modulo 2^32. */
   creates(node: number): number;
-  /** A copy of the data. */
+  /** Returns a copy of the znode's data. */
   data(node: number): Uint8Array | null;
-  /** Whether the data are these bytes; null data equal none. */
+  /** Whether the znode's data equals these bytes. Null data equals no sequence of bytes. */
   hasData(node: number, bytes: Uint8Array, start: number, length: number): boolean;
   name(node: number): string;
-  /** Children in the order of their names' bytes, at most `limit`, from the first name after bytes `start` to `end`. */
+  /** Returns up to `limit` children, sorted by name, whose names sort after the given bytes. */
   childrenAfter(node: number, bytes: Uint8Array, start: number, end: number, limit: number): number[];
 }
 
-/** The version after `version`: an int32 that skips -1, which means any, when it wraps. */
+/**
+ * Returns the next znode version. Versions are int32, and skip -1 ("any version") when they wrap.
+ */
 export function nextVersion(version: number): number {
   const next = (version + 1) | 0;
   return next === -1 ? 0 : next;

@@ -14,7 +14,7 @@ import type { CommittedBlock } from '../committed-block.js';
 import type { TtlClock } from '../reads.js';
 import { ZnodeStateMachine, type ZnodeStateMachineOptions } from '../znode-state-machine.js';
 
-/** A write as tests say it. */
+/** A command with its optional tags, as tests pass it to a `Feeder`. */
 export interface Write {
   readonly command: Command;
   readonly writeId?: WriteId | undefined;
@@ -23,7 +23,7 @@ export interface Write {
   readonly guard?: WriteGuard | undefined;
 }
 
-/** The payload of a block. */
+/** Builds a block's payload from encoded writes. */
 function frame(writes: readonly Uint8Array[]): Uint8Array {
   const payload = new Uint8Array(writes.reduce((sum, bytes) => sum + 4 + bytes.length, 0));
   const view = new DataView(payload.buffer);
@@ -52,7 +52,7 @@ export function bytesOf(text: string): Uint8Array {
   return new Uint8Array([...text].map((character) => character.charCodeAt(0)));
 }
 
-/** A state machine that is fed one block after the other, each a millisecond after the one before. */
+/** A test driver that applies writes to a state machine in consecutive blocks, 1 ms apart. */
 export class Feeder {
   readonly machine: ZnodeStateMachine;
   epoch = 1;
@@ -64,7 +64,7 @@ export class Feeder {
     this.machine = machine;
   }
 
-  /** One block of encoded writes. */
+  /** Applies encoded writes as one block. */
   applyBytes(writes: readonly Uint8Array[]): readonly Result[] {
     this.timeMs++;
     const block = blockOf(writes, {
@@ -85,7 +85,7 @@ export class Feeder {
     return this.applyAll([{ command, writeId }])[0]!;
   }
 
-  /** Applies a command with what stands beside it. */
+  /** Applies a command with tags, such as a session or a write id. */
   send(command: Command, tags: CommandTags = {}): Result {
     return this.applyAll([{ command, ...tags }])[0]!;
   }
@@ -99,14 +99,14 @@ export class Feeder {
     });
   }
 
-  /** Opens a session: its id. */
+  /** Opens a session, and returns its id. */
   open(timeoutMs = 1000): SessionId {
     const result = this.apply({ kind: 'sessionOpen', timeoutMs, secretHash: new Uint8Array(32).fill(this.counter) });
     if (result.kind !== 'sessionOpened') throw new Error(result.kind);
     return result.session;
   }
 
-  /** Makes a node of any mode. */
+  /** Creates a znode with the given mode. */
   make(path: string, mode: CreateMode, session?: SessionId, more: Partial<CreateCommand> = {}): Result {
     const ttl = mode === 'ttl' || mode === 'ttlSequential' ? { ttlMs: 1000 } : {};
     return this.send({ kind: 'create', path, data: bytesOf(''), mode, ...ttl, ...more }, { session });
@@ -147,7 +147,7 @@ export class Feeder {
   }
 }
 
-/** A clock that tells the ages of nodes by the stamps of the log. */
+/** A clock that computes the ages of znodes from their timestamps in the log. */
 export function clockAt(nowMs: number): TtlClock {
   return { nowMs, ageMs: (_, mtimeMs) => nowMs - mtimeMs };
 }

@@ -6,7 +6,7 @@ export interface DumpedNode {
   readonly stat: Stat;
 }
 
-/** Every node by its path, through the public reads, in pages of `limit`. */
+/** Returns all znodes by path. It uses the public reads, with pages of `limit` children. */
 export function dump(machine: ZnodeStateMachine, limit = 3): Map<string, DumpedNode> {
   const nodes = new Map<string, DumpedNode>();
   const paths = ['/'];
@@ -19,7 +19,7 @@ export function dump(machine: ZnodeStateMachine, limit = 3): Map<string, DumpedN
   return nodes;
 }
 
-/** All children of a node, in order. */
+/** Returns the names of all children of a znode, in order. */
 export function namesOf(machine: ZnodeStateMachine, path: string, limit = 1000): string[] {
   const names: string[] = [];
   for (let more = true; more;) {
@@ -31,7 +31,7 @@ export function namesOf(machine: ZnodeStateMachine, path: string, limit = 1000):
   return names;
 }
 
-/** Chunks as a port hands them over. */
+/** Wraps chunks in an async iterable, as `restore` expects. */
 export async function* stream(chunks: Iterable<Uint8Array>): AsyncIterable<Uint8Array> {
   for (const chunk of chunks) yield chunk;
 }

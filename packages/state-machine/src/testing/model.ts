@@ -1,4 +1,5 @@
-// over 400 lines: one model of all the rules, which is read beside them from top to bottom.
+// This file is over 400 lines because it is one model of all the rules, to be read from top to
+// bottom.
 import {
   compareZxids,
   encodeResult,
@@ -54,7 +55,7 @@ interface Now {
   readonly guard: WriteGuard | undefined;
 }
 
-/** What happened to a node, as the history tells it. */
+/** A change to a znode, as the change history should report it. */
 export interface ModelChange {
   readonly type: 'created' | 'set' | 'deleted';
   readonly path: string;
@@ -68,10 +69,13 @@ export interface ModelChange {
 
 type Refusal = { readonly code: ErrorCode; readonly path?: string | undefined };
 
-/** The rules again, as plainly as they can be said: maps of objects, strings for paths, nothing shared with what it is held against. */
+/**
+ * A simple reference implementation of the state machine, with maps of objects and string paths. It
+ * shares no logic with the real one, against which it is compared.
+ */
 export class Model {
   nodes = new Map<string, ModelNode>();
-  /** In the order of last writes. */
+  /** The clients of the exactly-once table, in order of their last writes. */
   readonly clients = new Map<string, ModelClient>();
   readonly sessions = new Map<string, { timeoutMs: number; secretHash: Uint8Array; attachment: number }>();
   changes: ModelChange[] = [];
@@ -173,13 +177,13 @@ export class Model {
       case 'setQuota':
         return this.#setQuota(command, now);
       case 'reap': {
-        const isOver = ({ kind, ttlMs, stat, children, creates }: ModelNode): boolean =>
+        const isExpired = ({ kind, ttlMs, stat, children, creates }: ModelNode): boolean =>
           children.size === 0 &&
           ((kind === 'container' && creates > 0) || (kind === 'ttl' && now.timeMs - stat.mtimeMs >= ttlMs));
         let count = 0;
         for (const { path: at, czxid } of command.nodes) {
           const node = this.nodes.get(at);
-          if (node === undefined || compareZxids(node.stat.czxid, czxid) !== 0 || !isOver(node)) continue;
+          if (node === undefined || compareZxids(node.stat.czxid, czxid) !== 0 || !isExpired(node)) continue;
           this.#remove(at, now);
           count++;
         }
@@ -268,7 +272,7 @@ export class Model {
     }
     const all = this.#below(path);
     if (all.length + 1 > this.#limits.recursiveNodesMax) return refuse('TOO_MANY_NODES');
-    // The lowest first: a longer path is never above a shorter one.
+    // Delete the deepest znodes first, so that children are removed before their parents.
     for (const one of [...all, path].sort((a, b) => depthOf(b) - depthOf(a))) this.#remove(one, now);
     return { kind: 'deletedRecursive', zxid, count: all.length + 1 };
   }
@@ -344,7 +348,7 @@ export class Model {
     parent.children.add(path.slice(path.lastIndexOf('/') + 1));
     parent.creates += 1;
     touchParent(parent, now.zxid);
-    this.#tell('created', path, now, stat, data, null);
+    this.#record('created', path, now, stat, data, null);
     return stat;
   }
 
@@ -365,19 +369,19 @@ export class Model {
     node.data = data === null ? null : data.slice();
     const dataLength = data?.length ?? 0;
     node.stat = { ...node.stat, version: node.stat.version + 1, mzxid: now.zxid, mtimeMs: now.timeMs, dataLength };
-    this.#tell('set', path, now, node.stat, node.data, previous);
+    this.#record('set', path, now, node.stat, node.data, previous);
   }
 
   #remove(path: string, now: Now): void {
     const node = this.nodes.get(path)!;
     const parent = this.nodes.get(parentOf(path))!;
-    this.#tell('deleted', path, now, node.stat, null, node.data);
+    this.#record('deleted', path, now, node.stat, null, node.data);
     this.nodes.delete(path);
     parent.children.delete(path.slice(path.lastIndexOf('/') + 1));
     touchParent(parent, now.zxid);
   }
 
-  #tell(
+  #record(
     type: ModelChange['type'],
     path: string,
     { zxid }: Now,
@@ -396,7 +400,7 @@ export class Model {
     return owned.length;
   }
 
-  /** What a subtree uses, its top included. */
+  /** Returns the number of znodes and data bytes in a subtree, including its root. */
   usage(path: string): { count: number; bytes: number } {
     const all = [path, ...this.#below(path)];
     return { count: all.length, bytes: all.reduce((sum, one) => sum + this.nodes.get(one)!.stat.dataLength, 0) };
@@ -422,9 +426,9 @@ export class Model {
     const bad = command.compares.find((compare) => !isModelPath(compare.path));
     if (bad !== undefined) return { kind: 'error', zxid, code: 'BAD_ARGUMENTS', path: bad.path };
     const branch = command.compares.every((compare) => holds(compare, this.nodes.get(compare.path))) ? 'then' : 'else';
-    // All or nothing, the plain way: keep a copy of everything.
+    // Copy the whole tree, which is the simplest way to roll back.
     const kept = new Map([...this.nodes].map(([path, node]) => [path, { ...node, children: new Set(node.children) }]));
-    const told = this.changes.length;
+    const recorded = this.changes.length;
     const results: OperationResult[] = [];
     for (const operation of command[branch]) {
       results.push(this.#executeTree(operation, now));
@@ -433,7 +437,7 @@ export class Model {
     const committed = results.at(-1)?.kind !== 'error';
     if (committed) return { kind: 'transaction', zxid, branch, committed, results };
     this.nodes = kept;
-    this.changes.length = told;
+    this.changes.length = recorded;
     const shown = command[branch].map(({ path }, i): OperationResult => {
       if (i < results.length - 1) return { kind: 'ok', zxid };
       return results[i] ?? { kind: 'error', zxid, code: 'RUNTIME_INCONSISTENCY', path };
@@ -503,7 +507,7 @@ function holds(compare: Compare, node: ModelNode | undefined): boolean {
   }
 }
 
-/** A text that sorts as the bytes do; null before all. */
+/** Converts data to a string that sorts like its bytes, with null first. */
 function orderOf(data: Uint8Array | null): string {
   return data === null ? '' : `x${[...data].map((byte) => byte.toString(16).padStart(2, '0')).join('')}`;
 }
@@ -540,7 +544,7 @@ function parentOf(path: string): string {
   return path.slice(0, path.lastIndexOf('/')) || '/';
 }
 
-/** The rules of paths, with a regular expression. */
+/** Validates a path independently of the production code, with a regular expression. */
 export function isModelPath(path: string): boolean {
   if (path === '/') return true;
   if (!path.startsWith('/') || path.endsWith('/')) return false;

@@ -1,4 +1,4 @@
-/** Numbers from 0 to below `below`, the same in every run with the same seed. */
+/** Returns a seeded generator of integers from 0 up to but excluding `below`. */
 export function makeRandom(seed: number): (below: number) => number {
   let state = seed;
   return (below) => {

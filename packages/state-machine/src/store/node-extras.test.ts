@@ -4,7 +4,7 @@ import { bytesOf } from '../testing/blocks.js';
 import { ColumnStore } from './column-store.js';
 import * as f from './node-fields.js';
 
-/** A store of containers, each write at the next zxid. */
+/** A store of container znodes, in which each write takes the next zxid. */
 class Containers {
   readonly store = ColumnStore.withRoot();
   counter = 0;
@@ -16,11 +16,11 @@ class Containers {
 
   make(name: string): number {
     const node = this.#insert(this.store.root, name);
-    this.store.extras.endow(node, MODE_CONTAINER, 0, 0);
+    this.store.extras.setMode(node, MODE_CONTAINER, 0, 0);
     return node;
   }
 
-  /** A child comes and goes. */
+  /** Creates a child of the container, and deletes it again. */
   use(node: number): void {
     this.store.remove(this.#insert(node, 'child'), this.#moment);
   }
@@ -36,7 +36,7 @@ class Containers {
   }
 }
 
-it('finds those first that are empty for longest, and none that was used since', () => {
+it('emptyContainers lists the longest-empty first, and omits containers that were used again', () => {
   const containers = new Containers();
   const [a, b, c] = ['a', 'b', 'c'].map((name) => containers.make(name)) as [number, number, number];
   expect(containers.found()).toEqual([]);
@@ -53,7 +53,7 @@ it('finds those first that are empty for longest, and none that was used since',
   expect(containers.found()).toEqual([a, c, b]);
 });
 
-it('finds one that has used half of its numbers at once', () => {
+it('emptyContainers immediately lists a container that has used half of its sequence numbers', () => {
   const containers = new Containers();
   const [young, busy] = [containers.make('young'), containers.make('busy')];
   containers.use(young);

@@ -3,7 +3,7 @@ import { ZnodeStateMachine } from '../znode-state-machine.js';
 import { bytesOf, Feeder } from './blocks.js';
 import { stream } from './dump.js';
 
-/** Short words for commands and for what came of them. */
+/** Short helpers that build commands and inspect results in tests. */
 
 export function statOf(feeder: Feeder, path: string): Stat {
   const answer = feeder.machine.get(path);
@@ -25,7 +25,7 @@ export function isThere(feeder: Feeder, path: string): boolean {
   return answer.kind === 'exists' && answer.stat !== undefined;
 }
 
-/** The digest that a state has when the log goes on for `writes` more writes that change nothing. */
+/** Returns the digest that the state would have after `writes` more writes that change no znode. */
 export async function digestAfter(feeder: Feeder, writes: number): Promise<string> {
   const copy = new Feeder({}, new ZnodeStateMachine());
   await copy.machine.restore(stream(feeder.machine.snapshot()));
