@@ -3,7 +3,7 @@ import { formatZxid } from '@zkl/consensus';
 import { useMemo } from 'preact/hooks';
 import type { Frame } from '../run/frame.js';
 import { cellsOf, type ServerView } from '../run/server-view.js';
-import { CELL_WORDS, describeLog, nameWrites } from '../words/phrases.js';
+import { CELL_WORDS, describeLog, nameWrites } from '../run/phrases.js';
 import { tint } from './geometry.js';
 
 /** The newest places are shown. The stylesheet has the same number. */

@@ -4,7 +4,7 @@ import { useMemo } from 'preact/hooks';
 import { isCut, isCutOff, linesOf, type Frame } from '../run/frame.js';
 import type { ServerView } from '../run/server-view.js';
 import { pressOf } from '../words/moves.js';
-import { describeRole } from '../words/phrases.js';
+import { describeRole } from '../run/phrases.js';
 import { placeOf, tint } from './geometry.js';
 import type { Lab } from './lab.js';
 

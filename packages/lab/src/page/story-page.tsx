@@ -1,4 +1,4 @@
-import { capitalise } from '../words/phrases.js';
+import { capitalise } from '../run/phrases.js';
 import type { Lab } from './lab.js';
 import { Logs } from './logs.js';
 import { Ring } from './ring.js';

@@ -1,6 +1,6 @@
 import { endOf, type Block, type CommittedLost, type Message, type ServerId } from '@zkl/consensus';
 import { isServingLeader, type Checker, type CoreServer, type NetworkObserver, type Link } from '@zkl/simulator/core';
-import { tellChanges, type TaleLine } from '../words/tale.js';
+import { tellChanges, type TaleLine } from './tale.js';
 import { CLIENTS, countUntil, EMPTY_FRAME, leadersOf, wayOf, type Flight, type Frame } from './frame.js';
 import { Promises } from './promises.js';
 import { stateOf, viewOf, type ServerView } from './server-view.js';

@@ -5,7 +5,7 @@ import type { Breach } from '../run/run.js';
 import type { ServerView } from '../run/server-view.js';
 import { commonLength, type Writes } from '../run/writes.js';
 import { MISTAKES } from './mistakes.js';
-import { capitalise, nameWrites } from './phrases.js';
+import { capitalise, nameWrites } from '../run/phrases.js';
 
 export interface Headline {
   readonly title: string;

@@ -5,7 +5,7 @@ import { Player } from '../run/player.js';
 import { headlineOf } from './headline.js';
 import { LESSONS } from './lessons.js';
 import { demonstrationOf, MISTAKES } from './mistakes.js';
-import { describeRole } from './phrases.js';
+import { describeRole } from '../run/phrases.js';
 import { cellsOf } from '../run/server-view.js';
 
 /** The headline, `promised ABC`, and a line like `5 leads ABCd`. Small letters are not kept yet. */

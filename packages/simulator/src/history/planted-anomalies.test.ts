@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { Random } from '../shared/random.js';
 import { checkHistory } from './check-history.js';
-import { PLANTED_ANOMALIES } from './testing/planted-anomalies.js';
-import { validHistory } from './testing/valid-history.js';
+import { PLANTED_ANOMALIES } from '../testing/history/planted-anomalies.js';
+import { validHistory } from '../testing/history/valid-history.js';
 
 const SEEDS = 24;
 const FOUND_MIN = 3;

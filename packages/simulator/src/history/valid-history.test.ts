@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { checkHistory } from './check-history.js';
 import { formatHistory, parseHistory } from './json-lines.js';
-import { validHistory } from './testing/valid-history.js';
+import { validHistory } from '../testing/history/valid-history.js';
 
 it.each([0, 10])(
   'checkHistory accepts the histories of a correct cluster, with %i percent of writes unanswered',

@@ -1,7 +1,15 @@
 // over 400 lines: one table, a row for each anomaly.
 import type { Random } from '../../shared/random.js';
-import type { HistoryProperty } from '../fault.js';
-import { isAnswered, isCall, isRead, isWrite, type Call, type HistoryRecord, type WatchRecord } from '../record.js';
+import type { HistoryProperty } from '../../history/fault.js';
+import {
+  isAnswered,
+  isCall,
+  isRead,
+  isWrite,
+  type Call,
+  type HistoryRecord,
+  type WatchRecord,
+} from '../../history/record.js';
 
 /** A corruption of a valid history, and the property whose checker must detect it. */
 export interface PlantedAnomaly {

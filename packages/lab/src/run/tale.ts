@@ -1,7 +1,7 @@
 /** What happened between two frames, in words. */
-import { isCut, isCutOff, linesOf, type Frame } from '../run/frame.js';
-import type { ServerView } from '../run/server-view.js';
-import { commonLength, writesAfter } from '../run/writes.js';
+import { isCut, isCutOff, linesOf, type Frame } from './frame.js';
+import type { ServerView } from './server-view.js';
+import { commonLength, writesAfter } from './writes.js';
 import { nameWrites } from './phrases.js';
 
 export interface TaleLine {

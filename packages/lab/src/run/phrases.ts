@@ -1,6 +1,6 @@
 /** Small pieces of sentences. */
-import { cellsOf, type ServerView } from '../run/server-view.js';
-import type { Write } from '../run/writes.js';
+import { cellsOf, type ServerView } from './server-view.js';
+import type { Write } from './writes.js';
 
 export const CELL_WORDS = { kept: 'kept', disk: 'on disk', received: 'received' } as const;
 

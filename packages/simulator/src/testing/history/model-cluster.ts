@@ -6,8 +6,8 @@ import {
   type Command,
   type Result,
 } from '@zkl/state-machine';
-import type { ReadItem, SnapshotNode, WatchedChange } from '../record.js';
-import { childPath } from '../tree-model.js';
+import type { ReadItem, SnapshotNode, WatchedChange } from '../../history/record.js';
+import { childPath } from '../../history/tree-model.js';
 import { zxidNumber, seenIn, toValue, toZxid } from './to-record.js';
 
 const EPOCH = 3;
