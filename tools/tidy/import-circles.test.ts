@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { circleFindings, importCircles } from './import-circles.js';
+import { circleFindings, directoryCycleFindings, importCircles } from './import-circles.js';
 
 const files = [
   { path: 'src/a.ts', text: "import type { B } from './b.js';\nimport './d.js';\n" },
@@ -17,4 +17,22 @@ it('a circle is told once, with all its files', () => {
   expect(others).toEqual([]);
   expect(finding?.path).toBe('src/a.ts');
   expect(finding?.message).toContain('src/b.ts, src/deep/c.ts');
+});
+
+it('sibling directories that import each other are a cycle, also through different files', () => {
+  const file = (path: string, specifier?: string) => ({
+    path: `packages/p/src/${path}.ts`,
+    text: specifier === undefined ? '' : `import '${specifier}.js';\n`,
+  });
+  const layered = [
+    file('a/deep/one', '../../b/one'),
+    file('a/two', '../shared'),
+    file('b/one'),
+    file('shared'),
+    file('index', './a/two'),
+  ];
+  expect(directoryCycleFindings([...layered, file('b/two.test', '../a/two')])).toEqual([]);
+  expect(directoryCycleFindings([...layered, file('b/two', '../a/two')])).toMatchObject([
+    { path: 'packages/p/src/a', message: expect.stringContaining('packages/p/src/b') },
+  ]);
 });

@@ -1,6 +1,6 @@
 /** The rule on circles: files that import each other can only be understood all at once. */
 import { posix } from 'node:path';
-import { isCode, type Finding, type SourceFile } from './repository.js';
+import { isCode, isTest, type Finding, type SourceFile } from './repository.js';
 
 const IMPORT = /^(?:import|export)\s(?:[^'"]*?\sfrom\s)?'(\.{1,2}\/[^']+)'/gm;
 
@@ -18,6 +18,32 @@ export function circleFindings(files: readonly SourceFile[]): Finding[] {
     path,
     message: `imports itself by way of ${others.join(', ')}: move what they share to a file of its own`,
   }));
+}
+
+/**
+ * One finding for each group of sibling directories of a package that import each other. A
+ * directory includes its subdirectories. Files beside the directories belong to none of them: they
+ * hold what the directories share, or wire them together.
+ */
+export function directoryCycleFindings(files: readonly SourceFile[]): Finding[] {
+  const sources = files.filter(({ path }) => /^packages\/[^/]+\/src\//.test(path) && isCode(path) && !isTest(path));
+  const paths = new Set(sources.map(({ path }) => path));
+  const imports = new Map<string, string[]>();
+  for (const { path, text } of sources) {
+    for (const target of importsOf(path, text, paths)) {
+      const [from, to] = [path.split('/'), target.split('/')];
+      const depth = from.findIndex((name, at) => name !== to[at]) + 1;
+      if (depth === from.length || depth === to.length) continue;
+      const directory = from.slice(0, depth).join('/');
+      imports.set(directory, [...(imports.get(directory) ?? []), to.slice(0, depth).join('/')]);
+    }
+  }
+  return strongComponents(imports)
+    .filter((cycle) => cycle.length > 1)
+    .map(([path = '', ...others]) => ({
+      path,
+      message: `is in an import cycle with ${others.join(', ')}: move what they share to a lower directory`,
+    }));
 }
 
 function importsOf(path: string, text: string, paths: ReadonlySet<string>): string[] {

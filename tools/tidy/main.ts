@@ -1,11 +1,11 @@
 /** `npm run tidy`: what neither compiler nor linter looks at. */
 import { existsSync, writeFileSync } from 'node:fs';
+import { importsAgainstLayers } from './directory-layers.js';
 import { brokenLinks } from './doc-links.js';
-import { circleFindings } from './import-circles.js';
+import { circleFindings, directoryCycleFindings } from './import-circles.js';
 import { dependenciesOutsideLayers, escapingImports, undeclaredImports } from './import-rules.js';
 import { missingOptionalDependencies, resolvedAddresses, type Lock } from './lock-rules.js';
 import { findWorkspaces, readRepository, type Finding } from './repository.js';
-import { importsAgainstLayers } from './server-layers.js';
 import { textRules } from './text-rules.js';
 import { newWideLines, wideLines, wideLinesFile } from './wrapping.js';
 
@@ -31,6 +31,7 @@ const findings: Finding[] = [
   ...newWideLines(files, known),
   ...brokenLinks(files, existsSync),
   ...circleFindings(files),
+  ...directoryCycleFindings(files),
   ...dependenciesOutsideLayers(workspaces),
   ...lockFiles.flatMap(({ path, text }) => {
     const lock = JSON.parse(text) as Lock;

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { importsAgainstLayers } from './server-layers.js';
+import { importsAgainstLayers } from './directory-layers.js';
 
-const findings = (path: string, specifier: string) =>
+const findings = (path: string, specifier: string, name = 'server') =>
   importsAgainstLayers({
-    path: `packages/server/src/${path}`,
+    path: `packages/${name}/src/${path}`,
     text: `import type { A } from '${specifier}';\n`,
   }).map(({ message }) => message);
 
@@ -24,6 +24,11 @@ it.each([
   ['a.ts', './bin/b.js'],
 ])('reports that %s imports %s', (path, specifier) => {
   expect(findings(path, specifier)).toEqual([`imports ${specifier} from a higher layer: see tools/layers.mjs`]);
+});
+
+it("reports an import from the client's engine to its client layer, and not the reverse", () => {
+  expect(findings('engine/stream/a.ts', '../../client/b.js', 'client-sdk')).toHaveLength(1);
+  expect(findings('client/b.ts', '../engine/stream/a.js', 'client-sdk')).toEqual([]);
 });
 
 it('reports a directory that has no place in the order', () => {
