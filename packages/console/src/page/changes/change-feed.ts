@@ -1,6 +1,6 @@
 import type { ChangeEvent } from '@zkl/client-sdk/web';
 import { parentOf } from '../paths.js';
-import { previewChange } from './value-preview.js';
+import { previewChange } from '../value/value-preview.js';
 
 /** The number of recent entries that are kept. */
 export const ENTRIES_MAX = 2_000;

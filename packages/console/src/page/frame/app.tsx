@@ -4,9 +4,9 @@ import { Logo } from '../ui/icon.js';
 import { leadership } from './cluster-state.js';
 import { identity, refusal } from './connection.js';
 import { isProxied } from './credentials.js';
-import { Header } from './header.js';
+import { Header } from '../header.js';
 import { outage, type Outage } from './heartbeat.js';
-import { PAGES } from './pages.js';
+import { PAGES } from '../pages.js';
 import { route } from './router.js';
 import { SignInDialog, SignInPage } from './sign-in.js';
 

@@ -1,5 +1,5 @@
 import type { Client } from '@zkl/client-sdk/web';
-import { previewValue } from '../changes/value-preview.js';
+import { previewValue } from './value-preview.js';
 import { ago, bytes, count, escapeControls } from '../format.js';
 import { usePolled } from '../frame/activity.js';
 import { LOCAL, may } from '../frame/connection.js';

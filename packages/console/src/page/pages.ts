@@ -1,8 +1,8 @@
 import { Activity, FolderTree, Lock, Network, Users, type IconNode } from 'lucide';
 import type { ComponentType } from 'preact';
-import { ClusterPage } from '../cluster/cluster-page.js';
-import { lazy } from '../ui/lazy.js';
-import { mayInCluster, readableRoots } from './connection.js';
+import { ClusterPage } from './cluster/cluster-page.js';
+import { lazy } from './ui/lazy.js';
+import { mayInCluster, readableRoots } from './frame/connection.js';
 
 export interface Page {
   /** The first segment of its address. */
@@ -23,28 +23,28 @@ export const PAGES: readonly Page[] = [
     id: 'tree',
     name: 'Tree',
     icon: FolderTree,
-    View: lazy(async () => (await import('../tree/tree-page.js')).TreePage),
+    View: lazy(async () => (await import('./tree/tree-page.js')).TreePage),
     isAllowed: mayRead,
   },
   {
     id: 'locks',
     name: 'Locks',
     icon: Lock,
-    View: lazy(async () => (await import('../locks/locks-page.js')).LocksPage),
+    View: lazy(async () => (await import('./locks/locks-page.js')).LocksPage),
     isAllowed: mayRead,
   },
   {
     id: 'sessions',
     name: 'Sessions',
     icon: Users,
-    View: lazy(async () => (await import('../sessions/sessions-page.js')).SessionsPage),
+    View: lazy(async () => (await import('./sessions/sessions-page.js')).SessionsPage),
     isAllowed: mayObserve,
   },
   {
     id: 'changes',
     name: 'Changes',
     icon: Activity,
-    View: lazy(async () => (await import('../changes/changes-page.js')).ChangesPage),
+    View: lazy(async () => (await import('./changes/changes-page.js')).ChangesPage),
     isAllowed: mayRead,
   },
 ];

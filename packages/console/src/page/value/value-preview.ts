@@ -1,5 +1,5 @@
 import { escapeControls } from '../format.js';
-import { decodeText } from '../value/value-text.js';
+import { decodeText } from './value-text.js';
 
 const PREVIEW_BYTES = 120;
 /** The number of unchanged bytes that precede the first difference in a preview. */

@@ -1,12 +1,12 @@
 import { KeyRound, Lock, LogOut, Pencil } from 'lucide';
-import { summarizeHealth } from '../cluster/health.js';
-import { escapeControls } from '../format.js';
-import { Icon, Logo } from '../ui/icon.js';
-import { leadership, overview } from './cluster-state.js';
-import { identity, isEditing } from './connection.js';
-import { isProxied, signOut } from './credentials.js';
-import { outage } from './heartbeat.js';
-import { linkTo } from './links.js';
+import { summarizeHealth } from './cluster/health.js';
+import { escapeControls } from './format.js';
+import { Icon, Logo } from './ui/icon.js';
+import { leadership, overview } from './frame/cluster-state.js';
+import { identity, isEditing } from './frame/connection.js';
+import { isProxied, signOut } from './frame/credentials.js';
+import { outage } from './frame/heartbeat.js';
+import { linkTo } from './frame/links.js';
 import type { Page } from './pages.js';
 
 interface HeaderProps {
